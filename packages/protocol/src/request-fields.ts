@@ -81,7 +81,7 @@ export function readOperation(reader: FrameReader): BatchOperation {
     throw reader.badField("an operation of a batch is no put and no delete");
   }
   const key = readKey(reader);
-  const value = new Encoded(reader.bytes());
+  const value = readValue(reader);
   const ttlMs = fields > 3 ? readTtl(reader) : undefined;
   skipFields(reader, fields - 4);
   return { type: "put", key, value, ttlMs };
@@ -92,10 +92,42 @@ function skipFields(reader: FrameReader, count: number): void {
   for (let at = 0; at < count; at++) reader.skip();
 }
 
-export function readCount(reader: FrameReader): number {
+/** A reading that can be paused at each `yield`. */
+export type ReadSteps<T> = Generator<void, T, undefined>;
+
+/** Items of a list between two pauses: about a millisecond. */
+const STEP_ITEMS = 4096;
+
+export function* readList<T>(
+  reader: FrameReader,
+  readItem: (reader: FrameReader) => T,
+): ReadSteps<T[]> {
   const count = reader.array();
   if (count > BATCH_OPERATIONS_MAX) throw batchTooLarge(count);
-  return count;
+  const items: T[] = [];
+  for (let at = 0; at < count; at++) {
+    if (at > 0 && at % STEP_ITEMS === 0) yield;
+    items.push(readItem(reader));
+  }
+  return items;
+}
+
+/** Both readers of a format, made from the one that pauses. */
+export function inSteps<const T>(readInSteps: (reader: FrameReader) => ReadSteps<T>): {
+  read: (reader: FrameReader) => T;
+  readInSteps: typeof readInSteps;
+} {
+  const read = (reader: FrameReader): T => {
+    const steps = readInSteps(reader);
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    return step.value;
+  };
+  return { read, readInSteps };
+}
+
+export function readValue(reader: FrameReader): Encoded {
+  return new Encoded(reader.bytes());
 }
 
 /** A key. Any bytes may be looked up; only those of a key are ever found. */

@@ -29,7 +29,7 @@ import {
 import type { ClusterStatus } from "./cluster-status.ts";
 import type { FindQuery } from "./collection.ts";
 import type { DatabaseStats } from "./database.ts";
-import { Encoded, type FoundDocument } from "./encoded.ts";
+import type { Encoded, FoundDocument } from "./encoded.ts";
 import type { Batches } from "./executor.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
@@ -43,12 +43,15 @@ import {
 } from "./join-messages.ts";
 import type { PreparedTransaction } from "./prepared-transaction.ts";
 import {
-  readCount,
+  type ReadSteps,
+  inSteps,
   readKey,
+  readList,
   readNewKey,
   readOperation,
   readQuery,
   readTtl,
+  readValue,
   writeKey,
   writeOperation,
   writePlace,
@@ -275,6 +278,8 @@ export interface RequestFormat<T extends RequestType = RequestType> {
   write(this: void, frame: FrameWriter, request: RequestOf<T>): void;
   /** The request that was sent. Its keys, values and documents are views of the frame. */
   read(this: void, reader: FrameReader): RequestOf<T>;
+  /** As `read`, for a request with a list that may be long. It pauses where a server can serve other connections. */
+  readInSteps?(this: void, reader: FrameReader): ReadSteps<RequestOf<T>>;
   /** Whether it is a read that may take long: it is ended once nobody waits for its answer. */
   readonly isLong?: boolean;
   readonly answer: AnswerFormats[T];
@@ -312,7 +317,7 @@ export const REQUEST_FORMATS: Formats = {
     read: (reader) => ({
       type: "put",
       key: readNewKey(reader),
-      value: new Encoded(reader.bytes()),
+      value: readValue(reader),
       ifVersion: reader.uintIfAny(),
       ttlMs: readTtl(reader),
     }),
@@ -344,11 +349,9 @@ export const REQUEST_FORMATS: Formats = {
       frame.array(operations.length);
       for (const operation of operations) writeOperation(frame, operation);
     },
-    read(reader) {
-      const operations: BatchOperation[] = [];
-      for (let left = readCount(reader); left > 0; left--) operations.push(readOperation(reader));
-      return { type: "batch", operations };
-    },
+    ...inSteps(function* (reader) {
+      return { type: "batch", operations: yield* readList(reader, readOperation) };
+    }),
     answer: NUMBER,
   },
   scan: {
@@ -384,14 +387,10 @@ export const REQUEST_FORMATS: Formats = {
       frame.array(documents.length);
       for (const [at, document] of documents.entries()) writeValue(frame, document, ids?.[at]);
     },
-    read(reader) {
+    ...inSteps(function* (reader) {
       const collection = reader.text();
-      const documents: Encoded[] = [];
-      for (let left = readCount(reader); left > 0; left--) {
-        documents.push(new Encoded(reader.bytes()));
-      }
-      return { type: "insert", collection, documents };
-    },
+      return { type: "insert", collection, documents: yield* readList(reader, readValue) };
+    }),
     answer: TEXTS,
   },
   fetch: {
@@ -427,7 +426,7 @@ export const REQUEST_FORMATS: Formats = {
       type: "update",
       collection: reader.text(),
       id: reader.text(),
-      replacement: new Encoded(reader.bytes()),
+      replacement: readValue(reader),
       ifVersion: reader.uintIfAny(),
       upsert: reader.boolIfAny() ?? false,
     }),

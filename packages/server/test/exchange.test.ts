@@ -1,6 +1,6 @@
 import { encodeDocument } from "@kvs/codec";
 import { AssertionFailure, KvsError, MemoryBudget, sleep as sleepBy } from "@kvs/env";
-import { type HostedDatabase, RequestCode } from "@kvs/protocol";
+import { type HostedDatabase, OperationCode, RequestCode } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { EngineDatabases } from "../src/testing/engine-databases.ts";
 import { type Message } from "./peer.ts";
@@ -366,5 +366,43 @@ test("a read ends when its deadline passes, and when its connection closes", asy
     expect((await client.answerTo(1))[2]).toBe("DEADLINE_EXCEEDED");
     expect(metric("kvs_requests_waiting")).toBe(0);
     expect(metric("kvs_cursors")).toBe(0);
+  });
+});
+
+const LONG_BATCH = Array.from({ length: 9000 }, (_, at) => [
+  OperationCode.PUT,
+  keyOf(`k${at}`),
+  value,
+]);
+
+test("a long batch is read over several turns, and a bad last operation refuses all of it", async () => {
+  await withServer({ knobs: { buggify: false } }, async ({ peer }) => {
+    const client = await peer();
+    const before = client.frameCount;
+
+    client.send(
+      [1, RequestCode.PING, 60_000],
+      [2, RequestCode.BATCH, 60_000, [...LONG_BATCH, [OperationCode.PUT]]],
+    );
+
+    expect((await client.answerTo(2))[2]).toBe("PROTOCOL_BAD_REQUEST");
+    expect(client.frameCount - before).toBe(2); // the first answer left in an earlier turn
+    expect(await client.fields(RequestCode.GET, keyOf("k0"))).toEqual([null, 0]);
+  });
+});
+
+test("a write does not overtake a long batch that is still being read", async () => {
+  await withServer({}, async ({ peer }) => {
+    const client = await peer();
+    const later = encodeDocument("later");
+
+    client.send(
+      [1, RequestCode.BATCH, 60_000, LONG_BATCH],
+      [2, RequestCode.PUT, 60_000, keyOf("k0"), later],
+    );
+    await Promise.all([client.answerTo(1), client.answerTo(2)]);
+
+    expect((await client.fields(RequestCode.GET, keyOf("k0")))[0]).toEqual(later);
+    expect((await client.fields(RequestCode.GET, keyOf("k8999")))[0]).toEqual(value);
   });
 });

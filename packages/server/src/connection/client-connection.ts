@@ -383,7 +383,6 @@ export class ClientConnection {
         metrics,
         clock: environment.clock,
         budget: this.#host.budget,
-        memory: environment.memory,
         hooks: environment.hooks,
         outbox: this.#outbox,
         isClosing: this.#host.isClosing,

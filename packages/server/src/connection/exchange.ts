@@ -3,7 +3,6 @@ import {
   type Clock,
   FreshMap,
   type KvsError,
-  type MemoryBudget,
   type TestHooks,
   type TurnBudget,
   assert,
@@ -31,7 +30,7 @@ import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
 import { CursorTable } from "./cursor-table.ts";
-import { type FrameReservation, requireMemory } from "./frame-reservation.ts";
+import { type FrameReservation } from "./frame-reservation.ts";
 import { type Outbox } from "./outbox.ts";
 import { type AnswerWriter, type HandledRequest, handlerOf } from "./handlers.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
@@ -68,7 +67,6 @@ export interface ExchangeParts {
   readonly clock: Clock;
   /** The share of a turn for all connections together. Each handles at least one request. */
   readonly budget: TurnBudget;
-  readonly memory: MemoryBudget | undefined;
   readonly hooks: TestHooks;
   readonly limits: ServerLimits;
   readonly admission: Admission;
@@ -100,6 +98,8 @@ export class Exchange implements HandledRequest {
   #inFlightBytes = 0;
   /** Whether a request has not fully begun yet. Later ones wait for it. */
   #isHeld = false;
+  /** Continues the request that is read over several turns. */
+  #resume: (() => void) | undefined;
   #nowMs = 0;
   /** The frame being read, and the request in it being handled. */
   #reader: FrameReader | undefined;
@@ -192,15 +192,38 @@ export class Exchange implements HandledRequest {
     let bytes = 0;
     for (let left = SLICE_REQUESTS; left > 0 && bytes < SLICE_BYTES && !isEnd; left--) {
       if (!this.canBegin || (bytes > 0 && this.#isTurnSpent(left))) break;
-      if (!reader.next()) isEnd = true;
-      else if (isRequestId(reader.id)) this.#begin(reader);
-      else throw badId(reader.id);
+      isEnd = !this.#step(reader);
+      if (this.#resume !== undefined) break;
       bytes += reader.messageBytes;
     }
     this.#reader = undefined;
     this.#reservation = undefined;
     this.#count();
     return isEnd;
+  }
+
+  /** Continues the paused request, or begins the next. False at the end of the frame. */
+  #step(reader: FrameReader): boolean {
+    const resume = this.#resume;
+    if (resume === undefined && !reader.next()) return false;
+    if (!isRequestId(reader.id)) throw badId(reader.id);
+    try {
+      if (resume === undefined) this.#begin(reader);
+      else {
+        this.#resume = undefined;
+        this.#checkAdmission(this.#kind);
+        resume();
+      }
+    } catch (error) {
+      this.#parts.outbox.abort();
+      if (error instanceof AssertionFailure) throw error;
+      this.#refuse(reader.id, toKvsError(error, "none"));
+    }
+    return true;
+  }
+
+  pause(resume: () => void): void {
+    this.#resume = resume;
   }
 
   #isTurnSpent(requestsLeft: number): boolean {
@@ -275,33 +298,28 @@ export class Exchange implements HandledRequest {
 
   /** Its connection is over: ends reads, and closes what it had open. */
   abandon(): void {
+    this.#resume = undefined;
     this.cursors.closeAll();
     for (const request of this.#inFlight.keys()) request.cancel?.();
     this.transactions.abandon();
   }
 
   #begin(reader: FrameReader): void {
-    try {
-      this.#transaction = undefined;
-      this.#consistency = undefined;
-      this.#number = undefined;
-      let kind = requestKind(reader.code);
-      if (kind === undefined) throw unknownCode(reader.code);
-      const remainingMs = reader.uint();
-      if (kind.code === RequestCode.ONCE) kind = this.#readOnce(reader);
-      this.#kind = kind;
-      this.#deadlineMs = this.#arrivedMs + remainingMs;
-      this.#checkAdmission(kind);
-      if (this.#reservation !== undefined) requireMemory(reader.wholeBytes, this.#parts.memory!);
-      this.#begun[kind.code]!++;
-      const handler = handlerOf(kind.code);
-      if (handler === undefined) throw secondHello();
-      handler(this, reader);
-    } catch (error) {
-      this.#parts.outbox.abort();
-      if (error instanceof AssertionFailure) throw error;
-      this.#refuse(reader.id, toKvsError(error, "none"));
-    }
+    this.#transaction = undefined;
+    this.#consistency = undefined;
+    this.#number = undefined;
+    let kind = requestKind(reader.code);
+    if (kind === undefined) throw unknownCode(reader.code);
+    const remainingMs = reader.uint();
+    if (kind.code === RequestCode.ONCE) kind = this.#readOnce(reader);
+    this.#kind = kind;
+    this.#deadlineMs = this.#arrivedMs + remainingMs;
+    this.#checkAdmission(kind);
+    this.#reservation?.requireFit(reader);
+    this.#begun[kind.code]!++;
+    const handler = handlerOf(kind.code);
+    if (handler === undefined) throw secondHello();
+    handler(this, reader);
   }
 
   /** ONCE isRepeated, session, sequence, floor, code, field … → as the request with this code. */

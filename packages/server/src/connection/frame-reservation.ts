@@ -1,4 +1,5 @@
 import { KvsError, type MemoryBudget } from "@kvs/env";
+import { type FrameReader } from "@kvs/protocol";
 
 /**
  * Request memory that a write needs at most, in multiples of its length: the frame, the rows, the batch, the command,
@@ -9,11 +10,6 @@ const COPIES = 5;
 /** The memory for a frame and its copies, up to the whole budget. */
 export function reservedBytesFor(frameBytes: number, { limitBytes }: MemoryBudget): number {
   return Math.min(COPIES * frameBytes, limitBytes);
-}
-
-/** @throws {KvsError} `MEMORY_LIMIT` for a request that could not even be executed alone. */
-export function requireMemory(requestBytes: number, memory: MemoryBudget): void {
-  if (COPIES * requestBytes > memory.limitBytes) throw tooLong(requestBytes, memory);
 }
 
 /** `MEMORY_LIMIT`: what is asked for takes more memory than all requests together may hold. */
@@ -68,6 +64,14 @@ export class FrameReservation {
     const missingBytes = this.missingBytes;
     if (this.#holders === 0) this.#memory.give(missingBytes);
     else this.#bytes += missingBytes;
+  }
+
+  /** @throws {KvsError} `MEMORY_LIMIT` if the reader's current request could not even be executed alone. */
+  requireFit(reader: FrameReader): void {
+    const bytesMax = this.#memory.limitBytes / COPIES;
+    if (this.#frameBytes <= bytesMax) return; // measuring the request would scan it
+    const { wholeBytes } = reader;
+    if (wholeBytes > bytesMax) throw tooLong(wholeBytes, this.#memory);
   }
 
   hold(): this {

@@ -56,6 +56,8 @@ export interface HandledRequest {
   enter(transaction: number): ClientTransaction;
   /** Allows the request to read stale data on a replica. */
   relax(consistency: ReadConsistency): void;
+  /** Continues with this request in the next turn. Later requests of the connection wait for it. */
+  pause(resume: () => void): void;
   /** Answers now. */
   answer<T>(value: T, writer: AnswerWriter<T>): void;
   /**
@@ -77,11 +79,24 @@ const NUMBER: AnswerWriter<number> = { fields: 1, write: (frame, value) => frame
 
 /** Any request of the table: its format says how it is read and answered. */
 function handleData(handled: HandledRequest, reader: FrameReader, format: RequestFormat): void {
-  const request = format.read(reader);
   if (format.answer.type === "batches") {
+    const request = format.read(reader);
     openCursor(handled, { itemsMax: reader.uint(), request, format: format.answer });
-    return;
-  }
+  } else if (format.readInSteps === undefined) execute(handled, format.read(reader), format);
+  else readStep(handled, format.readInSteps(reader), format);
+}
+
+function readStep(
+  handled: HandledRequest,
+  steps: Iterator<void, DataRequest>,
+  format: RequestFormat,
+): void {
+  const step = steps.next();
+  if (step.done === true) execute(handled, step.value, format);
+  else handled.pause(() => readStep(handled, steps, format));
+}
+
+function execute(handled: HandledRequest, request: DataRequest, format: RequestFormat): void {
   const { target, context } = handled;
   const writer = format.answer as AnswerWriter<unknown>;
   if (format.isLong === true) {
