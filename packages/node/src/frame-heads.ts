@@ -23,7 +23,7 @@ const FIRST_BYTES: number = 256 << 10;
  * 2. It unmasks long frames as they come. ws does that byte by byte in one turn: 80 ms of the processor for 64 MB. It
  *    skips a mask of zeros, which is what it finds here.
  * 3. It gathers the longest frames into one buffer as they come. ws copies them in one turn, 50 ms for 64 MB, unless it
- *    gets them in one piece.
+ *    gets them in one chunk.
  *
  * Source: RFC 6455, sections 5.2 to 5.4; `getData` and `consume` in lib/receiver.js of ws 8.
  */
@@ -36,7 +36,7 @@ export class FrameHeads {
   /** What the rest of the current frame is masked with, its next byte first; `undefined`: nothing, or ws sees to it. */
   #mask: Uint8Array | undefined;
   /** What has come of the current frame, if it is gathered. */
-  #gathered: Buffer | undefined;
+  #gathered: Buffer<ArrayBuffer> | undefined;
   #gatheredBytes = 0;
 
   /** @param longBytes Frames up to this length are not told of, and stay masked. */
@@ -56,7 +56,7 @@ export class FrameHeads {
    * @returns What ws is to read now.
    */
   read(chunk: Uint8Array, announce: (frameBytes: number) => void): Uint8Array[] {
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     let from = 0;
     for (let at = 0; at < chunk.length;) {
       if (this.#restBytes > 0) {
@@ -64,9 +64,9 @@ export class FrameHeads {
         if (this.#mask !== undefined) this.#mask = unmask(chunk, at, { passed, mask: this.#mask });
         this.#restBytes -= passed;
         if (this.#gathered !== undefined) {
-          if (from < at) pieces.push(chunk.subarray(from, at));
+          if (from < at) chunks.push(chunk.subarray(from, at));
           from = at + passed;
-          this.#gather(this.#gathered, chunk.subarray(at, from), pieces);
+          this.#gather(this.#gathered, chunk.subarray(at, from), chunks);
         }
         at += passed;
         continue;
@@ -75,8 +75,14 @@ export class FrameHeads {
       if (this.#headBytes < 2 || this.#headBytes < this.#headLength()) continue;
       this.#beginFrame(chunk, at, announce);
     }
-    if (from < chunk.length) pieces.push(from === 0 ? chunk : chunk.subarray(from));
-    return pieces;
+    if (from < chunk.length) chunks.push(from === 0 ? chunk : chunk.subarray(from));
+    return chunks;
+  }
+
+  /** Frees the memory of an unfinished frame at once. Call it after the last `read`. */
+  discard(): void {
+    this.#gathered?.buffer.transfer(0);
+    this.#gathered = undefined;
   }
 
   /** A head is whole, and ends at an offset. */
@@ -93,18 +99,18 @@ export class FrameHeads {
     if (isLong && !isFragment) announce(this.#restBytes);
   }
 
-  /** Adds bytes to the current frame, and the frame to `pieces` once it is whole. */
-  #gather(before: Buffer, bytes: Uint8Array, pieces: Uint8Array[]): void {
+  /** Adds bytes to the current frame, and the frame to `chunks` once it is whole. */
+  #gather(before: Buffer<ArrayBuffer>, bytes: Uint8Array, chunks: Uint8Array[]): void {
     const end = this.#gatheredBytes + bytes.length;
     const frame = end <= before.length ? before : Buffer.allocUnsafeSlow(end + this.#restBytes);
     if (frame !== before) before.copy(frame, 0, 0, this.#gatheredBytes);
     frame.set(bytes, this.#gatheredBytes);
     this.#gatheredBytes = end;
     this.#gathered = this.#restBytes > 0 ? frame : undefined;
-    if (this.#restBytes === 0) pieces.push(frame);
+    if (this.#restBytes === 0) chunks.push(frame);
   }
 
-  /** Puts zeros in the place of the mask, which ends at an offset. One that came in two pieces is left to ws. */
+  /** Puts zeros in the place of the mask, which ends at an offset. One that came in two chunks is left to ws. */
   #takeMask(chunk: Uint8Array, end: number): Uint8Array | undefined {
     if ((this.#head[1]! & MASKED) === 0 || end < MASK_BYTES) return undefined;
     const mask = Uint8Array.from(chunk.subarray(end - MASK_BYTES, end));

@@ -78,6 +78,7 @@ export class WsConnection implements Connection {
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #isClient: boolean;
+  readonly #heads = new FrameHeads(LONG_FRAME_BYTES);
   /** Bytes of long frames that were read since the socket last paused for them. */
   #sliceBytes = 0;
   #handlers: ConnectionHandlers | undefined;
@@ -126,6 +127,10 @@ export class WsConnection implements Connection {
   /** Resolves after `closed` was called. */
   get whenClosed(): Promise<void> {
     return this.#closed.promise;
+  }
+
+  get hasUnfinishedFrame(): boolean {
+    return this.#heads.isGathering;
   }
 
   get bufferedBytes(): number {
@@ -186,6 +191,12 @@ export class WsConnection implements Connection {
     }
   }
 
+  /** Frees the memory of a frame that never arrived in full. */
+  freeUnfinishedFrame(): void {
+    assert(this.#isGone, "no more bytes arrive");
+    this.#heads.discard();
+  }
+
   #cork(): void {
     if (this.#isCorked) return;
     this.#isCorked = true;
@@ -198,7 +209,7 @@ export class WsConnection implements Connection {
 
   /** Looks at what comes before ws does, and tells the receiver of long frames after ws has taken it. */
   #followHeads(isTold: boolean): void {
-    const heads = new FrameHeads(LONG_FRAME_BYTES);
+    const heads = this.#heads;
     const long: number[] = [];
     const found = (frameBytes: number): void => void long.push(frameBytes);
     const told = (): void => {
@@ -213,7 +224,7 @@ export class WsConnection implements Connection {
     const parse = parser.write.bind(parser);
     parser.write = (chunk) => {
       let wantsMore = true;
-      for (const piece of heads.read(chunk, found)) wantsMore = parse(piece) && wantsMore;
+      for (const bytes of heads.read(chunk, found)) wantsMore = parse(bytes) && wantsMore;
       if (!isTold) long.length = 0;
       if (heads.isGathering) this.#noteSlice(chunk.length);
       return wantsMore;

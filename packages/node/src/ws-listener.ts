@@ -11,6 +11,7 @@ import type * as http from "node:http";
 import * as https from "node:https";
 import { type AddressInfo, type Socket } from "node:net";
 import { type Duplex } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type WebSocket, WebSocketServer } from "ws";
 import { nodeHttp } from "./http-client.ts";
 import { headerMap, splitTarget } from "./http-message.ts";
@@ -103,6 +104,7 @@ class WsListener implements Listener {
   readonly #context: ListenerContext;
   readonly #webSockets: WebSocketServer;
   readonly #connections = new Set<WsConnection>();
+  #freed: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
   constructor(server: http.Server, options: ListenOptions, context: ListenerContext) {
@@ -177,9 +179,19 @@ class WsListener implements Listener {
       maxFirstFrameBytes: this.#options.maxFirstFrameBytes,
     });
     this.#connections.add(connection);
-    void connection.whenClosed.then(() => this.#connections.delete(connection));
+    void connection.whenClosed.then(() => this.#forget(connection));
     this.#options.connection(connection);
     assert(connection.isStarted, "a new connection is started before its handler returns");
+  }
+
+  /**
+   * Unfinished frames are freed one in each turn. The garbage collector would free all of them together, and the next
+   * allocation would wait for that: 50 ms for eight frames of 60 MB.
+   */
+  #forget(connection: WsConnection): void {
+    this.#connections.delete(connection);
+    if (!connection.hasUnfinishedFrame) return;
+    this.#freed = this.#freed.then(() => nextTurn()).then(() => connection.freeUnfinishedFrame());
   }
 }
 

@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { FrameHeads } from "../src/frame-heads.ts";
 
 /** A frame as a client sends it: masked, its length in as few bytes as it takes. */
@@ -94,4 +94,18 @@ test("the longest frames are passed on in one piece, and all bytes in their orde
     expect(Buffer.concat(pieces).equals(bytes)).toBe(true);
     expect(pieces.map(({ length }) => length).filter((length) => length > 1 << 20)).toEqual(long);
   }
+});
+
+test("discarding frees an unfinished frame, and leaves the one before it alone", () => {
+  const frame = frameOf(2 << 20);
+  const heads = new FrameHeads(1000);
+  const whole = heads.read(frame, () => undefined).at(-1)!;
+  using allocations = vi.spyOn(Buffer, "allocUnsafeSlow");
+  heads.read(frame.subarray(0, -1), () => undefined);
+  const unfinished = allocations.mock.results.at(-1)!.value as Buffer;
+  expect(unfinished.length).toBe(2 << 20);
+
+  heads.discard();
+
+  expect([whole.length, unfinished.length]).toEqual([2 << 20, 0]);
 });
