@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { spawnSync } from "node:child_process";
 import { enableCompileCache } from "node:module";
+import { availableParallelism } from "node:os";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -10,6 +11,12 @@ import { fileURLToPath } from "node:url";
  */
 const YOUNG_MEMORY_FLAG = "--max-semi-space-size";
 const YOUNG_MEMORY_MB = 16;
+/**
+ * V8 compiles and collects garbage in four threads, however few cores there are. On two cores they kept the main thread
+ * from running for up to 66 ms. So one core is left to it: "--v8-pool-size", nodejs.org/api/cli.html.
+ */
+const THREADS_FLAG = "--v8-pool-size";
+const THREADS_DEFAULT = 4;
 /**
  * In a control group smaller than this, long buffers that are freed have to go back to the system at once. glibc keeps
  * them, up to 32 MB each, unless the threshold is fixed when the process starts: M_MMAP_THRESHOLD in mallopt(3). After
@@ -41,12 +48,11 @@ await serve();
 function startAnewIfNeeded(): void {
   const { env, execArgv, execPath } = process;
   if (!canStartAnew()) return;
-  const given = [...execArgv, env["NODE_OPTIONS"]].join(" ").replaceAll("_", "-");
-  const lacksFlag = !given.includes(YOUNG_MEMORY_FLAG);
+  const missing = missingFlags();
   const lacksThreshold = isSmallGroup() && env["MALLOC_MMAP_THRESHOLD_"] === undefined;
-  if (!lacksFlag && !lacksThreshold) return;
+  if (missing.length === 0 && !lacksThreshold) return;
 
-  const flags = lacksFlag ? [`${YOUNG_MEMORY_FLAG}=${YOUNG_MEMORY_MB}`, ...execArgv] : execArgv;
+  const flags = [...missing, ...execArgv];
   const parameters = process.argv.slice(1);
   const variables: NodeJS.ProcessEnv = { ...env, [ANEW_VARIABLE]: String(process.pid) };
   if (lacksThreshold) variables["MALLOC_MMAP_THRESHOLD_"] = MMAP_THRESHOLD;
@@ -59,7 +65,17 @@ function startAnewIfNeeded(): void {
   }
 }
 
-/** Who started the process with a channel for messages, as process managers do, would lose that. */
+function missingFlags(): string[] {
+  const given = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ").replaceAll("_", "-");
+  const threads = Math.max(1, availableParallelism() - 1);
+  const flags: string[] = [];
+  if (!given.includes(YOUNG_MEMORY_FLAG)) flags.push(`${YOUNG_MEMORY_FLAG}=${YOUNG_MEMORY_MB}`);
+  if (!given.includes(THREADS_FLAG) && threads < THREADS_DEFAULT)
+    flags.push(`${THREADS_FLAG}=${threads}`);
+  return flags;
+}
+
+/** A parent with a channel for messages, such as a process manager, would lose that channel. */
 function canStartAnew(): boolean {
   const isAnew = process.env[ANEW_VARIABLE] === String(process.pid);
   return !isAnew && process.platform !== "win32" && process.send === undefined;

@@ -298,6 +298,24 @@ test("in a small container it starts anew once, also where the loader drops the 
   expect((await server.stop()).exitCode).toBe(0);
 });
 
+test.each([
+  { cores: 2, options: "", flags: "--max-semi-space-size=16 --v8-pool-size=1" },
+  { cores: 8, options: "", flags: "--max-semi-space-size=16" },
+  { cores: 2, options: "--v8-pool-size=3", flags: "--max-semi-space-size=16" },
+])("on $cores cores with the options $options it adds $flags", ({ cores, options, flags }) => {
+  const preload = join(folder, "cores.cjs");
+  writeFileSync(
+    preload,
+    `require("node:os").availableParallelism = () => ${cores};
+    process.on("exit", () => console.error(process.execArgv.join(" ")));`,
+  );
+  const env = { ...process.env, NODE_OPTIONS: `--require ${preload} ${options}` };
+
+  const { stderr } = spawnSync(process.execPath, [MAIN, "--version"], { encoding: "utf8", env });
+
+  expect(stderr.trim()).toBe(flags);
+});
+
 test("it starts where it cannot start anew: its Node.js was removed, or its system knows no such call", async () => {
   const node = join(folder, "node");
   try {

@@ -31,7 +31,7 @@ export interface ServerProcessOptions {
 const TEST_FLAGS = ["--port", "0", "--memory", "16MB", "--wal-segment-size", "1MB"];
 
 /** As main.ts wants it: without this the process starts anew. */
-const YOUNG_MEMORY = "--max-semi-space-size=16";
+const NODE_FLAGS = ["--max-semi-space-size=16", "--v8-pool-size=1"];
 
 /** A real server in a process of its own, for tests: started on a free port, stopped by a signal. */
 export class ServerProcess {
@@ -42,7 +42,7 @@ export class ServerProcess {
 
   private constructor(options: ServerProcessOptions) {
     const flags = [...TEST_FLAGS, "--log-format", "json", "--data-dir", options.dataDir];
-    const program = options.program ?? [YOUNG_MEMORY, mainFile()];
+    const program = options.program ?? [...NODE_FLAGS, mainFile()];
     const commandLine = [...program, ...flags, ...(options.flags ?? [])];
     const node = options.node ?? process.execPath;
     const [command, ...parameters] = [...(options.through ?? []), node, ...commandLine];

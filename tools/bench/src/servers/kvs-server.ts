@@ -1,5 +1,6 @@
 import { type ChildProcess } from "node:child_process";
 import { once } from "node:events";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { endChild, startChild } from "./child-process.ts";
@@ -8,8 +9,11 @@ import { type ProbeReading } from "./probe-reading.ts";
 const REPOSITORY = join(import.meta.dirname, "../../../..");
 const PROGRAM = join(REPOSITORY, "apps/server/src/main.ts");
 const PROBE = join(import.meta.dirname, "server-probe.ts");
-/** What `npm start` and the program's first line say. */
-const YOUNG_MEMORY = "--max-semi-space-size=16";
+/** What the server sets for itself, unless it is started with a channel for messages, as here. */
+const NODE_FLAGS = [
+  "--max-semi-space-size=16",
+  `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
+];
 /** A server that is not ready by then never will be: recovery of the largest suite takes seconds. */
 const READY_TIMEOUT_MS = 60_000;
 
@@ -31,7 +35,7 @@ export class KvsServer {
    */
   static async start(dataFolder: string, ...more: readonly string[]): Promise<KvsServer> {
     const parameters = ["--port", "0", "--data-dir", dataFolder, "--log-format", "json"];
-    const flags = [YOUNG_MEMORY, "--import", PROBE];
+    const flags = [...NODE_FLAGS, "--import", PROBE];
     const server = startChild(process.execPath, [...flags, PROGRAM, ...parameters, ...more], {
       stdio: ["ignore", "pipe", "inherit", "ipc"],
     });
