@@ -18,7 +18,7 @@ const ALIGNMENT = 8;
  */
 export class ByteSlabs {
   readonly #slabBytes: number;
-  #slab: Uint8Array | undefined;
+  #slab: ArrayBuffer | undefined;
   #used = 0;
 
   constructor(slabBytes: number = SLAB_BYTES) {
@@ -29,12 +29,12 @@ export class ByteSlabs {
   take(length: number): Uint8Array {
     if (length <= HEAP_BYTES_MAX || length > SHARED_BYTES_MAX) return new Uint8Array(length);
     if (this.#slab === undefined || this.#used + length > this.#slabBytes) {
-      this.#slab = new Uint8Array(this.#slabBytes);
+      this.#slab = new ArrayBuffer(Math.max(length, this.#slabBytes));
       this.#used = 0;
     }
     const at = this.#used;
     this.#used = (at + length + ALIGNMENT - 1) & -ALIGNMENT;
-    return this.#slab.subarray(at, at + length);
+    return new Uint8Array(this.#slab, at, length); // takes 0.6 of the time of `subarray`
   }
 
   /** A copy of the bytes [from, to). */

@@ -76,9 +76,15 @@ export class KeyRows {
     if (row?.length === SPACE_BYTES + key.length) row.set(key, SPACE_BYTES);
     else row = rowKey(space, key);
     const found = this.#rows.read(row);
-    this.#spareRow = found instanceof Promise || this.#isInTransaction ? undefined : row;
-    if (found instanceof Promise) return found.then((entry) => this.visible(entry));
+    if (found instanceof Promise) return this.#whenRead(found);
+    if (!this.#isInTransaction) this.#spareRow = row;
     return this.visible(found);
+  }
+
+  /** Kept out of `get`, where the closure would cost each call an allocation. */
+  #whenRead(reading: Promise<VersionedValue | undefined>): Promise<RawEntry | undefined> {
+    this.#spareRow = undefined; // the read still uses it
+    return reading.then((entry) => this.visible(entry));
   }
 
   /** As `get`, of a transaction that locks the key. */
