@@ -146,7 +146,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     kind: RequestKind,
     { fields, isNumbered }: { readonly fields: number; readonly isNumbered: boolean },
   ): FrameWriter {
-    this.#checkRoom();
+    this.#checkCapacity();
     const options = { id: this.#pending.takeId(), timeoutMs: this.#settings.timeoutMs };
     return lane.begin(kind, fields, { ...options, isNumbered });
   }
@@ -177,7 +177,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
   }
 
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
-    this.#checkRoom();
+    this.#checkCapacity();
     const { timeoutMs } = this.#settings;
     return this.#pinned.begin(channel, kind, { fields, id: this.#pending.takeId(), timeoutMs });
   }
@@ -234,9 +234,9 @@ export class Dispatcher implements RequestPath, ChannelPath {
   }
 
   /** @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
-  #checkRoom(): void {
+  #checkCapacity(): void {
     if (this.#closing !== undefined) throw clientClosed();
-    this.#pending.checkRoom();
+    this.#pending.checkCapacity();
   }
 
   /** Sends what is written at the end of the turn, or at once if it is much. */

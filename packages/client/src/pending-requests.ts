@@ -28,7 +28,7 @@ export class PendingRequests {
   }
 
   /** @throws {KvsError} `OVERLOADED`. */
-  checkRoom(): void {
+  checkCapacity(): void {
     const { requestsMax, bytesMax } = this.#settings;
     if (this.#requests.size < requestsMax && this.#bytes < bytesMax) return;
     throw tooMuchWaits(this.#requests.size, this.#bytes);

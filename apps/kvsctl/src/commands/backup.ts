@@ -25,8 +25,8 @@ export function backup(session: Session, file: string): Promise<void> {
   return withDatabase(session, async (database) => {
     const copy = countBytes(copyOf(database), process.stderr.isTTY && !output.isJson);
     if (file === "-") {
-      for await (const piece of copy) {
-        if (!process.stdout.write(piece)) await once(process.stdout, "drain");
+      for await (const chunk of copy) {
+        if (!process.stdout.write(chunk)) await once(process.stdout, "drain");
       }
       return;
     }
@@ -54,14 +54,14 @@ async function* copyOf(database: Database): AsyncGenerator<Uint8Array, void, und
 
 /** Shows a person how much there is already: nobody knows the end before it comes. */
 async function* countBytes(
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   isShown: boolean,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let [bytes, shownMs] = [0, -Infinity];
   try {
-    for await (const piece of pieces) {
-      bytes += piece.length;
-      yield piece;
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      yield chunk;
       const nowMs = performance.now();
       if (!isShown || nowMs - shownMs < UPDATE_MS) continue;
       shownMs = nowMs;

@@ -36,7 +36,7 @@ import {
 import { type Mutation, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { objectWith } from "./queries.ts";
-import { type DocumentSource } from "./query-run.ts";
+import { type DocumentSource } from "./query-execution.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
 import { decodeDocumentRow, keyOfRow, rowKey, rowRange, writeDocumentHead } from "./rows.ts";
 import { type SpaceList } from "./space-list.ts";

@@ -32,7 +32,7 @@ import { type Projection } from "../projection/parse-projection.ts";
 import { queryError } from "../query-error.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { type DocumentSource, QueryRun } from "./query-run.ts";
+import { type DocumentSource, QueryExecution } from "./query-execution.ts";
 
 type Queries = {
   readonly [T in Extract<DataRequest, QueryFields>["type"]]: (
@@ -45,13 +45,13 @@ type Queries = {
 /** Answers each request that has a query, from the documents of its collection. */
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
-    const run = new QueryRun(query, source, decodes);
-    return new FoundDocuments(run, run.found(), decodes);
+    const execution = new QueryExecution(query, source, decodes);
+    return new FoundDocuments(execution, execution.found(), decodes);
   },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");
-    const run = new QueryRun(query, source, false);
-    return new FoundDocuments(run, distinctValues(run, path, source.sortSpace), false);
+    const execution = new QueryExecution(query, source, false);
+    return new FoundDocuments(execution, distinctValues(execution, path, source.sortSpace), false);
   },
   count: ({ query }, source, { signal }) => countFound(query, source, signal),
 };
@@ -60,7 +60,7 @@ type Steps = AsyncGenerator<readonly StoredDocument[], void, undefined>;
 
 /** What a query finds, some at a time: as it is stored, and decoded only where it must be. */
 class FoundDocuments implements Batches<FoundDocument> {
-  readonly #run: QueryRun;
+  readonly #execution: QueryExecution;
   readonly #decodes: boolean;
   readonly #steps: Steps;
   /** Documents of the latest step, and how many of them were given out. */
@@ -69,8 +69,8 @@ class FoundDocuments implements Batches<FoundDocument> {
   #isClosed = false;
 
   /** @param decodes Whether the reader decodes them. */
-  constructor(run: QueryRun, steps: Steps, decodes: boolean) {
-    this.#run = run;
+  constructor(execution: QueryExecution, steps: Steps, decodes: boolean) {
+    this.#execution = execution;
     this.#steps = steps;
     this.#decodes = decodes;
   }
@@ -98,18 +98,20 @@ class FoundDocuments implements Batches<FoundDocument> {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#run.cancel();
+    this.#execution.cancel();
     this.#found = [];
     this.#used = 0;
     await this.#steps.return().catch(() => undefined); // a step under way reports its own failure
   }
 
   #project(document: StoredDocument): FoundDocument | Promise<FoundDocument> {
-    const { projection } = this.#run.plan;
+    const { projection } = this.#execution.plan;
     if (projection === undefined) return document;
     const { id, data } = document;
     if (!this.#decodes && data.length > SHORT_DOCUMENT_BYTES) {
-      return projectInTurns(projection, document, this.#run).then((bytes) => ({ data: bytes }));
+      return projectInTurns(projection, document, this.#execution).then((bytes) => ({
+        data: bytes,
+      }));
     }
     const whole = applyProjection(
       projection,
@@ -125,12 +127,12 @@ async function countFound(
   source: DocumentSource,
   signal: CancelSignal | undefined,
 ): Promise<number> {
-  const run = new QueryRun(query, source, false);
-  const cancel = (): void => run.cancel();
+  const execution = new QueryExecution(query, source, false);
+  const cancel = (): void => execution.cancel();
   if (signal?.aborted === true) cancel();
   signal?.addEventListener("abort", cancel);
   try {
-    return await run.count();
+    return await execution.count();
   } finally {
     signal?.removeEventListener("abort", cancel);
   }
@@ -141,9 +143,13 @@ async function countFound(
  * are sorted, on disk if need be, and equal neighbours are dropped. Most fields have few values: a small set keeps
  * their repetitions out of the sort.
  */
-async function* distinctValues(run: QueryRun, path: DocumentPath, space: SortSpace): Steps {
+async function* distinctValues(
+  execution: QueryExecution,
+  path: DocumentPath,
+  space: SortSpace,
+): Steps {
   const sort = [{ path, direction: 1 }] as const;
-  const sorter = new ExternalSorter({ sort, skip: 0, limit: Infinity, space, turns: run });
+  const sorter = new ExternalSorter({ sort, skip: 0, limit: Infinity, space, turns: execution });
   const names = new MemberNames(new Set(path.names.slice(0, 1)));
   const seen = new Set<DocumentValue>();
   let added = 0;
@@ -152,21 +158,21 @@ async function* distinctValues(run: QueryRun, path: DocumentPath, space: SortSpa
       if (seen.has(v)) continue;
       if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
       await sorter.add({ id, data: encodeDocument({ v }) }, [v]);
-      if (++added % PAUSE_MEMBERS === 0) await run.wait();
+      if (++added % PAUSE_MEMBERS === 0) await execution.wait();
     }
   };
   try {
-    for await (const documents of run.found()) {
+    for await (const documents of execution.found()) {
       for (const { id, data } of documents) {
         if (data.length <= SHORT_DOCUMENT_BYTES) {
           await add(id, decodeMembers(data, names, { _id: id }));
         } else {
-          const field = await fieldOf({ id, data }, names, run);
-          await run.withDecoded([field], async () =>
-            add(id, await decodeMembersInTurns(field, names, run, { _id: id })),
+          const field = await fieldOf({ id, data }, names, execution);
+          await execution.withDecoded([field], async () =>
+            add(id, await decodeMembersInTurns(field, names, execution, { _id: id })),
           );
         }
-        await run.wait();
+        await execution.wait();
       }
     }
     let last: DocumentValue | undefined;
@@ -176,7 +182,7 @@ async function* distinctValues(run: QueryRun, path: DocumentPath, space: SortSpa
         const { v } = decodeObjectInto(document.data, {});
         if (last === undefined || compareValues(last, v) !== 0) kept.push(document);
         last = v;
-        await run.wait();
+        await execution.wait();
       }
       yield kept;
     }
@@ -200,11 +206,11 @@ function isSmall(value: DocumentValue): boolean {
 async function fieldOf(
   { id, data }: StoredDocument,
   names: MemberNames,
-  run: QueryRun,
+  execution: QueryExecution,
 ): Promise<Uint8Array> {
   const walk = new MemberWalk(data, names);
   const empty = encodeDocument({});
-  if (!(await walk.findInTurns(run))) return empty;
+  if (!(await walk.findInTurns(execution))) return empty;
   const field = appendMembers(empty, 1, [data.subarray(walk.memberFrom, walk.to)]);
   if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return field;
   const message =
@@ -241,13 +247,13 @@ export function objectWith(head: DocumentObject, name: string, value: Uint8Array
 async function projectInTurns(
   projection: Projection,
   { id, data }: StoredDocument,
-  run: QueryRun,
+  execution: QueryExecution,
 ): Promise<Uint8Array> {
   const writer = new ByteWriter({ initialBytes: data.length });
   const walk = new MemberWalk(data);
   let count = 0;
-  for (let seen = 1; await walk.findInTurns(run); seen++) {
-    if (seen % PAUSE_MEMBERS === 0) await run.wait();
+  for (let seen = 1; await walk.findInTurns(execution); seen++) {
+    if (seen % PAUSE_MEMBERS === 0) await execution.wait();
     const name = walk.name();
     const rule = projection.members.get(name);
     if (rule === undefined || rule === "all") {
@@ -257,8 +263,8 @@ async function projectInTurns(
     } else {
       const value = data.subarray(walk.from, walk.to);
       // It counts twice: its projection may be as large.
-      count += await run.withDecoded([value, value], async () => {
-        const member = await decodeDocumentInTurns(value, { valuesMax: Infinity }, run);
+      count += await execution.withDecoded([value, value], async () => {
+        const member = await decodeDocumentInTurns(value, { valuesMax: Infinity }, execution);
         const part = applyProjection(projection, Object.fromEntries([[name, member]]));
         if (!Object.hasOwn(part, name)) return 0; // what it inherits, as "constructor", is no member
         encodeDocumentInto(name, writer);

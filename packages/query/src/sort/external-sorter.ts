@@ -128,7 +128,7 @@ export class ExternalSorter {
       this.#heldBytes -= last?.bytes ?? 0;
     }
     this.#heldBytes += bytes;
-    return this.#hasRoom() ? undefined : this.#spill();
+    return this.#reserveMemory() ? undefined : this.#spill();
   }
 
   /**
@@ -185,7 +185,7 @@ export class ExternalSorter {
     return { ...document, data: this.#slabs.copy(document.data, 0, document.data.length) };
   }
 
-  #hasRoom(): boolean {
+  #reserveMemory(): boolean {
     const neededBytes = this.#heldBytes - this.#takenBytes;
     if (neededBytes <= 0) return true;
     if (this.#takenBytes + neededBytes > this.#shareBytes) return false;

@@ -11,7 +11,7 @@ import {
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { QUERIES } from "../../src/database/queries.ts";
-import { type DocumentSource } from "../../src/database/query-run.ts";
+import { type DocumentSource } from "../../src/database/query-execution.ts";
 import { type StoredDocument } from "../../src/sort/sorted-runs.ts";
 import { collect, sortSpace } from "./fixture.ts";
 

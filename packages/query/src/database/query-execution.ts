@@ -54,7 +54,7 @@ export interface Match {
  * 1. A query that was given up ends at its next pause, `CANCELED`: some milliseconds later.
  * 2. What it holds is given back when its generator ends, however that is.
  */
-export class QueryRun implements Turns {
+export class QueryExecution implements Turns {
   /** A query that came encoded is planned when it begins. */
   #plan: QueryPlan | Encoded;
   readonly #source: DocumentSource;
@@ -162,8 +162,8 @@ export class QueryRun implements Turns {
       for await (const matches of this.#matching()) {
         for (const { document, members, isWhole, key } of matches) {
           const held = isWhole ? { ...document, whole: members } : document;
-          const room = sorter.add(held, key ?? sortKeyOf(members, sort));
-          if (room !== undefined) await room;
+          const spilled = sorter.add(held, key ?? sortKeyOf(members, sort));
+          if (spilled !== undefined) await spilled;
         }
       }
       yield* sorter.sorted();
