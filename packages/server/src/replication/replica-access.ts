@@ -169,12 +169,6 @@ export class ReplicaAccess {
     );
   }
 
-  /** A transaction begins: it sees all that was acknowledged before. @throws {KvsError} as `confirm`. */
-  async confirmBegin(): Promise<void> {
-    this.leadership.require();
-    await this.confirm();
-  }
-
   /**
    * Prepares for shutdown. A follower sends waiting reads to other nodes, because the entries that they wait for may
    * never arrive here.

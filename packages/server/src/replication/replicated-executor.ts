@@ -55,8 +55,12 @@ export class ReplicatedExecutor implements DatabaseExecutor {
 
   /** Reads of the transaction see all that was acknowledged before this was called. */
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
-    await this.#replica.confirmBegin();
-    return this.#replica.write(() => this.#local().begin(options), UNPROVEN);
+    const replica = this.#replica;
+    replica.leadership.require();
+    return replica.read(undefined, () => {
+      replica.leadership.require(); // a follower is confirmed, too
+      return this.#local().begin(options);
+    });
   }
 
   #answer(request: DataRequest, context: RequestContext): unknown {

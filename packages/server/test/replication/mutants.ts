@@ -137,8 +137,8 @@ export const mutants = [
     id: "server.begin-without-proof",
     breaks: "a transaction begins without proof that the node still leads",
     file: "packages/server/src/replication/replicated-executor.ts",
-    find: "await this.#replica.confirmBegin();",
-    replace: "this.#replica.leadership.require();\n    return this.#local().begin(options);",
+    find: "return replica.read(undefined, () => {",
+    replace: "return Promise.resolve().then(() => {",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
         "a leader that is cut off answers nothing",

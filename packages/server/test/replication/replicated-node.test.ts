@@ -1,5 +1,5 @@
 import { isKvsError } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { withNodes } from "./cluster-world.ts";
 
 test("what the leader answered is read on every node at once", async () => {
@@ -282,5 +282,17 @@ test("by a lease a leader reads without the others, and no longer than they wait
     await until(() => late.has("new"));
 
     expect(late.has("old")).toBe(false);
+  });
+});
+
+test("a transaction begins after one round of confirmation", async () => {
+  await withNodes({}, async ({ app, leader, node }) => {
+    const first = await leader();
+    const database = await app(first);
+    const readIndex = vi.spyOn(node(first).raft, "readIndex");
+
+    await database.begin();
+
+    expect(readIndex).toHaveBeenCalledOnce();
   });
 });
