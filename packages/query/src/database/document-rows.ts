@@ -16,6 +16,7 @@ import {
   takeMember,
   takeMemberInTurns,
 } from "@kvs/codec";
+import { describeValue } from "@kvs/env";
 import {
   BATCH_OPERATIONS_MAX,
   Encoded,
@@ -489,7 +490,8 @@ function withoutId(document: object, id: string): DocumentObject {
 
 function checkSameId(given: unknown, id: string): void {
   if (given === undefined || given === id) return;
-  const message = `the document has the _id ${JSON.stringify(given)}, not ${JSON.stringify(id)}`;
+  const shown = isDocumentId(given) ? JSON.stringify(given) : describeValue(given);
+  const message = `the document has the _id ${shown}, not ${JSON.stringify(id)}`;
   throw protocolError("QUERY_BAD_ID", message);
 }
 
@@ -514,10 +516,17 @@ function requireObject(bytes: Uint8Array): void {
 
 /** What `checkReplacement` looks at: the names that begin with $, and one other if there is any. */
 class Outline {
-  readonly #names: Record<string, number> = {};
+  #names: Record<string, number> = {};
 
   add(name: string): void {
     this.#names[name.startsWith("$") ? name : "data"] = 0;
+  }
+
+  /** Refuses the operators so far, and keeps only what `check` needs: an object with a million names takes a long turn. */
+  shrink(): void {
+    checkReplacement({ ...this.#names, data: 0 });
+    const [first] = Object.keys(this.#names);
+    this.#names = { ["data" in this.#names ? "data" : first!]: 0 };
   }
 
   check(): void {
@@ -536,7 +545,10 @@ async function checkReplacementInTurns(bytes: Uint8Array, turns: Turns): Promise
   const outline = new Outline();
   const walk = new MemberWalk(bytes);
   for (let seen = 1; await walk.findInTurns(turns); seen++) {
-    if (seen % 4096 === 0) await turns.wait();
+    if (seen % 1024 === 0) {
+      outline.shrink();
+      await turns.wait();
+    }
     outline.add(walk.name());
   }
   outline.check();

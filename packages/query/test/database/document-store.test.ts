@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { encodeDocument } from "@kvs/codec";
 import { type Clock } from "@kvs/env";
+import { Encoded, hostedExecutor } from "@kvs/protocol";
 import { openDatabase } from "../../src/index.ts";
 import { SMALL, codeIs, newStorage, withDatabase } from "./fixture.ts";
 
@@ -183,3 +184,31 @@ test("documents whose insertion nobody waits for stay what they are", async () =
     expect(await things.find().toArray()).toEqual(documents);
   });
 });
+
+test("operators are found among thousands of names of an encoded replacement", () =>
+  withDatabase(newStorage(), async (database) => {
+    const many = Object.fromEntries(Array.from({ length: 4000 }, (_, at) => [`$name${at}`, 1]));
+    const update = async (document: Record<string, number>): Promise<boolean> => {
+      const replacement = new Encoded(encodeDocument(document));
+      return hostedExecutor(database).execute(
+        { type: "update", collection: "c", id: "a", replacement },
+        {},
+      );
+    };
+
+    await expect(update(many)).rejects.toThrow('"$name0"');
+    await expect(update({ a: 1, $set: 1, ...many })).rejects.toThrow('"$set"');
+    expect([await update({ $a: 1, a: 1, ...many }), await update({ ...many, a: 1 })]).toEqual([
+      false,
+      false,
+    ]);
+  }));
+
+test("a replacement whose _id is a bigint or bytes is refused in a short message", () =>
+  withDatabase(newStorage(), async (database) => {
+    for (const _id of [2n ** 60n, new Uint8Array(10_000)]) {
+      await expect(database.collection("c").update("a", { _id })).rejects.toThrow(
+        /^QUERY_BAD_ID.{1,200}$/,
+      );
+    }
+  }));
