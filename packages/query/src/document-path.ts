@@ -120,6 +120,33 @@ export function valuesAt(
   return values;
 }
 
+/** Elements of shorter arrays are copied: that costs less than a list for each. */
+const COPIED_ELEMENTS_MAX = 16;
+
+/** The values that `compilePath` asks about, in its order. A long array at the end of the path is one of the lists. */
+export function reachedLists(
+  document: DocumentObject,
+  path: DocumentPath,
+  leafArrays: LeafArrays,
+): readonly (readonly (DocumentValue | undefined)[])[] {
+  let last: (DocumentValue | undefined)[] = [];
+  const lists: (readonly (DocumentValue | undefined)[])[] = [last];
+  const add: ValueQuestion = (value) => {
+    last.push(value);
+    return false;
+  };
+  const addLeaf: ValueQuestion = (value) => {
+    if (leafArrays === "whole" || !isArray(value)) return add(value);
+    if (value.length <= COPIED_ELEMENTS_MAX) return isFoundInElements(value, add);
+    last = [value];
+    lists.push(value, last);
+    return false;
+  };
+  if (path.names.length === 1) addLeaf(readMember(document, path.text));
+  else new PathSearch(path, add, addLeaf).isFoundInObject(document, 0);
+  return lists;
+}
+
 /** An object's own member, or `undefined`: what it inherits does not count. */
 export function readMember(object: DocumentObject, name: string): DocumentValue | undefined {
   return isInheritedName(name) && !Object.hasOwn(object, name) ? undefined : object[name];

@@ -1,5 +1,4 @@
 import {
-  ByteWriter,
   type DocumentObject,
   type DocumentValue,
   MemberNames,
@@ -7,12 +6,10 @@ import {
   SHORT_DOCUMENT_BYTES,
   appendMembers,
   compareValues,
-  decodeDocumentInTurns,
   decodeMembers,
   decodeMembersInTurns,
   decodeObjectInto,
   encodeDocument,
-  encodeDocumentInto,
 } from "@kvs/codec";
 import { type CancelSignal } from "@kvs/env";
 import {
@@ -28,7 +25,7 @@ import {
 import { type DocumentPath, indexOfName, parsePath, readMember } from "../document-path.ts";
 import { isArray, isObject } from "../filter/value-kind.ts";
 import { applyProjection } from "../projection/apply-projection.ts";
-import { type Projection } from "../projection/parse-projection.ts";
+import { projectInTurns } from "../projection/project-in-turns.ts";
 import { queryError } from "../query-error.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -158,7 +155,7 @@ async function* distinctValues(
       if (seen.has(v)) continue;
       if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
       await sorter.add({ id, data: encodeDocument({ v }) }, [v]);
-      if (++added % PAUSE_MEMBERS === 0) await execution.wait();
+      if (++added % PAUSE_VALUES === 0) await execution.wait();
     }
   };
   try {
@@ -243,39 +240,5 @@ export function objectWith(head: DocumentObject, name: string, value: Uint8Array
   return appendMembers(encodeDocument(head), 1, [encodeDocument(name), value]);
 }
 
-/** Applies a projection member by member: those that it gives as a whole are copied, and no other is decoded. */
-async function projectInTurns(
-  projection: Projection,
-  { id, data }: StoredDocument,
-  execution: QueryExecution,
-): Promise<Uint8Array> {
-  const writer = new ByteWriter({ initialBytes: data.length });
-  const walk = new MemberWalk(data);
-  let count = 0;
-  for (let seen = 1; await walk.findInTurns(execution); seen++) {
-    if (seen % PAUSE_MEMBERS === 0) await execution.wait();
-    const name = walk.name();
-    const rule = projection.members.get(name);
-    if (rule === undefined || rule === "all") {
-      if ((rule === "all") !== (projection.type === "include")) continue;
-      writer.bytes(data.subarray(walk.memberFrom, walk.to));
-      count++;
-    } else {
-      const value = data.subarray(walk.from, walk.to);
-      // It counts twice: its projection may be as large.
-      count += await execution.withDecoded([value, value], async () => {
-        const member = await decodeDocumentInTurns(value, { valuesMax: Infinity }, execution);
-        const part = applyProjection(projection, Object.fromEntries([[name, member]]));
-        if (!Object.hasOwn(part, name)) return 0; // what it inherits, as "constructor", is no member
-        encodeDocumentInto(name, writer);
-        encodeDocumentInto(part[name]!, writer);
-        return 1;
-      });
-    }
-  }
-  const head = encodeDocument(applyProjection(projection, { _id: id }));
-  return appendMembers(head, count, [writer.view()]);
-}
-
-/** Members copied between two looks at the clock. */
-const PAUSE_MEMBERS = 2048;
+/** Values sorted between two looks at the clock. */
+const PAUSE_VALUES = 2048;

@@ -10,7 +10,7 @@ import {
   decodeObjectInto,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { KvsError, type TurnBudget, assert, unreachable } from "@kvs/env";
+import { KvsError, type TurnBudget, assert } from "@kvs/env";
 import {
   Encoded,
   FIND_QUERY,
@@ -22,6 +22,7 @@ import { parsePath } from "../document-path.ts";
 import { type UnindexedFilter, compileUnindexed } from "../filter/compile-filter.ts";
 import { type FilterNode } from "../filter/filter-node.ts";
 import { parseFilterDeferring } from "../filter/parse-filter.ts";
+import { AT_ONCE_WORK_MAX, PAUSE_WORK, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { type Projection, parseProjection } from "../projection/parse-projection.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
 import { type SortKey, sortKeyOf } from "../sort/sort-key.ts";
@@ -59,6 +60,7 @@ export class QueryExecution implements Turns {
   #plan: QueryPlan | Encoded;
   readonly #source: DocumentSource;
   readonly #decodesMatches: boolean;
+  #sliced: SlicedFilter | undefined;
   #isCanceled = false;
   #isSorting = false;
   /** Work since the latest pause. */
@@ -195,11 +197,12 @@ export class QueryExecution implements Turns {
     const found: Match[] = [];
     for (const document of documents) {
       const { data } = document;
-      const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+      const work = bytesOf(document) * testCost;
+      const isShort = data.length <= SHORT_DOCUMENT_BYTES && work <= AT_ONCE_WORK_MAX;
       const match = isShort ? this.#testShort(document) : await this.#testLong(document);
       if (match !== undefined) found.push(match);
       if (names.count > 0) this.#note(match !== undefined);
-      this.#unpaused += data.length + testCost;
+      this.#unpaused += data.length + work;
       if (this.#unpaused >= PAUSE_WORK) await this.wait();
     }
     return found;
@@ -227,7 +230,7 @@ export class QueryExecution implements Turns {
   }
 
   async #testInTurns(document: StoredDocument): Promise<Match | undefined> {
-    const { matches, names, sort } = this.plan;
+    const { names, sort } = this.plan;
     const { id, data } = document;
     const values: Uint8Array[] = [];
     const walk = new MemberWalk(data, names);
@@ -241,10 +244,17 @@ export class QueryExecution implements Turns {
     }
     return this.withDecoded(values, async () => {
       const members = await decodeMembersInTurns(data, names, this, { _id: id });
-      if (!matches(members)) return undefined;
+      if (!(await this.#matches(members, bytesOf(document)))) return undefined;
       const key = this.#isSorting ? sortKeyOf(members, sort) : undefined;
       return { document, members: {}, isWhole: false, key };
     });
+  }
+
+  #matches(members: DocumentObject, bytes: number): boolean | Promise<boolean> {
+    const { filter, matches, testCost } = this.plan;
+    if (bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
+    this.#sliced ??= new SlicedFilter(this);
+    return this.#sliced.matches(filter, members, bytes);
   }
 
   /** Runs `body`, which decodes these values, once there is memory for them. @throws {KvsError} `MEMORY_LIMIT`. */
@@ -277,9 +287,6 @@ export class QueryExecution implements Turns {
   }
 }
 
-/** Bytes of documents between two looks at the clock, and what a condition costs beside one. */
-const PAUSE_WORK: number = 64 << 10;
-const TEST_WORK = 100;
 /** What a long document takes while it is tested, in its own length: a walk holds it twice, and leaves as much garbage. */
 const DOCUMENT_COPIES = 4;
 /** Encoded bytes of documents that a sort holds decoded: some 40 MB of memory. */
@@ -288,6 +295,7 @@ const WHOLE_BYTES_MAX: number = 4 << 20;
 export interface QueryPlan extends UnindexedFilter {
   /** Members that filter and sort look at, without `_id`. */
   readonly names: MemberNames;
+  readonly filter: FilterNode;
   readonly testCost: number;
   /** The only `_id` that can match, if the filter names one. */
   readonly id: string | undefined;
@@ -303,14 +311,15 @@ function planOf(query: FindQuery): QueryPlan {
   const parsed = parseFilterDeferring(filter ?? {});
   const order = parseSort(sort ?? {});
   const names = new Set(order.map(({ path }) => path.names[0]!));
-  const tests = addNames(parsed, names);
+  addNames(parsed, names);
   names.delete("_id");
   const { matches, lists } = compileUnindexed(parsed);
   return {
     matches,
     lists,
     names: new MemberNames(names),
-    testCost: lists.reduce((sum, list) => sum + list.expressionCount, tests) * TEST_WORK,
+    filter: parsed,
+    testCost: costOf(parsed),
     id: idIn(filter ?? {}),
     sort: isStoredOrder(order) ? [] : order,
     skip: countOf("skip", skip, 0),
@@ -319,23 +328,15 @@ function planOf(query: FindQuery): QueryPlan {
   };
 }
 
-/** Adds the names of the members that a filter looks at. Returns how many tests it has. */
-function addNames(node: FilterNode, names: Set<string>): number {
-  switch (node.type) {
-    case "and":
-    case "or":
-    case "nor":
-      return node.filters.reduce((tests, filter) => tests + addNames(filter, names), 0);
-    case "not":
-      return addNames(node.filter, names);
-    case "field":
-      names.add(parsePath(node.path).names[0]!);
-      return 1;
-    case "element":
-      return 1;
-    default:
-      return unreachable(node, "kind of filter");
-  }
+/** Adds the names of the members that a filter looks at. */
+function addNames(node: FilterNode, names: Set<string>): void {
+  if (node.type === "field") names.add(parsePath(node.path).names[0]!);
+  else if (node.type === "not") addNames(node.filter, names);
+  else if (node.type !== "element") for (const filter of node.filters) addNames(filter, names);
+}
+
+function bytesOf({ id, data }: StoredDocument): number {
+  return id.length + data.length;
 }
 
 /** Ids are different, and documents are walked in their order: whatever follows decides nothing. */

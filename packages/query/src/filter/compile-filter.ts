@@ -2,6 +2,7 @@ import { type DocumentObject, type DocumentValue } from "@kvs/codec";
 import { AssertionFailure, unreachable } from "@kvs/env";
 import {
   type DocumentQuestion,
+  type LeafArrays,
   type ValueQuestion,
   compilePath,
   parsePath,
@@ -53,7 +54,11 @@ function compileNode(node: FilterNode, lists: Membership[]): DocumentQuestion {
     case "not":
       return not(compileNode(node.filter, lists));
     case "field":
-      return compileField(node.path, node.test, lists);
+      return compilePath(
+        parsePath(node.path),
+        compileTest(node.test, lists),
+        leafArraysOf(node.test),
+      );
     case "element":
       throw new AssertionFailure("a test of elements stands within an elemMatch of values");
     default:
@@ -61,12 +66,11 @@ function compileNode(node: FilterNode, lists: Membership[]): DocumentQuestion {
   }
 }
 
-function compileField(path: string, test: ValueTest, lists: Membership[]): DocumentQuestion {
-  const isOfArrays = test.type === "size" || test.type === "elemMatch";
-  return compilePath(parsePath(path), compileTest(test, lists), isOfArrays ? "whole" : "elements");
+export function leafArraysOf({ type }: ValueTest): LeafArrays {
+  return type === "size" || type === "elemMatch" ? "whole" : "elements";
 }
 
-function compileTest(test: ValueTest, lists: Membership[]): ValueQuestion {
+export function compileTest(test: ValueTest, lists: Membership[]): ValueQuestion {
   switch (test.type) {
     case "compare":
       return compileComparison(test);
@@ -129,7 +133,7 @@ function elemMatchDocuments(question: DocumentQuestion): ValueQuestion {
 }
 
 /** An array within an array is a document to `$elemMatch`, its positions the names. */
-function asDocument(array: readonly DocumentValue[]): DocumentObject {
+export function asDocument(array: readonly DocumentValue[]): DocumentObject {
   const document: MutableObject = {};
   for (const [position, element] of array.entries()) document[position] = element;
   return document;

@@ -23,10 +23,6 @@ export class Membership {
     this.#test = test;
   }
 
-  get expressionCount(): number {
-    return this.#test.expressions.length;
-  }
-
   readonly has: ValueQuestion = (value) => {
     if (value === undefined) return this.#scalars.has(null);
     if (typeof value === "object" && value !== null) return isAmong(this.#others, value);

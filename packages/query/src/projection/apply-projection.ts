@@ -49,7 +49,7 @@ function project(
 }
 
 /** The part of a value beneath which the projection names members, or `undefined` for none of it. */
-function projectValue(
+export function projectValue(
   value: DocumentValue,
   tree: ProjectionTree,
   isInclusion: boolean,

@@ -138,3 +138,28 @@ test("the last of many regular expressions is checked though no document is test
       );
     }
   }));
+
+test.each([
+  ["many texts", 1, { name: /x/ }],
+  ["$elemMatch", 1, { name: { $elemMatch: { $regex: "x" } } }],
+  ["many expressions", 200, { name: { $in: [...EXPRESSIONS, ...EXPRESSIONS] } }],
+  ["many documents", 200, { name: /x/ }],
+])("regular expressions are tried on a few texts at a time: %s", (_, count, filter) =>
+  withDatabase(newStorage(), async (database) => {
+    const things = database.collection("things");
+    const name = Array.from({ length: 200 / count }, () => "a".repeat(100));
+    await things.insertMany(Array.from({ length: count }, () => ({ name })));
+    onTestFinished(() => void vi.restoreAllMocks());
+    const tried = vi.spyOn(RE2JS.prototype, "test");
+    let most = 0;
+    vi.spyOn(TurnBudget.prototype, "wait").mockImplementation(() => {
+      most = Math.max(most, tried.mock.calls.length);
+      tried.mockClear();
+      return undefined;
+    });
+
+    expect(await things.count(filter)).toBe(0);
+
+    expect(Math.max(most, tried.mock.calls.length)).toBeLessThan(10);
+  }),
+);

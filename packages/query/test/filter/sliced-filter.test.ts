@@ -1,0 +1,46 @@
+import * as fc from "fast-check";
+import { expect, test, vi } from "vitest";
+import { SlicedFilter } from "../../src/filter/sliced-filter.ts";
+import { compileFilter, parseFilter } from "../../src/index.ts";
+import { document, filter } from "../arbitrary.ts";
+
+test("a sliced filter agrees with the compiled one", async () => {
+  await fc.assert(
+    fc.asyncProperty(filter, fc.array(document), async (query, documents) => {
+      const node = parseFilter(query);
+      const [matches, sliced] = [compileFilter(node), new SlicedFilter({ wait: () => undefined })];
+      for (const each of documents) {
+        expect(await sliced.matches(node, each)).toBe(matches(each));
+        expect(await sliced.matches(node, each, 1000)).toBe(matches(each));
+      }
+    }),
+    { numRuns: 600 },
+  );
+});
+
+test.each([
+  [{ "a.b": 19_999 }, true],
+  [{ "a.b": { $type: "array" } }, true],
+  [{ "a.b": null }, true],
+  [{ "a.b": -1 }, false],
+  [{ "a.0.b": { $elemMatch: { $lt: 0 } } }, false],
+])("a long array is tested with pauses: %j", async (query, expected) => {
+  const long = { a: [{ b: Array.from({ length: 20_000 }, (_, at) => at) }, {}] };
+  const wait = vi.fn<() => undefined>();
+
+  expect(await new SlicedFilter({ wait }).matches(parseFilter(query), long)).toBe(expected);
+
+  expect(wait.mock.calls.length).toBeGreaterThan(3);
+});
+
+test.each([
+  [[5, { b: "x" }], { b: /x/ }, true],
+  [[["y", "x"]], { 1: /x/ }, true],
+  [["x", 5], { b: { $not: /x/ } }, false],
+  [["y", "x"], { $regex: "x" }, true],
+  [[["x"]], { $regex: "x" }, false],
+])("a costly $elemMatch looks at the same elements: %j", async (a, $elemMatch, expected) => {
+  const sliced = new SlicedFilter({ wait: () => undefined });
+
+  expect(await sliced.matches(parseFilter({ a: { $elemMatch } }), { a })).toBe(expected);
+});
