@@ -1,13 +1,15 @@
+import { connect } from "@kvs/client";
 import { type Environment, type KeyProvider, isKvsError } from "@kvs/env";
 import { fileKeyProvider, variableKeyProvider } from "@kvs/node";
+import { CLUSTER_VERSION, type Invitation, type JoinRequest, protocolError } from "@kvs/protocol";
 import {
   type ClusterOptions,
   type JoinOptions,
   ReplicatedNode,
   type ReplicatedNodeOptions,
+  addressOf,
   parseClusterNodes,
 } from "@kvs/server";
-import { askToJoin } from "./ask-to-join.ts";
 import { findMembers } from "./find-members.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 
@@ -110,4 +112,35 @@ function encryptionOf({ keyFile, keyVariable }: ServerConfig): {
   if (keyFile !== "") return { encryption: { provider: fileKeyProvider(keyFile) } };
   if (keyVariable === "") return {};
   return { encryption: { provider: variableKeyProvider(keyVariable) } };
+}
+
+/** Time for the cluster to have a leader that takes the node in. */
+const JOIN_TIMEOUT_MS = 30_000;
+
+/**
+ * Asks the members of a cluster to take this node in.
+ *
+ * @param identity The attempt is kept by the node: asked again with it, the cluster answers alike.
+ * @throws {KvsError} `CONNECTION_FAILED`, and as `Cluster.joinCluster`.
+ */
+async function askToJoin(
+  config: ServerConfig,
+  seeds: readonly string[],
+  identity: Pick<JoinRequest, "attempt" | "newestFormat">,
+): Promise<Invitation> {
+  const { joinToken: token, host, port, nodeId, nodeAddress } = config;
+  if (token === "") {
+    const message = "a new node needs a token; make one with: kvsctl cluster add";
+    throw protocolError("BAD_JOIN_TOKEN", `${message}, and say --join-token TOKEN`);
+  }
+  if (port === 0 && nodeAddress === "") {
+    throw protocolError("BAD_OPTION", "a node that joins has a port that others know: say --port");
+  }
+  const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
+  await using database = await connect(`kvs://${seeds.join()}/default`, {
+    timeoutMs: JOIN_TIMEOUT_MS,
+    name: "kvs-server",
+  });
+  const request = { ...identity, token, name: nodeId, address, version: CLUSTER_VERSION };
+  return database.cluster().joinCluster(request);
 }

@@ -1,10 +1,11 @@
 import { randomBytes } from "node:crypto";
+import type { Environment } from "@kvs/env";
 import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node";
 import { findStoppedNode } from "@kvs/server";
-import { Store, listKeys } from "@kvs/txn";
+import { type KeyRing, Store, listKeys } from "@kvs/txn";
+import { checkWal } from "@kvs/wal";
 import { CommandFailure, type Session, callersPath } from "../session.ts";
 import { type OfflineFlags, encryptionOf, logKeysOf, providerOf } from "./encryption.ts";
-import { LogKeys } from "./log-keys.ts";
 import { requireData, stoppedData } from "./stopped-data.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
@@ -76,5 +77,31 @@ async function withKeys(
     await body(store, ring && new LogKeys(environment, data.log!.path, ring));
   } finally {
     await store.close();
+  }
+}
+
+/** The keys of a stopped node's part of the cluster's log. */
+class LogKeys {
+  readonly ring: KeyRing;
+  readonly #environment: Environment;
+  readonly #path: string;
+
+  constructor(environment: Environment, path: string, ring: KeyRing) {
+    this.#environment = environment;
+    this.#path = path;
+    this.ring = ring;
+  }
+
+  /**
+   * Makes a fresh key for entries to come. Old entries keep theirs until the cluster has cut them; keys that
+   * none needs any more are destroyed here.
+   */
+  async rotate(): Promise<void> {
+    const { ring } = this;
+    const { segments, damage } = await checkWal(this.#environment, this.#path);
+    const used = new Set(segments.flatMap(({ keyIds }) => keyIds));
+    await ring.addKey();
+    if (damage !== undefined) return; // nobody knows what its keys may be needed for
+    await ring.destroy(ring.idsIn("retired").filter((id) => !used.has(id)));
   }
 }
