@@ -158,3 +158,10 @@ test("whoever saves an image on a full disk may try again, wherever it failed", 
     expect(await gatherSnapshot(chunksOf(await draft.save(point)))).toEqual(text(stateAt(7)));
   }
 });
+
+test("a snapshot is gathered whole from chunks that share one Buffer", async () => {
+  const shared = Buffer.alloc(1);
+  const chunks = [1, 2].values().map((byte) => shared.fill(byte));
+
+  expect([...(await gatherSnapshot(chunks))]).toEqual([1, 2]);
+});

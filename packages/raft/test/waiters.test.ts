@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 
 import { type EntryBatch, packPayloads } from "../src/core/entry.ts";
 import { EntryMemory } from "../src/driver/entry-memory.ts";
-import { Proposals } from "../src/driver/waiters.ts";
+import { Proposals, Waiters } from "../src/driver/waiters.ts";
+import { Stage } from "./stage.ts";
 
 function bytes(count: number): Uint8Array[] {
   return Array.from({ length: count }, () => new Uint8Array(1));
@@ -128,4 +129,17 @@ test("when a bug stops the replica as it appends, proposals are rejected and the
   expect(memory.bytes).toBe(0);
   const rejected = { status: "rejected", reason: "stopped" };
   expect(await Promise.allSettled(waiting)).toEqual([rejected, rejected, rejected]);
+});
+
+test("a change of members that a snapshot skipped has an unknown outcome", async () => {
+  const stage = new Stage("nodes=3");
+  stage.elect(1);
+  const waiters = new Waiters(new Watched(), stage.core(1));
+  const { promise, resolve, reject } = Promise.withResolvers();
+  waiters.change({ operations: [{ type: "remove", node: 3 }], options: {} }, resolve, reject);
+
+  waiters.replaced(5);
+  waiters.applied([entries(2, 6, 1)], 6);
+
+  await expect(promise).rejects.toMatchObject({ code: "RAFT_UNDECIDED", outcome: "unknown" });
 });

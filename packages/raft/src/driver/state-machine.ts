@@ -60,6 +60,6 @@ export type SnapshotStream = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 /** A snapshot as one chunk of memory: for states that are small. */
 export async function gatherSnapshot(snapshot: SnapshotStream): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of snapshot) chunks.push(chunk.slice());
+  for await (const chunk of snapshot) chunks.push(new Uint8Array(chunk)); // `slice` of a Buffer does not copy
   return concatBytes(chunks);
 }

@@ -144,6 +144,7 @@ export class Waiters {
   /** A snapshot took the place of the entries up to `index`. */
   replaced(index: LogIndex): void {
     this.#proposals.skipped(index);
+    this.#changes.giveUp("a snapshot of the state arrived");
     this.#reads.applied(this.#core.appliedIndex);
   }
 
@@ -151,7 +152,7 @@ export class Waiters {
   abort(error: unknown): void {
     this.#proposals.abort(error);
     this.#reads.abort(error);
-    this.#changes.abort();
+    this.#changes.giveUp("the replica stopped");
     this.#transfers.abort(error);
     assert(this.isEmpty, "everybody is told");
   }
@@ -447,14 +448,10 @@ class MembershipChanges {
   orphan({ commitIndex, state }: RaftCore): void {
     const { current, currentIndex } = state.membership;
     if (currentIndex <= commitIndex && !isJoint(current)) return;
-    this.#giveUp("this node lost its leadership");
+    this.giveUp("this node lost its leadership");
   }
 
-  abort(): void {
-    this.#giveUp("the replica stopped");
-  }
-
-  #giveUp(why: string): void {
+  giveUp(why: string): void {
     for (const { index, reject } of this.#changes) reject(undecided(index, why));
     this.#changes = [];
   }
