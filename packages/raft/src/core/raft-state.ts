@@ -28,7 +28,7 @@ export interface PendingWrite {
   /** The last entry it made durable, lowered if entries were cut off since. */
   lastIndex: LogIndex;
   readonly term: Term;
-  /** When it was handed out. */
+  /** When it was handed out, plus the time that its length, or that of a write before it, may take. */
   readonly tick: number;
   readonly repairs: readonly EntryBatch[];
 }
@@ -272,5 +272,30 @@ export class RaftState {
   drop(reason: DropReason): void {
     this.#drops ??= {};
     this.#drops[reason] = (this.#drops[reason] ?? 0) + 1;
+  }
+
+  /** @deprecated Use `isHibernating`. */
+  get isQuiet(): boolean {
+    return this.isHibernating;
+  }
+
+  /** @deprecated Use `hibernate`. */
+  rest(): void {
+    this.hibernate();
+  }
+
+  /** @deprecated Use `nextReady`. */
+  get outbox(): NextReady {
+    return this.nextReady;
+  }
+
+  /** @deprecated Use `takeNextReady`. */
+  takeOutbox(): NextReady {
+    return this.takeNextReady();
+  }
+
+  /** @deprecated Always empty. */
+  get sabotage(): Readonly<Record<string, boolean>> {
+    return {};
   }
 }
