@@ -5,6 +5,7 @@ import { beforeEach, expect, test } from "vitest";
 
 import { encodeFrame } from "../src/codec/frame-codec.ts";
 import { encodePieces } from "../src/codec/piece-codec.ts";
+import { packPayloads } from "../src/core/entry.ts";
 import { type Message } from "../src/core/message.ts";
 import { largeMessage, numberedMessage } from "../src/conformance/sample-messages.ts";
 import { NetworkTransport, type NetworkTransportOptions } from "../src/index.ts";
@@ -353,6 +354,16 @@ test("a connection that is meant for an earlier node at this address leaves the 
 });
 
 const LONG = largeMessage(1, 2, 2_200_000);
+const HEARTBEAT: Message = {
+  type: "heartbeat-request",
+  group: 1,
+  from: 1,
+  to: 2,
+  term: 2,
+  round: 1,
+  commitIndex: 0,
+  stableIndex: 0,
+};
 
 /** Node 1, which has met node 2. What either receives is in `heard`. */
 async function listenAsPair(): Promise<NetworkTransport> {
@@ -369,14 +380,14 @@ async function listenAsPair(): Promise<NetworkTransport> {
   return one;
 }
 
-test("on a slow link a long message arrives once, after later heartbeats and before later appends", async () => {
+test("on a slow link a long message arrives after later heartbeats and before later appends", async () => {
   const transport = await listenAsPair();
   simulation.network.override("n1", "n2", { bandwidthBytesPerSecond: 2_000_000 });
   const [heartbeat, next] = [numberedMessage(1, 2, 2), { ...largeMessage(1, 2, 1), term: 3 }];
 
   transport.send(2, [LONG]);
   await run(20);
-  transport.send(2, [LONG, next, heartbeat]);
+  transport.send(2, [next, heartbeat]);
   await run(3000);
 
   expect(lost).toEqual([]);
@@ -426,12 +437,36 @@ test.each([
 ])("a leader's heartbeat %s", async (_, bandwidthBytesPerSecond, isRepeated) => {
   const transport = await listenAsPair();
   simulation.network.override("n1", "n2", { bandwidthBytesPerSecond });
-  const fields = { group: 1, from: 1, to: 2, term: 2, round: 1, commitIndex: 0, stableIndex: 0 };
   transport.send(2, [LONG]);
   await run(5);
 
-  transport.send(2, [{ type: "heartbeat-request", ...fields }]);
+  transport.send(2, [HEARTBEAT]);
   await run(3000);
 
   expect(heard.filter(({ type }) => type === "heartbeat-request").length > 1).toBe(isRepeated);
+});
+
+test.each<[string, Message[][]]>([
+  ["before it", [[HEARTBEAT, { ...HEARTBEAT, group: 2 }], [LONG]]],
+  ["with it", [[LONG, HEARTBEAT]]],
+  ["while it waited for the socket", [[largeMessage(1, 2, 2_000_000)], [LONG, HEARTBEAT]]],
+])("the pieces of a long message carry a heartbeat that was sent %s", async (_, turns) => {
+  const transport = await listenAsPair();
+
+  for (const messages of turns) transport.send(2, messages);
+  await run(500);
+
+  const beats = heard.filter(({ type, group }) => type === HEARTBEAT.type && group === 1);
+  expect(beats.length).toBeGreaterThan(8);
+  expect(heard.at(-1)?.type).toBe(LONG.type);
+});
+
+test("a message that is longer than the queue is kept, and so are its neighbours", async () => {
+  const transport = await listenAsPair();
+  const payloads = packPayloads([new Uint8Array(40 << 20)]);
+  const entries = [{ kind: "command", term: 2, firstIndex: 9, ...payloads }];
+
+  transport.send(2, [HEARTBEAT, { ...LONG, entries } as Message, largeMessage(1, 2, 1)]);
+
+  expect(transport.stats.messagesDropped).toBe(0);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 
+import { packPayloads } from "../src/core/entry.ts";
 import { Stage } from "./stage.ts";
 
 const PAPER = "preVote=off checkQuorum=off";
@@ -376,4 +377,50 @@ test("a node that lost entries neither votes nor campaigns", () => {
   expect(isQuiet && !stage.messages("vote-response", { from: 3 }).some((m) => m.granted)).toBe(
     true,
   );
+});
+
+test("a long write, and those behind it, get more time before the disk counts as hung", () => {
+  const core = ledByOne(`${PAPER} diskStallTicks=20`).core(1);
+  const [long] = [10 << 20, 1].map((bytes) => {
+    core.propose(packPayloads([new Uint8Array(bytes)]));
+    return core.ready()!;
+  });
+
+  core.tick(0, 50);
+  core.persisted(long!.number);
+  core.tick(0, 9);
+
+  expect(core.role).toBe("leader");
+  core.tick();
+  expect(core.role).toBe("follower");
+});
+
+test("a long entry is sent once to a peer that is probed again and again", () => {
+  const stage = ledByOne();
+  const [leader, follower] = [stage.core(1), stage.core(2)];
+  const { lastIndex } = leader.propose(packPayloads([new Uint8Array(3 << 20)]));
+  leader.ready(); // lost
+  let copies = 0;
+
+  // The follower's disk never finishes.
+  for (let tick = 0; tick < 20; tick++) {
+    leader.tick();
+    for (const message of leader.ready()?.messages.filter(({ to }) => to === 2) ?? []) {
+      if (message.type === "append-request") copies += message.entries.length;
+      follower.step(message);
+    }
+    for (const message of follower.ready()?.messages ?? []) leader.step(message);
+  }
+
+  expect([copies, follower.lastIndex]).toEqual([1, lastIndex]);
+});
+
+test("a leader that stood still sends the heartbeats that it missed, unless it hibernates", () => {
+  const [awake, idle] = [ledByOne(), ledByOne("quietAfterTicks=6")];
+  idle.do("run count=15");
+
+  for (const stage of [awake, idle]) stage.node(1).act((core) => core.stalled(9));
+
+  expect(awake.messages("heartbeat-request")).toHaveLength(2);
+  expect(idle.messages("heartbeat-request")).toEqual([]);
 });

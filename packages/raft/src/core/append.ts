@@ -32,6 +32,7 @@ import {
   packPayloads,
   type Payloads,
   sliceBatch,
+  weightOf,
 } from "./entry.ts";
 import { type LogIndex } from "./ids.ts";
 import { leadershipOf, matchOf, type Progress } from "./leadership.ts";
@@ -42,6 +43,9 @@ import { type RaftState } from "./raft-state.ts";
 import { trace } from "./raft-trace.ts";
 import { sendAcknowledgement, sendNow, sendWithTerm } from "./ready.ts";
 import { beginTransfer } from "./snapshot.ts";
+
+/** A longer message is sent in pieces, and never as a probe. By default only a single long entry makes one. */
+export const LONG_MESSAGE_BYTES: number = 2 << 20;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -127,22 +131,19 @@ function sendAppend(state: RaftState, progress: Progress): boolean {
     return false;
   }
   progress.isAppendDue = false;
-  push(state, progress, entries);
-  const last = entries.at(-1);
+  const bytes = weightOf(entries);
   if (progress.state === "probe") {
+    // A probe is repeated with each heartbeat until it is durable at the peer: long entries follow an empty one.
+    push(state, progress, bytes > LONG_MESSAGE_BYTES ? [] : entries);
     progress.isProbeSent = true;
     return false;
   }
+  push(state, progress, entries);
+  const last = entries.at(-1);
   if (last === undefined) return false;
-  noteSent(progress, entries, lastIndexOf(last));
+  progress.inflight.add(lastIndexOf(last), bytes);
+  progress.nextIndex = lastIndexOf(last) + 1;
   return true;
-}
-
-function noteSent(progress: Progress, entries: readonly EntryBatch[], lastIndex: LogIndex): void {
-  let bytes = 0;
-  for (const batch of entries) bytes += bytesOf(batch);
-  progress.inflight.add(lastIndex, bytes);
-  progress.nextIndex = lastIndex + 1;
 }
 
 function push(state: RaftState, progress: Progress, entries: readonly EntryBatch[]): void {

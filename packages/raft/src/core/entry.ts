@@ -96,3 +96,10 @@ export function limitBatch(batch: EntryBatch, maxBytes: number): EntryBatch {
   }
   return sliceBatch(batch, firstIndex, firstIndex + low);
 }
+
+/** What entries weigh. */
+export function weightOf(entries: readonly EntryBatch[]): number {
+  let bytes = 0;
+  for (const batch of entries) bytes += bytesOf(batch);
+  return bytes;
+}

@@ -15,7 +15,14 @@ import {
   isEligible,
   onOwnVotePersisted,
 } from "./election.ts";
-import { bytesOf, countOf, type EntryBatch, lastIndexOf, type Payloads } from "./entry.ts";
+import {
+  bytesOf,
+  countOf,
+  type EntryBatch,
+  lastIndexOf,
+  type Payloads,
+  weightOf,
+} from "./entry.ts";
 import { wake } from "./hibernate.ts";
 import { type LogIndex, NOBODY, type NodeId, type Term } from "./ids.ts";
 import { leadershipOf } from "./leadership.ts";
@@ -352,7 +359,7 @@ function takeReady(state: RaftState): Ready | undefined {
   const number = isWrite || isWaiting ? ++state.lastNumber : 0;
   const hardState = takeHardState(state);
   const { cutFrom, entries } = state.log.takeUnhanded();
-  if (number !== 0) notePending(state, number, next.repairs);
+  if (number !== 0) notePending(state, number, weightOf(entries), next.repairs);
   state.takeNextReady();
   trace(state, "Ready");
   const { messages, afterPersist, newBase, repairs, receivedChunks, install } = next;
@@ -459,9 +466,21 @@ function takeHardState(state: RaftState): HardState | undefined {
   return { term, votedFor, commitIndex };
 }
 
-function notePending(state: RaftState, number: number, repairs: readonly EntryBatch[]): void {
-  const { lastIndex } = state.log;
-  state.pendingWrites.push({ number, lastIndex, term: state.term, tick: state.ticks, repairs });
+/** The slowest disk that is not hung: 26 MB/s with ticks of 10 ms. Else a long entry would depose each leader in turn. */
+const DISK_BYTES_PER_TICK: number = 256 << 10;
+
+function notePending(
+  state: RaftState,
+  number: number,
+  bytes: number,
+  repairs: readonly EntryBatch[],
+): void {
+  const { pendingWrites, log, term, ticks } = state;
+  const tick = Math.max(
+    ticks + Math.floor(bytes / DISK_BYTES_PER_TICK),
+    pendingWrites.at(-1)?.tick ?? 0,
+  );
+  pendingWrites.push({ number, lastIndex: log.lastIndex, term, tick, repairs });
   const { election } = state;
   if (state.role === "candidate" && election?.ownVoteNumber === 0) election.ownVoteNumber = number;
 }

@@ -36,7 +36,7 @@ export interface RaftSettings {
   readonly snapshotChunkBytes: number;
   /** Silence of a peer after which a chunk of a snapshot is sent again. */
   readonly snapshotRetryTicks: number;
-  /** How long a write may be under way before the disk counts as hung. */
+  /** How long a write may be under way before the disk counts as hung. It gets a tick more for each 256 KiB. */
   readonly diskStallTicks: number;
   /** Idle time after which a group hibernates; 0: never. */
   readonly quietAfterTicks: number;

@@ -247,7 +247,12 @@ function tickLeader(state: RaftState): void {
     if (progress.state === "snapshot") tickTransfer(state, progress);
   }
   tickHibernation(state);
-  leading.heartbeatElapsed++;
+  tickHeartbeat(state, 1);
+}
+
+function tickHeartbeat(state: RaftState, count: number): void {
+  const leading = leadershipOf(state);
+  leading.heartbeatElapsed += count;
   if (leading.heartbeatElapsed < state.settings.heartbeatTicks) return;
   if (leading.asksToHibernate) broadcastHibernate(state);
   else broadcastHeartbeat(state);
@@ -265,5 +270,7 @@ export function onPeerLost(state: RaftState, peer: NodeId): void {
 /** The event loop stood still for `count` ticks. Nobody knows who else leads since: no lease counts. */
 export function onStall(state: RaftState, count: number): void {
   waitAfterStall(state, count);
+  // On a busy machine one stall follows another, with too few ticks between them for a heartbeat.
+  if (state.role === "leader" && !state.isHibernating) tickHeartbeat(state, count);
   revokeLease(state);
 }

@@ -11,8 +11,6 @@
  */
 import { KvsError } from "@kvs/env";
 
-import { bytesOf, type EntryBatch } from "../core/entry.ts";
-
 /** How much may be added between two attempts to drop something, in parts of the bound. */
 const TRIM_PARTS = 8;
 
@@ -84,11 +82,4 @@ export class EntryMemory {
     const details = { bytes: this.bytes, max };
     return new KvsError("RAFT_OVERLOADED", message, { outcome: "none", retryable: true, details });
   }
-}
-
-/** What entries weigh. */
-export function weightOf(entries: readonly EntryBatch[]): number {
-  let bytes = 0;
-  for (const batch of entries) bytes += bytesOf(batch);
-  return bytes;
 }

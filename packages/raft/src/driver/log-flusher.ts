@@ -7,10 +7,9 @@
  */
 import { isKvsError, sleep } from "@kvs/env";
 
-import { countOf } from "../core/entry.ts";
+import { countOf, weightOf } from "../core/entry.ts";
 import { type Ready } from "../core/ready.ts";
 import { type GroupLog } from "../store/group-log.ts";
-import { weightOf } from "./entry-memory.ts";
 import { type NodeHost } from "./node-host.ts";
 import { type Snapshots } from "./snapshots.ts";
 
@@ -42,7 +41,7 @@ export class LogFlusher {
   #isRunning = false;
   #isStopped = false;
 
-  /** @param snapshots Where chunks of snapshots go. Of a witness: absent. */
+  /** @param snapshots Where chunks of snapshots go. Absent on witnesses. */
   constructor(owner: FlusherOwner, snapshots?: Pick<Snapshots, "receive">) {
     this.#owner = owner;
     this.#snapshots = snapshots;

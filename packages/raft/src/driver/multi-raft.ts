@@ -15,11 +15,12 @@ import {
   TurnBudget,
 } from "@kvs/env";
 
+import { weightOf } from "../core/entry.ts";
 import { type GroupId, isId, type NodeId, type Term } from "../core/ids.ts";
 import { type AppendRequest, type Message } from "../core/message.ts";
 import { type Role } from "../core/raft-state.ts";
 import { stopped } from "./driver-error.ts";
-import { EntryMemory, weightOf } from "./entry-memory.ts";
+import { EntryMemory } from "./entry-memory.ts";
 import { findStartPoint, type GroupOptions } from "./group-options.ts";
 import { type NodeHost } from "./node-host.ts";
 import { RaftNode } from "./raft-node.ts";

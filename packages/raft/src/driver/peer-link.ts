@@ -9,14 +9,14 @@ import {
 import { encodeFrame } from "../codec/frame-codec.ts";
 import { encodedBytesMax } from "../codec/message-codec.ts";
 import { encodePieces } from "../codec/piece-codec.ts";
+import { LONG_MESSAGE_BYTES } from "../core/append.ts";
+import { type GroupId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
 
-/** What may wait for one peer: the windows of some groups. */
+/** What may wait for one peer: the windows of some groups. The last message may exceed it, as a long one does alone. */
 const QUEUE_MAX_BYTES: number = 32 << 20;
 /** Entries of one frame, unless a message alone is longer. */
 const FRAME_BYTES: number = 4 << 20;
-/** A longer message is sent in pieces. By default only a single long entry makes one. */
-const WHOLE_BYTES_MAX: number = 2 << 20;
 /** Messages that are sent between pieces. Appends keep their order: one that came early would be rejected. */
 const URGENT: ReadonlySet<Message["type"]> = new Set([
   "heartbeat-request",
@@ -51,11 +51,12 @@ export class PeerLink {
   #queueBytes = 0;
   #connection: Connection | undefined;
   /** The message that is being sent in pieces. The queue waits for it. */
-  #long:
-    | { readonly message: Message; readonly pieces: Iterator<Uint8Array, undefined> }
-    | undefined;
-  /** The latest heartbeat of its group. */
-  #heartbeat: { readonly message: Message; readonly untilMs: number } | undefined;
+  #long: { readonly group: GroupId; readonly pieces: Iterator<Uint8Array, undefined> } | undefined;
+  /** The latest heartbeat of each group, until `ping` finds it too old to be repeated. */
+  readonly #heartbeats = new Map<
+    GroupId,
+    { readonly message: Message; readonly untilMs: number }
+  >();
   #isPieceDue = false;
   #openedMs = 0;
   #isConnecting = false;
@@ -75,18 +76,17 @@ export class PeerLink {
     return this.#connection !== undefined;
   }
 
-  /** Returns how many messages were dropped for want of room. */
+  /** Returns how many messages were dropped because the queue was full. */
   send(messages: readonly Message[]): number {
     let droppedCount = 0;
-    const queued =
-      this.#long === undefined ? messages : this.#overtake(this.#long.message, messages);
-    for (const message of queued) {
-      const bytes = encodedBytesMax(message);
-      if (this.#queue.length > 0 && this.#queueBytes + bytes > QUEUE_MAX_BYTES) droppedCount++;
-      else {
-        this.#queue.push(message);
-        this.#queueBytes += bytes;
+    for (const message of messages) {
+      if (message.type === "heartbeat-request") {
+        this.#heartbeats.set(message.group, { message, untilMs: this.#nowMs() + REPEAT_MS });
       }
+      if (this.#queueBytes >= QUEUE_MAX_BYTES) this.#flush(); // a long message leaves the queue as it begins
+      if (this.#overtake(message)) continue;
+      if (this.#queueBytes >= QUEUE_MAX_BYTES) droppedCount++;
+      else this.#enqueue(message);
     }
     this.#flush();
     return droppedCount;
@@ -95,11 +95,15 @@ export class PeerLink {
   ping(): void {
     if (!this.#hasSent && this.#queue.length === 0) this.#transmit([]);
     this.#hasSent = false;
+    const nowMs = this.#nowMs();
+    for (const [group, { untilMs }] of this.#heartbeats) {
+      if (untilMs <= nowMs) this.#heartbeats.delete(group);
+    }
   }
 
   /** Gives the connection up if it was open for so long. */
   renew(olderThanMs: number): void {
-    if (this.#environment.clock.monotonicMs() - this.#openedMs > olderThanMs) this.cut();
+    if (this.#nowMs() - this.#openedMs > olderThanMs) this.cut();
   }
 
   /** Gives the connection up; the next message opens another one. */
@@ -124,14 +128,15 @@ export class PeerLink {
         const message = this.#queue[count++]!;
         const length = encodedBytesMax(message);
         bytes += length;
-        if (length > WHOLE_BYTES_MAX && this.#options.takesPieces()) {
-          this.#long = { message, pieces: encodePieces(message) };
+        if (length > LONG_MESSAGE_BYTES && this.#options.takesPieces()) {
+          this.#long = { group: message.group, pieces: encodePieces(message) };
         }
       }
       const sent = this.#queue.slice(0, this.#long === undefined ? count : count - 1);
       this.#queue = this.#queue.slice(count);
       this.#queueBytes -= bytes;
       this.#transmit(sent);
+      if (this.#long !== undefined) this.#overtakeFromQueue();
     }
     this.#schedulePiece();
   }
@@ -149,34 +154,37 @@ export class PeerLink {
   #sendPiece(): void {
     this.#isPieceDue = false;
     if (this.#long === undefined || this.#connection === undefined || this.#isClosed) return;
-    if (
-      this.#heartbeat !== undefined &&
-      this.#environment.clock.monotonicMs() < this.#heartbeat.untilMs
-    ) {
-      this.#connection.send(encodeFrame(this.#options.cluster, [this.#heartbeat.message]));
-    }
     const piece = this.#long.pieces.next().value;
     if (piece === undefined) this.#long = undefined;
-    else this.#isClogged = !this.#connection.send(piece);
+    else {
+      const heartbeat = this.#heartbeats.get(this.#long.group);
+      if (heartbeat !== undefined && this.#nowMs() < heartbeat.untilMs) {
+        this.#overtake(heartbeat.message);
+      }
+      this.#isClogged = !this.#connection.send(piece);
+    }
     this.#flush();
   }
 
-  /** Sends urgent messages before the rest of a long one, unless the peer does not read. Returns those to queue. */
-  #overtake(long: Message, messages: readonly Message[]): readonly Message[] {
+  /** Sends an urgent message before the rest of a long one, unless the peer does not read. Returns whether it did. */
+  #overtake(message: Message): boolean {
+    if (this.#long === undefined || !URGENT.has(message.type)) return false;
     const connection = this.#connection;
-    if (connection === undefined || connection.bufferedBytes > QUEUE_MAX_BYTES) return messages;
-    const urgent = messages.filter(({ type }) => URGENT.has(type));
-    const heartbeat = urgent.findLast(
-      ({ type, group }) => type === "heartbeat-request" && group === long.group,
-    );
-    if (heartbeat !== undefined) {
-      this.#heartbeat = {
-        message: heartbeat,
-        untilMs: this.#environment.clock.monotonicMs() + REPEAT_MS,
-      };
+    if (connection === undefined || connection.bufferedBytes > QUEUE_MAX_BYTES) return false;
+    connection.send(encodeFrame(this.#options.cluster, [message]));
+    return true;
+  }
+
+  #overtakeFromQueue(): void {
+    this.#queueBytes = 0;
+    for (const message of this.#queue.splice(0)) {
+      if (!this.#overtake(message)) this.#enqueue(message);
     }
-    if (urgent.length > 0) connection.send(encodeFrame(this.#options.cluster, urgent));
-    return messages.filter((message) => !URGENT.has(message.type) && !repeats(message, long));
+  }
+
+  #enqueue(message: Message): void {
+    this.#queue.push(message);
+    this.#queueBytes += encodedBytesMax(message);
   }
 
   #transmit(messages: readonly Message[]): void {
@@ -224,7 +232,7 @@ export class PeerLink {
       return;
     }
     this.#connection = connection;
-    this.#openedMs = this.#environment.clock.monotonicMs();
+    this.#openedMs = this.#nowMs();
     this.#isClogged = false;
     this.#delayMs = RECONNECT_MS_MIN;
     connection.send(hello());
@@ -254,14 +262,8 @@ export class PeerLink {
     this.#queue = [];
     this.#queueBytes = 0;
   }
-}
 
-/** A leader repeats its probe whenever a heartbeat is answered, also while the first is still on its way. */
-function repeats(message: Message, long: Message): boolean {
-  if (message.type !== "append-request" || long.type !== "append-request") return false;
-  return (
-    message.group === long.group &&
-    message.term === long.term &&
-    message.prevIndex === long.prevIndex
-  );
+  #nowMs(): number {
+    return this.#environment.clock.monotonicMs();
+  }
 }

@@ -270,7 +270,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
 
   /** @internal For the host: duty 8, after a stall. */
   stalled(count = 0): void {
-    if (!this.isStopped) this.core.stalled(count);
+    if (this.isStopped) return;
+    this.core.stalled(count);
+    if (this.role === "leader" && !this.isHibernating) this.wake();
   }
 
   /** @internal For the host: duty 9. */
