@@ -12,14 +12,16 @@ export {
   type MembershipOperation,
   MEMBERS_MAX,
   membersOf,
+  decodeConfiguration,
+  encodeConfiguration,
 } from "./core/configuration.ts";
-export { decodeConfiguration, encodeConfiguration } from "./core/configuration.ts";
 export {
   describeConfiguration,
   describeEntries,
   describeMessage,
   describeProgress,
   describeState,
+  findViolation,
 } from "./core/inspect.ts";
 export { type DropReason } from "./core/validate.ts";
 export {
@@ -33,7 +35,6 @@ export {
   type Payloads,
 } from "./core/entry.ts";
 export { type GroupId, type LogIndex, type NodeId, POSITION_MAX, type Term } from "./core/ids.ts";
-export { findViolation } from "./core/inspect.ts";
 export { type LeaseRead } from "./core/reads.ts";
 export {
   type ConfigurationAt,
@@ -42,6 +43,7 @@ export {
   type HardState,
   type LoadedLog,
   type LogPoint,
+  type TermSpan,
 } from "./core/log.ts";
 export { type MembershipChangeOptions } from "./core/membership.ts";
 export type * from "./core/message.ts";
@@ -68,23 +70,21 @@ export {
   type ReceivedChunk,
   type WantedChunk,
 } from "./core/ready.ts";
-export { type TermSpan } from "./core/log.ts";
 export { MemoryLogStore } from "./memory-log-store.ts";
 export { type GroupLog, type LogWrite } from "./store/group-log.ts";
 export { type RaftDriverErrorCode } from "./driver/driver-error.ts";
 export { type GroupOptions } from "./driver/group-options.ts";
-export { MultiRaft, type MultiRaftOptions } from "./driver/multi-raft.ts";
+export { MultiRaft, type MultiRaftOptions, type RoleChange } from "./driver/multi-raft.ts";
 export {
   type ListeningTransportOptions,
   NetworkTransport,
   type NetworkTransportOptions,
   type TransportStats,
 } from "./driver/network-transport.ts";
-export { type RaftNodeStats } from "./driver/raft-node.ts";
-export { RaftNode } from "./driver/raft-node.ts";
+export { type RaftNodeStats, RaftNode } from "./driver/raft-node.ts";
 export { readByLease } from "./driver/read-by-lease.ts";
 export { DiskSnapshotStore } from "./driver/disk-snapshot-store.ts";
-export { gatherSnapshot, type SnapshotStream } from "./driver/state-machine.ts";
+export { gatherSnapshot, type SnapshotStream, type StateMachine } from "./driver/state-machine.ts";
 export {
   type DraftName,
   type SnapshotDraft,
@@ -93,8 +93,6 @@ export {
   type SnapshotStore,
   type StoredSnapshot,
 } from "./driver/snapshot-store.ts";
-export { type RoleChange } from "./driver/multi-raft.ts";
-export { type StateMachine } from "./driver/state-machine.ts";
 export { InProcessHub, type RaftTransport, type TransportHandlers } from "./driver/transport.ts";
 export {
   DRIVER_MUTANTS,

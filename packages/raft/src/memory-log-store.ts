@@ -94,16 +94,20 @@ export class MemoryLogStore implements GroupLog {
   read(from: LogIndex, to: LogIndex, maxBytes: number): readonly EntryBatch[] {
     assert(from > this.#base.index && to <= this.lastIndex, "what is read was written");
     const found: EntryBatch[] = [];
-    let room = maxBytes;
-    for (let at = lastStartAt(this.#batches, from); at < this.#batches.length && room > 0; at++) {
+    let leftBytes = maxBytes;
+    for (
+      let at = lastStartAt(this.#batches, from);
+      at < this.#batches.length && leftBytes > 0;
+      at++
+    ) {
       const batch = this.#batches[at]!;
       if (batch.firstIndex > to) break;
       const first = Math.max(from, batch.firstIndex);
       const wanted = sliceBatch(batch, first, Math.min(to, lastIndexOf(batch)) + 1);
-      const limited = limitBatch(wanted, room);
-      if (found.length > 0 && bytesOf(limited) > room) break;
+      const limited = limitBatch(wanted, leftBytes);
+      if (found.length > 0 && bytesOf(limited) > leftBytes) break;
       found.push(limited);
-      room -= bytesOf(limited);
+      leftBytes -= bytesOf(limited);
       if (limited !== wanted) break;
     }
     return found;

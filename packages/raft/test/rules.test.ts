@@ -49,7 +49,7 @@ test("a late append erases nothing that matches", () => {
   const { lastIndex } = stage.core(2);
   stage.hand(late!);
 
-  expect(stage.core(2).lastIndex === lastIndex).toBe(true);
+  expect(stage.core(2).lastIndex).toBe(lastIndex);
 });
 
 test("an entry of an earlier term is not committed by counting (figure 8)", () => {
@@ -97,7 +97,7 @@ test("a late acknowledgement takes nothing back", () => {
   stage.hand(late!);
   const match = stage.core(1).state.leading!.peers.get(2)!.matchIndex;
 
-  expect(match === stage.core(1).lastIndex).toBe(true);
+  expect(match).toBe(stage.core(1).lastIndex);
 });
 
 test("appends that arrive in one turn get one acknowledgement", () => {
@@ -178,7 +178,7 @@ test("a repeated vote is one vote", () => {
   stage.hand(vote!);
   stage.hand(vote!);
 
-  expect(stage.core(1).role === "candidate").toBe(true);
+  expect(stage.core(1).role).toBe("candidate");
 });
 
 test("the later last term wins, not the longer log", () => {
@@ -186,7 +186,7 @@ test("the later last term wins, not the longer log", () => {
   stage.do("node n1 term=3 log=(1,1,1,1)", "node n2 term=3 log=(1,3)", "node n3 term=3 log=(1,3)");
   stage.do("campaign n1", "settle");
 
-  expect(stage.core(1).role !== "leader").toBe(true);
+  expect(stage.core(1).role).not.toBe("leader");
 });
 
 test("a new leader reads after it committed an entry of its term", () => {
@@ -195,7 +195,7 @@ test("a new leader reads after it committed an entry of its term", () => {
   stage.do("campaign n1", "deliver to=n2", "deliver from=n2", "drop");
   stage.do("read n1", "settle");
 
-  expect(!stage.printed.some((text) => text.includes("may read at 0"))).toBe(true);
+  expect(stage.printed.some((text) => text.includes("may read at 0"))).toBe(false);
 });
 
 test("a read is confirmed by heartbeats that were sent after it", () => {
@@ -206,7 +206,7 @@ test("a read is confirmed by heartbeats that were sent after it", () => {
   stage.do("drop", "read n1", "drop");
   for (const answer of answers) stage.hand(answer);
 
-  expect(!stage.printed.some((text) => text.includes("may read"))).toBe(true);
+  expect(stage.printed.some((text) => text.includes("may read"))).toBe(false);
 });
 
 test("an answer to an earlier attempt confirms no later one", () => {
@@ -220,7 +220,7 @@ test("an answer to an earlier attempt confirms no later one", () => {
   const answer = { type: "read-response", group, from: to, to: from, term, index: 0 } as const;
   stage.hand({ ...answer, context: context - 1 });
 
-  expect(!stage.printed.some((text) => text.includes("n3 may read at 0"))).toBe(true);
+  expect(stage.printed.some((text) => text.includes("n3 may read at 0"))).toBe(false);
 });
 
 test("of two that campaign in the same moment one is elected at once", () => {
@@ -238,7 +238,7 @@ test("a node that stands still again and again campaigns in the end", () => {
     for (let tick = 0; tick < 7; tick++) core.tick();
   }
 
-  expect(core.role === "pre-candidate").toBe(true);
+  expect(core.role).toBe("pre-candidate");
 });
 
 test("ticks that a node makes up for do not count towards a wait that began after them", () => {
@@ -276,7 +276,7 @@ test("while joint, both halves decide", () => {
   const before = stage.core(1).commitIndex;
   stage.do("change n1 remove=(n2,n3)", "drop");
 
-  expect(stage.core(1).commitIndex === before).toBe(true);
+  expect(stage.core(1).commitIndex).toBe(before);
 });
 
 test("a learner's acknowledgement commits nothing", () => {
@@ -290,7 +290,7 @@ test("a leader that is removed leaves office", () => {
   const stage = ledByOne();
   stage.do("change n1 remove=(n1)", "settle");
 
-  expect(stage.core(1).role !== "leader").toBe(true);
+  expect(stage.core(1).role).not.toBe("leader");
 });
 
 test("a node that was removed does not disturb a leader that is heard", () => {
@@ -328,7 +328,7 @@ test("a leader that hears no quorum steps down", () => {
   const stage = ledByOne();
   for (let at = 0; at < 25; at++) stage.do("tick n1", "drop");
 
-  expect(stage.core(1).role !== "leader").toBe(true);
+  expect(stage.core(1).role).not.toBe("leader");
 });
 
 test("leadership passes to a node that has all entries", () => {
@@ -349,7 +349,7 @@ test("a snapshot older than the log changes nothing", () => {
   const envelope = { type: "snapshot-request", group: 1, from: 1, to: 2, term } as const;
   stage.hand({ ...envelope, snapshot, offset: 0, data: new Uint8Array(0), checksum: 0 });
 
-  expect(stage.node(2).app === before).toBe(true);
+  expect(stage.node(2).app).toBe(before);
 });
 
 test("what is applied is durable here", () => {

@@ -161,7 +161,9 @@ test("whoever saves an image on a full disk may try again, wherever it failed", 
 
 test("a snapshot is gathered whole from chunks that share one Buffer", async () => {
   const shared = Buffer.alloc(1);
-  const chunks = [1, 2].values().map((byte) => shared.fill(byte));
+  function* chunks(): Generator<Uint8Array> {
+    for (const byte of [1, 2]) yield shared.fill(byte);
+  }
 
-  expect([...(await gatherSnapshot(chunks))]).toEqual([1, 2]);
+  expect([...(await gatherSnapshot(chunks()))]).toEqual([1, 2]);
 });

@@ -91,7 +91,7 @@ class Life {
 }
 
 /** What is left after a crash is a state that every group had, not older than what was acknowledged. */
-async function checkLoadedLog({ storage, expectations }: Image): Promise<void> {
+async function checkImage({ storage, expectations }: Image): Promise<void> {
   const store = await openStore(storage);
   for (const { group, states } of expectations) {
     if (!store.groups().includes(group))
@@ -152,7 +152,7 @@ test(
     let pruned = 0;
     for (let seed = 1; seed <= 6; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: 150, sample: samples });
-      for (const image of images) await checkLoadedLog(image);
+      for (const image of images) await checkImage(image);
       count += images.length;
       if (head > 0) pruned++;
     }
@@ -168,7 +168,7 @@ test(
     let moved = 0;
     for (let seed = 101; seed <= 104; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: LONG_LIFE, sample: samples });
-      for (const image of images.slice(-600)) await checkLoadedLog(image);
+      for (const image of images.slice(-600)) await checkImage(image);
       if (head > 30_000) moved++;
     }
     expect(moved).toBeGreaterThan(1);
@@ -185,7 +185,7 @@ test(
       sample: (storage) => storage.crashImages({ lastSectors: 5 }),
     });
     expect(images.length).toBeGreaterThan(200);
-    for (const image of images) await checkLoadedLog(image);
+    for (const image of images) await checkImage(image);
   },
   TIMEOUT_MS,
 );

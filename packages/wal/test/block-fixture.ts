@@ -51,7 +51,7 @@ export function appendAll(wal: Wal, count: number, length = 100): WalRecord[] {
 }
 
 /** A closed log of one group with a block of five, then one with a record by itself. */
-export async function sealedRun(): Promise<{
+export async function sealedBlock(): Promise<{
   storage: SimStorage;
   records: WalRecord[];
   keys: TestKeys;

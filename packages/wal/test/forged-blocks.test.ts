@@ -5,12 +5,12 @@ import { expect, test } from "vitest";
 
 import { type WalRecord } from "../src/index.ts";
 import { newStorage, openWal, readAll } from "./fixture.ts";
-import { CountedKeys, FIRST, appendAll, inBlocks, sealedRun } from "./block-fixture.ts";
+import { CountedKeys, FIRST, appendAll, inBlocks, sealedBlock } from "./block-fixture.ts";
 import { TestKeys } from "./test-keys.ts";
 
 /** Changes every byte of a block's fragments in turn, under right checksums, and reads the log. */
 async function codesOfForgeries(): Promise<Set<string>> {
-  const { storage, records, keys } = await sealedRun();
+  const { storage, records, keys } = await sealedBlock();
   const bytes = storage.readFile(FIRST);
   const seed = crc32(bytes.slice(16, 24));
   const codes = new Set<string>();
@@ -44,7 +44,7 @@ test("whatever byte of a block is changed under a right checksum, nothing of it 
 });
 
 /** Puts a block in the place of a later one of the same shape, with right chain and checksums. */
-async function moveRun(): Promise<WalRecord[]> {
+async function moveBlock(): Promise<WalRecord[]> {
   const storage = newStorage();
   const keys = new TestKeys();
   const wal = await openWal(storage, inBlocks(keys));
@@ -66,14 +66,14 @@ async function moveRun(): Promise<WalRecord[]> {
 }
 
 test("a block that was moved to another place is not authentic", async () => {
-  await expect(moveRun()).rejects.toMatchObject({
+  await expect(moveBlock()).rejects.toMatchObject({
     code: "WAL_NOT_AUTHENTIC",
     details: { path: FIRST, offset: 64 + 3 * 164, position: 64 + 3 * 164, keyId: 1 },
   });
 });
 
 /** The nonces of several lives with cuts and reopenings. */
-async function noncesOfRuns(): Promise<string[]> {
+async function noncesOfBlocks(): Promise<string[]> {
   const storage = newStorage();
   const keys = new CountedKeys();
   const random = createRandom(9);
@@ -91,7 +91,7 @@ async function noncesOfRuns(): Promise<string[]> {
 }
 
 test("no two blocks have one nonce, also where a place is written again", async () => {
-  const nonces = await noncesOfRuns();
+  const nonces = await noncesOfBlocks();
   expect(nonces).toHaveLength(6);
   expect(new Set(nonces).size).toBe(6);
 });

@@ -22,7 +22,7 @@ import {
   BLOCK_GOES_ON,
   appendAll,
   inBlocks,
-  sealedRun,
+  sealedBlock,
 } from "./block-fixture.ts";
 import { runScript } from "./script.ts";
 import { TestKeys } from "./test-keys.ts";
@@ -130,8 +130,8 @@ test("compressed records are in blocks, too", async () => {
 });
 
 /** How many records a log holds whose last block lost a part of its middle. */
-async function recordsOfTornRun(): Promise<number> {
-  const { storage, records, keys } = await sealedRun();
+async function recordsOfTornBlock(): Promise<number> {
+  const { storage, records, keys } = await sealedBlock();
   const last = records.length - 1;
   storage.overwrite(FIRST, records[last]!.start, new Uint8Array(OVERHEAD + 100));
   storage.overwrite(FIRST, records[2]!.start, new Uint8Array(OVERHEAD + 100));
@@ -149,11 +149,11 @@ async function recordsOfTornRun(): Promise<number> {
 }
 
 test("a block that is torn is cut as a whole, and the log goes on in its place", async () => {
-  expect(await recordsOfTornRun()).toBe(0);
+  expect(await recordsOfTornBlock()).toBe(0);
 });
 
 test("damage inside a block is damage as soon as there is a later group", async () => {
-  const { storage, records, keys } = await sealedRun();
+  const { storage, records, keys } = await sealedBlock();
   storage.flipBit(FIRST, 8 * (records[2]!.start + OVERHEAD + 3));
   await expect(openWal(storage, inBlocks(keys))).rejects.toMatchObject({
     code: "WAL_DAMAGED",
@@ -224,7 +224,7 @@ test("a log in blocks survives crashes as any other does", async () => {
 });
 
 test("blocks are shown and checked, with keys and without", async () => {
-  const { storage, records, keys } = await sealedRun();
+  const { storage, records, keys } = await sealedBlock();
   const environment = environmentOn(storage);
   const dump = async (options: Parameters<typeof dumpWal>[2]): Promise<string[]> => {
     const lines: string[] = [];

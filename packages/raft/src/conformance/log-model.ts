@@ -68,8 +68,8 @@ export class LogModel {
   }
 
   /** Whether an image is of this state. */
-  isImage(image: LoadedLog): boolean {
-    return JSON.stringify(summarize(image)) === JSON.stringify(this.#summary());
+  isImage(loaded: LoadedLog): boolean {
+    return JSON.stringify(summarize(loaded)) === JSON.stringify(this.#summary());
   }
 
   describe(): string {
@@ -89,8 +89,8 @@ export class LogModel {
 }
 
 /** What an image says, in a form that can be compared. A commit index may lag. */
-export function summarize(image: LoadedLog): unknown {
-  const { hardState, base, lastIndex, runs, configurations } = image;
+export function summarize(loaded: LoadedLog): unknown {
+  const { hardState, base, lastIndex, runs, configurations } = loaded;
   const ordered = runs.map(({ firstIndex, term }) => ({ firstIndex, term }));
   const indices = configurations.map(({ index }) => index);
   return [hardState.term, hardState.votedFor, base.index, base.term, lastIndex, ordered, indices];

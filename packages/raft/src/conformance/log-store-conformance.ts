@@ -32,18 +32,18 @@ const RANDOM_WRITES = 40;
 
 /** Every promise of `GroupLog` that shows without a crash. */
 export function logStoreConformance(): readonly LogStoreCase[] {
-  return [...snapshotCases(), ...readCases(), ...randomCases()];
+  return [...loadCases(), ...readCases(), ...randomCases()];
 }
 
-function snapshotCases(): LogStoreCase[] {
+function loadCases(): LogStoreCase[] {
   return [
     {
       name: "a new log has its founders and nothing else",
       run: async (subject) => {
-        const image = (await subject.open(FOUNDERS)).image();
-        check(image.lastIndex === 0 && image.runs.length === 0, "it has no entries");
-        check(image.base.configuration.incoming.join() === "1,2,3", "it knows its founders");
-        check(image.hardState.term === 0 && image.damaged.length === 0, "it has no history");
+        const loaded = (await subject.open(FOUNDERS)).image();
+        check(loaded.lastIndex === 0 && loaded.runs.length === 0, "it has no entries");
+        check(loaded.base.configuration.incoming.join() === "1,2,3", "it knows its founders");
+        check(loaded.hardState.term === 0 && loaded.damaged.length === 0, "it has no history");
         await subject.close();
       },
     },
@@ -66,8 +66,8 @@ function snapshotCases(): LogStoreCase[] {
         const log = await subject.open(FOUNDERS);
         await log.sync();
         await subject.close();
-        const image = (await subject.open({ incoming: [8, 9] })).image();
-        check(image.base.configuration.incoming.join() === "1,2,3", "the first ones stay");
+        const loaded = (await subject.open({ incoming: [8, 9] })).image();
+        check(loaded.base.configuration.incoming.join() === "1,2,3", "the first ones stay");
         await subject.close();
       },
     },
@@ -178,9 +178,9 @@ function writeOne(log: GroupLog, model: LogModel, random: Random): LogModel {
 }
 
 async function checkSame(reader: LogReader, model: LogModel): Promise<void> {
-  const image = reader.log.image();
-  const found = JSON.stringify(summarize(image));
-  check(model.isImage(image), `the image is ${model.describe()}, not ${found}`);
+  const loaded = reader.log.image();
+  const found = JSON.stringify(summarize(loaded));
+  check(model.isImage(loaded), `the loaded log is ${model.describe()}, not ${found}`);
   const { base, lastIndex, entries } = model;
   if (lastIndex === base.index) return;
   check(isSame(await reader.readAll(base.index + 1, lastIndex), entries), "entries are as written");

@@ -59,7 +59,7 @@ function applyCases(): StateMachineCase[] {
       run: async (subjects) => {
         const replica = await Replica.open(subjects);
         await replica.applyAll(drawLog(subjects, 3), createRandom(3));
-        const snapshot = await replica.describe();
+        const before = await replica.describe();
         const firstIndex = ENTRIES + 1;
         await replica.apply({ kind: "empty", term: 9, firstIndex, ...NO_BYTES });
         await replica.apply({
@@ -68,7 +68,7 @@ function applyCases(): StateMachineCase[] {
           firstIndex: ENTRIES + 2,
           ...MEMBERS,
         });
-        check((await replica.describe()) === snapshot, "nothing of it shows");
+        check((await replica.describe()) === before, "nothing of it shows");
         await replica.close();
       },
     },
@@ -256,7 +256,7 @@ async function* whileApplying(
   }
 }
 
-/** Passes a snapshot on in chunks of a byte or a few, in one and the same chunk of memory. */
+/** Passes a snapshot on in chunks of a byte or a few, in one and the same buffer. */
 async function* inBytes(snapshot: SnapshotStream): AsyncGenerator<Uint8Array, void, undefined> {
   const shared = new Uint8Array(7);
   for await (const chunk of snapshot) {

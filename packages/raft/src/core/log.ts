@@ -260,22 +260,22 @@ export class RaftLog {
     limits: { readonly end: LogIndex; readonly maxBytes: number },
   ): EntryBatch[] {
     const collected: EntryBatch[] = [];
-    let room = limits.maxBytes;
+    let leftBytes = limits.maxBytes;
     let index = from;
     for (let at = position; index <= limits.end; at++) {
       const batch = this.#cache[at]!;
       const last = Math.min(lastIndexOf(batch), limits.end);
       const wanted = sliceBatch(batch, index, last + 1);
       const bytes = bytesOf(wanted);
-      if (bytes > room) {
-        if (collected.length === 0 || room > 0) {
-          const limited = limitBatch(wanted, room);
-          if (collected.length === 0 || bytesOf(limited) <= room) collected.push(limited);
+      if (bytes > leftBytes) {
+        if (collected.length === 0 || leftBytes > 0) {
+          const limited = limitBatch(wanted, leftBytes);
+          if (collected.length === 0 || bytesOf(limited) <= leftBytes) collected.push(limited);
         }
         break;
       }
       collected.push(wanted);
-      room -= bytes;
+      leftBytes -= bytes;
       index = last + 1;
     }
     return collected;

@@ -24,7 +24,7 @@
  * 8. Call `tick` at the rate of its clock, never ahead of it. After a stall of the event loop, read
  *    the sockets first and call `stalled()` instead of making up for lost ticks.
  * 9. Watch its peers' processes, and call `peerLost(node)` in every group when a connection breaks or
- *    a peer falls silent: quiet groups rely on it.
+ *    a peer falls silent: hibernating groups rely on it.
  * 10. Call `compact` only up to an index whose effect is durable in the state machine. What it
  *    drops comes as the `newBase` of the next Ready.
  */

@@ -66,7 +66,7 @@ export class MultiRaft implements AsyncDisposable {
   readonly #nodes: Map<GroupId, RaftNode> = new Map();
   readonly #opening: Set<GroupId> = new Set();
   readonly #awake: Set<RaftNode> = new Set();
-  /** Replicas whose clocks run: those at rest cost nothing. Whatever wakes one gives it a turn. */
+  /** Replicas whose clocks run: hibernating ones cost nothing. Whatever wakes one gives it a turn. */
   readonly #ticking: Set<RaftNode> = new Set();
   readonly #outgoing: Map<NodeId, Message[]> = new Map();
   readonly #roles: RoleWatch | undefined;
@@ -312,7 +312,7 @@ export interface RoleChange {
 }
 
 /** Tells when what a replica is has changed. */
-export class RoleWatch {
+class RoleWatch {
   readonly #changed: (change: RoleChange) => void;
   readonly #known: Map<GroupId, RoleChange> = new Map();
 

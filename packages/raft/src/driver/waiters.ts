@@ -165,7 +165,7 @@ const BATCH_BYTES: number = 1 << 20;
 
 /** One promise, for one command or several that follow each other. */
 interface Proposal {
-  /** Empty once they are in the log, which keeps a copy. */
+  /** Empty once they are in the log, which owns them. */
   payloads: readonly Uint8Array[];
   readonly bytes: number;
   /** Whether it resolves with the state machine's result for the last command, or with its index. */

@@ -71,9 +71,9 @@ export class WalGroupLog implements GroupLog {
     );
     assert(from <= to, "something is read");
     const found: EntryBatch[] = [];
-    let room = maxBytes;
+    let leftBytes = maxBytes;
     let placement = this.#index.find(from);
-    while (placement !== undefined && placement.firstIndex <= to && room > 0) {
+    while (placement !== undefined && placement.firstIndex <= to && leftBytes > 0) {
       const batch = this.#batchOf(placement);
       if (batch === undefined) {
         if (found.length > 0) return found;
@@ -82,10 +82,10 @@ export class WalGroupLog implements GroupLog {
       }
       const first = Math.max(from, placement.firstIndex);
       const wanted = sliceBatch(batch, first, Math.min(to, placement.lastIndex) + 1);
-      const limited = limitBatch(wanted, room);
-      if (found.length > 0 && bytesOf(limited) > room) break;
+      const limited = limitBatch(wanted, leftBytes);
+      if (found.length > 0 && bytesOf(limited) > leftBytes) break;
       found.push(limited);
-      room -= bytesOf(limited);
+      leftBytes -= bytesOf(limited);
       if (limited !== wanted) break;
       placement = this.#index.after(placement);
     }
@@ -107,14 +107,14 @@ export class WalGroupLog implements GroupLog {
     if (this.#isLoading) return;
     this.#isLoading = true;
     const wanted: Placement[] = [];
-    let room = Math.min(maxBytes, READ_AHEAD_BYTES);
+    let leftBytes = Math.min(maxBytes, READ_AHEAD_BYTES);
     for (
       let at: Placement | undefined = first;
-      at !== undefined && at.firstIndex <= to && !at.isDamaged && room > 0;
+      at !== undefined && at.firstIndex <= to && !at.isDamaged && leftBytes > 0;
       at = this.#index.after(at)
     ) {
       if (at.inline === undefined && this.#shared.cached(at) === undefined) wanted.push(at);
-      room -= at.payloadsBytes;
+      leftBytes -= at.payloadsBytes;
     }
     void this.#loadAll(wanted);
   }
