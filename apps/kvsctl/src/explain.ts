@@ -1,6 +1,6 @@
 import { type KvsError, isKvsError } from "@kvs/env";
 import { UnfitValue } from "./json-values.ts";
-import { CommandFailure } from "./session.ts";
+import { CommandFailure } from "./invocation.ts";
 
 /** What a person is told when a command fails: what happened, and what to do. */
 export function explain(error: unknown): string {

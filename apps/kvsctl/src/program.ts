@@ -10,7 +10,7 @@ import type { ScanFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-format.ts";
 import type { Consistency } from "@kvs/protocol";
-import { type GlobalOptions, type Session, newSession } from "./session.ts";
+import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 
 /** What a command needs is loaded when it is called: most of them need a quarter of all modules. */
 const load = {
@@ -61,7 +61,7 @@ export function createProgram(version: string): Command {
     .command("backup <file>")
     .description("copy all databases of a running server into a file; - is standard output")
     .action(async (file: string, _flags, command: Command) =>
-      (await load.backup()).backup(sessionOf(command), file),
+      (await load.backup()).backup(invocationOf(command), file),
     );
   addDemoCommand(program);
   addClusterCommands(program);
@@ -122,19 +122,19 @@ function addKeyCommands(program: Command): void {
   reading(program.command("get <key>"))
     .description("print a value; exit code 1 if there is none")
     .action(async (key: string, _flags, command: Command) =>
-      (await load.keyValue()).get(sessionOf(command), key),
+      (await load.keyValue()).get(invocationOf(command), key),
     );
   program
     .command("put <key> <value>")
     .description("put a value: JSON if it parses, else text")
     .action(async (key: string, value: string, _flags, command: Command) =>
-      (await load.keyValue()).put(sessionOf(command), key, value),
+      (await load.keyValue()).put(invocationOf(command), key, value),
     );
   program
     .command("del <key>")
     .description("remove a key; exit code 1 if there is none")
     .action(async (key: string, _flags, command: Command) =>
-      (await load.keyValue()).remove(sessionOf(command), key),
+      (await load.keyValue()).remove(invocationOf(command), key),
     );
   reading(program.command("scan"))
     .description("list keys in order")
@@ -144,12 +144,12 @@ function addKeyCommands(program: Command): void {
     )
     .option("--limit <n>", "at most so many", count)
     .action(async (flags: ScanFlags, command: Command) =>
-      (await load.keyValue()).scan(sessionOf(command), flags),
+      (await load.keyValue()).scan(invocationOf(command), flags),
     );
   program
     .command("stats")
     .description("what the database holds")
-    .action(async (_flags, command: Command) => (await load.stats()).stats(sessionOf(command)));
+    .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
 }
 
 function addDocumentCommands(program: Command): void {
@@ -158,13 +158,13 @@ function addDocumentCommands(program: Command): void {
     .option("--limit <n>", "at most so many", count)
     .action(
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>
-        (await load.documents()).find(sessionOf(command), collection, query ?? "{}", flags),
+        (await load.documents()).find(invocationOf(command), collection, query ?? "{}", flags),
     );
   program
     .command("insert <collection> <document>")
     .description("store a document")
     .action(async (collection: string, document: string, _flags, command: Command) =>
-      (await load.documents()).insert(sessionOf(command), collection, document),
+      (await load.documents()).insert(invocationOf(command), collection, document),
     );
 }
 
@@ -183,7 +183,7 @@ function addChangeCommands(program: Command): void {
     .option("--upsert", "store it also if there is none")
     .action(async (...[collection, id, document, flags, command]: ReplaceArguments) =>
       (await load.changeDocuments()).replace(
-        sessionOf(command),
+        invocationOf(command),
         { collection, id },
         document,
         flags,
@@ -193,7 +193,7 @@ function addChangeCommands(program: Command): void {
     .command("update <collection> <id> <change>")
     .description('change members of a document: {"$set":{…},"$unset":{…}}')
     .action(async (...[collection, id, change, _flags, command]: ReplaceArguments) =>
-      (await load.changeDocuments()).update(sessionOf(command), { collection, id }, change),
+      (await load.changeDocuments()).update(invocationOf(command), { collection, id }, change),
     );
   program
     .command("delete <collection> [id...]")
@@ -201,14 +201,14 @@ function addChangeCommands(program: Command): void {
     .option("--filter <filter>", 'delete what it finds: {"age":{"$lt":3}}')
     .option("--yes", "do not ask")
     .action(async (collection: string, ids: string[], flags: DeleteFlags, command: Command) =>
-      (await load.changeDocuments()).deleteDocuments(sessionOf(command), collection, ids, flags),
+      (await load.changeDocuments()).deleteDocuments(invocationOf(command), collection, ids, flags),
     );
   program
     .command("empty <collection>")
     .description("delete all documents of a collection")
     .option("--yes", "do not ask")
     .action(async (collection: string, flags: DeleteFlags, command: Command) =>
-      (await load.changeDocuments()).empty(sessionOf(command), collection, flags),
+      (await load.changeDocuments()).empty(invocationOf(command), collection, flags),
     );
 }
 
@@ -218,7 +218,7 @@ function addDropCommand(program: Command): void {
     .description("delete all documents of a collection, and the collection")
     .option("--yes", "do not ask")
     .action(async (collection: string, flags: DeleteFlags, command: Command) =>
-      (await load.changeDocuments()).drop(sessionOf(command), collection, flags),
+      (await load.changeDocuments()).drop(invocationOf(command), collection, flags),
     );
 }
 
@@ -254,13 +254,13 @@ function addFileCommands(program: Command): void {
     .option("--header <line>", "line of CSV that names the columns; 0: none does", count)
     .option("--footer <line>", "line of CSV where totals or notes begin: it ends before", count)
     .action(async (collection: string, file: string, flags: ImportFlags, command: Command) =>
-      (await load.import()).importFile(sessionOf(command), collection, file, flags),
+      (await load.import()).importFile(invocationOf(command), collection, file, flags),
     );
   program
     .command("export <collection> [file]")
     .description("write all documents, as .jsonl or .json")
     .action(async (collection: string, file: string | undefined, _flags, command: Command) =>
-      (await load.export()).exportCollection(sessionOf(command), collection, file ?? "-"),
+      (await load.export()).exportCollection(invocationOf(command), collection, file ?? "-"),
     );
 }
 
@@ -270,37 +270,39 @@ function addClusterCommands(program: Command): void {
     .command("status")
     .description("list the nodes, who leads, and how far each is")
     .action(async (_flags, command: Command) =>
-      (await load.cluster()).clusterStatus(sessionOf(command)),
+      (await load.cluster()).clusterStatus(invocationOf(command)),
     );
   cluster
     .command("transfer [node]")
     .description("hand leadership to a node, or to the one that is furthest")
     .action(async (node: string | undefined, _flags, command: Command) =>
-      (await load.cluster()).transfer(sessionOf(command), node),
+      (await load.cluster()).transfer(invocationOf(command), node),
     );
   cluster
     .command("members")
     .description("list the members: number, name, address, role")
-    .action(async (_flags, command: Command) => (await load.cluster()).members(sessionOf(command)));
+    .action(async (_flags, command: Command) =>
+      (await load.cluster()).members(invocationOf(command)),
+    );
   cluster
     .command("add")
     .description("make a token with which one new node may join")
     .option("--name <name>", "what the node will be called; default: what it says")
     .option("--expires <minutes>", "how long the token works", count, 60)
     .action(async (flags: AddFlags, command: Command) =>
-      (await load.cluster()).addNode(sessionOf(command), flags),
+      (await load.cluster()).addNode(invocationOf(command), flags),
     );
   cluster
     .command("remove <node>")
     .description("take a node out")
     .action(async (node: string, _flags, command: Command) =>
-      (await load.cluster()).removeNode(sessionOf(command), node),
+      (await load.cluster()).removeNode(invocationOf(command), node),
     );
   offline(cluster.command("recover"))
     .description("make a stopped node a cluster of its own, after a majority was lost for good")
     .option("--accept-loss", "do it; without this it is only told what would be lost")
     .action(async (flags: ClusterRecoverFlags, command: Command) =>
-      (await load.recoverCluster()).recoverFromLoss(sessionOf(command), flags),
+      (await load.recoverCluster()).recoverFromLoss(invocationOf(command), flags),
     );
 }
 
@@ -310,7 +312,7 @@ function addDemoCommand(program: Command): void {
     .description("run a throw-away cluster until Ctrl-C")
     .option("--nodes <n>", "how many nodes, 1 to 9", demoNodes, 1)
     .action(async (flags: { nodes: number }, command: Command) =>
-      (await load.demo()).demo(sessionOf(command), flags.nodes),
+      (await load.demo()).demo(invocationOf(command), flags.nodes),
     );
 }
 
@@ -318,29 +320,29 @@ function addOfflineCommands(program: Command): void {
   offline(program.command("recover"))
     .description("recover it, as the next start would")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.recover()).recover(sessionOf(command), flags),
+      (await load.recover()).recover(invocationOf(command), flags),
     );
   offline(program.command("check"))
     .description("look at every byte of it")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.offline()).check(sessionOf(command), flags),
+      (await load.offline()).check(invocationOf(command), flags),
     );
   const wal = program.command("wal").description("the log");
   offline(wal.command("dump"))
     .description("print its records")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.offline()).walDump(sessionOf(command), flags),
+      (await load.offline()).walDump(invocationOf(command), flags),
     );
   offline(wal.command("verify"))
     .description("read all of it, and tell what is in each segment and how it ends")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.offline()).walVerify(sessionOf(command), flags),
+      (await load.offline()).walVerify(invocationOf(command), flags),
     );
   offline(program.command("page").description("the page file").command("dump"))
     .description("print one page of a stopped server's page file")
     .argument("<number>", "0 is the first", count)
     .action(async (page: number, flags: OfflineFlags, command: Command) =>
-      (await load.offline()).pageDump(sessionOf(command), flags, page),
+      (await load.offline()).pageDump(invocationOf(command), flags, page),
     );
   addCopyCommands(program);
   addKeysCommands(program);
@@ -351,7 +353,7 @@ function addTransactionCommands(program: Command): void {
   preparedOptions(txn.command("in-doubt"))
     .description("list those that wait for their coordinator's decision")
     .action(async (flags: PreparedFlags, command: Command) =>
-      (await load.inDoubt()).listInDoubt(sessionOf(command), flags),
+      (await load.inDoubt()).listInDoubt(invocationOf(command), flags),
     );
   for (const decision of ["commit", "rollback"] as const) {
     preparedOptions(txn.command(`${decision} <id>`))
@@ -359,7 +361,7 @@ function addTransactionCommands(program: Command): void {
       .action(async (globalId: string, flags: PreparedFlags, command: Command) => {
         const { decideInDoubt } = await load.inDoubt();
         const isCommit = decision === "commit";
-        await decideInDoubt(sessionOf(command), flags, { globalId, isCommit });
+        await decideInDoubt(invocationOf(command), flags, { globalId, isCommit });
       });
   }
   program
@@ -375,7 +377,7 @@ function addTransactionCommands(program: Command): void {
         .default("strict-serializable"),
     )
     .action(async (file: string, flags: HistoryFlags, command: Command) =>
-      (await load.history()).checkHistory(sessionOf(command), file, flags),
+      (await load.history()).checkHistory(invocationOf(command), file, flags),
     );
 }
 
@@ -383,14 +385,14 @@ function addCopyCommands(program: Command): void {
   offline(program.command("copy <file>"))
     .description("write a copy of it into a file")
     .action(async (file: string, flags: OfflineFlags, command: Command) =>
-      (await load.copy()).copy(sessionOf(command), file, flags),
+      (await load.copy()).copy(invocationOf(command), file, flags),
     );
   program
     .command("restore <file>")
     .description("make one from a backup or a copy; - is standard input")
     .option("--data-dir <folder>", "where the data will be", DEFAULT_DATA_DIR)
     .action(async (file: string, flags: { dataDir: string }, command: Command) =>
-      (await load.copy()).restore(sessionOf(command), file, flags.dataDir),
+      (await load.copy()).restore(invocationOf(command), file, flags.dataDir),
     );
 }
 
@@ -401,22 +403,22 @@ function addKeysCommands(program: Command): void {
     .description("print a line with a fresh master key")
     .option("--name <name>", "what to call it; default: a drawn one")
     .action(async (flags: { name?: string }, command: Command) =>
-      (await load.keys()).newKey(sessionOf(command), flags.name),
+      (await load.keys()).newKey(invocationOf(command), flags.name),
     );
   offline(keys.command("list"))
     .description("print the data keys of a data directory")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.keys()).listDataKeys(sessionOf(command), flags),
+      (await load.keys()).listDataKeys(invocationOf(command), flags),
     );
   offline(keys.command("rotate"))
     .description("seal a stopped server's data with a fresh key")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.keys()).rotateKeys(sessionOf(command), flags),
+      (await load.keys()).rotateKeys(invocationOf(command), flags),
     );
   offline(keys.command("rewrap"))
     .description("wrap a stopped server's data keys with the newest master key")
     .action(async (flags: OfflineFlags, command: Command) =>
-      (await load.keys()).rewrapKeys(sessionOf(command), flags),
+      (await load.keys()).rewrapKeys(invocationOf(command), flags),
     );
 }
 
@@ -459,8 +461,8 @@ function allCommands(command: Command): Command[] {
   return command.commands.flatMap((each) => [each, ...allCommands(each)]);
 }
 
-function sessionOf(command: Command): Session {
-  return newSession({
+function invocationOf(command: Command): Invocation {
+  return newInvocation({
     url: globalOption(command, "url") ?? process.env["KVS_URL"] ?? DEFAULT_URL,
     json: globalOption(command, "json") ?? false,
     timeout: globalOption(command, "timeout") ?? 10_000,

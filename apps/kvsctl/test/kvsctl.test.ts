@@ -19,7 +19,7 @@ import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { empty, update } from "../src/commands/change-documents.ts";
 import { Output } from "../src/output.ts";
-import type { Session } from "../src/session.ts";
+import type { Invocation } from "../src/invocation.ts";
 import { runKvsctl } from "./real-kvsctl.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
@@ -633,12 +633,12 @@ test("documents are replaced and changed, each only if it is there", async () =>
 });
 
 /** What a command called in this process works with, and what it wrote. */
-function ownSession(): { readonly session: Session; readonly written: () => unknown } {
+function ownInvocation(): { readonly invocation: Invocation; readonly written: () => unknown } {
   const stream = new PassThrough({ encoding: "utf8" });
   const output = new Output(true, stream as unknown as NodeJS.WriteStream);
   const options = { url: server.url, json: true, timeout: 60_000 };
   return {
-    session: { options: { ...options, consistency: "linearizable" }, output },
+    invocation: { options: { ...options, consistency: "linearizable" }, output },
     written: () => JSON.parse(stream.read() as string) as unknown,
   };
 }
@@ -649,7 +649,7 @@ test("changes that several make at the same time are all kept", async () => {
 
   const target = { collection: "counters", id: "c" };
   await Promise.all(
-    names.map((name) => update(ownSession().session, target, `{"$set":{"${name}":1}}`)),
+    names.map((name) => update(ownInvocation().invocation, target, `{"$set":{"${name}":1}}`)),
   );
 
   expect(await values("find", "counters")).toEqual([{ _id: "c", a: 1, b: 1, c: 1, d: 1 }]);
@@ -714,7 +714,7 @@ test("documents are deleted by id and by filter, and only with --yes where nobod
 test("a deletion that Ctrl-C stopped ends with what is under way, and goes on", async () => {
   const file = write("m.jsonl", Array.from({ length: 1000 }, (_, n) => `{"n":${n}}`).join("\n"));
   await lines("import", "emptied", file);
-  const { session, written } = ownSession();
+  const { invocation, written } = ownInvocation();
   // As soon as the deletion listens, before its first documents are gone.
   const interrupt = (name: string | symbol): void => {
     if (name !== "SIGINT") return;
@@ -723,7 +723,7 @@ test("a deletion that Ctrl-C stopped ends with what is under way, and goes on", 
   };
   process.on("newListener", interrupt);
 
-  await empty(session, "emptied", { yes: true });
+  await empty(invocation, "emptied", { yes: true });
 
   const { exitCode } = process;
   process.exitCode = undefined;

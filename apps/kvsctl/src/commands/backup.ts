@@ -6,10 +6,10 @@ import { wholeCopy, writeCopy } from "@kvs/txn";
 import {
   CUT_OFF_CODES,
   CommandFailure,
-  type Session,
+  type Invocation,
   callersPath,
   withDatabase,
-} from "../session.ts";
+} from "../invocation.ts";
 import { sizeOf } from "./copy.ts";
 
 /** Between two looks at how far it is. */
@@ -20,9 +20,9 @@ const CLEAR_LINE = "\r\u001B[K";
  * Copies a running server with all its databases into one file, from whatever machine. The file has its name once it is
  * whole, checked and on the disk. `-` writes to standard output; a pipe that breaks leaves what `restore` refuses.
  */
-export function backup(session: Session, file: string): Promise<void> {
-  const { output } = session;
-  return withDatabase(session, async (database) => {
+export function backup(invocation: Invocation, file: string): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
     const copy = countBytes(copyOf(database), process.stderr.isTTY && !output.isJson);
     if (file === "-") {
       for await (const chunk of copy) {

@@ -5,10 +5,10 @@ import { isObject, toJson } from "../json-values.ts";
 import {
   CUT_OFF_CODES,
   CommandFailure,
-  type Session,
+  type Invocation,
   missingCollection,
   withDatabase,
-} from "../session.ts";
+} from "../invocation.ts";
 import { parseObject } from "./documents.ts";
 
 /** Documents deleted at once: enough to keep the log busy, and little to do again if others are in the way. */
@@ -24,16 +24,16 @@ export interface ReplaceFlags {
 
 /** Puts a document in the place of the one with this id; exit code 1 if there is none. */
 export function replace(
-  session: Session,
+  invocation: Invocation,
   target: { readonly collection: string; readonly id: string },
   document: string,
   { upsert = false }: ReplaceFlags,
 ): Promise<void> {
   const { collection, id } = target;
   const replacement = parseObject(document, 'a document such as {"name":"Ada"}');
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const isDone = await database.collection(collection).update(id, replacement, { upsert });
-    await report(session, isDone, { ...target, done: "replaced" });
+    await report(invocation, isDone, { ...target, done: "replaced" });
   });
 }
 
@@ -42,17 +42,17 @@ export function replace(
  * such document. Whoever changes it at the same time loses nothing.
  */
 export function update(
-  session: Session,
+  invocation: Invocation,
   target: { readonly collection: string; readonly id: string },
   change: string,
 ): Promise<void> {
   const edit = parseChange(change);
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const documents = database.collection(target.collection);
     for (let attempts = 1; ; attempts++) {
       try {
         const isDone = await editOnce(documents, target.id, edit);
-        await report(session, isDone, { ...target, done: "updated" });
+        await report(invocation, isDone, { ...target, done: "updated" });
         return;
       } catch (error) {
         if (!isKvsError(error, "VERSION_MISMATCH") || attempts === ATTEMPTS_MAX) throw error;
@@ -114,7 +114,7 @@ function membersOf(change: Record<string, unknown>, operator: string): [string, 
 }
 
 async function report(
-  { output }: Session,
+  { output }: Invocation,
   isDone: boolean,
   {
     collection,
@@ -135,15 +135,15 @@ export interface DeleteFlags {
 
 /** Deletes documents by their ids, exit code 1 if one is absent; or all that a filter finds. */
 export function deleteDocuments(
-  session: Session,
+  invocation: Invocation,
   collection: string,
   ids: readonly string[],
   flags: DeleteFlags,
 ): Promise<void> {
   if (flags.filter !== undefined && ids.length === 0) {
     const filter = parseFilter(flags.filter);
-    return withDatabase(session, async (database) => {
-      await deleteFound(session, database, { collection, filter }, flags);
+    return withDatabase(invocation, async (database) => {
+      await deleteFound(invocation, database, { collection, filter }, flags);
     });
   }
   if (flags.filter !== undefined || ids.length === 0) {
@@ -153,14 +153,14 @@ export function deleteDocuments(
   if (condition !== undefined) {
     throw new CommandFailure(`${condition} is no id; conditions stand behind --filter`);
   }
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const documents = database.collection(collection);
     const results = await Promise.all(ids.map((id) => documents.delete(id)));
     const missing = ids.filter((_id, at) => results[at] === false);
     if (missing.length > 0) process.exitCode = 1;
-    if (missing.length > 0 && !session.output.isJson)
+    if (missing.length > 0 && !invocation.output.isJson)
       process.stderr.write(`kvsctl: there is no ${missing.join(", ")} in ${collection}\n`);
-    await sayDeleted(session, ids.length - missing.length);
+    await sayDeleted(invocation, ids.length - missing.length);
   });
 }
 
@@ -172,17 +172,30 @@ function parseFilter(text: string): object {
 }
 
 /** Deletes all documents of a collection. */
-export function empty(session: Session, collection: string, flags: DeleteFlags): Promise<void> {
-  return withDatabase(session, async (database) => {
-    await deleteFound(session, database, { collection, filter: undefined }, flags);
+export function empty(
+  invocation: Invocation,
+  collection: string,
+  flags: DeleteFlags,
+): Promise<void> {
+  return withDatabase(invocation, async (database) => {
+    await deleteFound(invocation, database, { collection, filter: undefined }, flags);
   });
 }
 
 /** Deletes all documents of a collection, and the collection. */
-export function drop(session: Session, collection: string, flags: DeleteFlags): Promise<void> {
-  return withDatabase(session, async (database) => {
+export function drop(
+  invocation: Invocation,
+  collection: string,
+  flags: DeleteFlags,
+): Promise<void> {
+  return withDatabase(invocation, async (database) => {
     // Many documents take longer than one request may: what is left to the server is quick.
-    const isEmpty = await deleteFound(session, database, { collection, filter: undefined }, flags);
+    const isEmpty = await deleteFound(
+      invocation,
+      database,
+      { collection, filter: undefined },
+      flags,
+    );
     if (!isEmpty) return;
     try {
       await database.collection(collection).drop();
@@ -191,7 +204,7 @@ export function drop(session: Session, collection: string, flags: DeleteFlags): 
       const message = `the server is too old to drop ${collection}: it is empty, and still listed`;
       throw new CommandFailure(message, { cause: error });
     }
-    await session.output.say(`dropped ${collection}`);
+    await invocation.output.say(`dropped ${collection}`);
   });
 }
 
@@ -203,7 +216,7 @@ interface Found {
 
 /** Returns whether all of it was deleted. */
 async function deleteFound(
-  session: Session,
+  invocation: Invocation,
   database: Database,
   found: Found,
   { yes = false }: DeleteFlags,
@@ -222,7 +235,7 @@ async function deleteFound(
   } finally {
     process.off("SIGINT", stop);
   }
-  await sayDeleted(session, deletion.count);
+  await sayDeleted(invocation, deletion.count);
   if (!deletion.isStopped) return true;
   process.stderr.write(`kvsctl: stopped; ${howFar(deletion)}\n`);
   process.exitCode = EXIT_INTERRUPTED;
@@ -333,7 +346,7 @@ async function deleteAll(documents: Collection<object>, ids: readonly string[]):
   return results.filter(Boolean).length;
 }
 
-async function sayDeleted({ output }: Session, count: number): Promise<void> {
+async function sayDeleted({ output }: Invocation, count: number): Promise<void> {
   if (output.isJson) await output.value({ deleted: count });
   else await output.say(`deleted ${counted(count)}`);
 }

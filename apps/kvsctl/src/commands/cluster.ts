@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectedDatabase } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import type { ClusterMember, ClusterStatus } from "@kvs/protocol";
-import { CommandFailure, type Session, withDatabase } from "../session.ts";
+import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
 
 /** Time for the leader to say what it knows. */
 const LEADER_MS = 1000;
@@ -10,10 +10,10 @@ const LEADER_MS = 1000;
 const POLL_MS = 200;
 
 /** Prints the nodes, who leads, and how far each is. */
-export function clusterStatus(session: Session): Promise<void> {
-  const { output } = session;
-  return withDatabase(session, async (database) => {
-    const status = await newestStatus(session, database);
+export function clusterStatus(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const status = await newestStatus(invocation, database);
     if (output.isJson) {
       await output.value(status);
       return;
@@ -57,11 +57,14 @@ function adviceOn(status: ClusterStatus): readonly string[] {
 }
 
 /** What the leader knows, for only it knows how far the others are; else what the asked node knows. */
-async function newestStatus(session: Session, database: ConnectedDatabase): Promise<ClusterStatus> {
+async function newestStatus(
+  invocation: Invocation,
+  database: ConnectedDatabase,
+): Promise<ClusterStatus> {
   const status = await database.cluster().getClusterStatus();
   const leader = status.members.find(({ isLeader }) => isLeader);
   if (leader === undefined || status.role === "leader") return status;
-  const { options, output } = session;
+  const { options, output } = invocation;
   const toLeader = { ...options, url: `kvs://${leader.address}`, timeout: LEADER_MS };
   try {
     return await withDatabase({ output, options: toLeader }, (other) =>
@@ -74,9 +77,9 @@ async function newestStatus(session: Session, database: ConnectedDatabase): Prom
 }
 
 /** Hands leadership over, and tells who leads then. */
-export function transfer(session: Session, to: string | undefined): Promise<void> {
-  const { output } = session;
-  return withDatabase(session, async (database) => {
+export function transfer(invocation: Invocation, to: string | undefined): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
     const leaderName = await database.cluster().transferLeadership(to);
     if (output.isJson) await output.value({ leaderName });
     else await output.line(`${leaderName} leads`);
@@ -84,9 +87,9 @@ export function transfer(session: Session, to: string | undefined): Promise<void
 }
 
 /** Prints who the members are, whoever leads: number, name, address, role. */
-export function members(session: Session): Promise<void> {
-  const { output } = session;
-  return withDatabase(session, async (database) => {
+export function members(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
     const status = await database.cluster().getClusterStatus();
     const rows = status.members.map(({ id, name, address, role }) => ({ id, name, address, role }));
     if (output.isJson) for (const row of rows) await output.value(row);
@@ -102,9 +105,9 @@ export interface AddFlags {
 }
 
 /** Makes a token for a new node, and tells how to start it. */
-export function addNode(session: Session, { name, expires }: AddFlags): Promise<void> {
-  const { output } = session;
-  return withDatabase(session, async (database) => {
+export function addNode(invocation: Invocation, { name, expires }: AddFlags): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
     const cluster = database.cluster();
     const options = { ttlMs: expires * 60_000, ...(name !== undefined && { name }) };
     const token = await cluster.addNode(options);
@@ -117,15 +120,15 @@ export function addNode(session: Session, { name, expires }: AddFlags): Promise<
 }
 
 /** Takes a node out, and waits until it is. */
-export function removeNode(session: Session, name: string): Promise<void> {
-  const { output, options } = session;
-  return withDatabase(session, async (database) => {
-    const before = await newestStatus(session, database);
+export function removeNode(invocation: Invocation, name: string): Promise<void> {
+  const { output, options } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const before = await newestStatus(invocation, database);
     // A lost node and the one that is to take its place may have the same name: the older one goes.
     const ids = before.members.filter((member) => member.name === name).map(({ id }) => id);
     await database.cluster().leaveCluster(name);
     const endMs = performance.now() + options.timeout;
-    while (!(await isGone(session, database, Math.min(...ids)))) {
+    while (!(await isGone(invocation, database, Math.min(...ids)))) {
       if (performance.now() > endMs) {
         throw new CommandFailure(`${name} is to go, and not gone yet; see: kvsctl cluster status`);
       }
@@ -136,11 +139,15 @@ export function removeNode(session: Session, name: string): Promise<void> {
   });
 }
 
-async function isGone(session: Session, database: ConnectedDatabase, id: number): Promise<boolean> {
+async function isGone(
+  invocation: Invocation,
+  database: ConnectedDatabase,
+  id: number,
+): Promise<boolean> {
   try {
     // A node that is gone may never hear of it, but it cannot answer this: then another one is asked.
     await database.kv.get("?");
-    const status = await newestStatus(session, database);
+    const status = await newestStatus(invocation, database);
     return status.members.every((member) => member.id !== id);
   } catch (error) {
     if (isKvsError(error) && error.retryable) return false; // another one begins to lead

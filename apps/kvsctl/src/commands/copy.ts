@@ -1,23 +1,27 @@
 import { createReadStream } from "node:fs";
 import { createNodeEnvironment } from "@kvs/node";
 import { restoreCopy } from "@kvs/txn";
-import { type Session, callersPath, unreadable } from "../session.ts";
+import { type Invocation, callersPath, unreadable } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";
 
 const READ_BYTES: number = 1 << 20;
 
 /** Writes a copy of a stopped server's data into one file. */
-export function copy(session: Session, file: string, flags: OfflineFlags): Promise<void> {
+export function copy(invocation: Invocation, file: string, flags: OfflineFlags): Promise<void> {
   return withStoppedNode(createNodeEnvironment(), flags, async ({ store }) => {
     const bytes = await store.copyTo(callersPath(file), { bytesPerSecond: Infinity });
-    if (session.output.isJson) await session.output.value({ bytes });
-    else await session.output.say(`${file} is a copy of ${flags.dataDir}: ${sizeOf(bytes)}`);
+    if (invocation.output.isJson) await invocation.output.value({ bytes });
+    else await invocation.output.say(`${file} is a copy of ${flags.dataDir}: ${sizeOf(bytes)}`);
   });
 }
 
 /** Makes a data directory from a copy; `-` reads it from standard input. */
-export async function restore(session: Session, file: string, dataDir: string): Promise<void> {
+export async function restore(
+  invocation: Invocation,
+  file: string,
+  dataDir: string,
+): Promise<void> {
   const environment = createNodeEnvironment();
   const source =
     file === "-"
@@ -30,10 +34,10 @@ export async function restore(session: Session, file: string, dataDir: string): 
     throw unreadable(file, error);
   });
   const report = await restoreCopy(environment, source, callersPath(dataDir));
-  if (session.output.isJson) return session.output.value(report);
+  if (invocation.output.isJson) return invocation.output.value(report);
   const made = new Date(report.createdMs).toISOString();
-  await session.output.say(`${dataDir} holds what was copied at ${made}, ${report.pages} pages`);
-  if (report.isEncrypted) await session.output.say("it is encrypted: it needs its master key");
+  await invocation.output.say(`${dataDir} holds what was copied at ${made}, ${report.pages} pages`);
+  if (report.isEncrypted) await invocation.output.say("it is encrypted: it needs its master key");
 }
 
 /** So many bytes, for people. */

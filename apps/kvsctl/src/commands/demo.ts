@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { shellPathLine } from "@kvs/server-app/shell-path";
 import { DemoCluster } from "../demo/demo-cluster.ts";
 import type { DemoNode } from "../demo/demo-node.ts";
-import { CommandFailure, type Session } from "../session.ts";
+import { CommandFailure, type Invocation } from "../invocation.ts";
 
 /** Time for the nodes to start and to elect a leader. */
 const READY_MS = 60_000;
@@ -11,28 +11,28 @@ const POLL_MS = 100;
 const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Runs a throw-away cluster until Ctrl-C. On a terminal, Enter starts nodes again that have ended. */
-export async function demo(session: Session, nodesCount: number): Promise<void> {
+export async function demo(invocation: Invocation, nodesCount: number): Promise<void> {
   const stopping = new AbortController();
   const stop = (): void => stopping.abort();
   for (const signal of STOP_SIGNALS) process.on(signal, stop);
   const nodes = nodesCount === 1 ? "a server" : `${nodesCount} nodes`;
-  await session.output.say(`Starting ${nodes} …`);
+  await invocation.output.say(`Starting ${nodes} …`);
   const cluster = await DemoCluster.start(nodesCount);
   const killAll = (): void => cluster.kill();
   process.on("exit", killAll); // however this process ends, none is left behind
   try {
     const leader = await whenReady(cluster, stopping.signal);
     if (leader !== undefined) {
-      await tell(session, cluster, leader);
-      await watch(session, cluster, stopping.signal);
+      await tell(invocation, cluster, leader);
+      await watch(invocation, cluster, stopping.signal);
     }
   } finally {
-    await session.output.say("\nStopping …");
+    await invocation.output.say("\nStopping …");
     await cluster.stop();
     process.off("exit", killAll);
     for (const signal of STOP_SIGNALS) process.off(signal, stop);
   }
-  await session.output.say("All nodes are stopped, and their data is removed.");
+  await invocation.output.say("All nodes are stopped, and their data is removed.");
 }
 
 /** Waits until a node leads. @returns It; `undefined` if somebody wants to stop before. */
@@ -53,7 +53,7 @@ async function whenReady(cluster: DemoCluster, signal: AbortSignal): Promise<Dem
   return undefined;
 }
 
-async function tell({ output }: Session, cluster: DemoCluster, leader: DemoNode): Promise<void> {
+async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNode): Promise<void> {
   const { nodes, url, folder } = cluster;
   if (output.isJson) {
     const listed = nodes.map(({ name, port, pid }) => ({ name, port, pid }));
@@ -82,7 +82,7 @@ Ctrl-C stops everything and removes them.`);
 
 /** Tells of nodes that end, and on a terminal starts them again; returns when it is time to stop. */
 async function watch(
-  { output }: Session,
+  { output }: Invocation,
   cluster: DemoCluster,
   signal: AbortSignal,
 ): Promise<void> {

@@ -3,12 +3,12 @@ import type { FindQuery } from "@kvs/protocol";
 import { type ReadNotes, fromJson, isObject } from "../json-values.ts";
 import {
   CommandFailure,
-  type Session,
+  type Invocation,
   noteIfMissing,
   noteLosses,
   requireName,
   withDatabase,
-} from "../session.ts";
+} from "../invocation.ts";
 
 /** Documents shown on a terminal unless the query has a limit. */
 const TERMINAL_DOCUMENTS = 50;
@@ -19,13 +19,13 @@ export interface FindFlags {
 
 /** Prints the documents that a query finds: a table on a terminal, else one JSON value a line. */
 export function find(
-  session: Session,
+  invocation: Invocation,
   collection: string,
   query: string,
   flags: FindFlags,
 ): Promise<void> {
   requireName(collection);
-  const { output } = session;
+  const { output } = invocation;
   const given = parseObject(query, 'a query such as {"filter":{"age":{"$gt":30}}}') as FindQuery;
   checkMembers(given);
   const limit = flags.limit ?? given.limit; // the flags hold those of all commands, too
@@ -33,7 +33,7 @@ export function find(
   const isTable = output.isTerminal && !output.isJson;
   const isShort = isTable && parsed.limit === undefined;
   const asked = isShort ? { ...parsed, limit: TERMINAL_DOCUMENTS + 1 } : parsed;
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const found: object[] = [];
     let count = 0;
     for await (const document of database.collection(collection).find(asked)) {
@@ -54,13 +54,17 @@ export function find(
 }
 
 /** Stores a document. */
-export function insert(session: Session, collection: string, document: string): Promise<void> {
+export function insert(
+  invocation: Invocation,
+  collection: string,
+  document: string,
+): Promise<void> {
   requireName(collection);
   const parsed = parseObject(document, 'a document such as {"name":"Ada"}');
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const id = await database.collection(collection).insert(parsed);
-    if (session.output.isJson) await session.output.value({ _id: id });
-    else await session.output.say(`inserted ${id}`);
+    if (invocation.output.isJson) await invocation.output.value({ _id: id });
+    else await invocation.output.say(`inserted ${id}`);
   });
 }
 

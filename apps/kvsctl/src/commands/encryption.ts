@@ -2,7 +2,7 @@ import type { DataKeys, Environment, KeyProvider } from "@kvs/env";
 import { fileKeyProvider, variableKeyProvider } from "@kvs/node";
 import type { StoppedNode } from "@kvs/server";
 import { KeyRing, type StoreOptions, dataKeysOf, listKeys } from "@kvs/txn";
-import { CommandFailure, callersPath } from "../session.ts";
+import { CommandFailure, callersPath } from "../invocation.ts";
 
 /** Flags of every command that works on a stopped server's data. */
 export interface OfflineFlags {

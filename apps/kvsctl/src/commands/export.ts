@@ -9,11 +9,11 @@ import { formatOf } from "../import/record-source.ts";
 import { toJson } from "../json-values.ts";
 import {
   CommandFailure,
-  type Session,
+  type Invocation,
   callersPath,
   missingCollection,
   withDatabase,
-} from "../session.ts";
+} from "../invocation.ts";
 
 /** Characters gathered before they are written. */
 const CHUNK_CHARACTERS: number = 64 << 10;
@@ -25,12 +25,12 @@ const CHUNK_CHARACTERS: number = 64 << 10;
  * @throws {CommandFailure} if there is no such collection: a backup is not replaced by nothing.
  */
 export async function exportCollection(
-  session: Session,
+  invocation: Invocation,
   collection: string,
   file: string,
 ): Promise<void> {
   const format = exportFormatOf(file, collection);
-  const count = await withDatabase(session, async (database) => {
+  const count = await withDatabase(invocation, async (database) => {
     const problem = await missingCollection(database, collection);
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
     const fill = (stream: Writable): Promise<number> =>
@@ -38,8 +38,8 @@ export async function exportCollection(
     return await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
   });
   if (file === "-") return;
-  if (session.output.isJson) await session.output.value({ exported: count });
-  else await session.output.say(`exported ${count} documents to ${file}`);
+  if (invocation.output.isJson) await invocation.output.value({ exported: count });
+  else await invocation.output.say(`exported ${count} documents to ${file}`);
 }
 
 function exportFormatOf(file: string, collection: string): "json" | "jsonl" {

@@ -12,7 +12,7 @@ import {
   validateHistory,
 } from "@kvs/sim";
 import type { HistoryFlags } from "./history-levels.ts";
-import { type Session, callersPath, unreadable } from "../session.ts";
+import { type Invocation, callersPath, unreadable } from "../invocation.ts";
 
 /** What the judges say of a history. */
 interface Verdict {
@@ -27,15 +27,15 @@ interface Verdict {
  * shows what the level forbids.
  */
 export async function checkHistory(
-  session: Session,
+  invocation: Invocation,
   file: string,
   { level }: HistoryFlags,
 ): Promise<void> {
   const events = parseHistory(await read(file));
   validateHistory(events);
   const verdict = judge(events, level);
-  if (session.output.isJson) await session.output.value(summaryOf(verdict, level));
-  else for (const line of linesOf(verdict, level)) await session.output.line(line);
+  if (invocation.output.isJson) await invocation.output.value(summaryOf(verdict, level));
+  else for (const line of linesOf(verdict, level)) await invocation.output.line(line);
   if (!verdict.isKept) process.exitCode = 1;
 }
 

@@ -7,7 +7,7 @@ import { KnownMembers } from "../import/known-members.ts";
 import { type OpenSource, type SourceWishes, openSource } from "../import/record-source.ts";
 import { COLUMN_TYPES, type ColumnType, type SourceFormat } from "../import/source-format.ts";
 import type { Output } from "../output.ts";
-import { CommandFailure, type Session, callersPath, withDatabase } from "../session.ts";
+import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 
 /** Bad records named one by one; the rest is only counted. */
 const PROBLEMS_SHOWN = 20;
@@ -51,7 +51,7 @@ interface Ending {
  * stopped by Ctrl-C.
  */
 export async function importFile(
-  session: Session,
+  invocation: Invocation,
   collection: string,
   file: string,
   flags: ImportFlags,
@@ -59,9 +59,9 @@ export async function importFile(
   const source = openSource(file, wishesOf(flags), sizeOf(file, collection));
   const isNamed = source.isNamed || flags.name !== undefined;
   try {
-    await withDatabase(session, async (database) => {
+    await withDatabase(invocation, async (database) => {
       const { totalBytes, bytesRead } = source;
-      const isWanted = !session.output.isJson;
+      const isWanted = !invocation.output.isJson;
       const losses = new Losses();
       const progress = new ImportProgress({ totalBytes, bytesRead, isWanted });
       const into = database.collection(collection);
@@ -81,7 +81,7 @@ export async function importFile(
       const columns = source.columns() ?? [];
       // A corrected file differs from what it replaces, as it should.
       const hints = [...source.hints(), ...(flags.replace === true ? [] : known.hints())];
-      await report(session, importer.tally, { ...ending, isNamed, columns, hints });
+      await report(invocation, importer.tally, { ...ending, isNamed, columns, hints });
     });
   } finally {
     source.stop();
@@ -197,7 +197,7 @@ function sayProblem(text: string, count: number, progress: ImportProgress): void
 }
 
 async function report(
-  { output }: Session,
+  { output }: Invocation,
   tally: Tally,
   ending: Ending &
     Pick<OpenSource, "isNamed"> & {

@@ -1,6 +1,6 @@
 import { createNodeEnvironment } from "@kvs/node";
 import type { Database } from "@kvs/protocol";
-import { type Session, withDatabase } from "../session.ts";
+import { type Invocation, withDatabase } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";
 
@@ -11,9 +11,9 @@ export type PreparedFlags = Partial<OfflineFlags>;
 type Prepared = Pick<Database, "inDoubt" | "commitPrepared" | "rollbackPrepared">;
 
 /** Prints the prepared transactions that wait for their coordinator. */
-export function listInDoubt(session: Session, flags: PreparedFlags): Promise<void> {
-  const { output } = session;
-  return withPrepared(session, flags, async (prepared) => {
+export function listInDoubt(invocation: Invocation, flags: PreparedFlags): Promise<void> {
+  const { output } = invocation;
+  return withPrepared(invocation, flags, async (prepared) => {
     const waiting = await prepared.inDoubt();
     if (output.isJson) {
       for (const each of waiting) await output.value(each);
@@ -32,13 +32,13 @@ export function listInDoubt(session: Session, flags: PreparedFlags): Promise<voi
 
 /** Decides one, in place of its coordinator. A decision that was made before stays. */
 export function decideInDoubt(
-  session: Session,
+  invocation: Invocation,
   flags: PreparedFlags,
   decision: { readonly globalId: string; readonly isCommit: boolean },
 ): Promise<void> {
   const { globalId, isCommit } = decision;
-  const { output } = session;
-  return withPrepared(session, flags, async (prepared) => {
+  const { output } = invocation;
+  return withPrepared(invocation, flags, async (prepared) => {
     if (isCommit) {
       const { version } = await prepared.commitPrepared(globalId);
       if (output.isJson) await output.value({ globalId, outcome: "committed", version });
@@ -53,11 +53,11 @@ export function decideInDoubt(
 
 /** Without a directory the running server is asked. */
 async function withPrepared(
-  session: Session,
+  invocation: Invocation,
   { dataDir, ...keys }: PreparedFlags,
   body: (prepared: Prepared) => Promise<void>,
 ): Promise<void> {
-  if (dataDir === undefined) return withDatabase(session, body);
+  if (dataDir === undefined) return withDatabase(invocation, body);
   const flags = { dataDir, ...keys };
   return withStoppedNode(createNodeEnvironment(), flags, async (node) => {
     await body(await node.open("default"));

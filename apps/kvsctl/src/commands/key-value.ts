@@ -1,35 +1,35 @@
 import type { Key } from "@kvs/codec";
 import type { KeyRangeOptions } from "@kvs/protocol";
 import { parseLoosely, toJson } from "../json-values.ts";
-import { type Session, noteLosses, withDatabase } from "../session.ts";
+import { type Invocation, noteLosses, withDatabase } from "../invocation.ts";
 
 /** Entries shown on a terminal unless told otherwise. */
 const TERMINAL_ENTRIES = 50;
 
 /** Prints the value of a key. Exit code 1 if it is absent; only a person is told so in words. */
-export function get(session: Session, key: string): Promise<void> {
-  return withDatabase(session, async (database) => {
+export function get(invocation: Invocation, key: string): Promise<void> {
+  return withDatabase(invocation, async (database) => {
     const entry = await database.kv.getEntry(parseKey(key));
     if (entry === undefined) {
       process.exitCode = 1;
-      if (session.output.isTerminal) process.stderr.write(`kvsctl: there is no key ${key}\n`);
-    } else if (typeof entry.value === "string" && !session.output.isJson) {
-      await session.output.line(entry.value);
-    } else await session.output.value(entry.value);
+      if (invocation.output.isTerminal) process.stderr.write(`kvsctl: there is no key ${key}\n`);
+    } else if (typeof entry.value === "string" && !invocation.output.isJson) {
+      await invocation.output.line(entry.value);
+    } else await invocation.output.value(entry.value);
   });
 }
 
 /** Puts a value under a key: JSON if it parses, else text; says so if it looks as if JSON was meant. */
-export function put(session: Session, key: string, value: string): Promise<void> {
+export function put(invocation: Invocation, key: string, value: string): Promise<void> {
   const notes = { losses: [] };
   const parsed = parseLoosely(value, notes);
   noteLosses(notes);
   if (typeof parseKey(key) === "string") warnOfText("key", key, /^\s*\[/);
   if (parsed === value) warnOfText("value", value, /^\s*[{["]/);
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const { version } = await database.kv.put(parseKey(key), parsed);
-    if (session.output.isJson) await session.output.value({ version });
-    else await session.output.say(`put ${key} (version ${version})`);
+    if (invocation.output.isJson) await invocation.output.value({ version });
+    else await invocation.output.say(`put ${key} (version ${version})`);
   });
 }
 
@@ -45,12 +45,12 @@ function warnOfText(what: "key" | "value", text: string, looksLikeJson: RegExp):
 const QUOTED_EXAMPLES = { key: '["user",7]', value: '{"x":1}' } as const;
 
 /** Removes a key; exit code 1 if it was not there. */
-export function remove(session: Session, key: string): Promise<void> {
-  return withDatabase(session, async (database) => {
+export function remove(invocation: Invocation, key: string): Promise<void> {
+  return withDatabase(invocation, async (database) => {
     const wasThere = await database.kv.delete(parseKey(key));
     if (!wasThere) process.exitCode = 1;
-    if (session.output.isJson) await session.output.value({ deleted: wasThere });
-    else await session.output.say(wasThere ? `deleted ${key}` : `there is no ${key}`);
+    if (invocation.output.isJson) await invocation.output.value({ deleted: wasThere });
+    else await invocation.output.say(wasThere ? `deleted ${key}` : `there is no ${key}`);
   });
 }
 
@@ -60,15 +60,15 @@ export interface ScanFlags {
 }
 
 /** Lists keys in order: a table on a terminal, tab-separated lines into a pipe. */
-export function scan(session: Session, flags: ScanFlags): Promise<void> {
-  const { output } = session;
+export function scan(invocation: Invocation, flags: ScanFlags): Promise<void> {
+  const { output } = invocation;
   const isShort = output.isTerminal && !output.isJson && flags.limit === undefined;
   const limit = isShort ? TERMINAL_ENTRIES + 1 : flags.limit;
   const range: KeyRangeOptions = {
     ...(flags.prefix === undefined ? {} : { prefix: parseKey(flags.prefix) }),
     ...(limit === undefined ? {} : { limit }),
   };
-  return withDatabase(session, async (database) => {
+  return withDatabase(invocation, async (database) => {
     const rows: unknown[][] = [];
     for await (const { key, value, version } of database.kv.scan(range)) {
       if (output.isJson) await output.value({ key, value, version });

@@ -4,26 +4,26 @@ import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node";
 import { findStoppedNode } from "@kvs/server";
 import { type KeyRing, Store, listKeys } from "@kvs/txn";
 import { checkWal } from "@kvs/wal";
-import { CommandFailure, type Session, callersPath } from "../session.ts";
+import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf, logKeysOf, providerOf } from "./encryption.ts";
 import { requireData, stoppedData } from "./stopped-data.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
 
 /** Prints a line with a fresh master key. */
-export async function newKey(session: Session, name: string | undefined): Promise<void> {
+export async function newKey(invocation: Invocation, name: string | undefined): Promise<void> {
   const line = newMasterKeyLine(name ?? `key-${randomBytes(4).toString("hex")}`);
-  if (session.output.isJson) await session.output.value({ line });
-  else await session.output.line(line);
+  if (invocation.output.isJson) await invocation.output.value({ line });
+  else await invocation.output.line(line);
 }
 
 /** Prints the data keys of a data directory; the server may run. */
-export async function listDataKeys(session: Session, flags: OfflineFlags): Promise<void> {
+export async function listDataKeys(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   const environment = createNodeEnvironment();
   const { store } = await findStoppedNode(environment, callersPath(flags.dataDir));
   await requireData(environment, store.path, flags);
   const keys = await listKeys(environment, store.path);
-  const { output } = session;
+  const { output } = invocation;
   if (output.isJson) {
     for (const key of keys ?? []) await output.value(key);
     return;
@@ -39,25 +39,25 @@ export async function listDataKeys(session: Session, flags: OfflineFlags): Promi
 }
 
 /** Seals a stopped server's data with a fresh key, and what will come into the cluster's log. */
-export function rotateKeys(session: Session, flags: OfflineFlags): Promise<void> {
+export function rotateKeys(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   return withKeys(flags, async (store, log) => {
     await log?.rotate();
     const rotated = await store.rotateKeys();
-    if (session.output.isJson) return session.output.value(rotated);
+    if (invocation.output.isJson) return invocation.output.value(rotated);
     const { keyId, rewrittenPages, destroyed, kept } = rotated;
-    await session.output.say(`${rewrittenPages} pages are sealed anew, with key ${keyId}`);
-    if (destroyed.length > 0) await session.output.say(`destroyed: ${destroyed.join(", ")}`);
-    if (kept.length > 0) await session.output.say(`still needed: ${kept.join(", ")}`);
+    await invocation.output.say(`${rewrittenPages} pages are sealed anew, with key ${keyId}`);
+    if (destroyed.length > 0) await invocation.output.say(`destroyed: ${destroyed.join(", ")}`);
+    if (kept.length > 0) await invocation.output.say(`still needed: ${kept.join(", ")}`);
   });
 }
 
 /** Wraps the keys of a stopped server's data with the newest master key. */
-export function rewrapKeys(session: Session, flags: OfflineFlags): Promise<void> {
+export function rewrapKeys(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   return withKeys(flags, async (store, log) => {
     const count = (await store.rewrapKeys()) + ((await log?.ring.rewrap()) ?? 0);
     const name = store.keys().at(-1)?.masterKeyName;
-    if (session.output.isJson) await session.output.value({ count, masterKeyName: name });
-    else await session.output.say(`${count} keys are wrapped with the master key ${name}`);
+    if (invocation.output.isJson) await invocation.output.value({ count, masterKeyName: name });
+    else await invocation.output.say(`${count} keys are wrapped with the master key ${name}`);
   });
 }
 

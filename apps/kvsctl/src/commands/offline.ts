@@ -14,7 +14,7 @@ import {
 } from "@kvs/pager";
 import { Store, recordKindName, storePaths } from "@kvs/txn";
 import { type SegmentCheck, checkWal, dumpWal } from "@kvs/wal";
-import { CommandFailure, type Session } from "../session.ts";
+import { CommandFailure, type Invocation } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf, keysOf, logKeysOf } from "./encryption.ts";
 import { type StoppedData, stoppedData } from "./stopped-data.ts";
 
@@ -31,7 +31,7 @@ interface Problem {
  * Looks at every byte of a stopped data directory: log, pages, trees. First the files as they are,
  * then, if those are whole, the store itself, which recovers it if it was not closed.
  */
-export async function check(session: Session, flags: OfflineFlags): Promise<void> {
+export async function check(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   const { dataDir } = flags;
   const environment = createNodeEnvironment();
   const { path, log, store } = await stoppedData(environment, flags);
@@ -39,7 +39,7 @@ export async function check(session: Session, flags: OfflineFlags): Promise<void
   const problems = [...(await checkFiles(environment, path, keys))];
   if (log !== undefined) problems.push(...(await checkLog(environment, log, flags)));
   if (problems.length === 0) problems.push(...(await checkStore(environment, store, flags)));
-  const { output } = session;
+  const { output } = invocation;
   for (const problem of problems) {
     if (output.isJson) await output.value(problem);
     else await output.line(`${problem.where}: ${problem.what}`);
@@ -52,25 +52,25 @@ export async function check(session: Session, flags: OfflineFlags): Promise<void
 }
 
 /** Prints the records of the log: a line for each, and the first bytes of what it holds. */
-export async function walDump(session: Session, flags: OfflineFlags): Promise<void> {
+export async function walDump(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   const environment = createNodeEnvironment();
   const { path } = await stoppedData(environment, flags);
   const keys = await keysOf(environment, path, flags);
   const options = { kindName: recordKindName, ...keys };
   for await (const line of dumpWal(environment, storePaths(path).log, options)) {
-    if (session.output.isJson) await session.output.value(line);
-    else await session.output.line(line);
+    if (invocation.output.isJson) await invocation.output.value(line);
+    else await invocation.output.line(line);
   }
 }
 
 /** Reads the whole log and prints what is in each segment, and how it ends. */
-export async function walVerify(session: Session, flags: OfflineFlags): Promise<void> {
+export async function walVerify(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   const environment = createNodeEnvironment();
   const { path } = await stoppedData(environment, flags);
   const keys = await keysOf(environment, path, flags);
   const found = await checkWal(environment, storePaths(path).log, keys);
   const { segments, damage, ...sums } = found;
-  const { output } = session;
+  const { output } = invocation;
   if (output.isJson) {
     for (const segment of segments) await output.value(segment);
     const { message, details } = damage ?? {};
@@ -98,7 +98,11 @@ function describeSegment(segment: SegmentCheck): string {
 }
 
 /** Prints one page of the page file: its bytes and, if it is part of a tree, its entries. */
-export async function pageDump(session: Session, flags: OfflineFlags, page: number): Promise<void> {
+export async function pageDump(
+  invocation: Invocation,
+  flags: OfflineFlags,
+  page: number,
+): Promise<void> {
   const environment = createNodeEnvironment();
   const { path } = await stoppedData(environment, flags);
   const file = await environment.disk.open(storePaths(path).pages, { readOnly: true });
@@ -111,8 +115,8 @@ export async function pageDump(session: Session, flags: OfflineFlags, page: numb
     const read = await readFullyAt(file, bytes, page * PAGE_BYTES);
     const text = printPage(bytes.subarray(0, read), toPageId(page));
     const entries = read === PAGE_BYTES ? entriesOf(bytes) : "";
-    if (session.output.isJson) await session.output.value(`${text}${entries}`);
-    else await session.output.line(`${text}${entries}`);
+    if (invocation.output.isJson) await invocation.output.value(`${text}${entries}`);
+    else await invocation.output.line(`${text}${entries}`);
   } finally {
     await file.close();
   }

@@ -1,6 +1,6 @@
 import { createNodeEnvironment } from "@kvs/node";
 import { type ClusterRecovery, recoverCluster } from "@kvs/server";
-import { type Session, callersPath } from "../session.ts";
+import { type Invocation, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 import { stoppedData } from "./stopped-data.ts";
 
@@ -10,7 +10,10 @@ export interface ClusterRecoverFlags extends OfflineFlags {
 }
 
 /** Makes a stopped node a cluster of its own, or tells what that would mean. */
-export async function recoverFromLoss(session: Session, flags: ClusterRecoverFlags): Promise<void> {
+export async function recoverFromLoss(
+  invocation: Invocation,
+  flags: ClusterRecoverFlags,
+): Promise<void> {
   const environment = createNodeEnvironment();
   await stoppedData(environment, flags);
   const isDone = flags.acceptLoss === true;
@@ -19,7 +22,7 @@ export async function recoverFromLoss(session: Session, flags: ClusterRecoverFla
     isDryRun: !isDone,
     ...encryptionOf(flags),
   });
-  const { output } = session;
+  const { output } = invocation;
   if (output.isJson) return output.value({ ...found, isDone });
   for (const line of warningOf(found)) await output.line(line);
   await output.line(

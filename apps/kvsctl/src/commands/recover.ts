@@ -1,6 +1,6 @@
 import { createNodeEnvironment } from "@kvs/node";
 import { type RecoveryProgress, type RecoveryReport, Store } from "@kvs/txn";
-import type { Session } from "../session.ts";
+import type { Invocation } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 import { stoppedData } from "./stopped-data.ts";
 
@@ -11,17 +11,17 @@ const PROGRESS_MS = 1000;
 const MIB: number = 1 << 20;
 
 /** Recovers a stopped server's data, makes a checkpoint, closes, and prints what there was to do. */
-export async function recover(session: Session, flags: OfflineFlags): Promise<void> {
+export async function recover(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   const { dataDir } = flags;
   const environment = createNodeEnvironment();
   const { store } = await stoppedData(environment, flags);
   const report = await Store.recover(environment, {
     ...store,
     memoryBytes: RECOVER_MEMORY_BYTES,
-    onProgress: progressTeller(session),
+    onProgress: progressTeller(invocation),
     ...encryptionOf(flags),
   });
-  const { output } = session;
+  const { output } = invocation;
   if (output.isJson) await output.value(report);
   else for (const line of linesOf(report, dataDir)) await output.line(line);
 }
@@ -38,10 +38,10 @@ function linesOf(report: RecoveryReport, shown: string): readonly string[] {
 }
 
 /** A line on standard error now and then, for a person who waits. */
-function progressTeller(session: Session): (progress: RecoveryProgress) => void {
+function progressTeller(invocation: Invocation): (progress: RecoveryProgress) => void {
   let toldMs = performance.now();
   return ({ phase, doneBytes, totalBytes }) => {
-    if (!session.output.isTerminal || performance.now() - toldMs < PROGRESS_MS) return;
+    if (!invocation.output.isTerminal || performance.now() - toldMs < PROGRESS_MS) return;
     toldMs = performance.now();
     const [done, total] = [doneBytes, totalBytes].map((bytes) => (bytes / MIB).toFixed(0));
     process.stderr.write(`kvsctl: ${phase}: ${done} of ${total} MiB\n`);

@@ -1,9 +1,9 @@
-import { type Session, withDatabase } from "../session.ts";
+import { type Invocation, withDatabase } from "../invocation.ts";
 
 /** Prints what the database holds. */
-export function stats(session: Session): Promise<void> {
-  const { output } = session;
-  return withDatabase(session, async (database) => {
+export function stats(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
     const figures = await database.stats();
     if (output.isJson) {
       await output.value(figures);

@@ -1,7 +1,7 @@
 import { type Environment, isKvsError } from "@kvs/env";
 import { ReplicatedNode, type StoppedNode, findStoppedNode } from "@kvs/server";
 import { storePaths } from "@kvs/txn";
-import { CommandFailure, callersPath } from "../session.ts";
+import { CommandFailure, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 
 /** Page cache of a node that a command opens for itself. */

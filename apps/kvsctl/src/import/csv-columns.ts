@@ -1,6 +1,6 @@
 import { closestName } from "@kvs/env";
 import { type ReadNotes, UnfitValue, exactNumber, toDate } from "../json-values.ts";
-import { CommandFailure } from "../session.ts";
+import { CommandFailure } from "../invocation.ts";
 import {
   DATE_EXAMPLES,
   type DateType,

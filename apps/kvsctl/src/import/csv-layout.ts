@@ -1,4 +1,4 @@
-import { CommandFailure } from "../session.ts";
+import { CommandFailure } from "../invocation.ts";
 import { readFields } from "./csv-fields.ts";
 import { isNumberLike } from "./csv-columns.ts";
 import type { TextPiece } from "./text-piece.ts";

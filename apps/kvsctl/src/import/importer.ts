@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { isKvsError } from "@kvs/env";
 import type { Collection } from "@kvs/protocol";
 import { toJson } from "../json-values.ts";
-import { CommandFailure } from "../session.ts";
+import { CommandFailure } from "../invocation.ts";
 import type { SourceRecord } from "./source-record.ts";
 
 /** Documents and characters of one request, and requests under way: enough to keep the log busy. */

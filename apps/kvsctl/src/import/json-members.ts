@@ -1,6 +1,6 @@
 import { closestName } from "@kvs/env";
 import { type ReadNotes, UnfitValue } from "../json-values.ts";
-import { CommandFailure } from "../session.ts";
+import { CommandFailure } from "../invocation.ts";
 import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
 
 /** Records whose texts are looked at: what they hold shows early, and JSON is read once. */

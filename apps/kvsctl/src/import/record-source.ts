@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { basename } from "node:path";
 import type { Readable } from "node:stream";
 import { type ReadNotes, UnfitValue, fromJson, isObject } from "../json-values.ts";
-import { CommandFailure, callersPath, unreadable } from "../session.ts";
+import { CommandFailure, callersPath, unreadable } from "../invocation.ts";
 import type { Column } from "./csv-columns.ts";
 import { JsonMembers, renameMembers } from "./json-members.ts";
 import { type CsvTable, type CsvWishes, readCsv, readCsvStream, surveyCsv } from "./read-csv.ts";

@@ -1,4 +1,4 @@
-import { CommandFailure } from "../session.ts";
+import { CommandFailure } from "../invocation.ts";
 import { peek } from "./text-piece.ts";
 
 /** Enough to know a file by. */

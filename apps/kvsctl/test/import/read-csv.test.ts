@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CsvTable, type CsvWishes, readCsvStream } from "../../src/import/read-csv.ts";
 import { type SourceRecord } from "../../src/import/source-record.ts";
-import { CommandFailure } from "../../src/session.ts";
+import { CommandFailure } from "../../src/invocation.ts";
 import { bytesOf, collect, inChunks } from "./chunks.ts";
 
 const NO_WISHES: CsvWishes = {

@@ -19,21 +19,21 @@ export interface GlobalOptions {
 /** How a walk or a copy ends whose server, or the way to it, is gone: it can be begun again. */
 export const CUT_OFF_CODES = ["CONNECTION_LOST", "CURSOR_EXPIRED", "SHUTTING_DOWN"] as const;
 
-export interface Session {
+export interface Invocation {
   readonly options: GlobalOptions;
   readonly output: Output;
 }
 
-export function newSession(options: GlobalOptions): Session {
+export function newInvocation(options: GlobalOptions): Invocation {
   return { options, output: new Output(options.json) };
 }
 
 /** Runs `body` with a connection, and closes it. */
 export async function withDatabase<T>(
-  session: Session,
+  invocation: Invocation,
   body: (database: ConnectedDatabase) => Promise<T>,
 ): Promise<T> {
-  const { url, timeout, consistency } = session.options;
+  const { url, timeout, consistency } = invocation.options;
   const { connect } = await import("@kvs/client"); // a third of the start, and not for all commands
   const database = await connect(url, { timeoutMs: timeout, name: "kvsctl", consistency });
   try {
