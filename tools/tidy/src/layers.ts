@@ -81,7 +81,7 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
 
 /** Libraries of apps and tools, by folder. They may import every package. */
 export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
-  "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod/mini"],
+  "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod", "zod/mini"],
   "apps/kvsctl": ["cli-progress", "cli-table3", "commander", "node:*"],
   // Its tests hold programs of users.
   "apps/kvsdb": ["kvsdb", "kvsdb/keyv", "kvsdb/level", "node:*"],
