@@ -373,10 +373,10 @@ export function sortMutations(mutations: readonly Mutation[]): readonly Mutation
     while (to < order.length && order[to]! < nextHead) to++;
     if (to === from + 1) sorted.push(mutations[order[from]! % SORTED_MAX]!);
     else {
-      const run = order.subarray(from, to);
+      const ties = order.subarray(from, to);
       pushByComparing(
         sorted,
-        Array.from(run, (number) => mutations[number % SORTED_MAX]!),
+        Array.from(ties, (number) => mutations[number % SORTED_MAX]!),
       );
     }
     from = to;
@@ -385,9 +385,9 @@ export function sortMutations(mutations: readonly Mutation[]): readonly Mutation
 }
 
 function pushByComparing(sorted: Mutation[], mutations: readonly Mutation[]): void {
-  const run = mutations.toSorted(compareMutations); // of one key the last stays last
-  for (const [at, mutation] of run.entries()) {
-    const next = run[at + 1];
+  const inOrder = mutations.toSorted(compareMutations); // of one key the last stays last
+  for (const [at, mutation] of inOrder.entries()) {
+    const next = inOrder[at + 1];
     if (next === undefined || compareMutations(mutation, next) !== 0) sorted.push(mutation);
   }
 }
