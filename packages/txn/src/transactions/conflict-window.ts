@@ -1,6 +1,6 @@
 import { FreshMap, assert } from "@kvs/env";
 import { type Timestamp } from "../timestamp.ts";
-import { type NameRange, isInRange } from "./key-name.ts";
+import { type NameRange, type NameSet, isInRange } from "./key-name.ts";
 import { type ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
@@ -29,9 +29,11 @@ export class ConflictWindow {
   /** The latest batch that wrote a key. */
   readonly #latest = new FreshMap<string, WindowEntry>();
   /** Batches that came with a set of their keys. These keys are not in `#latest`. */
-  readonly #sets = new Map<WindowEntry, ReadonlySet<string>>();
+  readonly #sets = new Map<WindowEntry, NameSet>();
   /** Keys of prepared transactions, and how many of these write each: under way for long. */
   readonly #pinned = new Map<string, number>();
+  /** Those of large prepared transactions. */
+  readonly #pinnedSets = new Set<NameSet>();
   #keyCount = 0;
   /** Whoever reads below it cannot be validated any more. */
   #floor: Timestamp = 0;
@@ -55,7 +57,7 @@ export class ConflictWindow {
    *
    * @param nameSet The same names, of a large batch: it is then noted and forgotten in constant time.
    */
-  note(names: readonly string[], nameSet?: ReadonlySet<string>): WindowEntry {
+  note(names: readonly string[], nameSet?: NameSet): WindowEntry {
     const entry = { names, timestamp: Number.POSITIVE_INFINITY };
     this.#entries.push(entry);
     if (nameSet === undefined) for (const name of names) this.#latest.set(name, entry);
@@ -87,11 +89,13 @@ export class ConflictWindow {
   }
 
   /** Keys that may be written at any time, until `unpin`: of a transaction that waits for a decision. */
-  pin(names: readonly string[]): void {
-    for (const name of names) this.#pinned.set(name, (this.#pinned.get(name) ?? 0) + 1);
+  pin(names: readonly string[], nameSet?: NameSet): void {
+    if (nameSet !== undefined) this.#pinnedSets.add(nameSet);
+    else for (const name of names) this.#pinned.set(name, (this.#pinned.get(name) ?? 0) + 1);
   }
 
-  unpin(names: readonly string[]): void {
+  unpin(names: readonly string[], nameSet?: NameSet): void {
+    if (nameSet !== undefined && this.#pinnedSets.delete(nameSet)) return;
     for (const name of names) {
       const count = this.#pinned.get(name);
       assert(count !== undefined, "only what was pinned is unpinned");
@@ -103,7 +107,8 @@ export class ConflictWindow {
   /** Whether the key was written after this timestamp, or is being written. */
   isWrittenAfter(name: string, timestamp: Timestamp): boolean {
     if (this.#pinned.has(name)) return true;
-    if (this.#sets.size > 0) {
+    if (this.#sets.size + this.#pinnedSets.size > 0) {
+      for (const names of this.#pinnedSets) if (names.has(name)) return true;
       for (const [large, names] of this.#sets) {
         if (large.timestamp > timestamp && names.has(name)) return true;
       }
@@ -114,7 +119,9 @@ export class ConflictWindow {
 
   /** A key of the range that was written after this timestamp, `undefined` if there is none. */
   writtenInRange(range: NameRange, timestamp: Timestamp): string | undefined {
-    for (const name of this.#pinned.keys()) if (isInRange(name, range)) return name;
+    for (const pinned of [this.#pinned, ...this.#pinnedSets]) {
+      for (const name of pinned.keys()) if (isInRange(name, range)) return name;
+    }
     for (let at = this.#entries.length - 1; at >= 0; at--) {
       const entry = this.#entries[at]!;
       if (entry.timestamp <= timestamp) return undefined; // so are all before it

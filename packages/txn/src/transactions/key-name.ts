@@ -40,6 +40,18 @@ const scratch = new Uint8Array(TREE_CHARACTERS + KEY_BYTES_MAX);
 /** Its beginnings, by length: a view is made once for each. */
 const views: (Uint8Array | undefined)[] = [];
 
+/** The names of a large write, which the lock table and the conflict window take and drop as a whole. */
+export interface NameSet {
+  readonly size: number;
+  has(name: string): boolean;
+  keys(): Iterable<string>;
+}
+
+/** More names are kept as a `NameSet`: so many take about 8 ms to lock one by one. */
+export const SEPARATE_NAMES_MAX = 4096;
+/** Names that are dealt with between two looks at the clock. */
+export const SLICE_NAMES = 1024;
+
 /** Names [from, to): `to` is `undefined` if all names of the tree from there on are in it. */
 export interface NameRange {
   readonly tree: number;

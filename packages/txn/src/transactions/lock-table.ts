@@ -1,4 +1,5 @@
-import { type Clock, FreshMap, KvsError, type Timer, assert } from "@kvs/env";
+import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert } from "@kvs/env";
+import { type NameSet, SEPARATE_NAMES_MAX, SLICE_NAMES } from "./key-name.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;
@@ -6,8 +7,8 @@ const LOCK_WAITS_MAX = 100_000;
 /** A waiter that holds more keys than this is looked for in the graph without a glance at them. */
 const GLANCE_KEYS_MAX = 64;
 
-/** Sets that are locked at the same time. Each costs a look-up for every key that others lock. */
-const LOCKED_SETS_MAX = 4;
+/** A new set needs so many keys for each that is there: every set costs a look-up for each key that others lock. */
+const KEYS_PER_OTHER_SET = 1024;
 
 /** Who holds and waits for locks: one transaction. */
 export interface LockOwner {
@@ -15,7 +16,7 @@ export interface LockOwner {
   readonly id: string;
   /** When it began, as a number that grows: of a circle the one with the largest is rolled back. */
   readonly age: number;
-  /** The table's own: the keys that it holds, or held before one that follows it; `undefined`: none. */
+  /** The table's own: the entries that it holds, or held before one that follows it; `undefined`: none. */
   heldKeys?: string[] | undefined;
   /** Whether its locks come free whatever others do, once it has those that it waits for. */
   readonly endsByItself?: boolean;
@@ -64,7 +65,7 @@ export interface LockTableOptions {
 }
 
 /** One that waits for one key. */
-export interface Wait {
+interface Wait {
   readonly owner: LockOwner;
   readonly lock: Lock;
   readonly site: string | undefined;
@@ -74,7 +75,7 @@ export interface Wait {
 }
 
 /** A key that somebody holds and somebody waits for, or waited. */
-export class Lock {
+class Lock {
   readonly key: string;
   holder: LockOwner;
   /** Its holder only guards the key: the lock is there for those who wait. */
@@ -87,6 +88,20 @@ export class Lock {
   }
 }
 
+/** Keys that one owner holds, or has asked for, without an entry for each. */
+interface LockSet {
+  request: Omit<LockRequest, "key">;
+  readonly keys: NameSet;
+  /** The same keys, if the owner adds those that it finds free. */
+  readonly growing?: Set<string>;
+  /** Keys for which the owner has an entry, or waits at one. */
+  readonly entered: Set<string>;
+  /** Waits for such keys that the owner has still to await. */
+  readonly waits: Promise<void>[];
+  /** Makes what the owner is told, once the set is released. */
+  endedBy?: (() => KvsError) | undefined;
+}
+
 /**
  * Exclusive locks on keys, first come, first served, held by transactions until they end.
  *
@@ -97,9 +112,10 @@ export class Lock {
  * 4. A wait ends: with the lock, with `TXN_DEADLOCK`, or with `TXN_LOCK_TIMEOUT`.
  * 5. One that may follow gets the lock of one that is placed before that one is decided. If it lets the
  *    lock go earlier, that one has it back.
- * 6. A key of a locked set gets an entry of its own when another asks for it. From then on that entry decides.
+ * 6. Before anybody asks for a key, each earlier set that has the key asks for it, once. A set therefore has its
+ *    place at all of its keys from the start, and entries only where it meets others.
  *
- * Cost: an entry of a map for each key held; a search along the circle for each wait, nothing where
+ * Cost: an entry of a map for each key held outside of a set; a search along the circle for each wait, nothing where
  * nobody waits.
  */
 export class LockTable {
@@ -108,9 +124,12 @@ export class LockTable {
   /** By key: who holds it, or a lock with a queue once somebody has waited. */
   readonly #locks = new FreshMap<string, LockOwner | Lock>();
   readonly #waits = new FreshMap<LockOwner, Set<Wait>>();
-  readonly #sets = new Map<LockOwner, ReadonlySet<string>>();
-  /** The wait that began last, until it ends. */
-  #lastWait: Wait | undefined;
+  /** The oldest first. */
+  #sets: LockSet[] = [];
+  /** Waits that the running `acquire` has begun. A victim that is chosen half-way might go on to take a lock. */
+  readonly #newWaits: Wait[] = [];
+  /** Owners from which no wait leads to `start`. Dropped when another owner begins to wait, or a wait ends. */
+  #searched: Search | undefined;
   readonly #guards = new LockGuards();
   #waitCount = 0;
   #deadlockCount = 0;
@@ -120,10 +139,10 @@ export class LockTable {
     this.#describeKey = options.describeKey ?? ((key) => JSON.stringify(key));
   }
 
-  /** Keys that are held. */
+  /** Keys that are held, or asked for as a set. */
   get heldCount(): number {
     let count = this.#locks.size;
-    for (const [owner, keys] of this.#sets) count += keys.size - this.keysOf(owner).length;
+    for (const { keys, entered } of this.#sets) count += keys.size - entered.size;
     return count;
   }
 
@@ -137,7 +156,7 @@ export class LockTable {
   }
 
   holds(owner: LockOwner, key: string): boolean {
-    return this.#holderOf(key) === owner;
+    return holderOf(this.#find(key)) === owner;
   }
 
   /**
@@ -148,46 +167,44 @@ export class LockTable {
    *   none): through the promise.
    */
   acquire(request: LockRequest): Promise<void> | undefined {
-    const { owner, key } = request;
-    const found = this.#entryOf(key);
-    if (found === undefined) {
-      const guardian = this.#guards.guardianOf(key, owner);
-      if (guardian !== undefined) return this.#wait(this.#makeGuarded(key, guardian), request);
-      this.#locks.set(key, owner);
-      this.#noteHeld(owner, key);
-      return undefined;
+    const hasSets = this.#sets.length > 0 || this.takesSet(request.owner.heldKeys?.length ?? 0);
+    const waiting = hasSets ? this.#askAmongSets(request) : this.#ask(request);
+    if (this.#newWaits.length === 0) return waiting;
+    for (const wait of this.#newWaits.splice(0)) {
+      if (this.#searched?.start !== wait.owner) this.#searched = undefined;
+      if (this.#mayBeWaitedFor(wait.owner)) this.#breakCycles(wait);
     }
-    const isLock = found instanceof Lock;
-    const holder = isLock ? found.holder : found;
-    if (holder === owner) return undefined;
-    const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
-    if (isAlone && holder.isPlaced === true && owner.mayFollow === true) {
-      owner.follow!(key, holder);
-      if (isLock) found.holder = owner;
-      else this.#locks.set(key, owner);
-      this.#noteHeld(owner, key);
-      return undefined;
-    }
-    if (isLock) return this.#wait(found, request);
-    const lock = new Lock(key, found);
-    this.#locks.set(key, lock);
-    return this.#wait(lock, request);
+    return waiting;
+  }
+
+  /** Whether so many keys are better locked as a set. */
+  takesSet(count: number): boolean {
+    return count > SEPARATE_NAMES_MAX && count > KEYS_PER_OTHER_SET * this.#sets.length;
   }
 
   /**
-   * Locks all of these keys if they are free, until `releaseAll`, for one that locks nothing else.
+   * Locks many keys, which must stay the same. From this call on nobody overtakes the owner at any of them. It then
+   * looks, over several turns, for those who came before, and waits for one after the other: when a writer of the
+   * same 100,000 keys has ended, the other 99,999 are free, too.
    *
-   * Cost: a look-up for each key that others hold, and none for each of the set.
-   *
-   * @returns Whether they are held now. If not, none is: ask for each with `acquire`.
+   * @param onWait Called whenever it begins to wait.
+   * @throws {KvsError} as `acquire`. Call `releaseAll` then, too.
    */
-  tryAcquireSet(owner: LockOwner, keys: ReadonlySet<string>): boolean {
-    if (!this.#guards.isEmpty || this.#sets.size >= LOCKED_SETS_MAX) return false;
-    for (const held of [this.#locks, ...this.#sets.values()]) {
-      for (const key of held.keys()) if (keys.has(key)) return false;
+  async acquireSet(request: LockSet["request"], keys: NameSet, onWait?: () => void): Promise<void> {
+    const turns = TurnBudget.of(this.#options.clock);
+    const set: LockSet = { request, keys, entered: new Set(), waits: [] };
+    this.#sets.push(set);
+    let count = 0;
+    for (const key of keys.keys()) {
+      if (count++ % SLICE_NAMES === 0) await turns.wait();
+      if (set.endedBy !== undefined) break;
+      noteWait(set, this.acquire({ key, ...request }));
+      while (set.waits.length > 0) {
+        onWait?.();
+        await Promise.all(set.waits.splice(0));
+      }
     }
-    this.#sets.set(owner, keys);
-    return true;
+    if (set.endedBy !== undefined) throw set.endedBy();
   }
 
   /** Gives the locks of one that is placed now to those who wait for them and may follow it. */
@@ -232,24 +249,16 @@ export class LockTable {
   heldByOthers(owner: LockOwner, { points, covers }: GuardedKeys): string | undefined {
     const found = points.find((key) => this.#isTakenFrom(key, owner));
     if (found !== undefined || covers === undefined) return found;
-    for (const held of [this.#locks, ...this.#sets.values()]) {
+    const others = this.#sets.filter(({ request }) => request.owner !== owner);
+    for (const held of [this.#locks, ...others.map(({ keys }) => keys)]) {
       for (const key of held.keys()) if (covers(key) && this.#isTakenFrom(key, owner)) return key;
     }
     return undefined;
   }
 
-  /** The keys that one holds. */
+  /** The keys that one has locked with `acquire`, some of them twice. */
   keysOf(owner: LockOwner): readonly string[] {
-    return owner.heldKeys ?? [];
-  }
-
-  /** Unlocks one key. */
-  release(owner: LockOwner, key: string): void {
-    assert(this.holds(owner, key), "only a lock that is held is released");
-    const held = owner.heldKeys!;
-    held.splice(held.indexOf(key), 1);
-    if (held.length === 0) owner.heldKeys = undefined;
-    this.#passOn(key, owner);
+    return [...(owner.heldKeys ?? []), ...(this.#growingSetOf(owner) ?? [])];
   }
 
   /**
@@ -268,7 +277,10 @@ export class LockTable {
       }
     }
     this.#guards.delete(owner);
-    if (this.#sets.size > 0) this.#sets.delete(owner);
+    if (this.#sets.length > 0) {
+      for (const set of this.#sets) if (set.request.owner === owner) set.endedBy = error;
+      this.#sets = this.#sets.filter(({ request }) => request.owner !== owner);
+    }
     const held = owner.heldKeys;
     if (held === undefined) return;
     owner.heldKeys = undefined;
@@ -279,6 +291,9 @@ export class LockTable {
   transfer(from: LockOwner, to: LockOwner): void {
     assert(!this.#waits.has(from) && !this.#waits.has(to), "nobody who waits hands over locks");
     this.#guards.move(from, to);
+    for (const set of this.#sets) {
+      if (set.request.owner === from) set.request = { ...set.request, owner: to };
+    }
     const held = from.heldKeys;
     if (held === undefined) return;
     from.heldKeys = undefined;
@@ -288,6 +303,71 @@ export class LockTable {
       else this.#locks.set(key, to);
       this.#noteHeld(to, key);
     }
+  }
+
+  /** Rule 6. A free key needs no entry if it is in a set of the owner, or can be added to one. */
+  #askAmongSets(request: LockRequest): Promise<void> | undefined {
+    const { owner, key } = request;
+    if (holderOf(this.#locks.get(key)) === owner) return undefined;
+    for (const set of this.#sets) {
+      if (!set.keys.has(key)) continue;
+      const isOwn = set.request.owner === owner;
+      if (isOwn && (set.entered.has(key) || this.#isFree(request))) return undefined;
+      if (set.entered.has(key)) continue;
+      set.entered.add(key);
+      if (isOwn) return this.#ask(request);
+      noteWait(set, this.#ask({ ...set.request, key }));
+    }
+    return this.#isFree(request) && this.#tryGrowSet(request) ? undefined : this.#ask(request);
+  }
+
+  /** Adds a free key to the set of an owner that holds many. */
+  #tryGrowSet(request: LockRequest): boolean {
+    const { owner, key } = request;
+    let growing = this.#growingSetOf(owner);
+    if (growing === undefined) {
+      if (!this.takesSet(owner.heldKeys?.length ?? 0)) return false;
+      growing = new Set();
+      this.#sets.push({ request, keys: growing, growing, entered: new Set(), waits: [] });
+    }
+    growing.add(key);
+    return true;
+  }
+
+  #isFree({ owner, key }: LockRequest): boolean {
+    return !this.#locks.has(key) && this.#guards.guardianOf(key, owner) === undefined;
+  }
+
+  #growingSetOf(owner: LockOwner): Set<string> | undefined {
+    return this.#sets.find(({ request }) => request.owner === owner)?.growing;
+  }
+
+  /** Takes the entry of a key, or waits at it. */
+  #ask(request: LockRequest): Promise<void> | undefined {
+    const { owner, key } = request;
+    const found = this.#locks.get(key);
+    if (found === undefined) {
+      const guardian = this.#guards.guardianOf(key, owner);
+      if (guardian !== undefined) return this.#wait(this.#makeGuarded(key, guardian), request);
+      this.#locks.set(key, owner);
+      this.#noteHeld(owner, key);
+      return undefined;
+    }
+    const isLock = found instanceof Lock;
+    const holder = isLock ? found.holder : found;
+    if (holder === owner) return undefined;
+    const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
+    if (isAlone && holder.isPlaced === true && owner.mayFollow === true) {
+      owner.follow!(key, holder);
+      if (isLock) found.holder = owner;
+      else this.#locks.set(key, owner);
+      this.#noteHeld(owner, key);
+      return undefined;
+    }
+    if (isLock) return this.#wait(found, request);
+    const lock = new Lock(key, found);
+    this.#locks.set(key, lock);
+    return this.#wait(lock, request);
   }
 
   #wait(lock: Lock, request: LockRequest): Promise<void> {
@@ -304,17 +384,13 @@ export class LockTable {
       else waits.add(wait);
       this.#waitCount++;
       this.#scheduleTimeOut(wait, request);
-      const last = this.#lastWait;
-      this.#lastWait = wait;
-      // It closes no new circle. A search for each key of a batch that waits for another takes quadratic time.
-      if (last?.owner === owner && hasSameBlockers(last, wait)) return;
-      if (this.#mayBeWaitedFor(owner)) this.#breakCycles(owner);
+      this.#newWaits.push(wait);
     });
   }
 
   /** Whether anybody may wait for one who has just begun to wait, at the end of a queue. */
   #mayBeWaitedFor(owner: LockOwner): boolean {
-    if (this.#waits.get(owner)!.size > 1) return true;
+    if ((this.#waits.get(owner)?.size ?? 0) > 1) return true;
     const held = owner.heldKeys;
     if (held === undefined) return false;
     if (held.length > GLANCE_KEYS_MAX) return true;
@@ -324,10 +400,11 @@ export class LockTable {
     });
   }
 
-  /** Rolls back the youngest of each circle that this one's wait has closed. */
-  #breakCycles(owner: LockOwner): void {
-    for (;;) {
-      const cycle = findWaitCycle(owner, (waiter) => this.#waits.get(waiter) ?? []);
+  /** Rolls back the youngest of each circle that this wait has closed. */
+  #breakCycles(closing: Wait): void {
+    while (this.#waits.get(closing.owner)?.has(closing) === true) {
+      this.#searched ??= { start: closing.owner, cameFrom: new Map() };
+      const cycle = findWaitCycle(closing, this.#searched, (each) => this.#waits.get(each) ?? []);
       if (cycle === undefined) return;
       this.#deadlockCount++;
       const steps = cycle.map(({ wait, waitsFor }) => this.#stepOf(wait, waitsFor));
@@ -359,31 +436,14 @@ export class LockTable {
     wait.reject(lockTimeoutError({ transaction: owner.id, key, holder, timeoutMs }));
   }
 
-  #holderOfSetWith(key: string): LockOwner | undefined {
-    if (this.#sets.size === 0) return undefined;
-    for (const [owner, keys] of this.#sets) if (keys.has(key)) return owner;
-    return undefined;
-  }
-
-  /** The entry of a key. One is made if the key is in a locked set (rule 6). */
-  #entryOf(key: string): LockOwner | Lock | undefined {
-    const found = this.#locks.get(key);
-    if (found !== undefined) return found;
-    const holder = this.#holderOfSetWith(key);
-    if (holder === undefined) return undefined;
-    this.#locks.set(key, holder);
-    this.#noteHeld(holder, key);
-    return holder;
-  }
-
-  #holderOf(key: string): LockOwner | undefined {
-    const found = this.#locks.get(key) ?? this.#holderOfSetWith(key);
-    return found instanceof Lock ? found.holder : found;
+  /** The entry of a key, or else the owner of the first set that has it. */
+  #find(key: string): LockOwner | Lock | undefined {
+    return this.#locks.get(key) ?? this.#sets.find(({ keys }) => keys.has(key))?.request.owner;
   }
 
   /** Whether another than this one holds the key, and does not only guard it. */
   #isTakenFrom(key: string, owner: LockOwner): boolean {
-    const found = this.#locks.get(key) ?? this.#holderOfSetWith(key);
+    const found = this.#find(key);
     if (found instanceof Lock) return found.holder !== owner && !found.isGuarded;
     return found !== undefined && found !== owner;
   }
@@ -414,7 +474,7 @@ export class LockTable {
   /** Gives a key that this one holds to the first that waits for it, unless another guards it. */
   #passOn(key: string, from: LockOwner): void {
     const lock = this.#locks.get(key);
-    if ((lock instanceof Lock ? lock.holder : lock) !== from) return; // one that follows has it
+    if (holderOf(lock) !== from) return; // one that follows has it
     const before = from.followedOn?.(key);
     if (before !== undefined && before.isDecided !== true) {
       if (lock instanceof Lock) {
@@ -457,7 +517,7 @@ export class LockTable {
     queue.splice(queue.indexOf(wait), 1);
     const waits = this.#waits.get(wait.owner)!;
     waits.delete(wait);
-    if (this.#lastWait === wait) this.#lastWait = undefined;
+    this.#searched = undefined;
     if (waits.size === 0) this.#waits.delete(wait.owner);
     this.#waitCount--;
     if (wait.lock.isGuarded && queue.length === 0) this.#dropGuarded(wait.lock);
@@ -479,32 +539,48 @@ export class LockTable {
   }
 }
 
+function holderOf(entry: LockOwner | Lock | undefined): LockOwner | undefined {
+  return entry instanceof Lock ? entry.holder : entry;
+}
+
+function noteWait(set: LockSet, waiting: Promise<void> | undefined): void {
+  if (waiting === undefined) return;
+  waiting.catch(() => undefined); // the owner awaits it later, or has failed by then
+  set.waits.push(waiting);
+}
+
+/** The owners that searches from `start` have reached, and how. */
+interface Search {
+  readonly start: LockOwner;
+  readonly cameFrom: Map<LockOwner, WaitStep>;
+}
+
 /** One who waits, and for whom, on a circle. */
-export interface WaitStep {
+interface WaitStep {
   readonly wait: Wait;
   readonly waitsFor: LockOwner;
 }
 
 /**
- * Finds a circle of waits through this transaction. A wait is for the one who holds the lock and for
+ * Finds a circle of waits through this wait. A wait is for the one who holds the lock and for
  * all who stand before it in the queue.
  *
  * @returns its steps, from this one's wait round; `undefined` if there is none. A shortest one.
  *
- * Cost: the waits that can be reached from here, each looked at once.
+ * Cost: the waits that can be reached from here, each looked at once by all calls with the same `Search`.
  * Source: Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems"
  * (1987), §3.4.
  */
 function findWaitCycle(
-  start: LockOwner,
+  closing: Wait,
+  { start, cameFrom }: Search,
   waitsOf: (owner: LockOwner) => Iterable<Wait>,
 ): WaitStep[] | undefined {
-  const cameFrom = new Map<LockOwner, WaitStep>();
   let wave: LockOwner[] = [start];
   while (wave.length > 0) {
     const next: LockOwner[] = [];
     for (const owner of wave) {
-      for (const wait of waitsOf(owner)) {
+      for (const wait of owner === start ? [closing] : waitsOf(owner)) {
         for (const waitsFor of blockersOf(wait)) {
           if (waitsFor === start) return stepsTo({ wait, waitsFor }, cameFrom, start);
           if (cameFrom.has(waitsFor)) continue;
@@ -525,11 +601,6 @@ function* blockersOf(wait: Wait): Generator<LockOwner> {
     if (before === wait) return;
     if (before.owner !== wait.owner) yield before.owner;
   }
-}
-
-function hasSameBlockers(one: Wait, other: Wait): boolean {
-  const [these, those] = [[...blockersOf(one)], [...blockersOf(other)]];
-  return these.length === those.length && these.every((owner, at) => owner === those[at]);
 }
 
 function stepsTo(
@@ -661,25 +732,4 @@ function tooManyWaits(transaction: string, limit: number): KvsError<LockErrorCod
   const message = `${limit} transactions wait for locks already; begin ${transaction} again later`;
   const details = { transaction, limit };
   return new KvsError("TXN_TOO_MANY_WAITS", message, { outcome: "none", retryable: true, details });
-}
-
-/**
- * Locks every key in one turn, so that two commits never wait for each other in a circle.
- *
- * @param acquire Returns `undefined` if the lock is held now.
- * @param isGivenUp Whether a wait made this one the victim of a deadlock.
- * @throws {KvsError} what a wait comes to.
- */
-export async function lockAll(
-  names: Iterable<string>,
-  acquire: (name: string) => Promise<void> | undefined,
-  isGivenUp: () => boolean,
-): Promise<void> {
-  const waits: Promise<void>[] = [];
-  for (const name of names) {
-    const waiting = acquire(name);
-    if (waiting !== undefined) waits.push(waiting);
-    if (isGivenUp()) break;
-  }
-  await Promise.all(waits);
 }

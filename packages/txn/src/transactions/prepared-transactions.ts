@@ -1,10 +1,10 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
-import { type Clock, type KvsError, Mutex, assert, isKvsError } from "@kvs/env";
-import { BatchReader, MUTATION_DELETE, checkSizes, writeMutation } from "../batch-format.ts";
+import { type Clock, type KvsError, Mutex, TurnBudget, assert, isKvsError } from "@kvs/env";
+import { BatchReader, checkSizes, encodeBatchInTurns, writeMutation } from "../batch-format.ts";
 import { type GuardedKeys, type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { isInRange } from "./key-name.ts";
+import { type NameSet, SEPARATE_NAMES_MAX, isInRange } from "./key-name.ts";
 import {
   GLOBAL_ID_BYTES_MAX,
   type PreparedRow,
@@ -43,7 +43,8 @@ export interface PreparedTransactionsParts {
   /** Proposes a batch that writes these keys. */
   readonly propose: (
     names: readonly string[],
-    encode: (writer: ByteWriter) => void,
+    batch: Uint8Array | ((writer: ByteWriter) => void),
+    nameSet?: NameSet,
   ) => Promise<Timestamp>;
 }
 
@@ -52,6 +53,8 @@ interface Held {
   readonly owner: LockOwner;
   readonly row: Extract<PreparedRow, { state: "prepared" }>;
   readonly names: readonly string[];
+  /** The same, if they are many. */
+  readonly nameSet: NameSet | undefined;
   /** When it was prepared, in the order of all that the store did: clocks may show one time twice. */
   readonly preparedAt: Timestamp;
   /** What was decided, though nobody could tell yet whether that is durable. */
@@ -161,39 +164,37 @@ export class PreparedTransactions {
       this.#held.set(globalId, { owner, ...held });
       transaction.handOver(globalId);
     };
-    await transaction.prepareWith(async (names, encode, readSet) => {
-      const reads = this.#guard(transaction, names, readSet);
-      window.pin(names);
-      const writer = new ByteWriter();
-      encode(writer);
+    await transaction.prepareWith(async (names, encode, readSet, long) => {
+      const nameSet = long?.nameSet;
+      const reads = this.#guard(transaction, nameSet ?? new Set(names), readSet);
+      window.pin(names, nameSet); // what was validated stays so: the rest may take several turns
       const preparedAtMs = Math.max(clock.wallMs(), 0);
-      const batch = writer.toBytes();
+      const batch = long?.batch.slice() ?? bytesOf(encode); // kept for long, so without spare bytes
       const row = { state: "prepared", preparedAtMs, coordinator, reads, batch } as const;
-      const value = encodePreparedRow(row);
       try {
-        const preparedAt = await propose([], (into) => writeOne(into, { tree, key, value }));
-        takeOver({ names, row, preparedAt });
+        const turns = TurnBudget.of(clock);
+        if (long !== undefined) await turns.wait();
+        const put = { type: "put", tree, key, value: encodePreparedRow(row) } as const;
+        const encoded = long && (await encodeBatchInTurns([put], turns));
+        const preparedAt = await propose([], encoded ?? ((into) => writeOne(into, put)));
+        takeOver({ names, nameSet, row, preparedAt });
       } catch (error) {
         // If nobody can tell yet whether it is prepared, it is kept as if it were, and can be decided.
         const version = isKvsError(error) && error.details["version"];
-        if (typeof version === "number") takeOver({ names, row, preparedAt: version });
-        else window.unpin(names);
+        if (typeof version === "number") takeOver({ names, nameSet, row, preparedAt: version });
+        else window.unpin(names, nameSet);
         throw error;
       }
     });
   }
 
   /** From now on nobody writes what a transaction has read or locked. @returns what that is. */
-  #guard(
-    transaction: Transaction,
-    names: readonly string[],
-    readSet: ReadSet | undefined,
-  ): Footprint {
+  #guard(transaction: Transaction, written: NameSet, readSet: ReadSet | undefined): Footprint {
     const { locks } = this.#parts;
     const read = readSet?.footprint(FOOTPRINT_BYTES_MAX) ?? { points: [], ranges: [] };
-    const written = new Set(names);
-    const locked = locks.keysOf(transaction).filter((name) => !written.has(name));
-    const reads = { points: [...new Set([...read.points, ...locked])], ranges: read.ranges };
+    const points = [...read.points, ...locks.keysOf(transaction)];
+    const unwritten = new Set(points.filter((name) => !written.has(name))); // the others stay locked
+    const reads = { points: [...unwritten], ranges: read.ranges };
     const guarded = guardedBy(reads);
     const other = locks.heldByOthers(transaction, guarded);
     if (other !== undefined) throw conflictError(transaction.id, describeName(other));
@@ -216,15 +217,12 @@ export class PreparedTransactions {
   async #commit(globalId: string): Promise<PreparedOutcome> {
     const held = this.#held.get(globalId);
     if (held === undefined) return this.#memory.recall(globalId, "committed");
-    const { tree, propose, window } = this.#parts;
+    const { tree, propose } = this.#parts;
     const key = encodeUtf8(globalId);
+    const row = { tree, key, value: encodePreparedRow({ state: "committed" }) };
     const version = await decide(globalId, held, "committed", () =>
-      propose(held.names, (writer) => {
-        const value = encodePreparedRow({ state: "committed" });
-        copyBatch(writer, held.row.batch, { tree, key, value });
-      }),
+      propose(held.names, (writer) => copyBatch(writer, held.row.batch, row), held.nameSet),
     );
-    window.unpin(held.names);
     this.#letGo(globalId, held);
     return { outcome: "committed", version };
   }
@@ -246,7 +244,7 @@ export class PreparedTransactions {
     const held = this.#held.get(globalId);
     const found = held === undefined ? await this.#memory.find(globalId) : undefined;
     if (found !== undefined) return this.#memory.recall(globalId, "rolled-back");
-    const { tree, propose, window } = this.#parts;
+    const { tree, propose } = this.#parts;
     const key = encodeUtf8(globalId);
     const state = held === undefined ? "barred" : "rolled-back";
     const value = encodePreparedRow({ state });
@@ -255,7 +253,6 @@ export class PreparedTransactions {
     if (held === undefined) await write();
     else {
       await decide(globalId, held, "rolled-back", write);
-      window.unpin(held.names);
       this.#letGo(globalId, held);
     }
     return { outcome: state };
@@ -299,15 +296,16 @@ export class PreparedTransactions {
     }
   }
 
-  #lockAll(globalId: string, names: readonly string[]): Pick<Held, "owner" | "names"> {
+  #lockAll(globalId: string, names: readonly string[]): Pick<Held, "owner" | "names" | "nameSet"> {
     const { locks, window } = this.#parts;
     const owner = this.#ownerOf(globalId);
-    window.pin(names);
+    const nameSet = names.length > SEPARATE_NAMES_MAX ? new Set(names) : undefined;
+    window.pin(names, nameSet);
     for (const key of names) {
       const waiting = locks.acquire({ owner, key, timeoutMs: 0 });
       assert(waiting === undefined, "two prepared transactions never write the same key");
     }
-    return { owner, names };
+    return { owner, names, nameSet };
   }
 
   #ownerOf(globalId: string): LockOwner {
@@ -318,7 +316,8 @@ export class PreparedTransactions {
     };
   }
 
-  #letGo(globalId: string, { owner }: Held): void {
+  #letGo(globalId: string, { owner, names, nameSet }: Held): void {
+    this.#parts.window.unpin(names, nameSet);
     this.#held.delete(globalId);
     this.#parts.locks.releaseAll(owner);
   }
@@ -518,9 +517,11 @@ function copyBatch(writer: ByteWriter, batch: Uint8Array, { tree, key, value }: 
   writer.reset();
   writer.varint(reader.remaining + 1);
   writeMutation(writer, tree, key, value);
-  while (reader.next()) {
-    const isDelete = reader.type === MUTATION_DELETE;
-    const written = isDelete ? undefined : batch.subarray(reader.valueFrom, reader.valueTo);
-    writeMutation(writer, reader.tree, batch.subarray(reader.keyFrom, reader.keyTo), written);
-  }
+  writer.bytes(batch.subarray(reader.position));
+}
+
+function bytesOf(encode: (writer: ByteWriter) => void): Uint8Array {
+  const writer = new ByteWriter();
+  encode(writer);
+  return writer.toBytes();
 }

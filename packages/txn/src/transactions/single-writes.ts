@@ -4,7 +4,7 @@ import { type CommitPipe } from "../commit-pipe.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { withoutEffect } from "../txn-error.ts";
-import { keyName } from "./key-name.ts";
+import { SEPARATE_NAMES_MAX, SLICE_NAMES, keyName } from "./key-name.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction.ts";
 import { type WriteOrder, type WritePlace } from "./write-order.ts";
 
@@ -88,8 +88,9 @@ export class SingleWrites {
   ): Promise<Timestamp | undefined> {
     const { locks, callSite: site, nextAge, underWay, readsNewest } = this.#parts;
     const order = call === UNORDERED ? undefined : this.#parts.order;
-    const nameSet = call?.nameSet;
-    const names = nameSet === undefined ? distinctNames(keys) : [...nameSet];
+    const distinct = call?.nameSet ?? (keys.length === 1 ? undefined : new Set(keys.map(nameOf)));
+    const names = distinct === undefined ? [nameOf(keys[0]!)] : [...distinct];
+    const nameSet = names.length > SEPARATE_NAMES_MAX ? distinct : undefined;
     const isCounted = underWay.begin();
     const isOrdered = order !== undefined;
     const age = nextAge();
@@ -107,7 +108,7 @@ export class SingleWrites {
     const turns = TurnBudget.of(this.#parts.clock);
     const nameSet = new Set<string>();
     for (let at = 0; at < keys.length; at++) {
-      if (at % TURN_KEYS_MAX === 0) await turns.wait();
+      if (at % SLICE_NAMES === 0) await turns.wait();
       nameSet.add(keyName(MAIN_TREE, keys[at]!));
     }
     return { ...call, nameSet };
@@ -247,9 +248,8 @@ function isLong(mutations: readonly Mutation[]): boolean {
   return bytes > TURN_BYTES_MAX;
 }
 
-function distinctNames(keys: readonly TreeKey[]): readonly string[] {
-  const names = keys.map(({ tree, key }) => keyName(tree ?? MAIN_TREE, key));
-  return names.length === 1 ? names : [...new Set(names)];
+function nameOf({ tree, key }: TreeKey): string {
+  return keyName(tree ?? MAIN_TREE, key);
 }
 
 /** Tries of one that was the youngest of a deadlock. */
@@ -260,7 +260,7 @@ export interface SingleWriteParts {
   readonly age: number;
   /** The keys that it reads and writes, each once. */
   readonly names: readonly string[];
-  /** The same, if they are to be locked as a set. */
+  /** The same, if they are many. */
   readonly nameSet: ReadonlySet<string> | undefined;
   /** See `TransactionsOptions.callSite`. */
   readonly site: (() => string | undefined) | undefined;
@@ -293,7 +293,8 @@ export class SingleWrite implements LockOwner {
 
   constructor(parts: SingleWriteParts) {
     this.#parts = parts;
-    this.endsByItself = !parts.isOrdered; // one that is in order may have to wait for its turn
+    // One that is in order may have to wait for its turn, and a set for keys that it has not looked at yet.
+    this.endsByItself = !parts.isOrdered && parts.nameSet === undefined;
   }
 
   get id(): string {
@@ -316,8 +317,9 @@ export class SingleWrite implements LockOwner {
     return this.#parts.nameSet;
   }
 
+  /** Following takes an entry for each key. A large write waits for the disk instead. */
   get mayFollow(): boolean {
-    return this.#parts.readsNewest;
+    return this.#parts.readsNewest && this.nameSet === undefined;
   }
 
   onVictim(error: KvsError): void {
@@ -357,7 +359,7 @@ export class SingleWrite implements LockOwner {
   }
 
   /**
-   * Locks all keys, in one turn.
+   * Takes its place at all keys, in one turn.
    *
    * @returns `undefined` if they are held now; else a promise of that, which rejects as `LockTable.acquire`.
    */
@@ -368,10 +370,13 @@ export class SingleWrite implements LockOwner {
 
   #acquire(): Promise<void>[] | undefined {
     const { locks, names, nameSet } = this.#parts;
-    if (nameSet !== undefined && locks.tryAcquireSet(this, nameSet)) return undefined;
     const site = names.length > 1 ? once(this.#parts.site) : this.#parts.site;
     let waits: Promise<void>[] | undefined;
     const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
+    if (nameSet !== undefined && locks.takesSet(nameSet.size)) {
+      const request = { owner: this, timeoutMs, isPatient: true, site };
+      return [locks.acquireSet(request, nameSet, () => this.onAsked?.())];
+    }
     for (const key of names) {
       const request = { owner: this, key, timeoutMs, isPatient: true, site };
       const waiting = locks.acquire(request);

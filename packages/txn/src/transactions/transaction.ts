@@ -2,14 +2,14 @@ import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
 import { type KvsError, type TurnBudget } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe } from "../commit-pipe.ts";
-import { type LockOwner, lockAll } from "./lock-table.ts";
+import { type LockOwner } from "./lock-table.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type ConflictWindow, findConflict } from "./conflict-window.ts";
-import { keyName } from "./key-name.ts";
+import { type NameSet, SLICE_NAMES, keyName } from "./key-name.ts";
 import { ReadSet } from "./read-set.ts";
 import {
   endedError,
@@ -256,16 +256,16 @@ export class Transaction implements LockOwner, AsyncDisposable {
     const { order, underWay } = this.#context;
     const writes = this.#writes;
     const isOptimistic = this.options.mode === "optimistic";
-    const isLong = writes.sizeBytes > LONG_WRITES_BYTES;
+    const isLong = this.#isLong;
     const place = order?.isEmpty === true && !isOptimistic && !isLong ? undefined : order?.come();
     const isCounted = isLong && underWay.begin(); // closing the store waits until it is proposed
     try {
       if (place !== undefined) await this.#waitForTurn(order!, place);
       else if (isOptimistic) await this.#lockAll();
       this.endsByItself = true;
-      const batch = isLong ? await this.#encodeInTurns() : writes.encode.bind(writes);
+      const batch = isLong ? await this.#checkAndEncodeInTurns() : writes.encode.bind(writes);
       this.#validate(); // from here to `propose` in one turn
-      this.decided = this.#context.propose(this, [...writes.names()], batch, via);
+      this.decided = this.#context.propose(this, writes, batch, via);
     } finally {
       if (place !== undefined) order!.leave(place);
       if (isLong) underWay.end(isCounted);
@@ -273,8 +273,22 @@ export class Transaction implements LockOwner, AsyncDisposable {
     return this.decided;
   }
 
-  async #encodeInTurns(): Promise<Uint8Array> {
-    const batch = await this.#writes.encodeInTurns(this.#context.turns);
+  get #isLong(): boolean {
+    return this.#writes.sizeBytes > LONG_WRITES_BYTES || this.#writes.nameSet !== undefined;
+  }
+
+  /** Its writes are locked, so one that has no conflict now gets none later. That does not hold for its reads. */
+  async #checkAndEncodeInTurns(): Promise<Uint8Array> {
+    const { window, turns } = this.#context;
+    const timestamp = this.#snapshot?.timestamp;
+    if (timestamp !== undefined) {
+      let count = 0;
+      for (const name of this.#writes.names()) {
+        if (++count % SLICE_NAMES === 0) await turns.wait();
+        if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this.id, name);
+      }
+    }
+    const batch = await this.#writes.encodeInTurns(turns);
     if (this.#endedBy !== undefined) throw this.#endedBy;
     return batch;
   }
@@ -284,9 +298,10 @@ export class Transaction implements LockOwner, AsyncDisposable {
     const isOptimistic = this.options.mode === "optimistic";
     const mayLock = isOptimistic ? order.untilLocking(place) : undefined;
     if (mayLock !== undefined) await mayLock;
-    const locking = isOptimistic ? this.#lockAll() : undefined;
+    const yieldIfStuck = (): void => order.yieldIf(place, () => this.#context.isStuck(this));
+    const locking = isOptimistic ? this.#lockAll(yieldIfStuck) : undefined;
     order.hasAsked(place);
-    order.yieldIf(place, () => this.#context.isStuck(this));
+    yieldIfStuck();
     if (locking !== undefined) await locking;
     order.comeBack(place);
     const isFirst = order.untilFirst(place, this.#writes.sizeBytes);
@@ -333,8 +348,10 @@ export class Transaction implements LockOwner, AsyncDisposable {
       if (this.options.mode === "optimistic") await this.#lockAll();
       const writes = this.#writes;
       await this.#withMemory(async () => {
+        const batch = this.#isLong ? await this.#checkAndEncodeInTurns() : undefined;
         this.#validate(); // in one turn with `propose`
-        await propose([...writes.names()], (writer) => writes.encode(writer), this.#reads);
+        const long = batch && { batch, nameSet: writes.nameSet };
+        await propose([...writes.names()], (writer) => writes.encode(writer), this.#reads, long);
       });
     } catch (error) {
       this.#end(undefined);
@@ -450,10 +467,21 @@ export class Transaction implements LockOwner, AsyncDisposable {
     this.#catchUpWith(name);
   }
 
-  async #lockAll(): Promise<void> {
-    const acquire = (name: string): Promise<void> | undefined => this.#context.acquire(this, name);
-    await lockAll(this.#writes.names(), acquire, () => this.#endedBy !== undefined);
+  /** Takes its place at every key in one turn, so that two commits never wait for each other in a circle. */
+  async #lockAll(onWait?: () => void): Promise<void> {
+    const { nameSet } = this.#writes;
+    await ((nameSet && this.#context.acquireSet(this, nameSet, onWait)) ?? this.#lockEach());
     if (this.#endedBy !== undefined) throw this.#endedBy;
+  }
+
+  async #lockEach(): Promise<void> {
+    const waits: Promise<void>[] = [];
+    for (const name of this.#writes.names()) {
+      const waiting = this.#context.acquire(this, name);
+      if (waiting !== undefined) waits.push(waiting);
+      if (this.#endedBy !== undefined) break; // the wait made it the victim of a deadlock
+    }
+    await Promise.all(waits);
   }
 
   /**
@@ -483,7 +511,8 @@ export class Transaction implements LockOwner, AsyncDisposable {
   #validate(): void {
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
-    const conflict = findConflict(this.#context.window, timestamp, this.#writes, this.#reads);
+    const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`
+    const conflict = findConflict(this.#context.window, timestamp, writes, this.#reads);
     if (conflict !== undefined) throw this.#context.conflict(this.id, conflict.name);
   }
 
@@ -547,7 +576,9 @@ export interface TransactionContext {
   /** Whether something is applied of which its writer was told that nobody knows whether it is durable. */
   isInDoubt(): boolean;
   /** `undefined` if the lock is held now. */
-  acquire(owner: LockOwner, name: string): Promise<void> | undefined;
+  acquire(owner: Transaction, name: string): Promise<void> | undefined;
+  /** `undefined` if the lock table takes no such set now. */
+  acquireSet(owner: Transaction, names: NameSet, onWait?: () => void): Promise<void> | undefined;
   /** @param error Makes what its waits are told, if it has any. */
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
   /** Counts a conflict about this key; `undefined`: nobody can tell any more. @returns What to throw. */
@@ -556,7 +587,7 @@ export interface TransactionContext {
   // oxlint-disable-next-line eslint/max-params -- the last one is passed on, unread
   propose(
     owner: LockOwner & BatchWriter,
-    names: readonly string[],
+    writes: WriteSet,
     batch: Uint8Array | ((writer: ByteWriter) => void),
     via?: CommitPipe | object,
   ): Promise<Timestamp>;
@@ -568,6 +599,8 @@ export type PrepareWrites = (
   names: readonly string[],
   encode: (writer: ByteWriter) => void,
   reads: ReadSet | undefined,
+  /** Long writes come encoded. */
+  long?: { readonly batch: Uint8Array; readonly nameSet: NameSet | undefined },
 ) => Promise<unknown>;
 
 /**

@@ -10,7 +10,7 @@ import {
 } from "@kvs/env";
 import { encodeBatch } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
-import { type LockOwner, LockTable } from "./lock-table.ts";
+import { LockTable } from "./lock-table.ts";
 import { type Timestamp } from "../timestamp.ts";
 import {
   CallsUnderWay,
@@ -21,11 +21,10 @@ import {
   type WriteCall,
 } from "./single-writes.ts";
 import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
-import { keyOfName, treeOfName } from "./key-name.ts";
+import { type NameSet, keyOfName, treeOfName } from "./key-name.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import {
   type Isolation,
-  LOCK_TIMEOUT_MS_DEFAULT,
   Transaction,
   type TransactionContext,
   type TransactionOptions,
@@ -57,6 +56,7 @@ const ENDS_PER_TRIM = 32;
 /** A batch on its way into the pipe. */
 interface Proposal {
   readonly pipe: CommitPipe;
+  readonly nameSet: NameSet | undefined;
   readonly writer?: BatchWriter | undefined;
   /** Whose locks are released once it is decided. */
   readonly write?: SingleWrite;
@@ -159,7 +159,8 @@ export class Transactions {
             tree,
             countMax: options.preparedMax,
             nextAge: () => ++this.#lastAge,
-            propose: (names, encode) => this.#propose(names, encode, options.pipe),
+            propose: (names, batch, nameSet) =>
+              this.#submit(names, batch, { pipe: options.pipe, nameSet }),
           });
   }
 
@@ -229,8 +230,7 @@ export class Transactions {
   }
 
   /**
-   * Prepares a write of very many keys of the main tree, over several turns. `write` then locks and releases them as one
-   * set, unless others hold some. Nothing is locked yet.
+   * Names very many keys of the main tree over several turns, which `write` would do in one. Nothing is locked yet.
    *
    * @returns The call to give to `write`, with the same keys.
    */
@@ -278,7 +278,7 @@ export class Transactions {
   }
 
   #makeContext(): TransactionContext {
-    const { source } = this.#options;
+    const { source, callSite: site } = this.#options;
     const { clock } = this.#environment;
     return {
       source,
@@ -297,15 +297,23 @@ export class Transactions {
       nowMs: () => clock.monotonicMs(),
       publishedTs: () => source.publishedTs,
       isInDoubt: () => this.#isInDoubt,
-      acquire: (owner, name) => this.#acquire(owner, name),
+      acquire: (owner, key) =>
+        this.#locks.acquire({ owner, key, timeoutMs: owner.options.lockTimeoutMs, site }),
+      acquireSet: (owner, names, onWait) => {
+        if (!this.#locks.takesSet(names.size)) return undefined;
+        const request = { owner, timeoutMs: owner.options.lockTimeoutMs, site };
+        return this.#locks.acquireSet(request, names, onWait);
+      },
       releaseLocks: (owner, error) => this.#locks.releaseAll(owner, error),
       conflict: (transaction, name) => {
         this.#conflicts++;
         if (name === undefined) return tooOldToValidate(transaction);
         return conflictError(transaction, this.#describe(name));
       },
-      propose: (owner, names, batch, via) =>
-        this.#propose(names, batch, pipeVia(this.#options.pipe, via), owner),
+      propose: (writer, writes, batch, via) => {
+        const pipe = pipeVia(this.#options.pipe, via);
+        return this.#submit([...writes.names()], batch, { pipe, writer, nameSet: writes.nameSet });
+      },
       ended: (owner, isCommitted) => this.#noteEnd(owner as Transaction, isCommitted),
     };
   }
@@ -315,25 +323,10 @@ export class Transactions {
     return described ?? describeName(name);
   }
 
-  #acquire(owner: LockOwner, name: string): Promise<void> | undefined {
-    const timeoutMs =
-      owner instanceof Transaction ? owner.options.lockTimeoutMs : LOCK_TIMEOUT_MS_DEFAULT;
-    return this.#locks.acquire({ owner, key: name, timeoutMs, site: this.#options.callSite });
-  }
-
-  #propose(
-    names: readonly string[],
-    batch: Uint8Array | ((writer: ByteWriter) => void),
-    pipe: CommitPipe,
-    writer?: BatchWriter,
-  ): Promise<Timestamp> {
-    const encoded = typeof batch === "function" ? this.#encode(batch) : batch;
-    return this.#submit(names, encoded, { pipe, writer });
-  }
-
   #submitSingle(write: SingleWrite, batch: Uint8Array, pipe: CommitPipe): Promise<Timestamp> {
     write.endsByItself = true;
-    const decided = this.#submit(write.names, batch, { pipe, writer: write, write });
+    const { names, nameSet } = write;
+    const decided = this.#submit(names, batch, { pipe, nameSet, writer: write, write });
     write.decided = decided;
     return decided;
   }
@@ -347,10 +340,11 @@ export class Transactions {
 
   #submit(
     names: readonly string[],
-    batch: Uint8Array,
-    { pipe, writer, write }: Proposal,
+    given: Uint8Array | ((writer: ByteWriter) => void),
+    { pipe, nameSet, writer, write }: Proposal,
   ): Promise<Timestamp> {
-    const entry = this.#window.note(names, write?.nameSet);
+    const batch = typeof given === "function" ? this.#encode(given) : given;
+    const entry = this.#window.note(names, nameSet);
     const proposed = pipe.propose(batch, undefined, writer);
     return proposed.then(
       ({ version }) => {

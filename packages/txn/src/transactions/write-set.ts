@@ -1,7 +1,14 @@
 import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
 import { type Clock, type MemoryBudget, type TurnBudget, assert } from "@kvs/env";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
-import { type NameRange, isInRange, keyOfName, treeOfName } from "./key-name.ts";
+import {
+  type NameRange,
+  type NameSet,
+  SEPARATE_NAMES_MAX,
+  isInRange,
+  keyOfName,
+  treeOfName,
+} from "./key-name.ts";
 
 /** A delete, where the length of a value would be. */
 const DELETED = -1;
@@ -62,6 +69,11 @@ export class WriteSet {
   /** Every key written, in no order. */
   names(): IterableIterator<string> {
     return this.#places.keys();
+  }
+
+  /** The same, if they are many. It does not keep the values in memory. */
+  get nameSet(): NameSet | undefined {
+    return this.size > SEPARATE_NAMES_MAX ? this.#places : undefined;
   }
 
   has(name: string): boolean {

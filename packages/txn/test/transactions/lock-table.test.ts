@@ -1,6 +1,6 @@
 import { type KvsError, createRandom, isKvsError, pick } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type LockOwner, LockTable } from "../../src/transactions/lock-table.ts";
 
 /** A transaction that gives up its locks when it is chosen. */
@@ -34,6 +34,10 @@ class TestOwner implements LockOwner {
       () => "held",
       (error: unknown) => (isKvsError(error) ? error.code : String(error)),
     );
+  }
+
+  async lockSet(keys: readonly string[]): Promise<void> {
+    await this.#table.acquireSet({ owner: this, timeoutMs: 1000 }, new Set(keys));
   }
 
   end(): void {
@@ -255,7 +259,7 @@ test("a key is held by others only while another owner has its lock", async () =
   void b!.lock("own");
   expect(table.heldByOthers(a!, keys)).toBe("taken");
 
-  table.release(b!, "taken");
+  table.releaseAll(b!, () => new Error("gone") as KvsError);
 
   expect(table.heldByOthers(a!, keys)).toBeUndefined();
   expect(table.heldByOthers(b!, keys)).toBe("own");
@@ -351,7 +355,7 @@ test("crowds of transactions all come to their end, whatever they lock", async (
 test("each key of a locked set is held until all are released", async () => {
   const [table] = makeTable();
   const [one, two] = owners(table, 2) as [TestOwner, TestOwner];
-  expect(table.tryAcquireSet(one, new Set(["a", "b", "c"]))).toBe(true);
+  await one.lockSet(["a", "b", "c"]);
 
   const waiting = two.lock("a");
 
@@ -364,15 +368,58 @@ test("each key of a locked set is held until all are released", async () => {
 
 test.each<[string, (table: LockTable, owner: TestOwner) => unknown]>([
   ["holds", (_, owner) => owner.lock("b")],
-  ["has a set with", (table, owner) => table.tryAcquireSet(owner, new Set(["b"]))],
+  ["has a set with", (_, owner) => owner.lockSet(["b"])],
   ["guards", (table, owner) => table.guard(owner, { points: ["b"], covers: undefined })],
-])("a set is not locked while another %s one of its keys", (_, take) => {
+])("a set waits while another %s one of its keys, and nobody overtakes it", async (_, take) => {
   const [table] = makeTable();
-  const [one, two] = owners(table, 2) as [TestOwner, TestOwner];
-  take(table, one);
+  const [one, two, three] = owners(table, 3) as [TestOwner, TestOwner, TestOwner];
+  await take(table, one);
+  const order: string[] = [];
+  void two.lockSet(["a", "b", "c"]).then(() => order.push("set"));
+  void three.lock("c").then(() => order.push("c"));
 
-  expect(table.tryAcquireSet(two, new Set(["a", "b"]))).toBe(false);
-  expect(table.holds(two, "a")).toBe(false);
+  for (const owner of [one, two, three]) {
+    await settled();
+    order.push(`${owner.id} ends`);
+    owner.end();
+  }
+
+  expect(order).toEqual(["T1 ends", "set", "T2 ends", "c", "T3 ends"]);
+});
+
+test("sets and single locks exclude each other, and every deadlock among them is found", async () => {
+  const [table] = makeTable(); // its time stands still: no wait ends by a timeout
+  const random = createRandom(1);
+  const users = new Map<string, TestOwner>();
+  const someKeys = (): string[] => Array.from({ length: 3 }, () => `k${random.below(12)}`);
+  let age = 0;
+  async function lockSome(owner: TestOwner, isSet: boolean): Promise<void> {
+    const keys = someKeys();
+    if (isSet)
+      await owner.lockSet(keys).catch((error: unknown) => expect(error).toBe(owner.rolledBackBy));
+    else await Promise.all(keys.map(async (key) => owner.rolledBackBy ?? owner.lock(key)));
+    if (owner.rolledBackBy !== undefined) return;
+    for (const key of keys) {
+      const user = users.get(key) ?? owner;
+      expect(user === owner || user.rolledBackBy !== undefined).toBe(true);
+      users.set(key, owner);
+    }
+    for (let pauses = random.below(8); pauses > 0; pauses--) await Promise.resolve();
+  }
+  async function worker(): Promise<void> {
+    for (let round = 0; round < 200; round++) {
+      const owner = new TestOwner(table, ++age);
+      if (random.chance(0.5)) await lockSome(owner, false);
+      if (owner.rolledBackBy === undefined) await lockSome(owner, random.chance(0.6));
+      for (const [key, user] of users) if (user === owner) users.delete(key);
+      owner.end();
+    }
+  }
+
+  await Promise.all(Array.from({ length: 6 }, worker));
+
+  expect([table.heldCount, table.waitCount]).toEqual([0, 0]);
+  expect(table.deadlockCount).toBeGreaterThan(20);
 });
 
 test("a circle is found that the last of several waits of one owner closes", async () => {
@@ -385,3 +432,20 @@ test("a circle is found that the last of several waits of one owner closes", asy
 
   expect(three.rolledBackBy?.code).toBe("TXN_DEADLOCK");
 });
+
+test.each([2, 200])(
+  "the waits of a batch behind %i blockers are searched in linear time",
+  (count) => {
+    const [table] = makeTable();
+    const [first, second, ...holders] = owners(table, 2 + count);
+    const keys = Array.from({ length: 200 }, (_, at) => `k${at}`);
+    for (const [at, key] of keys.entries()) void holders[at % count]!.lock(key);
+    const has = vi.spyOn(Map.prototype, "has"); // once for each edge that a search follows
+
+    for (const owner of [first!, second!]) for (const key of keys) void owner.lock(key);
+    const edges = has.mock.calls.length;
+    has.mockRestore();
+
+    expect(edges).toBeLessThan(10 * keys.length);
+  },
+);

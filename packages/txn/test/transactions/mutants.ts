@@ -52,7 +52,7 @@ export const mutants = [
     id: "txn.drop-in-flight",
     breaks: "commits do not see writes that are on their way",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "const entry = this.#window.note(names, write?.nameSet);",
+    find: "const entry = this.#window.note(names, nameSet);",
     replace: "const entry = this.#window.note([]);",
     tests: {
       "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
@@ -138,10 +138,21 @@ export const mutants = [
     shows: /lost wake-up|deadlock/,
   },
   {
+    id: "txn.overtake-set",
+    breaks: "a later writer gets a key of a large write",
+    file: "packages/txn/src/transactions/lock-table.ts",
+    find: "noteWait(set, this.#ask({ ...set.request, key }));",
+    replace: "",
+    tests: {
+      "packages/txn/test/transactions/lock-table.test.ts":
+        "sets and single locks exclude each other",
+    },
+  },
+  {
     id: "txn.ignore-cycles",
     breaks: "deadlocks are not looked for",
     file: "packages/txn/src/transactions/lock-table.ts",
-    find: "if (this.#mayBeWaitedFor(owner)) this.#breakCycles(owner);",
+    find: "if (this.#mayBeWaitedFor(wait.owner)) this.#breakCycles(wait);",
     replace: "",
     tests: {
       "packages/txn/test/transactions/lock-table.test.ts": "crowds of transactions all come",
