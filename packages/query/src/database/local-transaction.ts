@@ -1,5 +1,9 @@
 import {
+  type AnswerTo,
   type Answers,
+  type DataRequest,
+  Encoded,
+  REQUEST_FORMATS,
   type RequestContext,
   type RequestMethods,
   type RequestOf,
@@ -8,7 +12,7 @@ import {
 } from "@kvs/protocol";
 import { type PreparedTransactions, type Transaction } from "@kvs/txn";
 import { type KeyRows } from "./key-rows.ts";
-import { RowExecutor } from "./row-executor.ts";
+import { RowExecutor, type RowExecutorParts } from "./row-executor.ts";
 import { type RowStore } from "./row-store.ts";
 import { type SpaceList } from "./space-list.ts";
 import { TransactionRows } from "./transaction-rows.ts";
@@ -23,9 +27,22 @@ export interface LocalTransactionParts {
   readonly prepared: () => PreparedTransactions;
 }
 
-type OwnRequests = "getForUpdate" | "savepoint" | "rollbackTo" | "prepare" | "commit" | "rollback";
+const OWN_REQUESTS = [
+  "getForUpdate",
+  "savepoint",
+  "rollbackTo",
+  "prepare",
+  "commit",
+  "rollback",
+] as const;
+type OwnRequests = (typeof OWN_REQUESTS)[number];
 
-/** A transaction of a database in this process: its keys and documents, over the rows' transaction. */
+/**
+ * A transaction of a database in this process: its keys and documents, over the rows' transaction.
+ *
+ * Calls take effect in their order, awaited or not. Only reads overlap, and a rollback goes first unless a commit or
+ * prepare was called for.
+ */
 export class LocalTransaction
   extends RowExecutor
   implements TransactionExecutor, RequestMethods<OwnRequests>
@@ -34,10 +51,15 @@ export class LocalTransaction
   readonly #rows: TransactionRows;
   readonly #prepared: () => PreparedTransactions;
   readonly #viaOf: RowStore["viaOf"];
+  readonly #parts: RowExecutorParts;
+  readonly #calls = new CallQueue();
+  #isEnding = false;
 
   constructor(database: string, parts: LocalTransactionParts) {
     const rows = new TransactionRows(parts.rows, parts.transaction);
-    super({ database, rows, spaces: parts.spaces, keys: parts.keys.within(rows) });
+    const within = { database, rows, spaces: parts.spaces, keys: parts.keys.within(rows) };
+    super(within);
+    this.#parts = within;
     this.#rows = rows;
     this.#transaction = parts.transaction;
     this.#prepared = parts.prepared;
@@ -49,11 +71,61 @@ export class LocalTransaction
   }
 
   get isOpen(): boolean {
-    return this.#transaction.isOpen;
+    return this.#transaction.isOpen && !this.#isEnding;
   }
 
   get isAwaited(): boolean {
     return this.#transaction.isAwaited;
+  }
+
+  override execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    const { type } = request;
+    const isOrdered = context.transaction !== undefined; // a server has a queue of its own
+    const goesFirst = type === "rollback" && !this.#isEnding;
+    if (isOrdered || goesFirst || this.#transaction.options.readOnly)
+      return super.execute(request, context);
+    const isRead = !isAboutTransaction(request) && REQUEST_FORMATS[type].access === "read";
+    if (!this.#calls.isFree(isRead)) return this.#executeLater(request, context, isRead);
+    const { writeCount } = this.#rows;
+    const answer = super.execute(request, context);
+    const isDone = this.#rows.writeCount > writeCount || !this.#transaction.isOpen;
+    if (isDone || !(answer instanceof Promise)) return answer;
+    this.#calls.enter(isRead);
+    return this.#leaveAfter(answer);
+  }
+
+  async #leaveAfter<T>(answer: Promise<T>): Promise<T> {
+    try {
+      return await answer;
+    } finally {
+      this.#calls.leave();
+    }
+  }
+
+  /** Keys and values are encoded at once, for the caller may change them. Only the rows are reached later. */
+  async #executeLater<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+    isRead: boolean,
+  ): Promise<AnswerTo<R>> {
+    this.#isEnding ||= request.type === "commit" || request.type === "prepare";
+    const admitted = this.#calls.enterLater(isRead);
+    try {
+      if (isAboutTransaction(request)) {
+        const key = request.type === "getForUpdate" && { key: new Encoded(keyBytes(request.key)) };
+        await admitted;
+        return await super.execute<R>({ ...request, ...key }, context);
+      }
+      const rows = this.#rows.after(admitted);
+      const executor = new RowExecutor({ ...this.#parts, rows, keys: this.keys.within(rows) });
+      return await executor.execute(request, context);
+    } finally {
+      await admitted;
+      this.#calls.leave();
+    }
   }
 
   getForUpdate({ key }: RequestOf<"getForUpdate">): Promise<Answers["getForUpdate"]> {
@@ -84,5 +156,57 @@ export class LocalTransaction
 
   async rollback(): Promise<undefined> {
     await this.#transaction.rollback();
+  }
+}
+
+function isAboutTransaction({ type }: DataRequest): boolean {
+  return (OWN_REQUESTS as readonly string[]).includes(type);
+}
+
+interface WaitingCall {
+  readonly isRead: boolean;
+  readonly admit: () => void;
+  next?: WaitingCall;
+}
+
+/** Admits calls in their order: reads together, every other call alone. */
+class CallQueue {
+  #runningCount = 0;
+  #isReading = false;
+  #first: WaitingCall | undefined;
+  #last: WaitingCall | undefined;
+
+  /** Whether a call may `enter` now. */
+  isFree(isRead: boolean): boolean {
+    return this.#first === undefined && this.#fits(isRead);
+  }
+
+  enter(isRead: boolean): void {
+    this.#runningCount++;
+    this.#isReading = isRead;
+  }
+
+  /** Resolves when the call has entered. */
+  enterLater(isRead: boolean): Promise<void> {
+    return new Promise((admit) => {
+      const call = { isRead, admit };
+      if (this.#first === undefined) this.#first = call;
+      else this.#last!.next = call;
+      this.#last = call;
+    });
+  }
+
+  leave(): void {
+    this.#runningCount--;
+    while (this.#first !== undefined && this.#fits(this.#first.isRead)) {
+      const { isRead, admit, next } = this.#first;
+      this.#first = next;
+      this.enter(isRead);
+      admit();
+    }
+  }
+
+  #fits(isRead: boolean): boolean {
+    return this.#runningCount === 0 || (isRead && this.#isReading);
   }
 }

@@ -13,6 +13,10 @@ import { type SortSpace } from "../sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { type RowAccess } from "./row-access.ts";
 
+/** Keys, and bytes of values, that a write deals with between two looks at the clock. */
+const SLICE_KEYS = 512;
+const SLICE_BYTES: number = 256 << 10;
+
 /** Rows as a transaction sees and writes them. */
 export class TransactionRows implements RowAccess {
   readonly clock: Clock;
@@ -26,6 +30,7 @@ export class TransactionRows implements RowAccess {
   /** Whether all reads are of one moment. */
   readonly #isOfOneMoment: boolean;
   #readMs: number | undefined;
+  #writeCount = 0;
 
   constructor(rows: RowAccess, transaction: Transaction) {
     this.#rows = rows;
@@ -41,6 +46,11 @@ export class TransactionRows implements RowAccess {
 
   get publishedTs(): Timestamp {
     return this.#transaction.readTimestamp ?? this.#rows.publishedTs;
+  }
+
+  /** Calls of `write` that have taken effect. */
+  get writeCount(): number {
+    return this.#writeCount;
   }
 
   nowMs(): number {
@@ -88,24 +98,79 @@ export class TransactionRows implements RowAccess {
     return this.#transaction.getForUpdate(row);
   }
 
+  /** A long write takes several turns. The caller keeps other calls of the transaction waiting meanwhile. */
   async write(
     keys: readonly Uint8Array[],
     evaluate: () => readonly Mutation[] | Promise<readonly Mutation[]>,
   ): Promise<Timestamp | undefined> {
+    const transaction = this.#transaction;
     if (!this.#isChecked) {
+      let count = 0;
       for (const key of keys) {
-        const waiting = this.#transaction.lock(key);
+        if (++count % SLICE_KEYS === 0) await this.budget.wait();
+        const waiting = transaction.lock(key);
         if (waiting !== undefined) await waiting;
       }
     }
     const evaluated = evaluate();
     const mutations = evaluated instanceof Promise ? await evaluated : evaluated;
-    for (const mutation of mutations) {
-      const value = mutation.type === "put" ? mutation.value : undefined;
-      const waiting = this.#transaction.write(mutation.key, value, mutation.tree);
-      if (waiting !== undefined) await waiting;
+    if (mutations.length > 1) return this.#writeAll(mutations);
+    const only = mutations[0];
+    const writing = only && transaction.write(only.key, valueOf(only), only.tree);
+    if (writing !== undefined) await writing;
+    this.#writeCount++;
+    return only === undefined ? undefined : 0;
+  }
+
+  /** All of them, or none: a transaction that refuses one for its size stays open. */
+  async #writeAll(mutations: readonly Mutation[]): Promise<Timestamp> {
+    const transaction = this.#transaction;
+    const before = transaction.savepoint();
+    try {
+      let count = 0;
+      let bytes = 0;
+      for (const mutation of mutations) {
+        if (++count % SLICE_KEYS === 0 || bytes > SLICE_BYTES) {
+          bytes = 0;
+          await this.budget.wait();
+        }
+        const value = valueOf(mutation);
+        bytes += value?.length ?? 0;
+        const waiting = transaction.write(mutation.key, value, mutation.tree);
+        if (waiting !== undefined) await waiting;
+      }
+    } catch (error) {
+      if (transaction.isOpen) transaction.rollbackTo(before);
+      throw error;
     }
-    return mutations.length === 0 ? undefined : 0;
+    this.#writeCount++;
+    return 0;
+  }
+
+  /** The same rows, for a call that must not read or write before it is `admitted`. */
+  after(admitted: Promise<void>): RowAccess {
+    const { clock, uuids, budget, sortSpace, publishedTs } = this;
+    return {
+      clock,
+      uuids,
+      budget,
+      sortSpace,
+      publishedTs,
+      nowMs: () => this.nowMs(),
+      readMs: () => this.readMs(),
+      begin: () => this.begin(),
+      end: (call) => this.end(call),
+      read: (row) => admitted.then(() => this.read(row)),
+      readForWrite: (row) => this.read(row),
+      write: (keys, evaluate) => admitted.then(() => this.write(keys, evaluate)),
+      walk: (options) => this.#walkAfter(admitted, options),
+      noteAbsentSpace: (_row, make) => admitted.then(make), // an earlier call may be about to write there
+    };
+  }
+
+  async *#walkAfter(admitted: Promise<void>, options: ScanOptions): ReturnType<RowAccess["walk"]> {
+    await admitted;
+    yield* this.walk(options);
   }
 
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined> {
@@ -113,4 +178,8 @@ export class TransactionRows implements RowAccess {
     // Row by row: all of a batch would count as read, and conflict with writes that the caller never saw.
     return inChunks(this.budget, this.#transaction.scan(range), (row) => [row]);
   }
+}
+
+function valueOf(mutation: Mutation): Uint8Array | undefined {
+  return mutation.type === "put" ? mutation.value : undefined;
 }

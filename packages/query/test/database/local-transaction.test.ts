@@ -1,5 +1,5 @@
-import { isKvsError } from "@kvs/env";
-import { expect, test } from "vitest";
+import { TurnBudget, isKvsError, sleep } from "@kvs/env";
+import { expect, test, vi } from "vitest";
 import { codeIs, collect, newStorage, withDatabase } from "./fixture.ts";
 
 test("keys and documents change together, or not at all", () =>
@@ -226,4 +226,79 @@ test("a long batch takes effect before the calls that follow it", () =>
     ]);
 
     expect((await tx.get("a")) === 2).toBe(true);
+  }));
+
+test("calls that are not awaited stay behind one that waits for a lock", () =>
+  withDatabase(newStorage(), async (db) => {
+    const [holder, tx] = [await db.begin(), await db.begin({ isolation: "read-committed" })];
+    await holder.put("a", 0);
+    const value = { n: 2 };
+
+    const answers = Promise.all([
+      tx.batch(["a", "b"].map((key) => ({ type: "put", key, value: 1 }))),
+      tx.get("b"),
+      tx.put("b", value),
+      tx.getForUpdate("b"),
+      tx.collection<object>("new").insert({ _id: "x" }),
+      tx.collection("new").count(),
+      tx.commit().then(() => "committed"),
+      tx.rollback(),
+    ]);
+    value.n = 3;
+    await holder.commit();
+
+    expect((await answers).filter(Boolean)).toEqual([1, { n: 2 }, "x", 1, "committed"]);
+    expect([await db.kv.get("a"), await db.kv.get("b")]).toEqual([1, { n: 2 }]);
+  }));
+
+test("a scan sees a write that waited, and a read does not see a later write", () =>
+  withDatabase(newStorage(), async (db) => {
+    await db.collection<object>("c").insert({ _id: "x" });
+    const [holder, tx] = [await db.begin(), await db.begin()];
+    await holder.put("a", 0);
+    const inside = tx.collection("c");
+
+    const [count] = await Promise.all([inside.count(), inside.delete("x")]);
+    const [, found] = await Promise.all([tx.put("a", 1), collect(tx.scan()), holder.commit()]);
+
+    expect(count).toBe(1);
+    expect(found).toMatchObject([{ key: "a", value: 1 }]);
+  }));
+
+test("a rollback ends a call that waits, and those behind it", () =>
+  withDatabase(newStorage(), async (db) => {
+    const [holder, tx] = [await db.begin(), await db.begin()];
+    await holder.put("a", 0);
+    const calls = Promise.allSettled([tx.put("a", 1), tx.put("b", Symbol("bad")), tx.get("b")]);
+
+    await tx.rollback();
+
+    const ended = { reason: codeIs("TXN_ENDED") };
+    expect(await calls).toMatchObject([ended, { status: "rejected" }, ended]);
+  }));
+
+test("a batch of many keys is locked and written in slices", () =>
+  withDatabase(newStorage(), async (db, { environment: { clock } }) => {
+    await db.kv.put("a", 0);
+    const tx = await db.begin();
+    const wait = vi.spyOn(TurnBudget.of(clock), "wait").mockImplementation(() => sleep(clock, 1));
+
+    const [, last] = await Promise.all([
+      tx.batch(Array.from({ length: 3000 }, (_, key) => ({ type: "put", key, value: 1 }))),
+      tx.get(2999),
+    ]);
+
+    expect(wait.mock.calls.length).toBeGreaterThanOrEqual(10);
+    expect(last).toBe(1);
+  }));
+
+test("a batch that is refused half-way leaves nothing in its transaction", () =>
+  withDatabase(newStorage(), async (db) => {
+    const tx = await db.begin();
+    const value = new Uint8Array(12 << 20);
+
+    const batch = tx.batch([0, 1, 2, 3, 4].map((key) => ({ type: "put", key, value })));
+
+    await expect(batch).rejects.toMatchObject({ code: "TXN_TOO_LARGE" });
+    expect((await tx.get(0)) === undefined).toBe(true);
   }));
