@@ -33,7 +33,6 @@ export class KeyRows {
   readonly #memory: ByteSlabs;
   /** Its number stays what it is. */
   #space: number | undefined;
-  /** Locks do not order the calls of one transaction: a later call would overtake a batch that takes several turns. */
   #isInTransaction = false;
   /** The row key of a get that has ended, for the next of its length: a new one takes 7 % of a get on a server. */
   #spareRow: Uint8Array | undefined;
@@ -122,7 +121,7 @@ export class KeyRows {
   }
 
   /**
-   * As `batch`, for very many keys outside of a transaction.
+   * As `batch`, for very many keys.
    *
    * @param onAsked Called when it has asked for its locks. Until then a later write may overtake it.
    */
@@ -240,8 +239,7 @@ export class KeyRows {
     const isShort =
       keys.length <= KEYS_AT_ONCE_MAX &&
       operations.reduce((sum, each) => sum + bytesOf(each), 0) <= SHORT_BYTES;
-    const evaluate =
-      isShort || this.#isInTransaction ? () => operations.flatMap(mutationsOf) : evaluateInTurns;
+    const evaluate = isShort ? () => operations.flatMap(mutationsOf) : evaluateInTurns;
     const written = this.#rows.write(keys, evaluate, number, call) as Promise<number>; // of one mutation at least
     if (!operations.some(isExpiring)) return written;
     return written.then((version) => {

@@ -120,7 +120,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     }
     const encoded: RawOperation[] = [];
     const checked = this.#checkInTurns(operations, encoded);
-    if (operations.length > KEYS_AT_ONCE_MAX && this.#parts.rows.nameKeys !== undefined) {
+    if (operations.length > KEYS_AT_ONCE_MAX) {
       const release = context.hold();
       return checked
         .then(() => this.keys.batchInTurns(encoded, context.write, release))
