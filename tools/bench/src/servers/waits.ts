@@ -36,6 +36,14 @@ function members(count: number): Record<string, number> {
   return Object.fromEntries(Array.from({ length: count }, (_, at) => [`m${at}`, at]));
 }
 
+function puts(prefix: number, count: number): { type: "put"; key: string; value: number }[] {
+  return Array.from({ length: count }, (_, at) => ({
+    type: "put",
+    key: `${prefix}-${at}`,
+    value: at,
+  }));
+}
+
 const LOADS: readonly LongLoad[] = [
   {
     name: "gets", // 60 of a document of 10 MB at once
@@ -119,14 +127,12 @@ const LOADS: readonly LongLoad[] = [
   },
   {
     name: "keys", // a batch of 100,000
+    run: ({ clients, scale }, number) => clients[0]!.kv.batch(puts(number, scale(100_000))),
+  },
+  {
+    name: "locks", // a transaction that writes 100,000 keys
     run: ({ clients, scale }, number) =>
-      clients[0]!.kv.batch(
-        Array.from({ length: scale(100_000) }, (_, at) => ({
-          type: "put",
-          key: `${number}-${at}`,
-          value: at,
-        })),
-      ),
+      clients[0]!.transaction((tx) => tx.batch(puts(number, scale(100_000)))),
   },
   {
     name: "documents", // 100,000 in one insertMany
