@@ -7,7 +7,7 @@ import {
   encodeDocument,
   isEncodedObject,
 } from "@kvs/codec";
-import type { Cursor, DocumentCondition, FindQuery } from "./collection.ts";
+import type { DocumentCondition, FindQuery } from "./collection.ts";
 import type {
   Batches,
   DatabaseExecutor,
@@ -16,7 +16,7 @@ import type {
   RequestMethods,
   TransactionExecutor,
 } from "./executor.ts";
-import type { AnswerTo, Answers, DataRequest, RequestType } from "./requests.ts";
+import type { AnswerTo, DataRequest, RequestType } from "./requests.ts";
 import { ExecutorDatabase } from "./database.ts";
 import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "./encoded.ts";
 import type { HostedDatabase, HostedTransaction, RawAccess, RawReads } from "./hosted-database.ts";
@@ -27,13 +27,15 @@ import { freshnessOf } from "./read-options.ts";
 import { ExecutorTransaction } from "./transaction.ts";
 
 /**
- * Who answers the requests to a database that a server was given. Programs may have written one of their own, with the
- * calls of `HostedDatabase` alone, or replaced some of them in one of ours: then those calls are made.
+ * The executor through which a server uses a database. A program may implement `HostedDatabase` itself, or replace
+ * methods of an `ExecutorDatabase`; requests then call the program's methods.
+ *
+ * Programs written for the first release lack `drop`, `distinct` and `backup`. Requests that need a missing method fail
+ * with `PROTOCOL_BAD_REQUEST`.
  */
-export function hostedExecutor(hosted: HostedDatabase | DatabaseExecutor): DatabaseExecutor {
-  if ("execute" in hosted) return hosted;
+export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {
   const own = ownExecutor(hosted, ExecutorDatabase.prototype);
-  const methods = { ...contentOf(hosted), ...databaseOf(hosted) };
+  const methods = { ...keysOf(hosted), ...documentsOf(hosted), ...databaseOf(hosted) };
   const calls = { ...CONTENT_CALLS, ...DATABASE_CALLS };
   const replaced = replacedIn(hosted, ExecutorDatabase.prototype, calls);
   const isBeginOwn = own !== undefined && hosted.begin === ExecutorDatabase.prototype.begin;
@@ -49,7 +51,7 @@ export function hostedExecutor(hosted: HostedDatabase | DatabaseExecutor): Datab
 function transactionExecutor(hosted: HostedTransaction): TransactionExecutor {
   const { prototype } = ExecutorTransaction;
   const own = ownExecutor(hosted, prototype);
-  const methods = { ...contentOf(hosted), ...transactionOf(hosted) };
+  const methods = { ...keysOf(hosted), ...documentsOf(hosted), ...transactionOf(hosted) };
   const replaced = replacedIn(hosted, prototype, { ...CONTENT_CALLS, ...TRANSACTION_CALLS });
   return {
     ...executorOf(methods, replaced, own),
@@ -78,7 +80,7 @@ const CONTENT_CALLS: Calls = {
   delete: ["deleteRaw"],
   batch: ["batchRaw"],
   scan: ["scanRaw"],
-  insert: ["insertRaw"],
+  insert: ["documents", "insertRaw"],
   fetch: ["documents"],
   fetchEnvelope: ["documents"],
   update: ["documents"],
@@ -86,6 +88,7 @@ const CONTENT_CALLS: Calls = {
   drop: ["documents"],
   find: ["documents"],
   count: ["documents"],
+  distinct: ["documents"],
 };
 
 const DATABASE_CALLS: Calls = {
@@ -93,6 +96,7 @@ const DATABASE_CALLS: Calls = {
   decidePrepared: ["commitPrepared", "rollbackPrepared"],
   stats: ["stats"],
   checkpoint: ["checkpoint"],
+  copy: ["backup"],
 };
 
 const TRANSACTION_CALLS: Calls = {
@@ -112,7 +116,6 @@ function replacedIn(hosted: object, prototype: object, calls: Calls): ReadonlySe
   return new Set(types.filter((type) => calls[type]!.some(isReplaced)));
 }
 
-// oxlint-disable-next-line eslint/max-params -- made in two places
 function executorOf(
   methods: Partial<RequestMethods<RequestType>>,
   replaced: ReadonlySet<RequestType>,
@@ -127,27 +130,20 @@ function executorOf(
       if (method !== undefined && replaced.has(request.type)) {
         return method(request as never, context) as AnswerTo<R>;
       }
-      if (own !== undefined) return own.execute(request, context);
-      const message = `this database knows no request of type ${JSON.stringify(request.type)}`;
-      throw protocolError("PROTOCOL_BAD_REQUEST", message);
+      // A replaced `documents` may hide or change documents, so a request without a route must not go around it.
+      const wouldBypass = method === undefined && "collection" in request && replaced.has("find");
+      if (own === undefined || wouldBypass) throw unsupported(request.type);
+      return own.execute(request, context);
     },
   };
 }
 
-type ContentType =
-  | "get"
-  | "put"
-  | "delete"
-  | "batch"
-  | "scan"
-  | "insert"
-  | "fetch"
-  | "fetchEnvelope"
-  | "update"
-  | "remove"
-  | "drop"
-  | "find"
-  | "count";
+function unsupported(type: RequestType): Error {
+  const message = `the database that this server hosts does not support the request "${type}"`;
+  return protocolError("PROTOCOL_BAD_REQUEST", message);
+}
+
+type KeyType = "get" | "put" | "delete" | "batch" | "scan";
 
 type Content = RawAccess & Pick<HostedDatabase, "replica">;
 
@@ -157,7 +153,7 @@ function readsOf(hosted: Content, { consistency }: RequestContext): RawReads {
   return (freshness && hosted.replica?.relaxed(freshness)) ?? hosted;
 }
 
-function contentOf(hosted: Content): RequestMethods<ContentType> {
+function keysOf(hosted: Content): RequestMethods<KeyType> {
   return {
     get: ({ key }, context) => readsOf(hosted, context).getRaw(keyBytes(key)),
     put({ key, value, ifVersion, ttlMs }, { write }) {
@@ -189,8 +185,34 @@ function contentOf(hosted: Content): RequestMethods<ContentType> {
         },
       };
     },
+  };
+}
+
+type DocumentType =
+  | "insert"
+  | "fetch"
+  | "fetchEnvelope"
+  | "update"
+  | "remove"
+  | "drop"
+  | "find"
+  | "count"
+  | "distinct";
+
+/** The most documents that are decoded in one turn for a program's collection. Longer lists go to `insertRaw`. */
+const DECODED_INSERTS_MAX = 512;
+
+function documentsOf(hosted: Content): RequestMethods<DocumentType> {
+  return {
     insert({ collection, documents }, { write, hold }) {
       const encoded = documents.map(documentBytes);
+      const isReplaced = hosted.documents !== ExecutorDatabase.prototype.documents;
+      if (isReplaced && encoded.length <= DECODED_INSERTS_MAX) {
+        const target = hosted.documents(collection, write);
+        const decoded = encoded.map((bytes) => decodeDocument(bytes) as DocumentObject);
+        if (decoded.length !== 1) return target.insertMany(decoded);
+        return target.insert(decoded[0]!).then((id) => [id]);
+      }
       const release = hold?.() ?? ((): void => undefined);
       const inserted = hosted.insertRaw(collection, encoded, release, write);
       return inserted.finally(release);
@@ -209,12 +231,26 @@ function contentOf(hosted: Content): RequestMethods<ContentType> {
     remove({ collection, id, ifVersion }, { write }) {
       return hosted.documents(collection, write).delete(id, conditionOf(ifVersion));
     },
-    drop: ({ collection }, { write }) => hosted.documents(collection, write).drop(),
+    drop({ collection }, { write }) {
+      const target = hosted.documents(collection, write);
+      if (typeof target.drop !== "function") throw unsupported("drop");
+      return target.drop();
+    },
     find({ collection, query }, context) {
-      return new FoundSteps(readsOf(hosted, context).documents(collection).find(queryOf(query)));
+      const cursor = readsOf(hosted, context).documents(collection).find(queryOf(query));
+      return foundBatches(cursor[Symbol.asyncIterator]());
     },
     count: ({ collection, query }, context) =>
       readsOf(hosted, context).documents(collection).find(queryOf(query)).count(),
+    async distinct({ collection, field, query }, context) {
+      const target = readsOf(hosted, context).documents(collection);
+      const { filter, skip, limit } = queryOf(query);
+      // The wire allows `skip` and `limit`; the method takes only a filter.
+      if (typeof target.distinct !== "function" || (skip ?? limit) !== undefined)
+        throw unsupported("distinct");
+      const values = await target.distinct(field, filter);
+      return foundBatches(values.map((v) => ({ v })).values());
+    },
   };
 }
 
@@ -222,7 +258,7 @@ function queryOf(query: FindQuery | Encoded): FindQuery {
   return query instanceof Encoded ? decodeQuery(query.bytes) : query;
 }
 
-type DatabaseType = "inDoubt" | "decidePrepared" | "stats" | "checkpoint";
+type DatabaseType = "inDoubt" | "decidePrepared" | "stats" | "checkpoint" | "copy";
 
 function databaseOf(hosted: HostedDatabase): RequestMethods<DatabaseType> {
   return {
@@ -234,6 +270,19 @@ function databaseOf(hosted: HostedDatabase): RequestMethods<DatabaseType> {
     },
     stats: () => hosted.stats(),
     checkpoint: () => hosted.checkpoint().then(nothing),
+    copy() {
+      if (typeof hosted.backup !== "function") throw unsupported("copy");
+      const chunks = hosted.backup().copy()[Symbol.asyncIterator]();
+      return {
+        async next() {
+          const next = await chunks.next();
+          return next.done === true
+            ? { items: [], isEnd: true }
+            : { items: [next.value], isEnd: false };
+        },
+        close: () => endIteration(chunks),
+      };
+    },
   };
 }
 
@@ -256,29 +305,26 @@ function transactionOf(hosted: HostedTransaction): RequestMethods<TransactionTyp
   };
 }
 
-/** The documents of a cursor, some at a time. */
-class FoundSteps implements Batches<FoundDocument> {
-  readonly #documents: AsyncIterator<object>;
+/** Encodes documents a batch at a time. */
+function foundBatches(documents: AsyncIterator<object> | Iterator<object>): Batches<FoundDocument> {
+  return {
+    async next(itemsMax, bytesMax) {
+      const items: FoundDocument[] = [];
+      for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
+        const next = await documents.next();
+        if (next.done === true) return { items, isEnd: true };
+        const found = foundOf(next.value);
+        items.push(found);
+        bytes += found.data.length;
+      }
+      return { items, isEnd: false };
+    },
+    close: () => endIteration(documents),
+  };
+}
 
-  constructor(cursor: Cursor<object>) {
-    this.#documents = cursor[Symbol.asyncIterator]();
-  }
-
-  async next(itemsMax: number, bytesMax: number): ReturnType<Answers["find"]["next"]> {
-    const items: FoundDocument[] = [];
-    for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
-      const next = await this.#documents.next();
-      if (next.done === true) return { items, isEnd: true };
-      const found = foundOf(next.value);
-      items.push(found);
-      bytes += found.data.length;
-    }
-    return { items, isEnd: false };
-  }
-
-  async close(): Promise<void> {
-    await this.#documents.return?.();
-  }
+async function endIteration(iterator: AsyncIterator<object> | Iterator<object>): Promise<void> {
+  await iterator.return?.();
 }
 
 function foundOf(document: object): FoundDocument;
