@@ -1,7 +1,8 @@
-import { decodeDocument } from "@kvs/codec";
+import { DOCUMENT_MAX_BYTES, decodeDocument } from "@kvs/codec";
 import { assert } from "@kvs/env";
+import * as z from "zod/mini";
 import { type ClusterStatus, clusterStatusDocument, readClusterStatus } from "./cluster-status.ts";
-import type { DatabaseStats } from "./database.ts";
+import type { DatabaseStats, TransactionFigures } from "./database.ts";
 import type { FoundDocument } from "./encoded.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
@@ -12,6 +13,7 @@ import {
   invitationDocument,
   readInvitation,
 } from "./join-messages.ts";
+import { MessageSchema, objectSchema } from "./message.ts";
 import type { PreparedTransaction } from "./prepared-transaction.ts";
 
 /** The fields of an answer. */
@@ -89,13 +91,46 @@ export const DOCUMENT: AnswerFormat<FoundDocument | undefined> = {
   },
 };
 
+const STATS_SCHEMA = new MessageSchema<DatabaseStats>(
+  "the answer to STATS",
+  { maxBytes: DOCUMENT_MAX_BYTES },
+  {
+    name: z.string(),
+    collections: z.array(z.string()),
+    version: z.number(),
+    diskBytes: z.number(),
+    memoryBytes: z.number(),
+    logBytes: z.number(),
+    openCursors: z.number(),
+    transactions: objectSchema<TransactionFigures>({
+      open: z.number(),
+      oldestMs: z.number(),
+      locks: z.number(),
+      waits: z.number(),
+      committed: z.number(),
+      rolledBack: z.number(),
+      conflicts: z.number(),
+      deadlocks: z.number(),
+      inDoubt: z.number(),
+      inDoubtOldestMs: z.number(),
+      writeBytes: z.optional(z.number()),
+    }),
+  },
+);
+
+/** A program's own database may add members of any type that documents hold, so this uses their codec and keeps them. */
 export const STATS: AnswerFormat<DatabaseStats> = {
   type: "value",
   fields: 1,
   write: (frame, stats) => frame.document({ ...stats, transactions: { ...stats.transactions } }),
-  read: (reader) => decodeDocument(reader.bytes()) as unknown as DatabaseStats,
+  read(reader) {
+    const stats: unknown = decodeDocument(reader.bytes());
+    STATS_SCHEMA.check(stats);
+    return stats as DatabaseStats;
+  },
 };
 
+/** Positional fields on the wire, so there is no document for a schema: `FrameReader` checks the type of each. */
 export const PREPARED: AnswerFormat<readonly PreparedTransaction[]> = {
   type: "value",
   fields: 1,
@@ -132,6 +167,7 @@ export const STATUS: AnswerFormat<ClusterStatus> = {
   read: (reader) => readClusterStatus(reader.bytes()),
 };
 
+/** Positional fields, as in `PREPARED`. */
 export const TOKEN: AnswerFormat<JoinToken> = {
   type: "value",
   fields: 2,
