@@ -4,7 +4,8 @@
  * reads the table, and has no code for single requests. The bytes are those of docs/formats/wire.md.
  *
  * A new request changes three files: this one (type, answer, code, row), the executor of `@kvs/query` that does the
- * work, and the class with the method for users.
+ * work, and the class with the method for users. A write also needs a row in `ANSWERS` of the server's
+ * replicated-executor.ts, which says how to answer its repetition.
  */
 import type { Key } from "@kvs/codec";
 import {

@@ -128,7 +128,7 @@ class ReplicatedBatches<T> implements Batches<T> {
 }
 
 /** How to interpret the answers of a write. */
-function answersOf(request: DataRequest): WriteAnswers<unknown> {
+export function answersOf(request: DataRequest): WriteAnswers<unknown> {
   return (ANSWERS[request.type]?.(request as never) ?? UNPROVEN) as WriteAnswers<unknown>;
 }
 
@@ -140,7 +140,7 @@ const CHANGED: WriteAnswers<boolean> = { isProof: (answer) => answer, recall: ()
 /** Answers that say nothing of what was committed. */
 const UNPROVEN = { isProof: () => false, recall: undefined };
 
-/** Requests whose answers prove that something was committed, or may. */
+/** Every write of data needs a row, and a test demands it: a repeated write is answered by its `recall`. */
 const ANSWERS: {
   readonly [T in RequestType]?: (request: RequestOf<T>) => WriteAnswers<Answers[T]>;
 } = {
