@@ -125,7 +125,6 @@ export class Channel {
   #reason: KvsError | undefined;
 
   /** @param connection In the turn in which it was handed out. */
-  // oxlint-disable-next-line eslint/max-params -- made in one place
   constructor(
     environment: Environment,
     address: HostAddress,

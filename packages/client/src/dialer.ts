@@ -26,7 +26,6 @@ export class Dialer {
    * @param suspects Ids of connections to this node that may be dead.
    * @throws {KvsError} as `openChannel`.
    */
-  // oxlint-disable-next-line eslint/max-params -- as `openChannel`, of which it knows the rest
   async dial(
     address: HostAddress,
     timeoutMs: number,

@@ -35,6 +35,7 @@ export interface ItemFormat<I> {
 /** Writes items of whatever kind. */
 export type ItemWriter = Pick<ItemFormat<never>, "elements" | "write">;
 
+/** An answer without fields. */
 export const NOTHING: AnswerFormat<undefined> = {
   type: "value",
   fields: 0,
@@ -49,6 +50,7 @@ export const FLAG: AnswerFormat<boolean> = {
   read: (reader) => reader.bool(),
 };
 
+/** An answer of one unsigned integer. */
 export const NUMBER: AnswerFormat<number> = {
   type: "value",
   fields: 1,

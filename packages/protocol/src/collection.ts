@@ -7,7 +7,13 @@ import {
   describeGiven,
   refuseCallback,
 } from "./arguments.ts";
-import { type Batches, type Executor, OpenBatches, type RequestContext } from "./executor.ts";
+import {
+  type Batches,
+  type Executor,
+  OpenBatches,
+  PLAIN,
+  type RequestContext,
+} from "./executor.ts";
 import {
   checkCountFilter,
   checkDocumentId,
@@ -122,7 +128,6 @@ export interface Cursor<T> extends AsyncIterable<T> {
   count(): Promise<number>;
 }
 
-const PLAIN: RequestContext = {};
 const READS: RequestContext = { decodes: true };
 
 /** A collection of whatever answers requests. */
@@ -237,7 +242,6 @@ class ExecutorCursor<T> implements Cursor<T> {
   readonly #context: RequestContext;
   #isUsed = false;
 
-  // oxlint-disable-next-line eslint/max-params -- made in one place
   constructor(executor: Executor, collection: string, query: FindQuery, context: RequestContext) {
     this.#executor = executor;
     this.#collection = collection;

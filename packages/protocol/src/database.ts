@@ -1,6 +1,6 @@
 import type { Clock, Random } from "@kvs/env";
 import { type CollectionOptions, type Collection, ExecutorCollection } from "./collection.ts";
-import type { DatabaseExecutor, RequestContext } from "./executor.ts";
+import { type DatabaseExecutor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { COLLECTION_OPTIONS } from "./known-options.ts";
@@ -127,8 +127,6 @@ export interface TransactionFigures {
   /** Memory that the writes of open transactions take, where it is counted. */
   readonly writeBytes?: number;
 }
-
-const PLAIN: RequestContext = {};
 
 export interface ExecutorDatabaseParts {
   readonly clock: Clock;

@@ -35,6 +35,9 @@ export interface RequestContext {
   readonly hold?: (() => () => void) | undefined;
 }
 
+/** The context of a request that needs nothing special. */
+export const PLAIN: RequestContext = {};
+
 /** Who is at the other end of a connection. Clients do not log in, so all that is known is which connection it is. */
 export interface Principal {
   readonly type: "anonymous";

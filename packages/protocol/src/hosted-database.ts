@@ -87,7 +87,6 @@ export interface RawAccess {
    *   rule 4; before that they may overtake it.
    * @throws {KvsError} as `insertMany`; `CODEC_…` for what is no document.
    */
-  // oxlint-disable-next-line eslint/max-params -- the last one is for writes that may be repeated
   insertRaw(
     collection: string,
     documents: readonly Uint8Array[],

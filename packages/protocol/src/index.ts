@@ -27,7 +27,7 @@ export {
   ExecutorDatabase,
   type TransactionFigures,
 } from "./database.ts";
-export { type ItemWriter } from "./answer-formats.ts";
+export { type ItemWriter, NOTHING, NUMBER } from "./answer-formats.ts";
 export {
   type Batch,
   type Batches,

@@ -1,6 +1,6 @@
 import { type DocumentValue, type Key, decodeDocument, decodeKey } from "@kvs/codec";
 import { batchTooLarge, checkInteger, refuseCallback } from "./arguments.ts";
-import { type Executor, OpenBatches, type RequestContext } from "./executor.ts";
+import { type Executor, OpenBatches, PLAIN } from "./executor.ts";
 import { listOf } from "./document-input.ts";
 import type { RawEntry } from "./hosted-database.ts";
 import { keyBounds } from "./key-bounds.ts";
@@ -81,8 +81,6 @@ export interface KeyRangeOptions extends ReadOptions {
 export type KeyOperation =
   | { readonly type: "put"; readonly key: Key; readonly value: unknown; readonly ttlMs?: number }
   | { readonly type: "delete"; readonly key: Key };
-
-const PLAIN: RequestContext = {};
 
 /** Keys and values of whatever answers requests. */
 export class ExecutorKeyValue implements KeyValue {

@@ -1,6 +1,6 @@
 import type { DocumentObject } from "@kvs/codec";
 import { type Collection, ExecutorCollection } from "./collection.ts";
-import { type Executor, OpenBatches, type RequestContext } from "./executor.ts";
+import { type Executor, OpenBatches, PLAIN, type RequestContext } from "./executor.ts";
 import type { AnswerTo, DataRequest } from "./requests.ts";
 import { Encoded } from "./encoded.ts";
 import type {
@@ -14,8 +14,6 @@ import type {
 } from "./hosted-database.ts";
 import { checkCollectionName } from "./names.ts";
 import type { NumberedWrite } from "./numbered-write.ts";
-
-const PLAIN: RequestContext = {};
 
 /**
  * The calls on bytes that a hosted database had before there was `execute`, for programs that use them.
@@ -66,7 +64,6 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
     return this.executor.execute({ type: "batch", operations: encoded }, { write });
   }
 
-  // oxlint-disable-next-line eslint/max-params -- as the interface has it
   async insertRaw(
     collection: string,
     documents: readonly Uint8Array[],

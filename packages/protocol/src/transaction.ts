@@ -2,7 +2,7 @@ import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { checkSavepoint } from "./arguments.ts";
 import { type Collection, ExecutorCollection } from "./collection.ts";
-import type { RequestContext, TransactionExecutor } from "./executor.ts";
+import { PLAIN, type TransactionExecutor } from "./executor.ts";
 import { Encoded } from "./encoded.ts";
 import type { HostedTransaction, RawEntry } from "./hosted-database.ts";
 import {
@@ -101,8 +101,6 @@ export interface Transaction extends AsyncDisposable {
   /** Ends it without any effect. Leaving an `await using` block does the same. */
   rollback(): Promise<void>;
 }
-
-const PLAIN: RequestContext = {};
 
 /** A transaction of whatever answers requests. */
 export class ExecutorTransaction extends RawView<TransactionExecutor> implements HostedTransaction {

@@ -10,6 +10,8 @@ import {
   type FrameWriter,
   type HostedReplica,
   type ItemWriter,
+  NOTHING,
+  NUMBER,
   OpenBatches,
   REQUEST_FORMATS,
   type ReadConsistency,
@@ -73,9 +75,6 @@ export interface HandledRequest {
  * becomes the answer; nothing has happened then.
  */
 type Handler = (handled: HandledRequest, reader: FrameReader) => void;
-
-const DONE: AnswerWriter<unknown> = { fields: 0, write: () => undefined };
-const NUMBER: AnswerWriter<number> = { fields: 1, write: (frame, value) => frame.uint(value) };
 
 /** Any request of the table: its format says how it is read and answered. */
 function handleData(handled: HandledRequest, reader: FrameReader, format: RequestFormat): void {
@@ -160,7 +159,7 @@ const handleCursorNext: Handler = (handled, reader) => {
 /** CURSOR_CLOSE cursor → nothing. Closing what is not open is fine. */
 const handleCursorClose: Handler = (handled, reader) => {
   handled.cursors.close(reader.uint());
-  handled.answer(undefined, DONE);
+  handled.answer(undefined, NOTHING);
 };
 
 /** BEGIN options → transaction, its id. */
@@ -220,11 +219,10 @@ const handlePrepare: Handler = (handled, reader) => {
   checkGlobalId(request.globalId);
   checkPrepareOptions({ coordinator: request.coordinator });
   const prepared = transaction.execute(request, handled.context);
-  end(handled, number, Promise.resolve(prepared), DONE);
+  end(handled, number, Promise.resolve(prepared), NOTHING);
 };
 
 /** The transaction is forgotten when it has ended. */
-// oxlint-disable-next-line eslint/max-params -- made in two places
 function end<T>(
   handled: HandledRequest,
   number: number,
@@ -242,8 +240,8 @@ const handleRollback: Handler = (handled, reader) => {
   const { transactions } = handled;
   const transaction = transactions.find(number);
   transactions.remove(number);
-  if (transaction === undefined) handled.answer(undefined, DONE);
-  else handled.later(transaction.rollback(), DONE);
+  if (transaction === undefined) handled.answer(undefined, NOTHING);
+  else handled.later(transaction.rollback(), NOTHING);
 };
 
 /** OPEN_SESSION → session. */
@@ -266,7 +264,7 @@ function replicaOf({ replica }: HandledRequest): HostedReplica {
 
 /** Requests about the connection and its transactions. All others go by their row of the table. */
 const OWN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
-  [RequestCode.PING, (handled) => handled.answer(undefined, DONE)],
+  [RequestCode.PING, (handled) => handled.answer(undefined, NOTHING)],
   [RequestCode.CURSOR_NEXT, handleCursorNext],
   [RequestCode.CURSOR_CLOSE, handleCursorClose],
   [RequestCode.BEGIN, handleBegin],
