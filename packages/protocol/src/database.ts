@@ -7,7 +7,7 @@ import { COLLECTION_OPTIONS } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES } from "./limits.ts";
 import { checkCollectionName } from "./names.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
-import { RawView } from "./raw-view.ts";
+import { RawView } from "./deprecated.ts";
 import { runTransaction } from "./run-transaction.ts";
 import { checkTransactionOptions } from "./transaction-options.ts";
 import {

@@ -22,7 +22,7 @@ import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "./encoded.t
 import type { HostedDatabase, HostedTransaction, RawAccess, RawReads } from "./hosted-database.ts";
 import { protocolError } from "./protocol-error.ts";
 import { decodeQuery } from "./query-document.ts";
-import type { RawView } from "./raw-view.ts";
+import type { RawView } from "./deprecated.ts";
 import { freshnessOf } from "./read-options.ts";
 import { ExecutorTransaction } from "./transaction.ts";
 

@@ -175,7 +175,7 @@ export {
   TTL_MS_MAX,
   WIRE_PATH,
 } from "./limits.ts";
-export { RawView } from "./raw-view.ts";
+export { RawView } from "./deprecated.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./not-leader.ts";
 export { checkCollectionName, checkDatabaseName } from "./names.ts";
 export {

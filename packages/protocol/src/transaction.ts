@@ -15,7 +15,7 @@ import {
 import { checkCollectionName } from "./names.ts";
 import type { NumberedWrite } from "./numbered-write.ts";
 import { type PrepareOptions, checkGlobalId, checkPrepareOptions } from "./prepared-transaction.ts";
-import { RawView } from "./raw-view.ts";
+import { RawView } from "./deprecated.ts";
 import type { ReadOptions } from "./read-options.ts";
 
 /**

@@ -16,7 +16,8 @@ import { checkCollectionName } from "./names.ts";
 import type { NumberedWrite } from "./numbered-write.ts";
 
 /**
- * The calls on bytes that a hosted database had before there was `execute`, for programs that use them.
+ * Implements the released `RawAccess` over an executor. `ExecutorDatabase` and `ExecutorTransaction` extend it because
+ * programs call and replace these methods on the databases and transactions of the engine.
  *
  * @deprecated Call `execute` of the executor.
  */
