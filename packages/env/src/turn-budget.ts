@@ -79,7 +79,7 @@ export class TurnBudget {
     const last: Last = { action };
     this.#last.push(last);
     this.#clock.defer(() => {
-      this.#run(last); // not the first of them: a simulation may call back in another order
+      this.#callOnce(last); // not the first of them: a simulation may call back in another order
       while (this.#last.length > 0 && this.#last[0]!.action === undefined) this.#last.shift();
     });
   }
@@ -104,7 +104,7 @@ export class TurnBudget {
   /** Lets one in, in a callback of its own: the next is asked for when this one has worked. */
   readonly #admit = (): void => {
     for (let last = this.#last.shift(); last !== undefined; last = this.#last.shift()) {
-      this.#run(last);
+      this.#callOnce(last);
     }
     const hasTime = !this.isSpent();
     const next = (hasTime ? this.#nextToBegin() : undefined) ?? this.#nextToGoOn(hasTime);
@@ -133,7 +133,7 @@ export class TurnBudget {
     return isLeftOut;
   }
 
-  #run(last: Last): void {
+  #callOnce(last: Last): void {
     const { action } = last;
     if (action === undefined) return;
     last.action = undefined;

@@ -12,7 +12,7 @@
  *    end, because a paused one never closes. If this side closes, the inbox is emptied too.
  * 4. Until its first frame is whole, a connection may be given a lower limit of bytes. ws has one limit
  *    for all frames, so the bytes of the socket are counted, after ws has taken them.
- * 5. A receiver that wants to know of long frames is told when their head has come. While it waits for room the
+ * 5. A receiver that wants to know of long frames is told when their head has come. While it waits for memory the
  *    socket is paused: what is in memory then is one read of it. A message of fragments is in memory when its length
  *    is known, and waits in the inbox.
  * 6. `closed` is called once, in a turn of its own, after the last frame.
@@ -83,12 +83,12 @@ export class WsConnection implements Connection {
   #sliceBytes = 0;
   #handlers: ConnectionHandlers | undefined;
   #isPaused = true;
-  /** Long frames that the receiver has no room for yet. */
+  /** Long frames that the receiver has no memory for yet. */
   #awaitedFrames = 0;
   /** Long frames that the receiver was told of, and that have not come. */
   #announcedFrames = 0;
-  /** A frame of fragments, in the inbox, for which there is no room yet; and the long one after it. */
-  #roomless: Uint8Array | undefined;
+  /** A frame of fragments, in the inbox, for which there is no memory yet; and the long one after it. */
+  #unreservedFrame: Uint8Array | undefined;
   #nextLongBytes = 0;
   /** Whether a frame came. */
   #hasReceived = false;
@@ -215,7 +215,7 @@ export class WsConnection implements Connection {
     const told = (): void => {
       for (const frameBytes of long.splice(0)) {
         this.#announcedFrames++;
-        if (this.#roomless === undefined) this.#announce(frameBytes);
+        if (this.#unreservedFrame === undefined) this.#announce(frameBytes);
         else this.#nextLongBytes = frameBytes; // two that wait would wait for each other
       }
     };
@@ -255,18 +255,18 @@ export class WsConnection implements Connection {
 
   #announce(frameBytes: number): void {
     if (this.#reason !== undefined) return;
-    const hasRoom = this.#handlers!.announced!(frameBytes);
-    if (hasRoom === undefined) return;
+    const reserved = this.#handlers!.announced!(frameBytes);
+    if (reserved === undefined) return;
     this.#awaitedFrames++;
     this.#webSocket.pause();
     const goOn = (): void => {
       this.#awaitedFrames--;
-      this.#roomless = undefined;
+      this.#unreservedFrame = undefined;
       if (this.#reason !== undefined) return;
       if (this.#inbox.length > 0) this.#scheduleDelivery();
       else this.#readOn();
     };
-    hasRoom.then(goOn, goOn);
+    reserved.then(goOn, goOn);
   }
 
   #readOn(): void {
@@ -286,17 +286,17 @@ export class WsConnection implements Connection {
     const frame = new Uint8Array(data.buffer, data.byteOffset, data.length);
     if (frame.length > LONG_FRAME_BYTES && this.#handlers?.announced !== undefined) {
       if (this.#announcedFrames > 0) this.#announcedFrames--;
-      else if (!this.#hasRoom(frame)) return;
+      else if (!this.#reserveFor(frame)) return;
     }
     if (this.#isPaused || this.#inbox.length > 0) this.#inbox.push(frame);
     else this.#handlers?.frame(frame);
   }
 
-  /** Whether there is room for a frame that came in fragments; else it waits, or the receiver has hung up. */
-  #hasRoom(frame: Uint8Array): boolean {
+  /** Asks the receiver to reserve memory for a fragmented frame. False if the frame waits, or the receiver has hung up. */
+  #reserveFor(frame: Uint8Array): boolean {
     this.#announce(frame.length);
     if (this.#awaitedFrames === 0) return this.#reason === undefined;
-    this.#roomless = frame;
+    this.#unreservedFrame = frame;
     this.#inbox.push(frame);
     return false;
   }
@@ -315,11 +315,11 @@ export class WsConnection implements Connection {
     const waiting = this.#inbox;
     let next = 0;
     while (next < waiting.length && !this.#isPaused && this.#inbox === waiting) {
-      if (waiting[next] === this.#roomless) break;
+      if (waiting[next] === this.#unreservedFrame) break;
       this.#handlers?.frame(waiting[next++]!);
     }
     if (this.#inbox === waiting) this.#inbox = waiting.slice(next);
-    if (this.#inbox.length > 0) return; // paused again, or without room
+    if (this.#inbox.length > 0) return; // paused again, or waiting for memory
     if (this.#isGone) {
       this.#finish();
       return;
@@ -350,7 +350,7 @@ export class WsConnection implements Connection {
     this.#reason = reason;
     this.#inbox = [];
     this.#isPaused = false;
-    // There is no room for what comes, and a paused socket never closes.
+    // There is no memory for what comes, and a paused socket never closes.
     if (this.#awaitedFrames > 0) this.#destroySoon();
     else this.#webSocket.resume();
   }
@@ -367,7 +367,7 @@ export class WsConnection implements Connection {
 
   #gone(status: number): void {
     this.#isGone = true;
-    if (this.#roomless !== undefined) this.#inbox = []; // its receiver need not wait any more
+    if (this.#unreservedFrame !== undefined) this.#inbox = []; // its receiver need not wait any more
     this.#reason ??= status === STATUS_ABNORMAL ? "reset" : "remote";
     this.#scheduleDelivery();
   }

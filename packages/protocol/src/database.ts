@@ -79,12 +79,12 @@ export interface Database extends AsyncDisposable {
 /** Copies of a store while it is used. */
 export interface Backups {
   /**
-   * A copy, to be read once: all that was answered before its first piece was asked for, and a prefix of what is
+   * A copy, to be read once: all that was answered before its first chunk was asked for, and a prefix of what is
    * written meanwhile. `kvsctl restore` makes a data directory of these bytes, once they are in a file. Leave the loop
    * to give the copy up. One whose loop ended by itself is whole; any other can only be thrown away.
    *
    * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable): begin again; `CONNECTION_LOST`, `CURSOR_EXPIRED` if nobody asked
-   *   for a piece for a minute; `PROTOCOL_UNKNOWN_CODE` of a server that is older than this call; `PAGER_CORRUPT_PAGE`: the
+   *   for a chunk for a minute; `PROTOCOL_UNKNOWN_CODE` of a server that is older than this call; `PAGER_CORRUPT_PAGE`: the
    *   store is damaged; errors of the disk.
    */
   copy(): AsyncIterable<Uint8Array>;
@@ -193,15 +193,15 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     const { executor } = this;
     return {
       async *copy() {
-        const pieces = await executor.execute({ type: "copy" }, PLAIN);
+        const chunks = await executor.execute({ type: "copy" }, PLAIN);
         try {
           for (let isEnd = false; !isEnd;) {
-            const batch = await pieces.next(1, CURSOR_BATCH_BYTES);
+            const batch = await chunks.next(1, CURSOR_BATCH_BYTES);
             yield* batch.items;
             isEnd = batch.isEnd;
           }
         } finally {
-          await pieces.close();
+          await chunks.close();
         }
       },
     };

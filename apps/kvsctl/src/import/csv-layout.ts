@@ -1,7 +1,7 @@
 import { CommandFailure } from "../invocation.ts";
 import { readFields } from "./csv-fields.ts";
 import { isNumberLike } from "./csv-columns.ts";
-import type { TextPiece } from "./text-piece.ts";
+import type { RecordText } from "./record-text.ts";
 
 /** In the order of preference where records have as many of each. */
 const DELIMITERS = [",", ";", "\t", "|"];
@@ -37,11 +37,11 @@ interface Row {
  *   seems to stand above those that name the columns.
  */
 export function findLayout(
-  pieces: readonly TextPiece[],
+  records: readonly RecordText[],
   headerLine: number | undefined,
 ): CsvLayout | undefined {
-  const separator = SEPARATOR_LINE.exec(pieces[0]?.text ?? "")?.[1];
-  const seen = pieces.slice(separator === undefined ? 0 : 1).slice(0, RECORDS_SEEN);
+  const separator = SEPARATOR_LINE.exec(records[0]?.text ?? "")?.[1];
+  const seen = records.slice(separator === undefined ? 0 : 1).slice(0, RECORDS_SEEN);
   const delimiter = separator ?? delimiterOf(seen);
   const rows = readRows(seen, delimiter);
   if (headerLine === 0) {
@@ -83,8 +83,8 @@ function placeName(at: number): string {
   return `column_${at + 1}`;
 }
 
-function readRows(pieces: readonly TextPiece[], delimiter: string): Row[] {
-  return pieces.flatMap(({ text, line, problem }) => {
+function readRows(records: readonly RecordText[], delimiter: string): Row[] {
+  return records.flatMap(({ text, line, problem }) => {
     const read = problem === undefined ? readFields(text, delimiter).fields : undefined;
     if (read === undefined) return [];
     const fields = read.map((field) => field.trim());
@@ -94,9 +94,9 @@ function readRows(pieces: readonly TextPiece[], delimiter: string): Row[] {
 }
 
 /** The one with which most records have the same number of fields, then that with most in the first. */
-function delimiterOf(pieces: readonly TextPiece[]): string {
+function delimiterOf(records: readonly RecordText[]): string {
   const scores = DELIMITERS.map((delimiter) => {
-    const counts = readRows(pieces, delimiter).map(({ fields }) => fields.length);
+    const counts = readRows(records, delimiter).map(({ fields }) => fields.length);
     const usual = mostFrequent(counts.filter((count) => count > 1));
     return { alike: counts.filter((count) => count === usual).length, first: counts[0] ?? 0 };
   });
@@ -136,7 +136,7 @@ function areNames(fields: readonly string[]): boolean {
 }
 
 /** A column without a name is called by its place. */
-function readNames({ text, problem }: TextPiece, delimiter: string): string[] {
+function readNames({ text, problem }: RecordText, delimiter: string): string[] {
   const read = problem === undefined ? readFields(text, delimiter) : { fields: undefined, problem };
   if (read.fields === undefined) {
     throw new CommandFailure(`the first line names the columns: ${read.problem}`);

@@ -4,7 +4,7 @@ import { type Fields, readFields } from "./csv-fields.ts";
 import { type CsvLayout, findLayout, isEmptyRecord } from "./csv-layout.ts";
 import type { SourceRecord } from "./source-record.ts";
 import { splitCsv } from "./split-csv.ts";
-import { type TextPiece, peek } from "./text-piece.ts";
+import { type RecordText, peek } from "./record-text.ts";
 
 /** Of a stream that is read once, so much is looked at before the types of its columns are settled. */
 const LOOK_AHEAD_BYTES: number = 16 << 20;
@@ -77,10 +77,10 @@ export async function surveyCsv(
   const { footerLine, trims, nullText } = wishes;
   const found = { ...layout, footerLine, trims, nullText };
   const survey = new ColumnSurvey(layout.names, wishes);
-  let last: TextPiece | undefined;
-  for await (const piece of recordsOf(begun.chunks, found)) {
+  let last: RecordText | undefined;
+  for await (const record of recordsOf(begun.chunks, found)) {
     if (last !== undefined) noteFields(survey, last, found);
-    last = piece;
+    last = record;
   }
   if (last !== undefined && isWhole) noteFields(survey, last, found); // else it may be cut off
   return { ...found, columns: survey.columns(layout.delimiter, isWhole) };
@@ -91,33 +91,33 @@ async function layoutOf(
   isWhole: boolean,
   headerLine: number | undefined,
 ): Promise<CsvLayout | undefined> {
-  const pieces: TextPiece[] = [];
+  const records: RecordText[] = [];
   const isDelimiter = (byte: number): boolean => ",;\t|".includes(String.fromCodePoint(byte));
-  for await (const piece of splitCsv(oneChunk(head), isDelimiter)) pieces.push(piece);
-  return findLayout(isWhole || pieces.length === 1 ? pieces : pieces.slice(0, -1), headerLine);
+  for await (const record of splitCsv(oneChunk(head), isDelimiter)) records.push(record);
+  return findLayout(isWhole || records.length === 1 ? records : records.slice(0, -1), headerLine);
 }
 
 /** The records below the names, without those that are empty. */
 async function* recordsOf(
   chunks: AsyncIterable<Uint8Array>,
   { delimiter, headerLine, footerLine = Infinity }: Omit<CsvTable, "columns">,
-): AsyncGenerator<TextPiece> {
+): AsyncGenerator<RecordText> {
   const byte = delimiter.charCodeAt(0);
-  for await (const piece of splitCsv(chunks, (each) => each === byte)) {
-    if (piece.line >= footerLine) return;
-    const isEmpty = piece.problem === undefined && isEmptyRecord(piece.text, delimiter);
-    if (piece.line > headerLine && !isEmpty) yield piece;
+  for await (const record of splitCsv(chunks, (each) => each === byte)) {
+    if (record.line >= footerLine) return;
+    const isEmpty = record.problem === undefined && isEmptyRecord(record.text, delimiter);
+    if (record.line > headerLine && !isEmpty) yield record;
   }
 }
 
 function noteFields(
   survey: ColumnSurvey,
-  piece: TextPiece,
+  record: RecordText,
   table: Omit<CsvTable, "columns">,
 ): void {
-  if (piece.problem !== undefined) return;
-  const { fields } = fieldsOf(piece.text, table);
-  if (fields !== undefined && isComplete(fields, table.names)) survey.note(fields, piece.line);
+  if (record.problem !== undefined) return;
+  const { fields } = fieldsOf(record.text, table);
+  if (fields !== undefined && isComplete(fields, table.names)) survey.note(fields, record.line);
 }
 
 function fieldsOf(text: string, table: Omit<CsvTable, "columns">): Fields {

@@ -10,7 +10,7 @@ import type { SourceFormat } from "./source-format.ts";
 import type { SourceRecord } from "./source-record.ts";
 import { splitJson, splitLines } from "./split-json.ts";
 import { asUtf8 } from "./source-text.ts";
-import { type TextPiece, peek } from "./text-piece.ts";
+import { type RecordText, peek } from "./record-text.ts";
 
 /** Where a format is known by. */
 const HEAD_BYTES: number = 64 << 10;
@@ -148,7 +148,7 @@ async function* readJson(
     throw new CommandFailure(`the file begins with ${what}; import it without`);
   }
   const areLines = format === "jsonl" && !spansLines(head);
-  yield* readPieces(areLines ? splitLines(begun.chunks) : splitJson(begun.chunks), members);
+  yield* parseRecords(areLines ? splitLines(begun.chunks) : splitJson(begun.chunks), members);
 }
 
 /** Whether the first value is a list, or goes on behind the end of its line. */
@@ -217,12 +217,12 @@ async function* readBytes(
   }
 }
 
-async function* readPieces(
-  pieces: AsyncIterable<TextPiece>,
+async function* parseRecords(
+  records: AsyncIterable<RecordText>,
   members: JsonMembers,
 ): AsyncGenerator<SourceRecord> {
   let number = 0;
-  for await (const { text, line, problem } of pieces) {
+  for await (const { text, line, problem } of records) {
     number++;
     const parsed =
       problem === undefined ? parseDocument(text, line, members) : { problem, document: undefined };

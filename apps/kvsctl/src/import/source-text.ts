@@ -1,5 +1,5 @@
 import { CommandFailure } from "../invocation.ts";
-import { peek } from "./text-piece.ts";
+import { peek } from "./record-text.ts";
 
 /** Enough to know a file by. */
 const HEAD_BYTES = 4;

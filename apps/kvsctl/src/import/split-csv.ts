@@ -1,4 +1,4 @@
-import { PieceBytes, type TextPiece, withoutMark } from "./text-piece.ts";
+import { RecordBytes, type RecordText, withoutMark } from "./record-text.ts";
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
@@ -15,7 +15,7 @@ const QUOTE = 0x22;
 export async function* splitCsv(
   chunks: AsyncIterable<Uint8Array>,
   isDelimiter: (byte: number) => boolean,
-): AsyncGenerator<TextPiece> {
+): AsyncGenerator<RecordText> {
   const splitter = new CsvSplitter(isDelimiter);
   for await (const chunk of withoutMark(chunks)) yield* splitter.push(chunk);
   yield* splitter.end();
@@ -23,7 +23,7 @@ export async function* splitCsv(
 
 class CsvSplitter {
   readonly #isDelimiter: (byte: number) => boolean;
-  readonly #record = new PieceBytes();
+  readonly #record = new RecordBytes();
   #line = 1;
   #startLine = 1;
   #isBehindReturn = false;
@@ -34,7 +34,7 @@ class CsvSplitter {
     this.#isDelimiter = isDelimiter;
   }
 
-  *push(chunk: Uint8Array): Generator<TextPiece> {
+  *push(chunk: Uint8Array): Generator<RecordText> {
     let from = 0;
     for (let at = 0; at < chunk.length; at++) {
       const byte = chunk[at]!;
@@ -52,10 +52,10 @@ class CsvSplitter {
     this.#record.push(chunk.subarray(from));
   }
 
-  *end(): Generator<TextPiece> {
+  *end(): Generator<RecordText> {
     const isOpen = this.#place === "quoted";
-    for (const piece of this.#take()) {
-      yield isOpen ? { ...piece, problem: "a quote is not closed" } : piece;
+    for (const record of this.#take()) {
+      yield isOpen ? { ...record, problem: "a quote is not closed" } : record;
     }
   }
 
@@ -67,9 +67,9 @@ class CsvSplitter {
     return byte === SPACE && this.#place === "start" ? "start" : "plain"; // a, "b"
   }
 
-  *#take(): Generator<TextPiece> {
-    const piece = this.#record.take(this.#startLine);
+  *#take(): Generator<RecordText> {
+    const record = this.#record.take(this.#startLine);
     this.#startLine = this.#line;
-    if (piece.problem !== undefined || piece.text.trim() !== "") yield piece;
+    if (record.problem !== undefined || record.text.trim() !== "") yield record;
   }
 }

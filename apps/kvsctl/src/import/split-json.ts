@@ -1,4 +1,4 @@
-import { PieceBytes, type TextPiece, withoutMark } from "./text-piece.ts";
+import { RecordBytes, type RecordText, withoutMark } from "./record-text.ts";
 
 const NEWLINE = 0x0a;
 const QUOTE = 0x22;
@@ -16,7 +16,7 @@ const CLOSE_OBJECT = 0x7d;
  * It works on bytes: whatever has a meaning for it is one byte in UTF-8, and a value that is no
  * UTF-8 spoils no other.
  */
-export async function* splitJson(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<TextPiece> {
+export async function* splitJson(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<RecordText> {
   const splitter = new Splitter();
   for await (const chunk of withoutMark(chunks)) yield* splitter.push(chunk);
   yield* splitter.push(Uint8Array.of(NEWLINE)); // ends a number or a word
@@ -24,28 +24,28 @@ export async function* splitJson(chunks: AsyncIterable<Uint8Array>): AsyncGenera
 }
 
 /** Cuts a stream into lines; empty ones are left out. Memory: one line and a chunk. */
-export async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<TextPiece> {
-  const value = new PieceBytes();
+export async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<RecordText> {
+  const value = new RecordBytes();
   let line = 0;
   for await (const chunk of withoutMark(chunks)) {
     let from = 0;
     for (let to = chunk.indexOf(NEWLINE); to !== -1; to = chunk.indexOf(NEWLINE, from)) {
       value.push(chunk.subarray(from, to));
       from = to + 1;
-      const piece = value.take(++line);
-      if (piece.problem !== undefined || piece.text.trim() !== "") yield piece;
+      const record = value.take(++line);
+      if (record.problem !== undefined || record.text.trim() !== "") yield record;
     }
     value.push(chunk.subarray(from));
   }
-  const piece = value.take(++line);
-  if (piece.problem !== undefined || piece.text.trim() !== "") yield piece;
+  const record = value.take(++line);
+  if (record.problem !== undefined || record.text.trim() !== "") yield record;
 }
 
 /** What a byte is to the values of a stream. */
 type Part = "between" | "inside" | "last" | "behind";
 
 class Splitter {
-  readonly #value = new PieceBytes();
+  readonly #value = new RecordBytes();
   #line = 1;
   /** `before` until the first byte that is no space. */
   #list: "before" | "open" | "none" = "before";
@@ -56,7 +56,7 @@ class Splitter {
   #isInString = false;
   #isEscaped = false;
 
-  *push(chunk: Uint8Array): Generator<TextPiece> {
+  *push(chunk: Uint8Array): Generator<RecordText> {
     let from = 0;
     for (let at = 0; at < chunk.length; at++) {
       const byte = chunk[at]!;
@@ -72,7 +72,7 @@ class Splitter {
     this.#value.push(chunk.subarray(from));
   }
 
-  *end(): Generator<TextPiece> {
+  *end(): Generator<RecordText> {
     if (this.#isInside) yield { ...this.#finish(), problem: "it ends in the middle of a value" };
     if (this.#list !== "open") return;
     const problem = "the list is not closed; is the file cut off?";
@@ -131,7 +131,7 @@ class Splitter {
     return "inside";
   }
 
-  #finish(): TextPiece {
+  #finish(): RecordText {
     this.#isInside = false;
     this.#depth = 0;
     this.#isInString = false;

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { splitJson, splitLines } from "../../src/import/split-json.ts";
-import { type TextPiece } from "../../src/import/text-piece.ts";
+import { type RecordText } from "../../src/import/record-text.ts";
 import { bytesOf, collect, inChunks } from "./chunks.ts";
 
 /** The pieces of a text, by whole and byte by byte, which must be the same. */
-async function split(text: string | Uint8Array): Promise<TextPiece[]> {
+async function split(text: string | Uint8Array): Promise<RecordText[]> {
   const bytes = typeof text === "string" ? bytesOf(text) : text;
   const whole = await collect(splitJson(inChunks(bytes, bytes.length)));
 
@@ -13,7 +13,7 @@ async function split(text: string | Uint8Array): Promise<TextPiece[]> {
   return whole;
 }
 
-async function lines(text: string | Uint8Array): Promise<TextPiece[]> {
+async function lines(text: string | Uint8Array): Promise<RecordText[]> {
   const bytes = typeof text === "string" ? bytesOf(text) : text;
   const whole = await collect(splitLines(inChunks(bytes, bytes.length)));
 
@@ -21,7 +21,7 @@ async function lines(text: string | Uint8Array): Promise<TextPiece[]> {
   return whole;
 }
 
-const good = (text: string, line: number): TextPiece => ({ text, line, problem: undefined });
+const good = (text: string, line: number): RecordText => ({ text, line, problem: undefined });
 
 test("a list is cut into its values, with the lines they begin on", async () => {
   expect(await split('[\n {"a":1},\n\n {"b":"]},["}, 5,"x"\n]\n')).toEqual([

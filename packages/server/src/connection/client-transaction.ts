@@ -54,16 +54,16 @@ export class ClientTransaction implements Executor {
     }
     if (type === "get" && this.#pending === 0) return this.#getAtOnce(request, context);
     if (type !== "commit" && type !== "prepare") {
-      return this.#run(() => this.#inner.execute(request, context));
+      return this.#enqueue(() => this.#inner.execute(request, context));
     }
     this.#isCommitAsked = true;
     const end = async (): Promise<AnswerTo<R>> => this.#inner.execute(request, context);
-    return this.#run(() => end().finally(() => this.#closeWalks()));
+    return this.#enqueue(() => end().finally(() => this.#closeWalks()));
   }
 
   /** Rolls back at once, which fails the waiting calls. A commit or prepare that was already requested goes first. */
   rollback(): Promise<unknown> {
-    if (this.#isCommitAsked) return this.#run(() => this.#rollBack());
+    if (this.#isCommitAsked) return this.#enqueue(() => this.#rollBack());
     this.#closeWalks();
     return this.#rollBack();
   }
@@ -89,7 +89,7 @@ export class ClientTransaction implements Executor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const found = this.#inner.execute(request, context);
-    return found instanceof Promise ? this.#run(() => found) : found;
+    return found instanceof Promise ? this.#enqueue(() => found) : found;
   }
 
   #walk(request: DataRequest, context: RequestContext): Batches<unknown> {
@@ -97,7 +97,9 @@ export class ClientTransaction implements Executor {
     this.#walks.add(batches);
     return {
       next: (itemsMax, bytesMax) =>
-        this.#run(() => batches.next(itemsMax, bytesMax).finally(() => this.#requireNotEnded())),
+        this.#enqueue(() =>
+          batches.next(itemsMax, bytesMax).finally(() => this.#requireNotEnded()),
+        ),
       close: () => {
         this.#walks.delete(batches);
         return batches.close();
@@ -121,7 +123,7 @@ export class ClientTransaction implements Executor {
     this.#walks.clear();
   }
 
-  #run<T>(call: () => T | Promise<T>): Promise<T> {
+  #enqueue<T>(call: () => T | Promise<T>): Promise<T> {
     const isFirst = this.#pending === 0; // then locks are asked for in the order of the requests
     this.#pending++;
     const result = isFirst ? this.#perform(call) : this.#tail.then(() => this.#perform(call));

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 
 /** The text of one record of a file, or why there is none. */
-export interface TextPiece {
+export interface RecordText {
   readonly text: string;
   /** Line on which it begins, from 1. */
   readonly line: number;
@@ -9,23 +9,23 @@ export interface TextPiece {
 }
 
 /** A record longer than this is no document: the limit of one is 16 MiB. */
-const PIECE_BYTES_MAX: number = 32 << 20;
+const RECORD_BYTES_MAX: number = 32 << 20;
 const NOT_UTF8 = "it is not text in UTF-8; for a file of Excel say --encoding windows-1252";
 
 /** Gathers the bytes of a record from chunks. */
-export class PieceBytes {
+export class RecordBytes {
   #parts: Uint8Array[] = [];
   #length = 0;
 
   push(bytes: Uint8Array): void {
     this.#length += bytes.length;
-    if (this.#length > PIECE_BYTES_MAX) this.#parts = [];
+    if (this.#length > RECORD_BYTES_MAX) this.#parts = [];
     else if (bytes.length > 0) this.#parts.push(bytes);
   }
 
-  take(line: number): TextPiece {
+  take(line: number): RecordText {
     const parts = this.#parts;
-    const isTooLong = this.#length > PIECE_BYTES_MAX;
+    const isTooLong = this.#length > RECORD_BYTES_MAX;
     this.#parts = [];
     this.#length = 0;
     if (isTooLong) return { text: "", line, problem: "it is longer than any document" };
