@@ -1,9 +1,9 @@
 /**
- * One connection to a server, once it said hello.
+ * One connection to a server, with its handshake and heartbeats.
  *
  *   connecting ──▶ greeting ──(WELCOME)──▶ open ──(goodbye)──▶ draining ──▶ gone
  *
- * `open` below does the first two; a `Channel` begins in the third.
+ * `openChannel` goes through the first two states, and returns the `Channel` once it is open.
  */
 import {
   type CloseReason,
@@ -29,13 +29,13 @@ import {
 import { connectionFailed } from "./client-error.ts";
 import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";
 
-/** Bytes that systems keep at most on their way to a server. */
+/** The most bytes that operating systems buffer on the way to a server. */
 const IN_FLIGHT_BYTES_MAX: number = 4 << 20;
-/** How many of them arrive in a millisecond at least. An older server does not tell that more of a frame is coming. */
+/** The lowest assumed rate of their arrival. It is lower for older servers, which do not report a partly received frame. */
 const BYTES_PER_MS = 1000;
 const BYTES_PER_MS_UNTOLD = 50;
 
-/** The id of a HELLO, and of heartbeats: nobody waits for the answers of these by id. */
+/** The id of HELLO and of heartbeats. Their answers belong to no pending request. */
 export const HELLO_ID = 0xffff_ffff;
 
 export interface ChannelTarget {
@@ -45,27 +45,27 @@ export interface ChannelTarget {
   readonly timeoutMs: number;
   /** Ids of earlier connections to this node that are dead. */
   readonly replaces: readonly string[];
-  /** Ids of others that may be. */
+  /** Ids of connections that may be dead. */
   readonly suspects: readonly string[];
 }
 
 export interface ChannelHandlers {
-  /** A frame of answers; throws if it is none, and the channel then gives up. */
+  /** Handles a frame of answers. If it throws for a malformed frame, the channel closes. */
   readonly answered: (reader: FrameReader, channel: Channel) => void;
-  /** There is room again, after `isBlocked`. */
+  /** The send buffer has drained after `isBlocked`. */
   readonly drained: () => void;
-  /** The server begins nothing new: nothing may be sent here any more. */
+  /** The server accepts no new requests on this channel. */
   readonly draining: (channel: Channel) => void;
-  /** Whether answers are due there. */
+  /** Whether requests are pending on the channel. */
   readonly isBusy: (channel: Channel) => boolean;
-  /** The last call. What was sent and not answered never will be. */
+  /** The last callback. Pending requests will never be answered. */
   readonly lost: (channel: Channel, cause: KvsError) => void;
 }
 
 /**
- * Connects and says hello.
+ * Connects and performs the handshake.
  *
- * @throws {KvsError} `CONNECTION_FAILED`; what the server answers to a HELLO that it refuses.
+ * @throws {KvsError} `CONNECTION_FAILED`; the server's error if it refuses the HELLO.
  */
 export async function openChannel(
   environment: Environment,
@@ -89,7 +89,7 @@ export async function openChannel(
   });
 }
 
-/** How a greeting ends: one of the two, once. */
+/** Reports the result of the handshake. Exactly one of the two is called, once. */
 interface Greeting {
   readonly welcomed: () => void;
   readonly refused: (error: KvsError) => void;
@@ -106,25 +106,25 @@ export class Channel {
   #isBlocked = false;
   #isProven = false;
   #hasSessions = false;
-  /** When the first frame was sent since anything was heard. */
+  /** When the first frame was sent after the last one was received. */
   #unheardSinceMs: number | undefined;
   #lastHeardMs: number;
-  /** When it was asked for a sign of life, and has given none since. */
+  /** When the outstanding ping was sent. */
   #askedMs: number | undefined;
-  /** Bytes sent since anything was heard. */
+  /** Bytes sent since the last frame was received. */
   #unheardBytes = 0;
-  /** What the connection had received, and not sent yet, at the last look. */
+  /** The connection's counts of received and unsent bytes at the last check. */
   #receivedBytes = 0;
   #bufferedBytes = 0;
   #connectionId: string | undefined;
   #held: readonly string[] = [];
   #isBroken = false;
-  /** Who reads a cursor there. */
+  /** Callbacks of the cursors that are open on this channel. */
   readonly #cursorReaders = new Set<() => void>();
-  /** Why it is given up, if this side does so or the server said so. */
+  /** Why the channel closes, if the client abandons it or the server gave a reason. */
   #reason: KvsError | undefined;
 
-  /** @param connection In the turn in which it was handed out. */
+  /** @param connection Must be passed in the turn in which the network returned it. */
   constructor(
     environment: Environment,
     address: HostAddress,
@@ -156,58 +156,58 @@ export class Channel {
     return this.#state === "open" || this.#state === "draining";
   }
 
-  /** Whether the system has taken too little of what was sent: wait for `drained`. */
+  /** Whether the send buffer is full. If so, wait for `drained`. */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
 
-  /** Whether writes have numbers here. */
+  /** Whether the server supports numbered writes. */
   get hasSessions(): boolean {
     return this.#hasSessions;
   }
 
-  /** Whether a request was answered here with other than an error. */
+  /** Whether a request has succeeded on this channel. */
   get isProven(): boolean {
     return this.#isProven;
   }
 
-  /** What the server calls the connection; `undefined`: it does not say. */
+  /** The server's id for this connection; `undefined` if it sent none. */
   get connectionId(): string | undefined {
     return this.#connectionId;
   }
 
-  /** Of the connections that were suspected, those that the server is known to have. */
+  /** The suspected connections that the server reported as alive. */
   get held(): readonly string[] {
     return this.#held;
   }
 
-  /** Whether the connection ended in a way that the server need not know of. */
+  /** Whether the connection ended in a way that the server may not have noticed. */
   get isBroken(): boolean {
     return this.#isBroken;
   }
 
-  /** Calls when the server is about to go, so that a cursor there is read while it can be. Returns how to end this. */
+  /**
+   * Calls back when the server begins to shut down, so that a cursor can be read in time. Returns a function that
+   * unsubscribes.
+   */
   onDraining(call: () => void): () => void {
     this.#cursorReaders.add(call);
     if (this.#state === "draining") call();
     return () => this.#cursorReaders.delete(call);
   }
 
-  /** Notes that a request was done here. */
+  /** Records that a request has succeeded on this channel. */
   prove(): void {
     this.#isProven = true;
   }
 
-  /** For how long nothing was heard although something is due; 0 if nothing is. */
+  /** How long the server has been silent while an answer is due; 0 if none is due. */
   silentMs(nowMs: number): number {
     if (this.#unheardSinceMs !== undefined) return nowMs - this.#unheardSinceMs;
     return this.#handlers.isBusy(this) ? nowMs - this.#lastHeardMs : 0;
   }
 
-  /**
-   * For how long it owes a sign of life that it was asked for; 0 if it was not. What was sent before the question
-   * has its time to arrive.
-   */
+  /** How long a ping has been unanswered, less the time that earlier bytes need to arrive; 0 if no ping is outstanding. */
   muteMs(nowMs: number): number {
     if (!this.isAlive) return 0;
     this.#look(nowMs);
@@ -217,7 +217,7 @@ export class Channel {
     return Math.max(0, nowMs - this.#askedMs - onTheWayMs);
   }
 
-  /** Asks for a sign of life, unless one is due already. */
+  /** Sends a ping, unless one is outstanding. */
   ask(nowMs: number): void {
     if (!this.isAlive || this.#askedMs !== undefined) return;
     this.#askedMs = nowMs;
@@ -227,7 +227,7 @@ export class Channel {
     this.send(frame.take());
   }
 
-  /** Says hello. Called once, first. */
+  /** Sends the HELLO. Call it once, before any other method. */
   greet(target: ChannelTarget, greeting: Greeting): void {
     assert(this.#state === "greeting", "a channel begins with a greeting");
     this.#greeting = greeting;
@@ -243,7 +243,7 @@ export class Channel {
     });
   }
 
-  /** Sends a frame of requests. What was sent here may have arrived, whatever happens next. */
+  /** Sends a frame of requests. From now on the server may have received them, whatever happens next. */
   send(frame: Uint8Array): void {
     assert(this.isAlive, "frames are sent on a live channel");
     this.#unheardSinceMs ??= this.#environment.clock.monotonicMs();
@@ -252,10 +252,10 @@ export class Channel {
   }
 
   /**
-   * Asks for a sign of life if there was none for long, and gives up if none comes.
+   * Pings a silent server, and abandons the connection if no answer comes.
    *
-   * @param askAfterMs How long that is.
-   * @param giveUpAfterMs How long the question may go unanswered.
+   * @param askAfterMs The silence after which a ping is sent.
+   * @param giveUpAfterMs How long the ping may go unanswered.
    */
   sweep(
     nowMs: number,
@@ -266,7 +266,7 @@ export class Channel {
     this.#look(nowMs);
     const silentMs = nowMs - this.#lastHeardMs;
     if (this.#askedMs !== undefined) {
-      // Counted from the question: silence may be of this process's own making, if it stood still.
+      // Counted from the ping: a pause of this process may have caused the silence.
       const owedMs = this.#connectionId === undefined ? nowMs - this.#askedMs : this.muteMs(nowMs);
       if (owedMs < giveUpAfterMs) return;
       const message = `the server has sent nothing for ${Math.round(silentMs)} ms`;
@@ -274,13 +274,13 @@ export class Channel {
     } else if (silentMs >= askAfterMs) this.ask(nowMs);
   }
 
-  /** The server says over another connection that this one lives, and that it has not read the question yet. */
+  /** The server reported over another connection that this one is alive, and that it has not read the ping yet. */
   noteHeld(nowMs: number): void {
     this.#lastHeardMs = nowMs;
     if (this.#askedMs !== undefined) this.#askedMs = nowMs;
   }
 
-  /** Gives the connection up because of this. */
+  /** Closes the connection for this reason, and discards unsent frames. */
   abandon(reason: KvsError): void {
     this.#reason ??= reason;
     this.#connection.close("discard");
@@ -291,7 +291,7 @@ export class Channel {
     this.#connection.close();
   }
 
-  /** A long frame that comes or leaves is a sign of life, too: what waits behind it has time. */
+  /** Counts the progress of a long frame, in either direction, as a sign of life: a ping may be queued behind it. */
   #look(nowMs: number): void {
     const { receivedBytes = 0, bufferedBytes } = this.#connection;
     const isMoving = receivedBytes > this.#receivedBytes || bufferedBytes < this.#bufferedBytes;
@@ -318,7 +318,7 @@ export class Channel {
     }
   }
 
-  /** Called by whoever reads answers, for one with the id `NO_REQUEST`. */
+  /** Handles an error with the id `NO_REQUEST`, by which the server announces that it will close. */
   goodbye(error: KvsError): void {
     this.#reason ??= error.code === "SHUTTING_DOWN" ? undefined : error;
     if (this.#state !== "open") return;
@@ -337,7 +337,7 @@ export class Channel {
     this.#held = welcome.held ?? [];
     this.#greetingTimer?.cancel();
     this.#state = "open";
-    this.#connection.keepProcess?.(false); // who waits for an answer does: see PendingRequests
+    this.#connection.keepProcess?.(false); // PendingRequests keeps the process alive
     this.#greeting?.welcomed();
     this.#greeting = undefined;
     if (reader.remaining > 0) this.#handlers.answered(reader, this);
@@ -363,7 +363,7 @@ function brokenBy(reason: CloseReason): KvsError {
   return new KvsError("CONNECTION_LOST", message, { outcome: "none", details: { reason } });
 }
 
-/** What says nothing of the server's mind. */
+/** Whether the error comes from the network, and not from the server. */
 function isOfNetwork(error: KvsError): boolean {
   return error.code.startsWith("NET_") || error.code === "CONNECTION_LOST";
 }

@@ -2,7 +2,7 @@ import { KvsError, type Outcome, isKvsError, quote } from "@kvs/env";
 import { describeGiven } from "@kvs/protocol";
 
 /**
- * Codes of the client. What a server answers has codes of its own.
+ * Codes of the client. Errors from a server have their own codes.
  *
  * - `BAD_URL`: the URL is not of the form `kvs://host:port,host:port/database`.
  * - `CLIENT_CLOSED`: the client was closed before the call.
@@ -12,12 +12,12 @@ import { describeGiven } from "@kvs/protocol";
  */
 export type ClientErrorCode = "BAD_URL" | "CLIENT_CLOSED" | "CONNECTION_FAILED" | "CONNECTION_LOST";
 
-/** Of a URL, in messages. */
+/** The most characters of a URL that a message shows. */
 const URL_CHARACTERS_MAX = 200;
 
-/** `BAD_URL`: what is wrong with it. */
+/** `BAD_URL`, saying what is wrong with the URL. */
 export function badUrl(url: string, what: string): KvsError<ClientErrorCode> {
-  // A message ends in logs, where no password belongs.
+  // Messages end up in logs, so the password is removed.
   const safe = url.replace(/\/\/.*@/, "//…@");
   const isLong = safe.length > URL_CHARACTERS_MAX;
   const shown = JSON.stringify(isLong ? `${safe.slice(0, URL_CHARACTERS_MAX)}…` : safe);
@@ -25,7 +25,7 @@ export function badUrl(url: string, what: string): KvsError<ClientErrorCode> {
   return new KvsError("BAD_URL", message, { outcome: "none" });
 }
 
-/** `BAD_URL` for what is no text, or an empty one. */
+/** `BAD_URL` for a value that is not a string, or is empty. */
 export function noUrl(given: unknown): KvsError<ClientErrorCode> {
   const isUnset = given === undefined || given === null || given === "";
   const shown = describeGiven(
@@ -36,7 +36,7 @@ export function noUrl(given: unknown): KvsError<ClientErrorCode> {
   return new KvsError("BAD_URL", message, { outcome: "none" });
 }
 
-/** `BAD_URL` for what `open` takes. */
+/** `BAD_URL` for a path, which belongs to `open`. */
 export function folderGiven(path: string): KvsError<ClientErrorCode> {
   const shown = quote(path);
   const message = `${shown} is no server; for data in the own process write open(${shown})`;
@@ -48,7 +48,7 @@ export function clientClosed(): KvsError<ClientErrorCode> {
   return new KvsError("CLIENT_CLOSED", message, { outcome: "none" });
 }
 
-/** `CONNECTION_FAILED`, with what a person can do about it. */
+/** `CONNECTION_FAILED`, with advice for the user. */
 export function connectionFailed(address: string, cause: unknown): KvsError<ClientErrorCode> {
   const message = explain(address, cause);
   const details = isKvsError(cause) ? { address, reported: cause.code } : { address };
@@ -94,31 +94,31 @@ export function connectionLost(
   return new KvsError("CONNECTION_LOST", message, options);
 }
 
-/** Why a connection is given up whose node answers over another one. */
+/** The reason for abandoning a silent connection whose node answers over a new one. */
 export function deadConnection(): KvsError<ClientErrorCode> {
   const message = "nothing came over the connection, while the server answers over a new one";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
-/** Why nothing more is asked of a node. */
+/** The reason for no longer using a removed node. */
 export function noMember(): KvsError<ClientErrorCode> {
   const message = "the node was taken out of the cluster";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
-/** Why a connection to a node that says nothing is given up. */
+/** The reason for abandoning a silent node that has lost its leadership. */
 export function anotherLeads(): KvsError<ClientErrorCode> {
   const message = "the node did not answer, and another one leads the cluster now";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
-/** `CONNECTION_LOST`: the server had kept a cursor for this connection. */
+/** `CONNECTION_LOST`: a cursor was lost with its connection. */
 export function cursorLost(cause: unknown): KvsError<ClientErrorCode> {
   const message = "the connection that held the cursor broke; begin the walk again";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none", cause });
 }
 
-/** `CONNECTION_LOST` (retryable): the server rolls back what a lost connection had open. */
+/** `CONNECTION_LOST` (retryable): the server rolls back the transactions of a lost connection. */
 export function transactionLost(id: string, cause: unknown): KvsError<ClientErrorCode> {
   const message = `the connection that held transaction ${id} broke, so it is rolled back; begin it again`;
   const details = { transaction: id };
@@ -130,7 +130,7 @@ export function transactionLost(id: string, cause: unknown): KvsError<ClientErro
   });
 }
 
-/** `TXN_ENDED`, as a database in the own process has it. */
+/** `TXN_ENDED`, as an embedded database reports it. */
 export function transactionEnded(id: string, how: string, preparedAs?: string): KvsError {
   const isPrepared = preparedAs !== undefined;
   const next = isPrepared ? "commitPrepared or rollbackPrepared decides it" : "begin another";

@@ -11,32 +11,26 @@ import {
   stalenessOf,
 } from "@kvs/protocol";
 
-/** Reads are as new as `consistency` says, unless one asks for something else. */
+/** Options of `connect`. `consistency` is the default for reads that do not set their own. */
 export interface ClientOptions extends ReadOptions {
-  /** Hears of connections and of the node that requests go to, each in a turn of its own. */
+  /** Receives changes of connections and of the leader, each in a separate turn. */
   readonly onEvent?: (event: ClientEvent) => void;
-  /**
-   * Milliseconds until a request is given up, waiting for a connection and repetitions included, 1
-   * to 2^31 - 1. Default: 10,000.
-   */
+  /** The timeout of a request, including connecting and retries: 1 to 2^31 - 1 milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
-  /** Milliseconds until an attempt to connect is given up. Default: 5000. */
+  /** The timeout of one attempt to connect, in milliseconds. Default: 5000. */
   readonly connectTimeoutMs?: number;
-  /**
-   * Connections to the server, 1 to 16. Requests that are not awaited before the next keep their
-   * order only on one. Default: 1.
-   */
+  /** Connections to the server, 1 to 16. Concurrent requests keep their order only with a single connection. Default: 1. */
   readonly connections?: number;
   /**
-   * Whether all nodes of a cluster answer reads, and not the leader alone, also those that are linearizable:
-   * these take one more step there. Default: false.
+   * Whether linearizable reads also go to all nodes of a cluster. They take one more step on nodes other than the
+   * leader. Default: false.
    */
   readonly spreadReads?: boolean;
   /** A name for the server's log, up to 128 characters. Default: `kvs-client`. */
   readonly name?: string;
-  /** Requests that wait for their answers; the next is refused, `OVERLOADED`. Default: 65,536. */
+  /** The most pending requests; further ones fail with `OVERLOADED`. Default: 65,536. */
   readonly requestsMax?: number;
-  /** Bytes of such requests. Default: 256 MiB. */
+  /** The most bytes of pending requests. Default: 256 MiB. */
   readonly bytesMax?: number;
 }
 

@@ -1,6 +1,6 @@
 import { type HostAddress, describeHost } from "./connection-url.ts";
 
-/** What a client tells of its connections, for logs and displays. */
+/** A change of a client's connections, for logs and displays. */
 export type ClientEvent =
   | { readonly type: "connected"; readonly address: string }
   /** @member reason Why the connection is gone, or could not be made. */
@@ -8,17 +8,14 @@ export type ClientEvent =
   /** This node is now known to lead: requests go there. */
   | { readonly type: "leader-changed"; readonly address: string };
 
-/** Tells events where somebody wants them. */
+/** Reports an event to the listener, if there is one. */
 export type ClientNotifier = (
   type: ClientEvent["type"],
   address: HostAddress,
   reason?: string,
 ) => void;
 
-/**
- * Tells each event in a turn of its own, so that what a listener does and throws does not end in
- * the middle of a connection's work.
- */
+/** Reports each event in a separate turn, so that a listener cannot interrupt a connection's work or throw into it. */
 export function createNotifier(
   defer: (call: () => void) => void,
   listener: ((event: ClientEvent) => void) | undefined,

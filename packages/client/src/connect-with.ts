@@ -9,12 +9,12 @@ import { RemoteExecutor } from "./remote-executor.ts";
 /**
  * Connects to the database that a URL names: `kvs://host:port,host:port/database`.
  *
- * Hosts are tried in their order, each once. Later, a connection that is lost is opened again, and
- * requests wait for that until their deadline. In a cluster requests go to the leader: the nodes tell
- * who that is, and which others there are, so that one host of the URL is enough if it answers.
+ * The client tries each host once, in order. Later it reopens lost connections, and requests wait for that until their
+ * deadline. In a cluster, requests go to the leader. The nodes report the leader and the members, so one reachable host
+ * in the URL is enough.
  *
- * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`, `BAD_OPTION`; `CONNECTION_FAILED` if no host
- *   answers; `PROTOCOL_VERSION`, and what else a server answers who refuses.
+ * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`, `BAD_OPTION`; `CONNECTION_FAILED` if no host answers;
+ *   `PROTOCOL_VERSION`, or another error with which the server refuses the handshake.
  */
 export async function connectWith(
   environment: Environment,

@@ -32,21 +32,21 @@ export interface PoolOptions {
 /** One of the connections that the pool keeps: open, being opened, or waiting to be. */
 interface Slot {
   channel: Channel | undefined;
-  /** Where it is being opened. */
+  /** The address of the attempt to connect that is under way. */
   opening: HostAddress | undefined;
   timer: Timer | undefined;
   /** Attempts since a request was last answered over it. */
   attempts: number;
 }
 
-/** Where others can be asked, an attempt to connect is given up after so long. */
+/** The timeout of an attempt to connect when there are other nodes to try. */
 const CONNECT_IN_CLUSTER_MS = 1000;
-/** Hints to a leader that `open` follows, beyond one attempt for each host. */
+/** Redirects to a leader that `open` follows, beyond one attempt for each host. */
 const REDIRECTS_MAX = 3;
 
 /**
- * Keeps a number of connections open, all to one node: the leader, if one is known. What is lost is
- * opened again, at the leader or the next node in turn, with growing pauses.
+ * Keeps a number of connections open, all to one node: the leader, if one is known. It reopens a lost connection to the
+ * leader or to the next node, with backoff.
  *
  *   empty ──▶ opening ──▶ open ──(NOT_LEADER, another leads)──▶ retired ──▶ closed
  *     ▲                    │ └──(goodbye)──▶ draining ──▶ closed
@@ -62,7 +62,7 @@ export class ConnectionPool {
   readonly #slots: Slot[];
   /** Channels that only wait for their last answers, and since when. */
   readonly #retired = new Map<Channel, number>();
-  /** Whether writes have numbers, as the node says that was connected to last. */
+  /** Whether the most recently connected node supports numbered writes. */
   hasSessions = false;
   #announced: HostAddress | undefined;
   #nextSlot = 0;
@@ -82,9 +82,10 @@ export class ConnectionPool {
   }
 
   /**
-   * Opens the first connection: each host is tried once, and leaders that they name. The others follow.
+   * Opens the first connection, trying each host once and following redirects. The other connections open in the
+   * background.
    *
-   * @throws {KvsError} what the last host came to, or the first that refused for good.
+   * @throws {KvsError} the first error that is not retryable, or the error of the last host.
    */
   async open(): Promise<void> {
     const first = this.#slots[0]!;
@@ -104,7 +105,7 @@ export class ConnectionPool {
     for (const slot of this.#slots) this.#openSoon(slot, 0);
   }
 
-  /** A channel to send on now, taking turns; `undefined` if none has room. */
+  /** The next channel in round-robin order; `undefined` if all are closed or blocked. */
   pick(): Channel | undefined {
     for (let tries = 0; tries < this.#slots.length; tries++) {
       const { channel } = this.#slots[this.#nextSlot]!;
@@ -114,17 +115,17 @@ export class ConnectionPool {
     return undefined;
   }
 
-  /** A request was refused there: another node leads. Says so once for all of a frame's requests. */
+  /** Handles a `NOT_LEADER` on this channel. Further calls for the same channel do nothing. */
   misled(channel: Channel, error: KvsError): void {
     const slot = this.#slots.find((each) => each.channel === channel);
-    if (slot === undefined) return; // known already
+    if (slot === undefined) return; // already handled
     this.#retire(slot);
     const isTold = this.#turnFrom(channel.address, error);
     this.#openAgain(slot, channel, isTold);
     this.#leaveOthers();
   }
 
-  /** The topology knows of another leader: connections to others are retired. */
+  /** Retires the connections to other nodes after the topology has learned of a new leader. */
   leaderMoved(): void {
     this.#announceLeader();
     for (const slot of this.#slots) {
@@ -134,7 +135,7 @@ export class ConnectionPool {
     this.#leaveOthers();
   }
 
-  /** Keeps a channel that is used no more until its cursors are read, or idle. */
+  /** Keeps an unused channel open until its cursors are finished or idle. */
   retire(channel: Channel): void {
     this.#retired.set(channel, this.#environment.clock.monotonicMs());
   }
@@ -144,13 +145,13 @@ export class ConnectionPool {
     for (const [channel, sinceMs] of this.#retired) {
       if (!channel.isAlive) this.#retired.delete(channel);
       channel.sweep(nowMs);
-      // Where nothing was ever answered there is no cursor and no transaction.
+      // A channel on which no request succeeded has no cursors or transactions.
       const isOver = !channel.isProven || nowMs - sinceMs > CURSOR_IDLE_MS;
       if (isOver && !this.#handlers.isBusy(channel)) channel.close();
     }
   }
 
-  /** Closes all connections, and opens none any more. */
+  /** Closes all connections, and stops reconnecting. */
   close(): void {
     this.#isClosed = true;
     for (const slot of this.#slots) {
@@ -174,7 +175,7 @@ export class ConnectionPool {
         isBusy: this.#handlers.isBusy,
         lost: (lost, cause) => this.#lost(slot, lost, cause),
       });
-      if (!channel.isAlive) return; // lost in the same turn; `#lost` was told
+      if (!channel.isAlive) return; // lost in the same turn; `#lost` has handled it
       if (slot.opening !== address || this.#isClosed) channel.close(); // it is not wanted any more
       else this.#opened(slot, channel);
     } finally {
@@ -209,7 +210,7 @@ export class ConnectionPool {
     if (this.pick() === undefined && !this.#isClosed) this.#handlers.failed(error);
   }
 
-  /** Looks elsewhere. @returns Whether the error says where. */
+  /** Moves on from a node that failed. @returns Whether the error names another node as leader. */
   #turnFrom(address: HostAddress, error: KvsError): boolean {
     const leader = parseAddress(leaderAddressOf(error) ?? "");
     this.#topology.doubt(address);
@@ -228,7 +229,7 @@ export class ConnectionPool {
     this.#announced = leader;
   }
 
-  /** Nothing is sent on the slot's channel any more; another is opened beside it. */
+  /** Retires the slot's channel and opens a replacement. */
   #drain(slot: Slot, channel: Channel): void {
     if (slot.channel === channel) {
       this.#retire(slot);
@@ -253,13 +254,13 @@ export class ConnectionPool {
     slot.channel = undefined;
   }
 
-  /** Retires every channel to a node that does not lead, and gives up attempts to reach one. */
+  /** Retires every channel to a node that does not lead, and cancels attempts to reach one. */
   #leaveOthers(): void {
     for (const slot of this.#slots) {
       const { channel, opening } = slot;
       if (opening !== undefined && !this.#topology.isRight(opening)) slot.opening = undefined;
       if (channel !== undefined && !this.#topology.isRight(channel.address)) this.#retire(slot);
-      this.#openSoon(slot, 0); // unless it is connected, or pauses
+      this.#openSoon(slot, 0); // unless it is connected, or backing off
     }
   }
 

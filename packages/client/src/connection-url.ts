@@ -9,17 +9,17 @@ export interface ConnectionTarget {
 }
 
 export interface HostAddress {
-  /** A name or an address; one of IPv6 without brackets. */
+  /** A host name or an IP address; IPv6 without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
-/** Hosts in one URL: as many as a cluster has nodes. */
+/** The most hosts in one URL: the size of the largest cluster. */
 const HOSTS_MAX = 100;
 
 /**
- * Parses `kvs://host[:port][,host[:port]…][/database]`. The port is 5000 and the database `default`
- * unless given; an address of IPv6 is written in brackets.
+ * Parses `kvs://host[:port][,host[:port]…][/database]`. The port is 5000 and the database `default` unless given; an
+ * IPv6 address is written in brackets.
  *
  * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`.
  */
@@ -38,17 +38,17 @@ export function parseConnectionUrl(given: string): ConnectionTarget {
   return { hosts, database };
 }
 
-/** The URL of a host's connections. */
+/** The WebSocket URL of a host. */
 export function wireUrl({ host, port }: HostAddress): string {
   return `ws://${host.includes(":") ? `[${host}]` : host}:${port}${WIRE_PATH}`;
 }
 
-/** The host as people write it. */
+/** Formats an address as `host:port`. */
 export function describeHost({ host, port }: HostAddress): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-/** A host and its port as a server tells them; `undefined` if the text is none. */
+/** Parses a `host:port` that a server sent; `undefined` if it is malformed. */
 export function parseAddress(text: string): HostAddress | undefined {
   const match = HOST.exec(text);
   const port = Number(match?.[2] ?? 0);
@@ -71,10 +71,10 @@ function parseHost(text: string, url: string): HostAddress {
   return { host: withoutBrackets(name), port };
 }
 
-/** What begins a path, or keeps a database in memory: neither is a server. */
+/** Matches a file path or `:memory:`, neither of which names a server. */
 const FOLDER = /^(?:[./~\\]|[A-Za-z]:[/\\]|:memory:$)/;
 
-/** The text of what may also be a `URL`. @throws {KvsError} `BAD_URL`. */
+/** The text of a string or a `URL` object. @throws {KvsError} `BAD_URL`. */
 function textOf(given: unknown): string {
   if (typeof given === "string" && given !== "") return given;
   const isObject = typeof given === "object" && given !== null;

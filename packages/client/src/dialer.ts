@@ -2,12 +2,12 @@ import { type Environment } from "@kvs/env";
 import { type Channel, type ChannelHandlers, openChannel } from "./channel.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
 
-/** Dead connections that a node is told of at once: more were lost for another reason. */
+/** The most dead connections reported in one handshake. Losing more than that has another cause. */
 const REPLACED_MAX = 16;
 
 /**
- * Opens connections to nodes, and tells each node which earlier ones are dead. A node cannot know: it would keep
- * their transactions, and the locks of these, until their time is over.
+ * Opens connections to nodes, and tells each node which earlier ones are dead. The node cannot detect that, and would
+ * keep their transactions and locks until they time out.
  */
 export class Dialer {
   readonly #environment: Environment;

@@ -1,13 +1,13 @@
 /**
- * Every request of a client, from the call to its answer.
+ * Tracks every request of a client, from the call to its answer.
  *
- * 1. What one turn asks for leaves in one frame, at its end, in the order of the calls; reads that any node
- *    may answer leave in another.
- * 2. An answer belongs to the request with its id, on the channel where that was sent. Ids are not
- *    used twice while one of them waits.
+ * 1. The requests of one turn are sent at its end in one frame, in call order. Reads that any node may answer use a
+ *    second frame.
+ * 2. An answer belongs to the request with its id, on the channel where that was sent. The id of a pending request is
+ *    not reused.
  * 3. A request settles exactly once, at its deadline at the latest.
- * 4. A write has a number where the cluster remembers it: then it is sent again until it is answered. Where
- *    not, one that was sent and not answered fails with outcome `unknown` (retry-policy.ts).
+ * 4. If the cluster has sessions, a write is numbered and resent until it is answered. Otherwise a write that was sent
+ *    and not answered fails with outcome `unknown` (retry-policy.ts).
  */
 import { type Clock, type Environment, type KvsError, type Timer } from "@kvs/env";
 import {
@@ -38,7 +38,7 @@ import { lossOf, lostBefore, unreadable } from "./request-error.ts";
 import { afterError, afterLoss, backoffMs } from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";
 
-/** Asked of one node: another one's answer is no answer. */
+/** Bound to its connection, because the client wants the view of this particular node. */
 const STATUS: RequestKind = { ...requestKind(RequestCode.CLUSTER_STATUS)!, isBound: true };
 const OPEN_SESSION = requestKind(RequestCode.OPEN_SESSION)!;
 const CURSOR_CODES: ReadonlySet<number> = new Set([
@@ -57,9 +57,9 @@ export class Dispatcher implements RequestPath, ChannelPath {
   readonly session: WriteSession;
   readonly #ids: UuidSource;
   readonly #readPaths: ReadPaths;
-  /** The newest data that the client was answered with. */
+  /** The newest version of the data in any answer so far. */
   #seenVersion = 0;
-  /** For the leader, and for reads that any node may answer. */
+  /** The two lanes: requests for the leader, and reads that any node may answer. */
   readonly #frames: RequestFrames;
   readonly #anyNode: RequestFrames;
   readonly #pinned: PinnedFrames;
@@ -67,7 +67,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
   #isFlushScheduled = false;
   readonly #timer: SweepTimer;
   #closing: Promise<void> | undefined;
-  /** Why the last attempt to connect failed, for those who wait in vain. */
+  /** Why the last attempt to connect failed. Requests that time out report it as their cause. */
   #connectError: KvsError | undefined;
 
   constructor(environment: Environment, options: NodeOptions) {
@@ -103,7 +103,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     this.#pinned = new PinnedFrames((channel, frame) => this.#nodes.send(channel, frame));
   }
 
-  /** Connects. @throws {KvsError} `CONNECTION_FAILED`, and what a server answers to a HELLO. */
+  /** Connects. @throws {KvsError} `CONNECTION_FAILED`, or the server's refusal of the HELLO. */
   async open(): Promise<void> {
     await this.#nodes.pool.open();
     this.#timer.start();
@@ -114,23 +114,23 @@ export class Dispatcher implements RequestPath, ChannelPath {
     return this.#nodes.hasSessions;
   }
 
-  /** Makes the ids of new documents, so that an insertion that is sent again has the same. */
+  /** Generates the ids of new documents, so that a resent insert has the same ids. */
   get ids(): UuidSource | undefined {
     return this.hasSessions ? this.#ids : undefined;
   }
 
-  /** The newest version that the client has seen or written, as far as it was told. */
+  /** The newest version that the client has seen or written, as reported by the servers. */
   get seenVersion(): number {
     return this.#seenVersion;
   }
 
-  /** Takes in what the node at the other end of a channel knows of its cluster, and goes to the leader. */
+  /** Updates the topology from the status of a channel's node, and switches to the leader. */
   learn(status: ClusterStatus, channel: Channel): ClusterStatus {
     this.#nodes.learn(status, channel);
     return status;
   }
 
-  /** Where reads go that were asked for with these options. @throws {KvsError} `BAD_OPTION`. */
+  /** The path for reads with these options. @throws {KvsError} `BAD_OPTION`. */
   readsAs(options?: ReadOptions): RequestPath {
     return this.#readPaths.get(options);
   }
@@ -155,7 +155,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     return this.#frames.abort(error);
   }
 
-  /** Ends the request that was begun, and promises what `read` makes of its answer. */
+  /** Ends the request that was begun, and resolves with its answer as decoded by `read`. */
   submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T> {
     return this.submitIn(this.#frames, kind, read);
   }
@@ -165,7 +165,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     const id = this.#pending.lastId;
     lane.end();
     return new Promise<T>((resolve, reject) => {
-      // One look at the clock serves all requests of a frame.
+      // One reading of the clock serves all requests of a frame.
       const nowMs = lane.isFilling ? lane.writtenMs : this.#environment.clock.monotonicMs();
       const deadlineMs = nowMs + this.#settings.timeoutMs;
       const request = new PendingRequest<T>({ kind, id, deadlineMs, read, resolve, reject, lane });
@@ -186,7 +186,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     this.#pinned.abort(channel);
   }
 
-  /** Sends what was written for this channel. @returns Whether there is more room now. */
+  /** Sends the requests buffered for this channel. @returns Whether there were any. */
   cutOn(channel: Channel): boolean {
     return this.#pinned.cut(channel);
   }
@@ -218,7 +218,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     });
   }
 
-  /** Waits for what is under way, then closes the connections. Takes nothing any more. */
+  /** Refuses new requests, waits for the pending ones, then closes the connections. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -226,7 +226,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
   async #close(): Promise<void> {
     this.#flush();
     for (const request of this.#pending.all()) {
-      if (request.kind === STATUS) this.#pending.reject(request, clientClosed()); // nobody waits for it
+      if (request.kind === STATUS) this.#pending.reject(request, clientClosed()); // no caller awaits it
     }
     await this.#pending.idle();
     this.#nodes.close();
@@ -239,7 +239,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     this.#pending.checkCapacity();
   }
 
-  /** Sends what is written at the end of the turn, or at once if it is much. */
+  /** Flushes at the end of the turn, or at once if the frame is large. */
   #flushSoon(lane: RequestFrames): void {
     if (lane.isLarge || this.#sendsSingly) {
       this.#flush();
@@ -302,7 +302,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     this.#repeater.sendAgain(inOrder, 0);
   }
 
-  /** What answers no request: how new the data are, or why the server hangs up. */
+  /** Handles a message without a request: a note of the newest version, or the reason why the server closes. */
   #noted(reader: FrameReader, channel: Channel): void {
     if (reader.code !== ResponseStatus.OK) {
       channel.goodbye(readError(reader));
@@ -352,13 +352,13 @@ export class Dispatcher implements RequestPath, ChannelPath {
     else this.#nodes.members.avoid(channel!);
   }
 
-  /** Answers of this channel never come any more. */
+  /** Handles a closed channel, whose pending answers will never arrive. */
   #lost(channel: Channel, cause: KvsError): void {
     this.#pinned.forget(channel);
     this.#leaveBehind(channel, cause, () => true);
   }
 
-  /** Sends again elsewhere what is due on a channel and may be repeated; the rest is told that it is lost. */
+  /** Resends a channel's pending requests elsewhere if that is safe, and rejects the others. */
   #leaveBehind(
     channel: Channel,
     cause: KvsError,
@@ -381,7 +381,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     this.#pump();
   }
 
-  /** Those who wait hear of it at their deadline; at once if waiting is of no use. */
+  /** Queued requests fail at once if the error is not retryable; otherwise they wait until their deadline. */
   #connectFailed(error: KvsError): void {
     this.#connectError = error;
     if (error.retryable) return;
@@ -392,7 +392,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     }
   }
 
-  /** Gives up what is overdue, and looks after the connections. */
+  /** Rejects overdue requests and maintains the connections. */
   #sweep(nowMs: number): number {
     this.#nodes.sweep(nowMs);
     return this.#pending.expire(nowMs, this.#connectError);
@@ -402,12 +402,12 @@ export class Dispatcher implements RequestPath, ChannelPath {
     try {
       this.beginOn(channel, STATUS, 0);
     } catch (error) {
-      return Promise.reject(error); // it is being closed, or has no room for this
+      return Promise.reject(error); // the client is closing, or overloaded
     }
     return this.submitOn(channel, STATUS, (reader) => readClusterStatus(reader.bytes()));
   }
 
-  /** Also while the client is being closed: writes wait for it. */
+  /** Opens a session, even while the client closes, because pending writes need it. */
   #askSession(channel: Channel): Promise<number> {
     const { timeoutMs } = this.#settings;
     this.#pinned.begin(channel, OPEN_SESSION, { fields: 0, id: this.#pending.takeId(), timeoutMs });
@@ -415,12 +415,12 @@ export class Dispatcher implements RequestPath, ChannelPath {
   }
 }
 
-/** A node that leads no more, or is no member, still steps its cursors and tells what it knows; all else it owes in vain. */
+/** A deposed or removed node still serves its cursors and its status. All other requests must go to another node. */
 function isAnswerableElsewhere({ kind, transaction }: PendingRequest): boolean {
   return kind !== STATUS && (transaction !== undefined || !CURSOR_CODES.has(kind.code));
 }
 
-/** Sends requests once more. */
+/** Resends requests. */
 class Repeater {
   readonly #clock: Clock;
   readonly #flushSoon: (lane: RequestFrames) => void;
@@ -430,7 +430,7 @@ class Repeater {
     this.#flushSoon = flushSoon;
   }
 
-  /** Writes requests into a frame of their lanes again, after a while. */
+  /** Queues requests in their lanes again after a delay. */
   sendAgain(requests: readonly PendingRequest[], delayMs: number): void {
     for (const request of requests) request.channel = undefined;
     if (delayMs === 0) this.#write(requests);
@@ -440,7 +440,7 @@ class Repeater {
   #write(requests: readonly PendingRequest[]): void {
     const nowMs = this.#clock.monotonicMs();
     for (const request of requests) {
-      // What is overdue the timer tells.
+      // The sweep timer rejects overdue requests.
       if (request.isSettled || request.deadlineMs <= nowMs) continue;
       request.lane.addAgain(request, nowMs);
       this.#flushSoon(request.lane);
@@ -448,11 +448,11 @@ class Repeater {
   }
 }
 
-/** How often at least it calls. */
+/** The longest interval between sweeps. */
 const SWEEP_MS = 1000;
-const SWEEP_MIN_MS = 10; // and how often at most
+const SWEEP_MIN_MS = 10; // and the shortest
 
-/** Calls again and again, and earlier when something falls due. */
+/** A periodic timer that fires early for a deadline. */
 class SweepTimer {
   readonly #clock: Clock;
   readonly #call: (nowMs: number) => number;
@@ -460,7 +460,7 @@ class SweepTimer {
   #dueMs = Infinity;
   #isNeeded = false;
 
-  /** @param call What to do; answers when it wants to be called again, at the latest. */
+  /** @param call The sweep. Returns the latest time for the next one. */
   constructor(clock: Clock, call: (nowMs: number) => number) {
     this.#clock = clock;
     this.#call = call;
@@ -470,13 +470,13 @@ class SweepTimer {
     this.arm(this.#clock.monotonicMs() + SWEEP_MS);
   }
 
-  /** Whether somebody waits for what it calls: the process goes on for that. */
+  /** Sets whether the timer keeps the process alive. */
   keepProcess(isNeeded: boolean): void {
     this.#isNeeded = isNeeded;
     this.#timer?.keepProcess?.(isNeeded);
   }
 
-  /** Calls at this moment, if not before. */
+  /** Makes the timer fire no later than `dueMs`. */
   arm(dueMs: number): void {
     if (dueMs >= this.#dueMs) return;
     this.#timer?.cancel();

@@ -1,13 +1,13 @@
 /**
- * Finds out why a node owes an answer. Silence alone proves nothing, since a request may take its time:
+ * Finds out why an answer is late. Silence alone proves nothing, since a request may be slow:
  *
- *   owes an answer ──300 ms──▶ late: it is asked for a sign of life, and others are asked who leads
- *                               ├─ another node leads ──────▶ deposed: what it owes is asked for there
- *                               └─ no sign of life for long ─▶ it is asked over a new connection
+ *   answer pending ──300 ms──▶ late: ping the node, and ask other nodes for the leader
+ *                               ├─ another node leads ──────▶ deposed: resend the pending requests there
+ *                               └─ no sign of life for long ─▶ ask the node over a new connection
  *                                     ├─ answers there ─────▶ the old connection is dead
- *                                     └─ does not ──────────▶ the node stands still, or is gone: wait
+ *                                     └─ does not ──────────▶ the node is stalled or down: wait
  *
- * 1. Only what nodes know of a later term says that leadership moved.
+ * 1. Only a report of a later term proves that leadership has moved.
  * 2. A connection on which bytes move is not dead.
  */
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
@@ -25,34 +25,34 @@ import { type HostAddress, describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { type Topology, isSame } from "./topology.ts";
 
-/** A node that owes an answer for so long may be cut off or standing still: others are asked. */
+/** After this delay a node may be partitioned or stalled, so the scout asks other nodes. */
 const LATE_MS = 300;
-/** A connection without a sign of life for so long may be dead; TCP sends a lost packet again before. */
+/** A connection that is silent for this long may be dead; TCP retransmits a lost packet sooner. */
 const MUTE_MS = 1000;
-/** And for this share of the time that requests have, so that there is time to ask elsewhere. */
+/** Caps `MUTE_MS` at this share of the request timeout, which leaves time to retry elsewhere. */
 const MUTE_SHARE = 0.2;
-/** A server that does not tell of its connections may be reading no further, having too much to do. */
+/** A server without connection ids gets more time: it cannot report that it has paused reading under load. */
 const MUTE_UNKNOWN_FACTOR = 3;
-/** Between two looks. */
+/** The interval between checks. */
 const LOOK_MS = 150;
-/** Time for a node to say what it knows; it is not asked more often either. */
+/** The timeout of a status request, and the shortest interval between two of them to one node. */
 const ANSWER_MS = 1000;
-/** Nor more often than in this share of the time that an answer takes: it may be a long count. */
+/** That interval grows to this share of the time already waited, since the request may be a long count. */
 const ASK_SHARE = 0.25;
-/** Nodes that are asked: of any majority of 7 nodes one is among 4. */
+/** The most nodes to ask. Any 4 of 7 nodes include a member of every majority. */
 const ASKED_MAX = 4;
 const STATUS_ID = 1;
 
 export interface ScoutOptions {
   readonly topology: Topology;
   readonly dialer: Dialer;
-  /** Until a request is given up. */
+  /** The timeout of requests. */
   readonly timeoutMs: number;
-  /** When the first of the requests was sent that wait for an answer on a channel. */
+  /** When the oldest pending request of a channel was sent. */
   readonly dueSinceMs: (channel: Channel) => number | undefined;
-  /** Takes in what a node at this address knows of its cluster. */
+  /** Updates the topology from the status of the node at this address. */
   readonly learn: (status: ClusterStatus, address: HostAddress) => void;
-  /** This channel's node does not lead any more, and owes what only a leader answers. */
+  /** The channel's node has lost its leadership while requests for the leader are pending. */
   readonly deposed: (channel: Channel) => void;
 }
 
@@ -62,7 +62,7 @@ export class LeaderScout {
   readonly #options: ScoutOptions;
   readonly #muteMs: number;
   readonly #watched = new Set<Channel>();
-  /** Nodes that are not asked now. */
+  /** Nodes that were asked recently. */
   readonly #resting = new Set<string>();
   #timer: Timer | undefined;
   #isClosed = false;
@@ -73,7 +73,7 @@ export class LeaderScout {
     this.#muteMs = Math.min(MUTE_MS, options.timeoutMs * MUTE_SHARE);
   }
 
-  /** Something was sent there. */
+  /** Watches a channel on which a frame was just sent. */
   watch(channel: Channel): void {
     if (this.#isClosed) return;
     this.#watched.add(channel);
@@ -107,7 +107,7 @@ export class LeaderScout {
     }
   }
 
-  /** Channels that owe an answer for long, and for how long. Those that owe none are watched no more. */
+  /** The late channels and their delays. Stops watching channels without pending requests. */
   #findLate(nowMs: number): Map<Channel, number> {
     const late = new Map<Channel, number>();
     for (const channel of this.#watched) {
@@ -118,7 +118,7 @@ export class LeaderScout {
     return late;
   }
 
-  /** Whether it owes a sign of life for so long that it may be dead. */
+  /** Whether a ping has been unanswered for so long that the channel may be dead. */
   #isMute(channel: Channel, nowMs: number): boolean {
     const factor = channel.connectionId === undefined ? MUTE_UNKNOWN_FACTOR : 1;
     return channel.muteMs(nowMs) >= this.#muteMs * factor;
@@ -133,14 +133,14 @@ export class LeaderScout {
     }
   }
 
-  /** Asks a node what it knows, over a connection of its own; then not for a while. */
+  /** Requests a node's status over a new connection, at most once in `restMs`. */
   #ask(address: HostAddress, restMs: number): void {
     const name = describeHost(address);
     if (this.#resting.has(name)) return;
     this.#resting.add(name);
     scheduleUpkeep(this.#environment.clock, restMs, () => this.#resting.delete(name));
     this.#askOnce(address).catch((error: unknown) => {
-      if (!isKvsError(error)) throw error; // else it is not there either, or refuses
+      if (!isKvsError(error)) throw error; // otherwise the node is unreachable, or refuses
     });
   }
 
@@ -155,7 +155,7 @@ export class LeaderScout {
       answered: (reader, from) => this.#answered(reader, from, suspects),
       drained: () => undefined,
       draining: () => undefined,
-      isBusy: () => false, // nobody waits
+      isBusy: () => false, // no caller awaits the answer
       lost: () => undefined,
     };
     const channel = await this.#options.dialer.dial(address, ANSWER_MS, handlers, ids);
@@ -163,7 +163,7 @@ export class LeaderScout {
     scheduleUpkeep(clock, ANSWER_MS, () => channel.close());
   }
 
-  /** @param suspects Channels to the same node, which may be dead: it answers over this one. */
+  /** @param suspects Other channels to the node that just answered, which may be dead. */
   #answered(reader: FrameReader, from: Channel, suspects: readonly Channel[]): void {
     if (!reader.next() || reader.id !== STATUS_ID) return;
     from.close();
@@ -172,7 +172,7 @@ export class LeaderScout {
       if (from.held.includes(channel.connectionId ?? "")) channel.noteHeld(nowMs);
       else if (this.#isMute(channel, nowMs)) channel.abandon(deadConnection());
     }
-    if (this.#isClosed || reader.code !== ResponseStatus.OK) return; // it tells nothing
+    if (this.#isClosed || reader.code !== ResponseStatus.OK) return; // no status to use
     this.#options.learn(readClusterStatus(reader.bytes()), from.address);
     this.#leaveDeposed(nowMs);
   }

@@ -5,13 +5,13 @@ import { type HostAddress, describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { type Topology } from "./topology.ts";
 
-/** An attempt to connect is given up after so long: there are other nodes. */
+/** The timeout of an attempt to connect. It is short because there are other nodes. */
 const CONNECT_MS = 1000;
-/** A node that failed, or could not answer, is left alone for so long. */
+/** How long the client avoids a node that failed or could not answer. */
 const REST_MS = 250;
 /**
- * A node that owes answers for so long is asked for a sign of life, and given up if it gives none for as long
- * again: what is asked here may be asked elsewhere.
+ * The client pings a node whose answers are this late, and abandons it after the same time again. Other nodes can
+ * answer these reads.
  */
 const SILENT_MS = 1000;
 
@@ -30,15 +30,15 @@ interface Member {
   readonly address: HostAddress;
   channel: Channel | undefined;
   isOpening: boolean;
-  /** Whether no connection could be made the last time. */
+  /** Whether the last attempt to connect failed. */
   isDown: boolean;
-  /** It is asked again from then on. */
+  /** The client avoids the node until then. */
   restsUntilMs: number;
 }
 
 /**
- * A connection to each node that a client knows of, for reads that any node may answer. They are opened when
- * there is such a read, and take turns.
+ * A connection to each node that a client knows of, for reads that any node may answer. Connections open on demand and
+ * are used in round-robin order.
  */
 export class MemberChannels {
   readonly #environment: Environment;
@@ -55,7 +55,7 @@ export class MemberChannels {
     this.#handlers = handlers;
   }
 
-  /** A channel to send on now; `undefined`: `opened` tells when to ask again. */
+  /** A channel that is ready. After `undefined`, the handler `opened` signals when to try again. */
   pick(): Channel | undefined {
     const nowMs = this.#environment.clock.monotonicMs();
     const ready: Channel[] = [];
@@ -70,13 +70,13 @@ export class MemberChannels {
     return ready[this.#turn % ready.length];
   }
 
-  /** A node could not answer a read: others are asked for a while. */
+  /** Avoids a node for a while after it could not answer a read. */
   avoid(channel: Channel): void {
     const member = this.#members.get(describeHost(channel.address));
     if (member !== undefined) member.restsUntilMs = this.#restEndMs();
   }
 
-  /** Whether it is one of these. */
+  /** Whether the channel belongs to this set. */
   has(channel: Channel): boolean {
     return this.#members.get(describeHost(channel.address))?.channel === channel;
   }
@@ -89,7 +89,7 @@ export class MemberChannels {
     }
   }
 
-  /** Forgets nodes that are members no more. @returns Channels to them that are open. */
+  /** Forgets nodes that have left the cluster. @returns Their open channels. */
   leaveOthers(): Channel[] {
     const used = new Set(this.#used());
     const others = [...this.#members].filter(([, member]) => !used.has(member));
@@ -103,8 +103,8 @@ export class MemberChannels {
   }
 
   /**
-   * The members that nodes told of; those of the URL are used until then, and if no member can be reached at the
-   * address that it goes by. One that is only in the URL may have been removed.
+   * The members that the cluster reported. The hosts of the URL may have been removed, so they are used only before the
+   * first report, or if no member is reachable at its announced address.
    */
   #used(): Member[] {
     const { members, addresses } = this.#options.topology;
@@ -163,7 +163,7 @@ export class MemberChannels {
     this.#handlers.opened();
   }
 
-  /** Nothing else may happen that would. */
+  /** Schedules a call of `opened`, since no other event may trigger one. */
   #askAgainSoon(): void {
     if (this.#isWaited || this.#isClosed) return;
     this.#isWaited = true;

@@ -11,15 +11,15 @@ import { LeaderScout } from "./leader-scout.ts";
 import { MemberChannels } from "./member-channels.ts";
 import { Topology } from "./topology.ts";
 
-/** How often a node is asked who else is there, while it is the one that requests go to. */
+/** How often the client refreshes the members from the node that receives its requests. */
 const LEARN_MS = 60_000;
 
 export interface NodeHandlers extends PoolHandlers {
-  /** Asks over this channel what its node knows of the cluster. */
+  /** Requests the cluster status over this channel. */
   readonly askStatus: (channel: Channel) => Promise<ClusterStatus>;
-  /** When the first of the requests was sent that wait for an answer on a channel. */
+  /** When the oldest pending request of a channel was sent. */
   readonly dueSinceMs: (channel: Channel) => number | undefined;
-  /** What this channel's node owes is to be asked of another, save steps of its cursors. */
+  /** The channel's pending requests must move to another node, except for steps of cursors. */
   readonly left: (channel: Channel, cause: KvsError) => void;
 }
 
@@ -30,8 +30,8 @@ export interface NodeOptions {
 }
 
 /**
- * The connections to a server or a cluster, and what is known of its nodes: which there are from what
- * they tell, and who leads from that and from whom they refuse.
+ * The connections to a server or a cluster, and its topology. The client learns the members from status answers, and
+ * the leader from those and from `NOT_LEADER` errors.
  */
 export class NodeConnections {
   readonly pool: ConnectionPool;
@@ -40,10 +40,10 @@ export class NodeConnections {
   readonly #topology: Topology;
   readonly #scout: LeaderScout;
   readonly #handlers: NodeHandlers;
-  /** Which channel's node was asked last who is there, and when. */
+  /** The channel and the time of the last periodic status request. */
   #learntFrom: Channel | undefined;
   #learntMs = 0;
-  /** Of the newest list of members that a node has told of. */
+  /** The newest version of the member list that a node has reported. */
   #membersVersion = 0;
 
   constructor(environment: Environment, options: NodeOptions, handlers: NodeHandlers) {
@@ -80,7 +80,7 @@ export class NodeConnections {
     this.#scout.watch(channel);
   }
 
-  /** Looks after the connections, and asks who else is there. */
+  /** Maintains the connections and refreshes the member list. */
   sweep(nowMs: number): void {
     this.pool.sweep(nowMs);
     this.members.sweep(nowMs);
@@ -92,14 +92,14 @@ export class NodeConnections {
     this.#ask(channel);
   }
 
-  /** This channel's node has another list of members than when it last said so. */
+  /** Refreshes the member list if a node reports a newer version of it. */
   membersChanged(channel: Channel, version: number): void {
     if (version <= this.#membersVersion) return;
     this.#membersVersion = version;
     this.#ask(channel);
   }
 
-  /** Takes in what a node knows of its cluster, and goes where that leads. */
+  /** Updates the topology from a node's status, and switches to the leader. */
   learn(status: ClusterStatus, { address }: Channel): void {
     this.#learn(status, address);
     if (!this.#topology.isRight(address)) this.pool.leaderMoved();

@@ -2,7 +2,7 @@ import { type FrameReader, type RequestKind } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { type RequestFrames } from "./request-frames.ts";
 
-/** Makes a result of the fields of an answer, which came over `channel`. */
+/** Decodes an answer that arrived over `channel`. */
 export type AnswerReader<T> = (reader: FrameReader, channel: Channel) => T;
 
 /**
@@ -14,31 +14,31 @@ export type AnswerReader<T> = (reader: FrameReader, channel: Channel) => T;
  */
 export class PendingRequest<T = unknown> {
   readonly kind: RequestKind;
-  /** Its own for as long as the client lives, or until 2^32 others had theirs. */
+  /** Unique within the client until the counter wraps at 2^32. */
   readonly id: number;
   readonly deadlineMs: number;
   readonly read: AnswerReader<T>;
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;
-  /** Where it waits to be sent, and waits again if it is repeated. */
+  /** The queue in which it waits to be sent or resent. */
   readonly lane: RequestFrames;
-  /** Its number among the client's writes, if the cluster remembers those: then it may be sent again. */
+  /** Its number among the client's writes, which makes it safe to resend; 0 if it has none. */
   sequence = 0;
-  /** A copy of it was sent and not answered: that may be executed yet. */
+  /** Whether an unanswered copy was sent, which may still be executed. */
   isInDoubt = false;
   /** Its bytes, in the frame it was last part of; unset while that frame is being written. */
   frame: Uint8Array | undefined = undefined;
   from = 0;
   to = 0;
-  /** Where it was sent, and no answer came yet. */
+  /** The channel on which it awaits its answer. */
   channel: Channel | undefined = undefined;
-  /** When that was, on the monotonic clock. */
+  /** When it was sent, on the monotonic clock. */
   sentMs = 0;
   /** The transaction that it belongs to. */
   transaction: string | undefined = undefined;
   /** Times it was sent and answered with an error. */
   attempts = 0;
-  /** Why it was not answered the last time. */
+  /** The error of the last attempt. */
   lastError: unknown = undefined;
   isSettled = false;
 

@@ -8,7 +8,7 @@ export interface PendingOptions {
   readonly settings: ClientSettings;
   /** Whether the client's user waits for the answer, not only the client itself. */
   readonly isAwaited: (request: PendingRequest) => boolean;
-  /** The user waits for something from now on, or for nothing. */
+  /** Called when the user starts or stops waiting for any request. */
   readonly awaits: (isSo: boolean) => void;
 }
 
@@ -34,7 +34,7 @@ export class PendingRequests {
     throw tooMuchWaits(this.#requests.size, this.#bytes);
   }
 
-  /** An id that no request has which waits. */
+  /** Returns an id that no pending request has. */
   takeId(): number {
     do {
       this.#lastId = this.#lastId + 1 >= HELLO_ID ? 1 : this.#lastId + 1;
@@ -61,7 +61,7 @@ export class PendingRequests {
     return this.#requests.values();
   }
 
-  /** When the first of those was sent that wait for an answer on this channel; `undefined`: none does. */
+  /** When the oldest pending request of this channel was sent; `undefined` if there is none. */
   dueSinceMs(channel: Channel): number | undefined {
     let sinceMs: number | undefined;
     for (const request of this.#requests.values()) {
@@ -82,10 +82,10 @@ export class PendingRequests {
   }
 
   /**
-   * Gives up what is overdue.
+   * Rejects overdue requests.
    *
-   * @param connectError Why there is no connection, if so.
-   * @returns When the next one is due.
+   * @param connectError The error of the last attempt to connect, if it failed.
+   * @returns The earliest remaining deadline.
    */
   expire(nowMs: number, connectError: unknown): number {
     let nextMs = Infinity;
@@ -97,7 +97,7 @@ export class PendingRequests {
     return nextMs;
   }
 
-  /** Waits until there are none. */
+  /** Waits until no request is pending. */
   async idle(): Promise<void> {
     if (this.#requests.size === 0) return;
     await new Promise<void>((resolve) => {

@@ -2,8 +2,8 @@ import { FRAME_TARGET_BYTES, FrameWriter, type RequestKind } from "@kvs/protocol
 import { type Channel } from "./channel.ts";
 
 /**
- * Requests on their way to one connection and no other: steps of cursors, and all that belongs to a
- * transaction. What one turn asks for leaves in one frame for each connection, in order.
+ * Buffers requests that are bound to one connection: steps of cursors, and requests of transactions. The requests of
+ * one turn are sent in order, in one frame per connection.
  */
 export class PinnedFrames {
   readonly #writers = new Map<Channel, FrameWriter>();
@@ -42,7 +42,7 @@ export class PinnedFrames {
     return bytes;
   }
 
-  /** Sends what there is for this connection. @returns Whether there was anything. */
+  /** Sends the requests buffered for this connection. @returns Whether there were any. */
   cut(channel: Channel): boolean {
     const writer = this.#writers.get(channel);
     if (writer === undefined || writer.count === 0) return false;
@@ -55,7 +55,7 @@ export class PinnedFrames {
     for (const [channel, writer] of this.#writers) this.#send(channel, writer);
   }
 
-  /** The connection is gone, and what was on its way to it. */
+  /** Discards the buffer of a lost connection. */
   forget(channel: Channel): void {
     this.#writers.delete(channel);
   }
@@ -63,6 +63,6 @@ export class PinnedFrames {
   #send(channel: Channel, writer: FrameWriter): void {
     if (writer.count === 0) return;
     const frame = writer.take();
-    if (channel.isAlive) this.#deliver(channel, frame); // else whoever waits is told that it was lost
+    if (channel.isAlive) this.#deliver(channel, frame); // otherwise its requests fail as lost
   }
 }

@@ -14,12 +14,12 @@ import { type ChannelPath, type RequestPath } from "./request.ts";
 
 const RELAXED = requestKind(RequestCode.RELAXED)!;
 
-/** Where reads go: to the leader, or to any node that has data as new as they need. */
+/** Routes reads to the leader, or to any node whose data are fresh enough. */
 export class ReadPaths {
   readonly #dispatcher: Dispatcher;
   readonly #lane: RequestFrames;
   readonly #settings: ClientSettings;
-  /** The one that was used last. */
+  /** The most recently used path. */
   #anyNode: AnyNodePath | undefined;
 
   /** @param lane For reads that any node may answer. */
@@ -45,12 +45,12 @@ export class ReadPaths {
   }
 }
 
-/** The way of reads that any node may answer. */
+/** The path for reads that any node may answer. */
 class AnyNodePath implements RequestPath {
   readonly ids = undefined;
   readonly isRepeatable = true;
   readonly pinned: ChannelPath;
-  /** How old data may be, in milliseconds; `undefined`: not at all. */
+  /** The allowed staleness in milliseconds; `undefined` for linearizable reads. */
   readonly stalenessMs: number | undefined;
   readonly #dispatcher: Dispatcher;
   readonly #lane: RequestFrames;

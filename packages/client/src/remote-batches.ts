@@ -17,14 +17,14 @@ import { type RequestPath, ask } from "./request.ts";
 const NEXT = requestKind(RequestCode.CURSOR_NEXT)!;
 const CLOSE = requestKind(RequestCode.CURSOR_CLOSE)!;
 
-/** One step of a walk that the server makes. */
+/** One batch from a cursor on the server. */
 interface Step<I> {
   readonly items: readonly I[];
-  /** The cursor that goes on, or 0. */
+  /** The cursor for the next step; 0 after the last. */
   readonly cursor: number;
   /** Where the cursor lives. */
   readonly channel: Channel;
-  /** Of the items, as they were sent. */
+  /** The encoded size of the items. */
   readonly bytes: number;
 }
 
@@ -35,14 +35,14 @@ export interface ItemReader<I> {
   readonly read: (reader: FrameReader) => I;
 }
 
-/** What is read ahead of a walk when its server goes down: all of most. */
+/** The most bytes to prefetch when a server shuts down. Most results fit completely. */
 const AHEAD_BYTES_MAX: number = 64 << 20;
 
 /**
  * A long answer that the server sends step by step.
  *
- * It sees one moment, which no other node may remember: it cannot go on elsewhere. So when its server is about
- * to go, the rest is read at once, and handed out from memory.
+ * The cursor reads a snapshot that other nodes may not have, so it cannot continue elsewhere. When its server begins to
+ * shut down, the client prefetches the rest and serves it from memory.
  */
 export class RemoteBatches<I> implements Batches<I> {
   readonly isRepeatable: boolean;
@@ -53,9 +53,9 @@ export class RemoteBatches<I> implements Batches<I> {
   #channel: Channel | undefined;
   /** 0 once the last step was read, or one failed: that closes the cursor, too. */
   #cursor = 0;
-  /** Steps that were read and not handed out. */
+  /** Steps that were fetched and not yet returned. */
   readonly #ahead: (readonly I[])[] = [];
-  /** Their bytes, those of steps that were handed out meanwhile among them. */
+  /** The bytes fetched since `#ahead` was last empty. */
   #aheadBytes = 0;
   #failure: { readonly error: unknown } | undefined;
   #reading: Promise<void> | undefined;
@@ -79,7 +79,7 @@ export class RemoteBatches<I> implements Batches<I> {
     return { items: items ?? [], isEnd: !isMore };
   }
 
-  /** Nobody waits for it: a cursor that cannot be told expires by itself. */
+  /** Does not wait for the server: if the request is lost, the cursor expires. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#ignoreDraining();
@@ -109,7 +109,7 @@ export class RemoteBatches<I> implements Batches<I> {
     while (this.#cursor !== 0 && this.#aheadBytes < AHEAD_BYTES_MAX) await this.#read(itemsMax);
   }
 
-  /** Reads one step; whoever asks while it is on its way waits for the same. */
+  /** Fetches one step. Concurrent callers share the request. */
   #read(itemsMax: number): Promise<void> {
     this.#reading ??= this.#readNext(itemsMax).finally(() => {
       this.#reading = undefined;
@@ -122,7 +122,7 @@ export class RemoteBatches<I> implements Batches<I> {
       const step = await this.#ask(NEXT, (frame) => frame.uint(itemsMax), this.#readStep);
       this.#ahead.push(step.items);
       this.#aheadBytes += step.bytes;
-      if (this.#cursor !== 0) this.#cursor = step.cursor; // else the loop was left meanwhile
+      if (this.#cursor !== 0) this.#cursor = step.cursor; // otherwise it was closed meanwhile
     } catch (error) {
       this.#cursor = 0;
       this.#failure = { error };

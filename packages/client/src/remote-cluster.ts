@@ -13,16 +13,16 @@ import { type Dispatcher } from "./dispatcher.ts";
 import { ask } from "./request.ts";
 import { send } from "./send-request.ts";
 
-/** How long a token may wait for its node unless told otherwise. */
+/** The default lifetime of a join token. */
 const TOKEN_MS = 3_600_000;
-/** Nodes that are asked, each named by the one before, until one says that it leads. */
+/** The most nodes to ask while following their hints to the leader. */
 const LEADERS_MAX = 4;
 
 /** A node to be added. */
 export interface AddNodeOptions {
-  /** What it will be called. Default: what it wants. */
+  /** The name of the node. Default: the name that the node requests. */
   readonly name?: string;
-  /** How long its token may wait, in milliseconds, up to a month. Default: an hour. */
+  /** The lifetime of its token, in milliseconds, up to a month. Default: an hour. */
   readonly ttlMs?: number;
 }
 
@@ -33,17 +33,17 @@ const ADD_OPTIONS: KnownOptions<AddNodeOptions> = new KnownOptions("addNode", {
 
 /** The nodes behind a database. A server without a cluster is a cluster of one. */
 export interface Cluster {
-  /** What the node that requests go to knows: the leader, if there is one. */
+  /** The status as seen by the node that receives requests: the leader, if there is one. */
   getClusterStatus(): Promise<ClusterStatus>;
   /** The member that leads, or `undefined` while none does. */
   getLeader(): Promise<ClusterMember | undefined>;
-  /** The members that answer their leader, whichever node is asked; none while nobody leads. */
+  /** The members that answer their leader, whichever node is asked; none while there is no leader. */
   getActiveNodes(): Promise<ClusterMember[]>;
   /**
-   * Hands leadership over.
+   * Transfers leadership.
    *
-   * @param to Name of a node. Default: the one that is furthest.
-   * @returns The name of the node that leads then.
+   * @param to Name of a node. Default: the most up-to-date one.
+   * @returns The name of the new leader.
    * @throws {KvsError} `BAD_OPTION` if no such node can lead.
    */
   transferLeadership(to?: string): Promise<string>;
@@ -54,8 +54,8 @@ export interface Cluster {
    */
   addNode(options?: AddNodeOptions): Promise<JoinToken>;
   /**
-   * Lets a node join. A server does this by itself when it is started with `--join`; who writes another
-   * kind of node needs it.
+   * Lets a node join. A server does this by itself when it is started with `--join`; call it only to implement another
+   * kind of node.
    *
    * @throws {KvsError} `BAD_JOIN_TOKEN`, `JOIN_TOKEN_EXPIRED`, `JOIN_TOKEN_USED`, `CLUSTER_FULL`,
    *   `CLUSTER_VERSION`, `NODE_EXISTS`, `BAD_OPTION`. With the outcome `unknown`: ask again, with the same
@@ -63,7 +63,7 @@ export interface Cluster {
    */
   joinCluster(request: JoinRequest): Promise<Invitation>;
   /**
-   * Decides that a node is to go. It is gone once the status does not list it any more; then stop it.
+   * Starts the removal of a node. Stop the node once the status no longer lists it.
    *
    * @throws {KvsError} `NODE_NEEDED`, `CLUSTER_CHANGING` (retryable), `BAD_OPTION`.
    */
@@ -89,7 +89,7 @@ export class RemoteCluster implements Cluster {
   async getActiveNodes(): Promise<ClusterMember[]> {
     const { kind, answer } = REQUEST_FORMATS.clusterStatus;
     for (let left = LEADERS_MAX; ; left--) {
-      // Only the leader knows who answers it: the path learns of it from whoever was asked.
+      // Only the leader knows which members are active. Each answer points the dispatcher to it.
       const status = await ask(
         this.#path,
         kind,

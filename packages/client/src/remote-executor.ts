@@ -36,7 +36,7 @@ export class RemoteExecutor implements DatabaseExecutor {
     return send(isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher, request);
   }
 
-  /** On whichever connection is free. */
+  /** Begins a transaction on any available connection. */
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
     const begun = await ask(this.#dispatcher, BEGIN, 1, readBegun, (frame) =>
       frame.document(transactionOptionsDocument(options)),

@@ -24,17 +24,20 @@ const COMMIT = requestKind(RequestCode.COMMIT)!;
 const ONCE = requestKind(RequestCode.ONCE)!;
 const OUTCOME = requestKind(RequestCode.OUTCOME)!;
 
-/** After these nobody is asked any more: the time is over, or the answer came from who would be asked. */
+/**
+ * After these errors it is useless to ask for a commit's outcome: the deadline has passed, or the cluster has forgotten
+ * it.
+ */
 const IS_FINAL: ReadonlySet<string> = new Set(["DEADLINE_EXCEEDED", "SESSION_EXPIRED"]);
 
-/** After these nobody can tell what the transaction has written. */
+/** After these errors the client cannot know what the transaction has written. */
 const LEAVES_DOUBT: ReadonlySet<string> = new Set([
   "CONNECTION_LOST",
   "DEADLINE_EXCEEDED",
   "PROTOCOL_MALFORMED",
 ]);
 
-/** What a server calls a transaction that was begun, and where it lives. */
+/** The server's identifiers of a new transaction, and its channel. */
 export interface BegunTransaction {
   readonly number: number;
   readonly id: string;
@@ -42,19 +45,19 @@ export interface BegunTransaction {
 }
 
 /**
- * A transaction that a server holds for one connection. Requests go over that, in the order of the
- * calls. One that is not answered ends the transaction: it must not be committed without it.
+ * A transaction that a server holds for one connection. Its requests use that connection, in call order. An unanswered
+ * request ends the transaction, which must not commit without it.
  */
 export class RemoteTransaction implements TransactionExecutor, RequestPath {
   readonly id: string;
   readonly pinned: ChannelPath;
-  /** The server makes them: nothing in a transaction is sent again. */
+  /** The server generates the ids, since requests of a transaction are never resent. */
   readonly ids = undefined;
   readonly isRepeatable = false;
   readonly #number: number;
   readonly #channel: Channel;
   readonly #dispatcher: Dispatcher;
-  /** Why nothing more is asked for. */
+  /** Why the transaction accepts no more requests. */
   #ended: string | undefined;
   /** The id under which it was prepared. */
   #preparedAs: string | undefined;
@@ -71,12 +74,12 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return this.#ended === undefined;
   }
 
-  /** Nobody here knows who waits for its locks. */
+  /** The client cannot know whether other transactions wait for its locks. */
   get isAwaited(): boolean {
     return false;
   }
 
-  /** It reads as of one moment, whatever consistency is asked for. */
+  /** Ignores the requested consistency: the transaction determines what a read sees. */
   execute<R extends DataRequest>(request: R): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type === "commit") return this.#commit() as Promise<AnswerTo<R>>;
     if (request.type === "prepare") return this.#prepare(request) as Promise<AnswerTo<R>>;
@@ -123,7 +126,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     if (!this.isOpen) return;
     const ended = send(this, request);
     this.#end("has ended");
-    // Where nobody answers, the server rolls back what nobody uses.
+    // If the request is lost, the server rolls the idle transaction back.
     await Promise.resolve(ended).catch(() => undefined);
   }
 
@@ -135,14 +138,14 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     }
   }
 
-  /** Takes no request any more. @param how Ends the sentence "transaction t-1 …". */
+  /** Refuses further requests. @param how Ends the sentence "transaction t-1 …". */
   #end(how: string): void {
     this.#ended = how;
   }
 
   /**
-   * Asks for the commit, and takes no other request any more. If the answer is lost, the cluster is asked
-   * what became of it, where it remembers that.
+   * Sends the commit and refuses further requests. If the answer is lost and the cluster has sessions, asks it for the
+   * outcome.
    */
   async #requestCommit(): Promise<number> {
     const dispatcher = this.#dispatcher;
@@ -176,7 +179,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     }
   }
 
-  /** @throws {KvsError} `CONNECTION_LOST` (outcome none): it is rolled back. `cause`: nobody can tell. */
+  /** @throws {KvsError} `CONNECTION_LOST` (outcome none): it is rolled back. `cause`: the outcome stays unknown. */
   async #askOutcome(session: number, sequence: number, cause: KvsError): Promise<number> {
     let version: number;
     try {
@@ -207,13 +210,13 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     this.#letGo();
   }
 
-  /** Tells the server that nobody needs it any more. */
+  /** Sends a rollback without waiting for its answer. */
   #letGo(): void {
     if (!this.#channel.isAlive) return;
     try {
       this.#dispatcher.beginOn(this.#channel, ROLLBACK, 1).uint(this.#number);
     } catch {
-      return; // the client is being closed: its connections go, and with them the transaction
+      return; // the client is closing, and the transaction ends with its connection
     }
     const rolledBack = this.#dispatcher.submitOn(this.#channel, ROLLBACK, () => undefined, this.id);
     rolledBack.catch(() => undefined);

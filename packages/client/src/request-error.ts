@@ -3,7 +3,7 @@ import { protocolError } from "@kvs/protocol";
 import { connectionLost, cursorLost, transactionLost } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
 
-/** Nobody answered in time. */
+/** The error of a request that missed its deadline. */
 export function overdue(
   request: PendingRequest,
   timeoutMs: number,
@@ -21,9 +21,9 @@ export function overdue(
 }
 
 /**
- * The connection over which it was sent is gone.
+ * The error of a request whose connection was lost.
  *
- * @param outcome Of a write.
+ * @param outcome Applies to writes.
  */
 export function lossOf(
   { kind, transaction }: PendingRequest,
@@ -34,19 +34,19 @@ export function lossOf(
   return connectionLost(kind.name, outcome, cause);
 }
 
-/** The answer is none to such a request. */
+/** The error of a request whose answer cannot be decoded. */
 export function unreadable({ kind }: PendingRequest, cause: unknown): KvsError {
   const outcome = kind.isWrite ? "applied" : "none";
   const message = `the answer to the request "${kind.name}" cannot be read`;
   return protocolError("PROTOCOL_MALFORMED", message, { outcome, cause });
 }
 
-/** What lived on one connection went with it. */
+/** The error of a cursor or transaction that was lost with its connection. */
 export function lostBefore(transaction: string | undefined, cause: KvsError | undefined): KvsError {
   return transaction === undefined ? cursorLost(cause) : transactionLost(transaction, cause);
 }
 
-/** `OVERLOADED`: there is no room for another request. */
+/** The error of a request beyond `requestsMax` or `bytesMax`. */
 export function tooMuchWaits(requests: number, bytes: number): Error {
   const message =
     `${requests} requests of ${bytes} bytes wait for their answers; ` +

@@ -5,7 +5,7 @@ import { type WriteSession } from "./write-session.ts";
 
 /** A frame that waited longer than this for a connection gets new deadlines. */
 const STALE_MS = 50;
-/** What a ONCE has before the fields of its request. */
+/** The fields of a ONCE that precede those of its request. */
 export const ONCE_FIELDS = 5;
 
 /** A frame, and the requests in it. */
@@ -18,10 +18,10 @@ export interface RequestFrame {
 }
 
 /**
- * Requests on their way into frames, and frames that wait for a connection, in order.
+ * Packs requests into frames, and queues the frames in order until a connection is ready.
  *
- * What was given up before its frame left is taken out of it: it must not happen after its caller was
- * told that it did not.
+ * A request that fails before its frame is sent is removed from the frame. It must not execute after its caller was
+ * told that it had no effect.
  */
 export class RequestFrames {
   readonly #writer = new FrameWriter();
@@ -30,7 +30,7 @@ export class RequestFrames {
   /** Requests of the frame being filled, and when the first of them came. */
   #written: PendingRequest[] = [];
   #writtenMs = 0;
-  /** For which session its writes were numbered; 0 if not all were for one. */
+  /** The session of its numbered writes; 0 if they belong to different sessions. */
   #writtenSession: number | undefined;
   #waiting: RequestFrame[] = [];
 
@@ -38,7 +38,7 @@ export class RequestFrames {
     this.#session = session;
   }
 
-  /** Whether a frame waits for a connection; forgets those of which everything was given up. */
+  /** Whether a frame waits for a connection; drops frames whose requests are all settled or overdue. */
   isWaiting(nowMs: number): boolean {
     const waiting = this.#waiting;
     while (waiting.length > 0) {
@@ -85,7 +85,7 @@ export class RequestFrames {
     return this.#writer;
   }
 
-  /** Takes back the request that was begun, if any. Returns whether a new frame has room for it. */
+  /** Discards the unfinished request, if any. Returns whether to retry it in a new frame. */
   abort(error?: unknown): boolean {
     this.#writer.abort();
     if (!isKvsError(error, "CODEC_TOO_LARGE") || !this.isFilling) return false;
@@ -98,7 +98,7 @@ export class RequestFrames {
     this.#writer.end();
   }
 
-  /** Notes whose bytes were just begun and ended. */
+  /** Registers the request that was just written. */
   add(request: PendingRequest, nowMs: number): void {
     if (this.#isNumbered) this.#session.note(request);
     this.#place(request, nowMs);
@@ -126,7 +126,7 @@ export class RequestFrames {
     this.#place(request, nowMs);
   }
 
-  /** Ends the frame being filled; it waits from now on. */
+  /** Ends the current frame and queues it. */
   cut(): void {
     if (this.#written.length === 0) return;
     const bytes = this.#writer.take();
@@ -142,7 +142,7 @@ export class RequestFrames {
     this.#writtenSession = undefined;
   }
 
-  /** Takes the frame that waits longest. Ask `isWaiting` before, at the same time. */
+  /** Dequeues the oldest frame. Call `isWaiting` first, with the same `nowMs`. */
   take(nowMs: number): RequestFrame {
     const frame = this.#waiting.shift();
     assert(frame !== undefined, "a frame is taken that waits");
@@ -150,7 +150,7 @@ export class RequestFrames {
   }
 }
 
-/** The frame without what was given up, and with the time that is left now. */
+/** The frame without settled or overdue requests, and with updated timeouts. */
 function refresh(frame: RequestFrame, nowMs: number, session: WriteSession): RequestFrame {
   const isOfSession = frame.session === undefined || frame.session === session.id;
   const isFresh = isOfSession && nowMs - frame.madeMs < STALE_MS;
@@ -169,12 +169,12 @@ function refresh(frame: RequestFrame, nowMs: number, session: WriteSession): Req
   return { bytes, requests, madeMs: nowMs, session: frame.session && session.id };
 }
 
-/** What is overdue a timer tells. */
+/** Whether a request must still be sent. The sweep timer rejects overdue ones. */
 function isDue({ isSettled, deadlineMs }: PendingRequest, nowMs: number): boolean {
   return !isSettled && deadlineMs > nowMs;
 }
 
-/** Of what was copied: a write that may have happened stays in the session where that is known. */
+/** Moves a copied write to the current session, unless it is in doubt: only its own session knows its outcome. */
 function renumber(writer: FrameWriter, request: PendingRequest, session: WriteSession): void {
   if (!request.isNumbered) return;
   writer.renumber(request.isInDoubt, request.isInDoubt ? undefined : session.id);

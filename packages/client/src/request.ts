@@ -4,11 +4,11 @@ import { type AnswerReader } from "./pending-request.ts";
 
 /** Where requests go: to a database, or within a transaction. */
 export interface RequestPath {
-  /** For what lives on one connection. */
+  /** The path for requests that are bound to one connection. */
   readonly pinned: ChannelPath;
   /** Makes the ids of new documents; `undefined`: the server does. */
   readonly ids: UuidSource | undefined;
-  /** Whether reads may be begun again on another connection: not so in a transaction. */
+  /** Whether reads may restart on another connection. False in a transaction. */
   readonly isRepeatable: boolean;
   /**
    * Begins a request: the caller writes its fields into what this returns, and then calls `submit`,
@@ -18,17 +18,17 @@ export interface RequestPath {
    */
   begin(kind: RequestKind, fields: number): FrameWriter;
   /**
-   * Takes back the request that was begun, if any.
+   * Discards the unfinished request, if any.
    *
-   * @param error Why.
+   * @param error Why it could not be written.
    * @returns Whether to write it once more: it did not fit behind others, and a new frame has begun.
    */
   abort(error: unknown): boolean;
-  /** Ends the request that was begun, and promises what `read` makes of its answer. */
+  /** Ends the request that was begun, and resolves with its answer as decoded by `read`. */
   submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T>;
 }
 
-/** Where requests go that mean something on one connection: to its node, or nowhere. */
+/** The path for requests that are valid on one connection only. They never move to another. */
 export interface ChannelPath {
   /** As `begin`; then `submitOn`, or `abortOn`. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter;
@@ -49,7 +49,7 @@ export interface ChannelPath {
 /**
  * Sends one request.
  *
- * @param write Writes the fields. What it throws is what the promise rejects with; nothing is sent.
+ * @param write Writes the fields. If it throws, the promise rejects with that error and nothing is sent.
  */
 // oxlint-disable-next-line eslint/max-params -- one call for each kind of request, side by side
 export function ask<T>(

@@ -2,7 +2,7 @@ import { type KvsError, type Random } from "@kvs/env";
 import { type RequestKind } from "@kvs/protocol";
 
 /**
- * What may be sent again, after which outcome:
+ * Which requests are retried after which failure:
  *
  * | what happened | reads | writes | steps of cursors |
  * |---|---|---|---|
@@ -15,20 +15,20 @@ import { type RequestKind } from "@kvs/protocol";
  * | answered: any other error | fails | fails | fails |
  * | no answer before the deadline | fails | fails: unknown | fails |
  *
- * A write has a number where the cluster remembers those. So none is ever executed twice, and what may have
- * been executed is said to be unknown.
+ * Writes are numbered if the cluster has sessions. No write is executed twice, and a failed write that may have been
+ * executed has the outcome `unknown`.
  */
 export type RetryDecision = "again" | "fail";
 
-/** Times a request is sent because the server asked for patience: about a second and a half. */
+/** The most attempts of a request that meets retryable errors. They take about a second and a half. */
 export const ATTEMPTS_MAX = 7;
 
-/** What is asked about a request. */
+/** The state of a request that decides about a retry. */
 export interface Repeatable {
   readonly kind: RequestKind;
   /** Times it was sent and answered with an error. */
   readonly attempts: number;
-  /** Whether it is a write that the cluster knows again. */
+  /** Whether it is a numbered write, whose repetitions the cluster recognizes. */
   readonly isNumbered: boolean;
   /** Whether a copy of it was sent and not answered. */
   readonly isInDoubt: boolean;
@@ -45,26 +45,26 @@ export function afterLoss(request: Repeatable, wasSent: boolean): RetryDecision 
 export function afterError(request: Repeatable, error: KvsError): RetryDecision {
   const { kind, attempts, isNumbered, isInDoubt } = request;
   if (kind.isBound) return "fail";
-  // Of this copy only: what became of others the deadline tells.
+  // The error concerns only this copy. An earlier one may have been executed, so retry until the deadline.
   if (isInDoubt && error.code === "DEADLINE_EXCEEDED") return "again";
   if (error.code === "SESSION_EXPIRED") {
     return error.outcome === "none" && isNumbered ? "again" : "fail"; // in another session
   }
   const isSafe = error.outcome === "none" ? error.retryable : isNumbered;
-  // Until there is a leader every node says so: the deadline is the bound, and the pool the brake. What may
-  // have happened is asked for until then, too.
+  // During an election every node answers NOT_LEADER. The deadline bounds these retries, and the pool paces them.
+  // A write in doubt is also retried until its deadline.
   const isPatient = error.code === "NOT_LEADER" || isInDoubt || attempts < attemptsMax(error);
   return isSafe && isPatient ? "again" : "fail";
 }
 
 function attemptsMax({ code }: KvsError): number {
-  // The server has given back what it could; a person has to do the rest.
+  // The server has already freed what it could; an operator must do the rest.
   return code === "DISK_FULL" ? 1 : ATTEMPTS_MAX;
 }
 
-/** Leaders that are followed at once; beyond that nodes may be sending clients in a circle. */
+/** Redirects that are followed without a pause. More of them may be a loop. */
 const REDIRECTS_AT_ONCE_MAX = 2;
-/** So often pauses stay short: with the time to connect about as long as an election takes. */
+/** Attempts with short pauses. Including the time to connect, they last about as long as an election. */
 const SEEK_QUICK_MAX = 8;
 const SEEK_BACKOFF_MAX_MS = 250;
 
@@ -72,7 +72,7 @@ const SEEK_BACKOFF_MAX_MS = 250;
  * How long to wait before the next node of a cluster is asked.
  *
  * @param attempt 1 for the first after a request was answered.
- * @param isTold Whether the node before said who leads.
+ * @param isTold Whether the previous node named the leader.
  */
 export function seekDelayMs(attempt: number, isTold: boolean, random: Random): number {
   if (isTold && attempt <= REDIRECTS_AT_ONCE_MAX) return 0;
@@ -83,8 +83,8 @@ const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
 
 /**
- * How long to wait before an attempt: half of a time that doubles with each, and up to the other
- * half by chance, so that many clients do not come back at once.
+ * The pause before a retry. It doubles with each attempt, and half of it is random, so that clients do not all retry at
+ * once.
  *
  * @param attempt 1 for the first repetition.
  */

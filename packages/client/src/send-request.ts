@@ -30,7 +30,7 @@ export function send<R extends DataRequest>(
   return path.submit<unknown>(kind, answer.read) as Promise<AnswerTo<R>>;
 }
 
-/** With ids for the documents that have none, if the client makes them: then an insertion that is sent again has the same. */
+/** Adds ids for documents without one, if the client generates ids. A resent insert then has the same ids. */
 function withIds(request: InsertRequest, source: UuidSource | undefined): InsertRequest {
   if (source === undefined) return request;
   const ids = request.documents.map((document) =>

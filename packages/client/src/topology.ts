@@ -1,25 +1,24 @@
 import { type ClusterStatus } from "@kvs/protocol";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 
-/** Nodes that are remembered: as many as a cluster has. */
+/** The most nodes to remember: the size of the largest cluster. */
 const NODES_MAX = 100;
 
 /**
- * The nodes that a client knows of: those of its URL, those that it was told of, and the one that
- * leads as far as it heard.
+ * The nodes that a client knows: the hosts of its URL, the reported members, and the presumed leader.
  *
- * A server alone tells where it listens, which need not be where it is reached: a cluster of one
- * teaches nothing. A node that says that it leads itself is known by the address that reached it.
+ * A single server reports its listening address, which clients may be unable to reach, so its report is ignored. A node
+ * that reports itself as leader keeps the address at which the client reached it.
  */
 export class Topology {
   readonly #seeds: readonly HostAddress[];
   #members: readonly HostAddress[] = [];
-  /** What the node had applied that told of them, and of which cluster: who was removed tells of old times. */
+  /** The cluster and applied index of the node that reported the members. A removed node reports an outdated list. */
   #toldBy = { clusterId: 0, appliedIndex: 0 };
   #addresses: readonly HostAddress[];
   #leader: HostAddress | undefined;
   #term = 0;
-  /** Who led in that term. */
+  /** The leader of that term. */
   #ledTerm: HostAddress | undefined;
   #turn = 0;
 
@@ -28,12 +27,12 @@ export class Topology {
     this.#addresses = seeds;
   }
 
-  /** Members that nodes told of; none before one did. */
+  /** The reported members; empty before the first report. */
   get members(): readonly HostAddress[] {
     return this.#members;
   }
 
-  /** Every address: of members first, then others of the URL. */
+  /** All addresses: the members first, then the remaining hosts of the URL. */
   get addresses(): readonly HostAddress[] {
     return this.#addresses;
   }
@@ -42,21 +41,21 @@ export class Topology {
     return this.#leader;
   }
 
-  /** Whether requests belong there, as far as is known. */
+  /** Whether this node is the presumed leader, or no leader is known. */
   isRight(address: HostAddress): boolean {
     return this.#leader === undefined || isSame(this.#leader, address);
   }
 
   /**
-   * Whether a later leader than this one is known. Who is only said to lead may have led before: that suffices
-   * to ask there, and not to give up what was asked here.
+   * Whether a later leader than this one is known. A redirect may name a former leader: that justifies trying it, but
+   * not abandoning the requests that are pending here.
    */
   isDeposed(address: HostAddress): boolean {
     const isOther = this.#ledTerm !== undefined && !isSame(this.#ledTerm, address);
     return isOther && !this.isRight(address);
   }
 
-  /** Where to connect: to the leader; if none is known, to one after the other. */
+  /** The address to connect to: the leader's or, if none is known, the next in round-robin order. */
   next(): HostAddress {
     if (this.#leader !== undefined) return this.#leader;
     const address = this.#addresses[this.#turn % this.#addresses.length]!;
@@ -64,15 +63,15 @@ export class Topology {
     return address;
   }
 
-  /** It does not lead, or is not there: others are asked first. */
+  /** Records that a node is unreachable or not the leader, so that other nodes are tried first. */
   doubt(address: HostAddress): void {
     if (this.#leader !== undefined && isSame(this.#leader, address)) this.#leader = undefined;
-    // Not further than past it: whoever named a dead leader would else be asked again and again.
+    // Skip only this node. Otherwise a node that names a dead leader would be asked again and again.
     const isNext = isSame(this.#addresses[this.#turn]!, address);
     if (isNext) this.#turn = (this.#turn + 1) % this.#addresses.length;
   }
 
-  /** Somebody says that it leads. */
+  /** Follows a redirect to this leader. */
   follow(leader: HostAddress): void {
     this.#leader = leader;
     if (this.#addresses.some((each) => isSame(each, leader))) return;
@@ -81,10 +80,10 @@ export class Topology {
   }
 
   /**
-   * Takes in what a node knows of its cluster.
+   * Updates members and leader from a node's status.
    *
    * @param via The address at which the node was asked.
-   * @returns Whether another node leads than was known.
+   * @returns Whether the presumed leader changed.
    */
   learn(status: ClusterStatus, via: HostAddress): boolean {
     const members = status.members.filter(({ role }) => role !== "joining").slice(0, NODES_MAX);

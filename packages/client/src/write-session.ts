@@ -11,24 +11,23 @@ export interface Unanswered {
 export interface WriteSessionParts {
   /** Asks over this channel for a session. Returns its id. */
   readonly ask: (channel: Channel) => Promise<number>;
-  /** There is a session, or somebody should ask again. */
+  /** Called when the session has opened, or when it is time to try again. */
   readonly opened: () => void;
 }
 
 /** Writes that may be left in the list after they settled. */
 const SETTLED_MAX = 1024;
-/** After a failure to open a session. */
+/** The pause after a failure to open a session. */
 const RETRY_MS = 20;
 
 /**
- * The numbers of a client's writes, by which a cluster tells a repetition from a new one, and the session
- * that they belong to. It is opened by the first write; if the cluster forgets it, there is another.
- * Numbers only grow.
+ * Numbers a client's writes, so that the cluster can tell a retry from a new write. The first write opens the session;
+ * if it expires, the client opens another. Numbers only grow.
  */
 export class WriteSession {
   readonly #environment: Environment;
   readonly #parts: WriteSessionParts;
-  /** What the cluster called it; 0 while there is none. */
+  /** The id that the cluster assigned; 0 while there is no session. */
   #id = 0;
   #opening: Promise<void> | undefined;
   #lastSequence = 0;
@@ -49,7 +48,10 @@ export class WriteSession {
     return this.#id !== 0;
   }
 
-  /** Sees to it that there is one; `opened` is called when there may be. Resolves then. */
+  /**
+   * Tries to open a session, and resolves when the attempt ends. `opened` is called then, or after a pause if it
+   * failed.
+   */
   open(channel: Channel): Promise<void> {
     if (this.#opening === undefined) {
       const { promise, resolve } = Promise.withResolvers<void>();
@@ -59,7 +61,7 @@ export class WriteSession {
     return this.#opening;
   }
 
-  /** The cluster does not know this session any more. */
+  /** Forgets the session with this id, which has expired in the cluster. */
   expired(id: unknown): void {
     if (id === this.#id) this.#id = 0;
   }
@@ -77,7 +79,7 @@ export class WriteSession {
     frame.once(number, code);
   }
 
-  /** The write that was numbered last waits for its answer from now on. */
+  /** Tracks the most recently numbered write until it settles. */
   note(write: Unanswered): void {
     write.sequence = this.#lastSequence;
     this.#unanswered.push(write);
@@ -89,14 +91,14 @@ export class WriteSession {
     try {
       this.#id = await ask(channel);
     } catch (error) {
-      if (!isKvsError(error)) throw error; // else whoever waits tries again, at the next leader
+      if (!isKvsError(error)) throw error; // otherwise the queued writes retry at the next leader
       clock.schedule(RETRY_MS, opened);
     }
     this.#opening = undefined;
     if (this.isOpen) opened();
   }
 
-  /** Every write before it was answered, or given up. */
+  /** The number below which all writes have settled. */
   #floor(): number {
     const list = this.#unanswered;
     while (this.#head < list.length && list[this.#head]!.isSettled) this.#head++;

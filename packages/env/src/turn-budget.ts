@@ -1,23 +1,23 @@
 import { type Clock } from "./clock.ts";
 
-/** Work of one turn beyond which the rest waits for the next: other connections want to be heard. */
+/** How long a turn may last before remaining work waits for the next one, so that other connections are served. */
 export const TURN_BUDGET_MS = 5;
 
-/** Turns that long work leaves to short work, one after the other. */
+/** The most consecutive turns that long work yields to short work. */
 const LEFT_OUT_MAX = 3;
 
 /**
- * Tells work that can be cut when this turn of the event loop has lasted long enough. Everything that
- * shares the object shares the turn: ten pieces of work that begin in one turn do not each take the
- * whole budget. So everybody in a process asks the one of its clock, `TurnBudget.of`.
+ * Tells interruptible work when this turn of the event loop has lasted long enough. All users of one object share its
+ * budget: ten tasks that start in one turn do not get a full budget each. A process therefore uses one object per
+ * clock, `TurnBudget.of`.
  *
- * 1. Work that begins goes before work that goes on: a short write does not wait for all long ones.
- * 2. Work that goes on leaves out a turn in which something short was done, for that is mostly one step of several: a
- *    write would wait for a slice of long work at each of them.
- * 3. After three such turns one of those that go on does so, however long the turn was by then: none waits for ever.
- *    Among themselves they take turns.
+ * 1. New work runs before resumed work, so a short write does not wait for all long ones.
+ * 2. Resumed work skips a turn in which short work ran. Short work is usually one step of several, and a write would
+ *    otherwise wait for a slice of long work at each step.
+ * 3. After three skipped turns one task resumes, however long the turn has lasted, so none starves. Tasks resume in
+ *    round-robin order.
  *
- * In a simulation computing takes no time, so that nothing is ever cut.
+ * In a simulation, computation takes no time, so work is never interrupted.
  *
  * Cost: one reading of the clock a call, and one `defer` a turn.
  */
@@ -25,19 +25,19 @@ export class TurnBudget {
   static readonly #shared = new WeakMap<Clock, TurnBudget>();
   readonly #clock: Clock;
   readonly #limitMs: number;
-  /** When the first piece of work of this turn asked; `undefined` between turns. */
+  /** When the budget was first checked in this turn; `undefined` between turns. */
   #startMs: number | undefined;
-  /** Who waits for a turn, in the order of arrival: those that begin, and those that go on. */
+  /** The tasks that wait for a turn, in order of arrival: new ones, and those to resume. */
   readonly #beginning: (() => void)[] = [];
   readonly #goingOn: (() => void)[] = [];
-  /** Whether one went on in this turn. */
+  /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
-  /** Whether something short was done at the end of this turn. */
+  /** Whether short work ran at the end of this turn. */
   #isShort = false;
-  /** Whether long work leaves out this turn, once that is decided; and how many it has left out since it went on. */
+  /** Whether long work skips this turn, once decided; and how many turns it has skipped since it last ran. */
   #isLeftOut: boolean | undefined;
   #leftOut = 0;
-  /** What is to be done at the end of this turn, before any of them. */
+  /** The actions to run at the end of this turn, before any waiting task. */
   readonly #last: Last[] = [];
 
   constructor(clock: Clock, limitMs: number = TURN_BUDGET_MS) {
@@ -45,7 +45,7 @@ export class TurnBudget {
     this.#limitMs = limitMs;
   }
 
-  /** The budget that all who have this clock share. */
+  /** The budget shared by all users of this clock. */
   static of(clock: Clock): TurnBudget {
     let budget = TurnBudget.#shared.get(clock);
     if (budget === undefined) TurnBudget.#shared.set(clock, (budget = new TurnBudget(clock)));
@@ -55,7 +55,7 @@ export class TurnBudget {
   /**
    * Whether this turn has lasted too long already.
    *
-   * @param limitMs For work that others could do as well: it leaves them the rest of the turn.
+   * @param limitMs A lower limit, for work that other tasks could do as well. They get the rest of the turn.
    */
   isSpent(limitMs: number = this.#limitMs): boolean {
     const nowMs = this.#clock.monotonicMs();
@@ -72,24 +72,24 @@ export class TurnBudget {
   }
 
   /**
-   * As `Clock.defer`, but before the work that waits for a turn: for what others wait for, such as answers. They
-   * would leave behind the slice of a long piece of work else.
+   * Like `Clock.defer`, but runs the action before the tasks that wait for a turn. Use it for urgent work such as
+   * sending answers, which would otherwise wait behind a slice of long work.
    */
   defer(action: () => void): void {
     const last: Last = { action };
     this.#last.push(last);
     this.#clock.defer(() => {
-      this.#callOnce(last); // not the first of them: a simulation may call back in another order
+      this.#callOnce(last); // not the head of the list: a simulation may call back in another order
       while (this.#last.length > 0 && this.#last[0]!.action === undefined) this.#last.shift();
     });
   }
 
-  /** For long work that goes on: waits for a turn with time left; `undefined` if this one has some. */
+  /** Pauses long work until a turn has time left. Returns `undefined` if this turn has. */
   wait(): Promise<void> | undefined {
     return this.isSpent() ? this.#queue(this.#goingOn) : undefined;
   }
 
-  /** As `wait`, for work that begins, or that others wait for. */
+  /** Like `wait`, for new work, or work that other tasks wait for. */
   begin(): Promise<void> | undefined {
     return this.isSpent() ? this.#queue(this.#beginning) : undefined;
   }
@@ -101,7 +101,7 @@ export class TurnBudget {
     });
   }
 
-  /** Lets one in, in a callback of its own: the next is asked for when this one has worked. */
+  /** Admits one task per callback, so that it has run before the next one is chosen. */
   readonly #admit = (): void => {
     for (let last = this.#last.shift(); last !== undefined; last = this.#last.shift()) {
       this.#callOnce(last);
@@ -126,7 +126,7 @@ export class TurnBudget {
     return this.#goingOn.shift();
   }
 
-  /** Whether long work leaves this turn to short work. */
+  /** Whether long work yields this turn to short work. */
   #leavesOut(): boolean {
     const isLeftOut = this.#isShort && this.#leftOut < LEFT_OUT_MAX;
     this.#leftOut = isLeftOut ? this.#leftOut + 1 : 0;
@@ -142,7 +142,7 @@ export class TurnBudget {
   }
 }
 
-/** What is to be done at the end of a turn; without `action` it is done. */
+/** An action deferred to the end of a turn. `action` is cleared when it runs. */
 interface Last {
   action: (() => void) | undefined;
 }

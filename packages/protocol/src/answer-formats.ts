@@ -24,7 +24,7 @@ export interface AnswerFormat<A> {
   readonly read: (reader: FrameReader) => A;
 }
 
-/** The items of a long answer, each of some elements of one array. */
+/** The items of a long answer. Each takes `elements` elements of one array. */
 export interface ItemFormat<I> {
   readonly type: "batches";
   readonly elements: number;
@@ -32,7 +32,7 @@ export interface ItemFormat<I> {
   readonly read: (reader: FrameReader) => I;
 }
 
-/** Writes items of whatever kind. */
+/** Writes items of any type. */
 export type ItemWriter = Pick<ItemFormat<never>, "elements" | "write">;
 
 /** An answer without fields. */
@@ -58,7 +58,7 @@ export const NUMBER: AnswerFormat<number> = {
   read: (reader) => reader.uint(),
 };
 
-/** A value and its version; nil and 0 for what is absent. */
+/** A value and its version; nil and 0 for an absent key. */
 export const ENTRY: AnswerFormat<RawEntry | undefined> = {
   type: "value",
   fields: 2,

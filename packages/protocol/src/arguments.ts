@@ -4,14 +4,14 @@ import { protocolError } from "./protocol-error.ts";
 import type { Savepoint } from "./transaction.ts";
 
 /**
- * Checks of what callers pass, for every kind of database: the same mistake is told in the same words in the
- * own process, on a server and in a transaction.
+ * Argument checks shared by all kinds of database, so that a mistake gets the same message embedded, on a server and in
+ * a transaction.
  */
 
 /**
- * The end of a message about an argument: what was given in its place, and what to do.
+ * The end of a message about a bad argument: the given value, and advice.
  *
- * @param advice What to do, where the value itself does not say it.
+ * @param advice Used unless the value is a promise or a function, which have their own advice.
  */
 export function describeGiven(value: unknown, advice?: string): string {
   const what = describeValue(value);
@@ -25,7 +25,7 @@ export function describeGiven(value: unknown, advice?: string): string {
 }
 
 /**
- * Checks a number that may be left out.
+ * Checks an optional integer.
  *
  * @param max Default: the largest safe integer.
  * @throws {KvsError} `BAD_OPTION` unless it is `undefined` or an integer in [min, max].
@@ -43,7 +43,7 @@ export function checkInteger(
 }
 
 /**
- * For calls without options: whoever passes a callback would wait for it for ever.
+ * Rejects a callback passed to a method without options. It would never be called.
  *
  * @throws {KvsError} `BAD_OPTION`.
  */
@@ -58,7 +58,7 @@ export function checkListener(name: string, listener: unknown): void {
   throw badArgument(name, `${name} is a function, not ${describeGiven(listener)}`);
 }
 
-/** @throws {KvsError} `BAD_OPTION` for what no `savepoint` returned. */
+/** @throws {KvsError} `BAD_OPTION` unless the value has the shape of a savepoint. */
 export function checkSavepoint(savepoint: unknown): void {
   const { transaction, mark } = (savepoint ?? {}) as Partial<Savepoint>;
   if (typeof transaction === "string" && Number.isSafeInteger(mark)) return;
@@ -66,7 +66,7 @@ export function checkSavepoint(savepoint: unknown): void {
   throw badArgument("savepoint", message);
 }
 
-/** `BATCH_TOO_LARGE`: more operations, or documents, than one request may have. */
+/** The error of a request with too many operations or documents. */
 export function batchTooLarge(count: number): KvsError {
   const message = `${count} at once, of at most ${BATCH_OPERATIONS_MAX}; split them`;
   return protocolError("BATCH_TOO_LARGE", message, { details: { count } });

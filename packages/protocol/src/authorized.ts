@@ -3,7 +3,7 @@ import type { DatabaseExecutor, Executor, RequestContext } from "./executor.ts";
 import { protocolError } from "./protocol-error.ts";
 import { type Access, type DataRequest, REQUEST_FORMATS } from "./requests.ts";
 
-/** Who asks what of which collection. */
+/** A request to authorize, with its caller and its target. */
 export interface AccessRequest {
   readonly access: Access;
   /** The database of the connection. Requests about the cluster, copies and checkpoints concern all databases. */
@@ -14,15 +14,15 @@ export interface AccessRequest {
   readonly context: RequestContext;
 }
 
-/** Decides about a request, at once. Only `true` allows it: a promise or an exception refuses it. */
+/** Authorizes a request synchronously. Only `true` allows it: a promise or an exception refuses it. */
 export type Authorize = (asked: AccessRequest) => boolean;
 
 /**
  * Passes on the requests that `authorize` allows, also within transactions, and refuses the others with `FORBIDDEN`.
  *
- * 1. Anybody may begin a transaction and roll it back: neither shows or changes data.
+ * 1. Every client may begin a transaction and roll it back: neither shows or changes data.
  * 2. A refused commit or prepare ends its transaction, as every failed one does.
- * 3. A long answer is allowed once, before its first batch.
+ * 3. A long answer is authorized once, before its first batch.
  */
 export function authorized(
   inner: DatabaseExecutor,

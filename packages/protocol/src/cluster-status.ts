@@ -6,35 +6,32 @@ import { MessageSchema, countSchema, objectSchema } from "./message.ts";
 const NODE_ROLES = ["leader", "follower", "candidate", "learner", "witness"] as const;
 const MEMBER_ROLES = ["voter", "learner", "witness", "joining"] as const;
 
-/** What a node does at the moment. A server without a cluster leads itself. */
+/** The current role of a node. A single server is its own leader. */
 export type NodeRole = (typeof NODE_ROLES)[number];
 
 /**
- * What a member is for: a learner holds data and does not vote, a witness votes and holds no data. One that
- * is joining was invited, and the cluster has not reached it yet.
+ * The configured role of a member. A learner holds data and does not vote; a witness votes and holds no data. A joining
+ * member was invited, but the cluster has not reached it yet.
  */
 export type MemberRole = (typeof MEMBER_ROLES)[number];
 
-/** The cluster as one node sees it, which may be late: only the leader's view is the newest. */
+/** The cluster as one node sees it, which may be stale unless that node is the leader. */
 export interface ClusterStatus {
-  /** Which cluster it is: no two have the same number. 0 for a server without a cluster. */
+  /** The unique id of the cluster; 0 for a server without one. */
   readonly clusterId: number;
   /** The node that was asked. */
   readonly nodeName: string;
-  /** Its number among the members. Earlier programs leave it out. */
+  /** Its member id. Older servers omit it. */
   readonly nodeId?: number;
   readonly role: NodeRole;
   readonly term: number;
-  /** The node it takes for the leader; `undefined` while it knows of none. */
+  /** The leader as this node knows it; `undefined` if it knows none. */
   readonly leaderName: string | undefined;
   /** The newest entry of the log that it knows to be on a majority. */
   readonly commitIndex: number;
-  /** The newest entry whose effect it shows. */
+  /** The newest entry that it has applied. */
   readonly appliedIndex: number;
-  /**
-   * The number that the next node will get, as far as it knows: it cannot know one with that number or a
-   * higher one. 0: it knows nothing of that.
-   */
+  /** The id that the next node will get. This node knows no member with that id or a higher one. 0 if unknown. */
   readonly nextId: number;
   /** Every member, in the order of their names. */
   readonly members: readonly ClusterMember[];
@@ -54,7 +51,7 @@ export type FoundingRecord = {
 
 export type Founder = {
   readonly id: number;
-  /** "" for a node of an earlier program, which has none. */
+  /** Empty for a node of an older release, which has no disk id. */
   readonly diskId: string;
 };
 
@@ -66,7 +63,7 @@ export interface ClusterMember {
   readonly address: string;
   readonly role: MemberRole;
   readonly isLeader: boolean;
-  /** Whether it ever had a part of the log: with an empty disk it cannot come back under its number. */
+  /** Whether it has ever held log entries. If so, it cannot return under its id with an empty disk. */
   readonly hasJoined: boolean;
   /** The newest entry that it is known to hold. Known to the leader only. */
   readonly matchIndex: number | undefined;
@@ -74,7 +71,7 @@ export interface ClusterMember {
   readonly isActive: boolean | undefined;
 }
 
-/** The document of an answer to CLUSTER_STATUS. What is not known is left out. */
+/** The document of an answer to CLUSTER_STATUS. Unknown values are omitted. */
 export function clusterStatusDocument(status: ClusterStatus): DocumentObject {
   const { leaderName, founding, members, ...known } = status;
   return {
@@ -136,7 +133,7 @@ export function readClusterStatus(bytes: Uint8Array): ClusterStatus {
 /**
  * The counterpart of `clusterStatusDocument`. Members that are unknown are ignored.
  *
- * @throws {KvsError} `PROTOCOL_MALFORMED` if it is none.
+ * @throws {KvsError} `PROTOCOL_MALFORMED` if the document is not a status.
  */
 export function parseClusterStatus(document: DocumentValue): ClusterStatus {
   return STATUS.check(document);

@@ -31,7 +31,7 @@ import { type ReadOptions, checkReadOptions } from "./read-options.ts";
 /** A document as it was stored: the caller's members and its `_id`. */
 export type Stored<T> = T & { readonly _id: string };
 
-/** A document with what the database knows of it. */
+/** A document with its metadata. */
 export interface DocumentEnvelope<T> {
   readonly _id: string;
   /** How often it was written: 1 after the insert. */
@@ -46,15 +46,15 @@ export type CollectionOptions<T extends object> = {
   readonly [Option in never]: T;
 };
 
-/** Documents under ids, found by filters in MongoDB's spelling and meaning. */
+/** Documents stored by id, and queried with MongoDB's filter syntax and semantics. */
 export interface Collection<T extends object> {
   readonly name: string;
   /**
    * Stores a new document.
    *
    * @returns Its `_id`: the one given, a text of 1 to 512 bytes, or a new UUIDv7.
-   * @throws {KvsError} `DUPLICATE_ID` if there is one with this `_id`; `QUERY_BAD_ID`; `CODEC_…` for
-   *   what cannot be a document.
+   * @throws {KvsError} `DUPLICATE_ID` if there is one with this `_id`; `QUERY_BAD_ID`; `CODEC_…` if it cannot be
+   *   encoded.
    */
   insert(document: T): Promise<string>;
   /** Stores new documents, all or none. */
@@ -71,12 +71,12 @@ export interface Collection<T extends object> {
   /** Removes a document. Returns whether there was one. @throws {KvsError} `VERSION_MISMATCH`. */
   delete(id: string, options?: DocumentCondition): Promise<boolean>;
   /**
-   * Removes all documents, some at a time, then the collection from the list of the database. Its next write makes it
-   * anew. A crash may leave some documents: drop it again. What others insert meanwhile may stay, and the collection
-   * with it.
+   * Removes all documents in batches, then the collection itself. The next write creates it again. A crash may leave
+   * some documents: drop it again. Documents that are inserted concurrently may remain, and the collection with them.
    *
    * @returns Whether there was one.
-   * @throws {KvsError} `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` of a server that is older than this call.
+   * @throws {KvsError} `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this
+   *   call.
    */
   drop(): Promise<boolean>;
   /** @throws {KvsError} `QUERY_…`, when the cursor is first used. */
@@ -102,11 +102,11 @@ export interface UpdateOptions extends DocumentCondition {
   readonly upsert?: boolean;
 }
 
-/** What to find, in MongoDB's spelling. */
+/** A query in MongoDB's syntax. */
 export interface FindQuery {
-  /** May hold regular expressions of JavaScript where MongoDB's may hold its own. */
+  /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
   readonly filter?: object;
-  /** Field → 1 or -1, in order of weight. */
+  /** Field → 1 or -1, most significant first. */
   readonly sort?: Readonly<Record<string, 1 | -1>>;
   readonly skip?: number;
   readonly limit?: number;
@@ -118,19 +118,19 @@ export interface FindQuery {
  * The documents that a query finds, as of the moment of the first step. Use it once: as an async
  * iterable, or through one of the methods; a second use is `BAD_OPTION`.
  *
- * On a server a walk that is not stepped for a minute ends with `CURSOR_EXPIRED`, and one whose
- * connection breaks with `CONNECTION_LOST`. Leave the loop, and what the walk held is given up.
+ * On a server, a cursor fails with `CURSOR_EXPIRED` after an idle minute, and with `CONNECTION_LOST` if its connection
+ * breaks. Leaving the loop releases its resources.
  */
 export interface Cursor<T> extends AsyncIterable<T> {
   toArray(): Promise<T[]>;
   first(): Promise<T | undefined>;
-  /** How many there are; skip and limit count. */
+  /** The number of results, after skip and limit. */
   count(): Promise<number>;
 }
 
 const READS: RequestContext = { decodes: true };
 
-/** A collection of whatever answers requests. */
+/** Implements `Collection` over an executor. */
 export class ExecutorCollection<T extends object> implements Collection<T> {
   readonly name: string;
   readonly #executor: Executor;
@@ -230,9 +230,9 @@ function reading(options: ReadOptions | undefined): RequestContext {
   return { decodes: true, consistency: options };
 }
 
-/** Times that a walk of which nobody has seen anything begins again, each time at another node. */
+/** How often a read restarts on another node while its caller has seen no results. */
 const RESTARTS_MAX = 5;
-/** How a walk ends whose cursor is gone; the last is what servers said that did not let cursors be read on. */
+/** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
 const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTING_DOWN"]);
 
 class ExecutorCursor<T> implements Cursor<T> {
@@ -266,7 +266,7 @@ class ExecutorCursor<T> implements Cursor<T> {
     refuseCallback("first", callback);
     this.#use();
     const { limit = 1 } = FIND_QUERY.read(this.#query);
-    // A limit that is none of this is for the database to refuse.
+    // The database refuses an invalid limit, so it is passed on unchanged.
     const isEnough = Number.isSafeInteger(limit) && limit >= 1;
     const query = isEnough ? { ...this.#query, limit: 1 } : this.#query;
     for await (const [document] of stepsOf(this.#find(query))) return document as T;
@@ -293,7 +293,7 @@ class ExecutorCursor<T> implements Cursor<T> {
   }
 }
 
-/** All documents of a long answer. If its node goes away, it is asked for again: the caller has seen none of it yet. */
+/** All documents of a long answer. Restarts if the node goes away, since the caller has seen no results yet. */
 async function readAll(open: () => Batches<FoundDocument>): Promise<DocumentObject[]> {
   for (let restarts = 0; ; restarts++) {
     const all: DocumentObject[] = [];
@@ -310,7 +310,7 @@ async function readAll(open: () => Batches<FoundDocument>): Promise<DocumentObje
   }
 }
 
-/** What a query finds, some at a time, at least one. */
+/** The results of a query, in batches of at least one document. */
 async function* stepsOf(
   found: Batches<FoundDocument>,
 ): AsyncGenerator<readonly DocumentObject[], void, undefined> {

@@ -19,10 +19,10 @@ import {
 } from "./transaction.ts";
 
 /**
- * A database: ordered keys with values, and collections of documents. The same interface in the own
- * process (`open` of `@kvs/query`), on a server and on a cluster (`connect` of `@kvs/client`).
+ * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
+ * of `@kvs/query`), on a server and on a cluster (`connect` of `@kvs/client`).
  *
- * 1. What a promise of a write answered is durable, and every later read sees it.
+ * 1. An acknowledged write is durable, and every later read sees it.
  * 2. A single write, and a batch, is all or nothing.
  * 3. Absent is `undefined`, not an error. Operating errors are `KvsError`; its `outcome` tells whether
  *    the write happened. It may be `unknown` where a server or a connection failed meanwhile: read
@@ -47,17 +47,16 @@ export interface Database extends AsyncDisposable {
    */
   begin(options?: Isolation | TransactionOptions): Promise<Transaction>;
   /**
-   * Runs a body in a transaction and commits it. If it meets others it is rolled back and run again,
-   * after a pause, until the deadline: a body does nothing that cannot be repeated. If the body throws,
-   * it is rolled back, and its error comes out. A commit whose outcome is unknown is not repeated. A body
-   * may `prepare` the transaction as the last thing it does: then nothing is committed here.
+   * Runs a body in a transaction and commits it. After a conflict it rolls back, pauses and retries until the deadline,
+   * so the body must be safe to repeat. If the body throws, the transaction is rolled back and the error is rethrown. A
+   * commit with an unknown outcome is not retried. If the body ends with `prepare`, nothing is committed here.
    *
    * @returns What the body returned.
    */
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R>;
   /**
-   * Commits a transaction that was prepared, in whichever session and whichever database of the store. To
-   * repeat it is harmless: it answers the same.
+   * Commits a prepared transaction of any session and any database of the store. Repeating the call gives the same
+   * answer.
    *
    * @throws {KvsError} `TXN_UNKNOWN_PREPARED`: nothing was prepared under this id. `TXN_PREPARED_DECIDED`: it
    *   was rolled back before. With the outcome `unknown`: repeat it.
@@ -67,48 +66,48 @@ export interface Database extends AsyncDisposable {
   rollbackPrepared(globalId: string): Promise<void>;
   /** The transactions of the store that are prepared and not decided, the oldest first. */
   inDoubt(): Promise<readonly PreparedTransaction[]>;
-  /** Makes recovery after a crash short. It happens by itself; this is for impatient people. */
+  /** Takes a checkpoint now, which shortens recovery after a crash. Checkpoints also run automatically. */
   checkpoint(): Promise<void>;
   stats(): Promise<DatabaseStats>;
-  /** Copies of the store in which the database lies, with all other databases in it. */
+  /** Copies of the store that holds this database, including its other databases. */
   backup(): Backups;
-  /** Waits for what is under way, then gives up files and connections. A second call does nothing. */
+  /** Waits for pending requests, then closes files and connections. A second call does nothing. */
   close(): Promise<void>;
 }
 
 /** Copies of a store while it is used. */
 export interface Backups {
   /**
-   * A copy, to be read once: all that was answered before its first chunk was asked for, and a prefix of what is
-   * written meanwhile. `kvsctl restore` makes a data directory of these bytes, once they are in a file. Leave the loop
-   * to give the copy up. One whose loop ended by itself is whole; any other can only be thrown away.
+   * Streams a copy, which can be read once. It holds all writes acknowledged before its first chunk was requested, and
+   * a prefix of the later ones. Save it to a file, and `kvsctl restore` turns that into a data directory. Leaving the
+   * loop cancels the copy. A copy is complete only if the loop ran to its end; discard any other.
    *
-   * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable): begin again; `CONNECTION_LOST`, `CURSOR_EXPIRED` if nobody asked
-   *   for a chunk for a minute; `PROTOCOL_UNKNOWN_CODE` of a server that is older than this call; `PAGER_CORRUPT_PAGE`: the
-   *   store is damaged; errors of the disk.
+   * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable): begin again; `CONNECTION_LOST`, `CURSOR_EXPIRED` after an idle
+   *   minute; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `PAGER_CORRUPT_PAGE`: the store is
+   *   damaged; errors of the disk.
    */
   copy(): AsyncIterable<Uint8Array>;
 }
 
-/** What a database holds and does. Counts may lag behind by the writes under way. */
+/** Statistics of a database. Counts may lag behind by the writes under way. */
 export interface DatabaseStats {
   readonly name: string;
   /** Names of the collections, sorted. */
   readonly collections: readonly string[];
   /** The newest version that readers see. */
   readonly version: number;
-  /** Bytes of all files, log included; in memory, of what would be files. */
+  /** Bytes of all files, log included; for a database in memory, of its virtual files. */
   readonly diskBytes: number;
   /** Bytes of the page cache in use. */
   readonly memoryBytes: number;
   /** Bytes of log that recovery would read. */
   readonly logBytes: number;
   readonly openCursors: number;
-  /** Of all databases of the same store. */
+  /** Covers all databases of the same store. */
   readonly transactions: TransactionFigures;
 }
 
-/** What the transactions of a store do. Counts begin when it is opened. */
+/** Statistics of a store's transactions. Counters start when the store opens. */
 export interface TransactionFigures {
   readonly open: number;
   /** Milliseconds since the oldest open one began; 0 if there is none. */
@@ -135,7 +134,7 @@ export interface ExecutorDatabaseParts {
   close(): Promise<void>;
 }
 
-/** A database of whatever answers requests. */
+/** Implements `Database` over an executor. */
 export class ExecutorDatabase extends RawView<DatabaseExecutor> implements HostedDatabase {
   readonly name: string;
   readonly kv: KeyValue;

@@ -25,7 +25,7 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
   readonly executor: E;
   readonly #reads: RequestContext;
 
-  /** @param reads How reads are made. */
+  /** @param reads The context of reads. */
   constructor(executor: E, reads: RequestContext = PLAIN) {
     this.executor = executor;
     this.#reads = reads;
@@ -87,7 +87,7 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
     };
   }
 
-  /** Calls `ordered` once what starts from now on takes effect after the request. */
+  /** Calls `ordered` once later writes can no longer overtake the request. */
   #inOrder<R extends DataRequest>(
     request: R,
     write: NumberedWrite | undefined,

@@ -5,8 +5,8 @@ import { FIND_QUERY } from "./known-options.ts";
 import { protocolError } from "./protocol-error.ts";
 
 /**
- * What callers pass to a collection, checked before anything is made of it: by a client before it
- * sends, since a server of an earlier version would take it, and by the database itself.
+ * Checks the arguments of a collection's methods. The database runs these checks, and so does the client before it
+ * sends, because an older server would accept the bad input.
  */
 
 const ID_BYTES_MAX = 512;
@@ -16,7 +16,7 @@ export function isDocumentId(id: unknown): id is string {
 }
 
 /**
- * @param isNew Whether a new document is to have it, so that nobody searches.
+ * @param isNew Whether the id is for a new document, in which case advice on searching does not apply.
  * @throws {KvsError} `QUERY_BAD_ID` unless it is a text of 1 to 512 bytes.
  */
 export function checkDocumentId(id: unknown, isNew = false): asserts id is string {
@@ -31,7 +31,7 @@ export function checkDocumentId(id: unknown, isNew = false): asserts id is strin
   );
 }
 
-/** What to write in place of an id that is none. */
+/** Advice for an invalid id. */
 function adviceOnId(id: unknown, isNew: boolean): string | undefined {
   if (id === undefined || id === null || Array.isArray(id)) return undefined;
   if (describeValue(id) !== "an object") return "write String(id)";
@@ -39,15 +39,15 @@ function adviceOnId(id: unknown, isNew: boolean): string | undefined {
 }
 
 /**
- * Checks that it is an object that can be a document; the encoder takes more than these: dates, bytes, lists.
+ * Checks that a document is a plain object. The encoder alone would also accept dates, bytes and arrays.
  *
- * @param call Who takes it, for messages.
+ * @param call The name of the method, for messages.
  * @throws {KvsError} `BAD_OPTION`.
  */
 export function checkPlainObject(call: string, document: unknown): asserts document is object {
   if (typeof document === "object" && document !== null) {
     const prototype: unknown = Object.getPrototypeOf(document);
-    // Of another realm, it is an object whose prototype has none.
+    // This also recognizes the `Object.prototype` of another realm.
     if (prototype === null || Object.getPrototypeOf(prototype) === null) return;
   }
   const isInstance = describeValue(document).startsWith("an instance");
@@ -57,9 +57,9 @@ export function checkPlainObject(call: string, document: unknown): asserts docum
 }
 
 /**
- * The items of a list, which may be of any kind that can be walked.
+ * The items of any iterable object, as an array.
  *
- * @throws {KvsError} `BAD_OPTION` for what is no list.
+ * @throws {KvsError} `BAD_OPTION` for any other value.
  */
 export function listOf<T>(what: string, items: readonly T[]): readonly T[] {
   if (Array.isArray(items)) return items;
@@ -90,9 +90,9 @@ const UPDATE_OPERATORS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Refuses a replacement that was meant to change some members: the rest of the document would be lost.
- * That is one with an operator, or in which every name begins with `$`, since one may be misspelt.
- * Others hold such names as data, as JSON schemas do: `{$schema: …, type: …}`.
+ * Refuses a replacement that was meant to change some members: the rest of the document would be lost. Such a
+ * replacement has an update operator, or only names that begin with `$`, which may be misspelt operators. Other
+ * documents may use such names as data, as JSON schemas do: `{$schema: …, type: …}`.
  *
  * @throws {KvsError} `QUERY_UNSUPPORTED`.
  */
@@ -131,7 +131,7 @@ export function isQueryForFilter(filter: unknown): boolean {
   );
 }
 
-/** Whether an operator stands beside a member; the others stand at the top of a filter. */
+/** Whether a name is a field operator, as opposed to a logical operator at the top of a filter. */
 function isOperator(name: string): boolean {
   return name.startsWith("$") && !["$and", "$or", "$nor"].includes(name);
 }

@@ -9,7 +9,7 @@ import {
   encodeKey,
 } from "@kvs/codec";
 
-/** A key, a value or a document in a request that is encoded already: as it came over a wire. */
+/** An already encoded key, value or document of a request, such as one from the wire. */
 export class Encoded {
   readonly bytes: Uint8Array;
 
@@ -33,13 +33,13 @@ export interface FoundDocument {
   readonly whole?: DocumentObject;
 }
 
-/** The longest and deepest document may have an `_id` beside it, or an envelope around it. */
+/** The limits of a document, plus an allowance for its `_id` or envelope. */
 export const FOUND_LIMITS: DocumentLimits = {
   depthMax: DOCUMENT_DEPTH_MAX + 1,
   maxBytes: DOCUMENT_MAX_BYTES + 1024,
 };
 
-/** A found document as its reader wants it. */
+/** Decodes a found document, including its `_id`. */
 export function objectOf({ id, data, whole }: FoundDocument): DocumentObject {
   if (whole !== undefined) return whole;
   if (id !== undefined) return decodeObjectInto(data, { _id: id });

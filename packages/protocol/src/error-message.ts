@@ -13,9 +13,8 @@ const CODE_LENGTH_MAX = 64;
 const DETAILS_MAX_BYTES: number = 64 << 10;
 
 /**
- * Writes an error as the response to a request:
- * `[id, 1, code, text, retryable, outcome, details]`. The cause stays here: it may name what is none
- * of the client's business.
+ * Writes an error as the response to a request: `[id, 1, code, text, retryable, outcome, details]`. The cause is not
+ * sent, since it may reveal internals of the server.
  *
  * @param id `NO_REQUEST`: why the connection closes.
  */
@@ -56,14 +55,14 @@ export function readError(reader: FrameReader): KvsError {
   return new KvsError(code, text, { outcome, retryable, details: toDetails(details) });
 }
 
-/** The error itself, or `INTERNAL` for what is none: a bug, of which the client learns no more. */
+/** Returns a `KvsError` unchanged. Any other error is a bug, which the client sees only as `INTERNAL`. */
 export function toKvsError(error: unknown, outcome: Outcome): KvsError {
   if (error instanceof KvsError) return error;
   const message = "the server failed in an unforeseen way; its log says more";
   return protocolError("INTERNAL", message, { outcome, cause: error });
 }
 
-/** Texts are cut, and made well-formed: an error must never fail to be sent. */
+/** Truncates texts and makes them well-formed, so that sending an error never fails. */
 function plainDetails(details: ErrorDetails): DocumentObject {
   const plain: [string, DocumentValue][] = [];
   for (const [name, value] of Object.entries(details).slice(0, DETAILS_MAX)) {
@@ -73,7 +72,7 @@ function plainDetails(details: ErrorDetails): DocumentObject {
   return Object.fromEntries(plain);
 }
 
-/** Details of one error, and characters of each, that are sent. */
+/** The most details sent with an error, and the most characters of each. */
 const DETAILS_MAX = 32;
 const DETAIL_MAX = 512;
 

@@ -12,25 +12,25 @@ export type RequestMethods<T extends RequestType> = {
   ) => Answers[Type] | Promise<Answers[Type]>;
 };
 
-/** How a request is made. What is absent is not asked for. */
+/** The context of a request. An absent member imposes no requirement. */
 export interface RequestContext {
-  /** Who asks. Absent for calls of the process that has the data. */
+  /** The caller. Absent for embedded calls. */
   readonly principal?: Principal | undefined;
   /** When the caller stops waiting for the answer, by `Clock.monotonicMs`. */
   readonly deadlineMs?: number | undefined;
   /** The id of the transaction that a server executes the request in. */
   readonly transaction?: string | undefined;
-  /** How new the data have to be that it reads. */
+  /** How fresh the data of a read must be. */
   readonly consistency?: ReadConsistency | undefined;
-  /** The number of a write that may be asked for again: it is executed once. */
+  /** The number of a write that may be retried, so that it is executed once. */
   readonly write?: NumberedWrite | undefined;
-  /** Ends a read for whose answer nobody waits any more. */
+  /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
-  /** Whether the caller decodes the documents that are found: what was decoded on the way is passed on then. */
+  /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */
   readonly decodes?: boolean;
   /**
-   * Called by a write that takes several turns to begin. Nothing that the caller asks for later begins until the
-   * function that this returns was called; calls after the first one do nothing.
+   * Called by a write that takes several turns to begin. The caller's later requests wait until the returned function
+   * is called; further calls of it do nothing.
    */
   readonly hold?: (() => () => void) | undefined;
 }
@@ -38,7 +38,7 @@ export interface RequestContext {
 /** The context of a request that needs nothing special. */
 export const PLAIN: RequestContext = {};
 
-/** Who is at the other end of a connection. Clients do not log in, so all that is known is which connection it is. */
+/** The client of a connection. Clients do not log in, so only the connection identifies them. */
 export interface Principal {
   readonly type: "anonymous";
   /** The connection as the server's log names it. */
@@ -51,13 +51,12 @@ export interface ReadConsistency extends ReadOptions {
 }
 
 /**
- * Whatever answers requests.
+ * Executes requests.
  *
- * 1. A write is durable once its promise fulfils. What rejects, or is thrown, is a `KvsError` whose outcome is true,
- *    or a bug.
+ * 1. A write is durable once its promise fulfils. Every failure is a `KvsError` with an accurate outcome, or a bug.
  * 2. A write started earlier in the same turn, or in an earlier one, takes effect before a later one.
- * 3. The bytes of an answer that is there at once are views, valid until the executor is used again; those of a
- *    promised one are the caller's.
+ * 3. The bytes of a synchronous answer are views, valid until the executor is used again. The caller owns the bytes of
+ *    an asynchronous answer.
  */
 export interface Executor {
   execute<R extends DataRequest>(
@@ -81,7 +80,7 @@ export interface TransactionExecutor extends Executor {
   readonly isAwaited: boolean;
 }
 
-/** A long answer, some at a time, as of one moment. */
+/** A long answer, read in batches from one snapshot. */
 export interface Batches<T> {
   /**
    * The next items: at most `itemsMax`, maybe none yet, and none after the one whose bytes reach `bytesMax`. Not called again before
@@ -89,11 +88,11 @@ export interface Batches<T> {
    */
   next(itemsMax: number, bytesMax: number): Promise<Batch<T>>;
   /**
-   * Gives up what it holds, within a turn or two: then the promise settles. At any moment, also while a step is under
-   * way, and more than once.
+   * Releases its resources, and settles within a turn or two. May be called at any time, even during a step, and more
+   * than once.
    */
   close(): Promise<void>;
-  /** Whether the same may be asked for again if the node that answers goes away. Default: false. */
+  /** Whether the request may be restarted if its node goes away. Default: false. */
   readonly isRepeatable?: boolean;
 }
 
@@ -103,7 +102,7 @@ export interface Batch<T> {
   readonly isEnd: boolean;
 }
 
-/** A long answer that may still be on its way, used as if it were there. */
+/** Wraps a promise of batches, so that callers can use them before it resolves. */
 export class OpenBatches<T> implements Batches<T> {
   #batches: Batches<T> | undefined;
   readonly #opening: Promise<Batches<T>> | undefined;
@@ -120,7 +119,7 @@ export class OpenBatches<T> implements Batches<T> {
         this.#batches = opened;
         if (this.#isClosed) void opened.close();
       },
-      () => undefined, // whoever asks for a step is told
+      () => undefined, // `next` reports the failure
     );
   }
 

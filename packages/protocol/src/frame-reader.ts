@@ -9,12 +9,12 @@ import { protocolError } from "./protocol-error.ts";
  *
  * 1. A read of a field that is missing, or of another type, throws `PROTOCOL_BAD_REQUEST`; the other
  *    messages can still be read.
- * 2. Fields that nobody reads are skipped: they belong to later versions.
+ * 2. Unread fields are skipped: they belong to later versions.
  * 3. Bytes are views of the frame.
  */
 export class FrameReader {
   readonly #bytes: Uint8Array;
-  /** Of `#bytes`. A view that is constructed from these takes 0.6 of the time of `subarray`. */
+  /** The buffer and offset of `#bytes`. A view that is constructed from these takes 0.6 of the time of `subarray`. */
   readonly #buffer: ArrayBufferLike;
   readonly #byteOffset: number;
   readonly #count: number;
@@ -120,7 +120,7 @@ export class FrameReader {
     if (!isShort && (token < 0xd9 || token > 0xdb)) throw this.#mismatch("a text");
     const from = isShort ? at + 1 : at + 1 + (1 << (token - 0xd9));
     const to = afterValue(this.#bytes, at, 0);
-    this.#position = to; // first: a text that is none is a field that was read
+    this.#position = to; // advance first, so that invalid UTF-8 still consumes the field
     return decodeUtf8(this.#bytes, from, to);
   }
 

@@ -69,7 +69,7 @@ function afterContainer(bytes: Uint8Array, from: number, depth: number): number 
   const isMap = (token & 0xf0) === 0x80 || token >= 0xde;
   let left = countAt(bytes, from) * (isMap ? 2 : 1);
   let at = afterHeader(bytes, from);
-  // A false count ends the loop soon: each round needs a byte that is there.
+  // A wrong count ends the loop soon, since each iteration consumes at least one byte.
   while (left-- > 0) at = afterValue(bytes, at, depth + 1);
   return at;
 }

@@ -23,10 +23,10 @@ import { ResponseStatus } from "./wire-code.ts";
  *        1     2  count        of messages, big-endian
  *        3        messages     [id, code, …]
  *
- * Ids, and the milliseconds of a request, have a fixed width, so that a message can be sent again
- * with others: bytes 2–5 and 8–11 of a request. Format: docs/formats/wire.md.
+ * The id and the timeout of a request (bytes 2–5 and 8–11) have a fixed width, so that they can be overwritten when it
+ * is resent. Format: docs/formats/wire.md.
  *
- * Made to be used again: after `take` it is empty and keeps its storage.
+ * The writer is reusable: after `take` it is empty and keeps its storage.
  */
 export class FrameWriter {
   readonly #writer: ByteWriter = new ByteWriter({ initialBytes: 1024, maxBytes: FRAME_BYTES_MAX });
@@ -86,7 +86,7 @@ export class FrameWriter {
     bytes[at + 6] = status;
   }
 
-  /** Adds a request of another frame, under its id, with the time that is left to it now. */
+  /** Copies a request from another frame, keeping its id and updating its timeout. */
   copyRequest(frame: Uint8Array, from: number, to: number, remainingMs: number): void {
     const at = this.#begin(to - from);
     this.#writer.buffer.set(frame.subarray(from, to), at);
@@ -108,7 +108,7 @@ export class FrameWriter {
     this.uint(code);
   }
 
-  /** Says of the ONCE that was copied last whether another copy may arrive, and which session it is of. */
+  /** Sets the repeat flag, and optionally the session, of the ONCE that was just copied. */
   renumber(isRepeated: boolean, session: number | undefined): void {
     const at = this.#messageFrom + REQUEST_HEAD_BYTES;
     const { buffer } = this.#writer;
@@ -125,13 +125,13 @@ export class FrameWriter {
     assert(this.#count <= FRAME_MESSAGES_MAX, "a frame has a bounded number of messages");
   }
 
-  /** Takes back the message that was begun and is not ended; does nothing if there is none. */
+  /** Discards the unfinished message, if any. */
   abort(): void {
     if (this.#isOpen) this.#writer.truncate(this.#messageFrom);
     this.#isOpen = false;
   }
 
-  /** The frame, in bytes of its own; the writer is empty afterwards. */
+  /** Returns the frame, which the caller then owns, and empties the writer. */
   take(): Uint8Array {
     assert(this.#count > 0 && !this.#isOpen, "a frame has at least one message, all complete");
     const bytes = this.#writer.buffer;
@@ -228,7 +228,7 @@ export class FrameWriter {
     writeUint32(writer.buffer, at + 1, writer.position - at - 5);
   }
 
-  /** A message of administration, as bytes. */
+  /** An administrative message, as bytes. */
   message(message: object): void {
     const bytes = packMessage(message);
     const at = this.#writer.claim(5 + bytes.length);
@@ -244,7 +244,7 @@ export class FrameWriter {
     writeUint32(this.#writer.buffer, at + 1, count);
   }
 
-  /** Claims the head and room for `length` bytes; returns where these begin. */
+  /** Claims the head and space for `length` bytes; returns where these begin. */
   #bytesHead(length: number): number {
     const writer = this.#writer;
     const headBytes = length < 0x100 ? 2 : 5;

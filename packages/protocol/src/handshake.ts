@@ -5,36 +5,36 @@ import { MessageSchema } from "./message.ts";
 import { checkDatabaseName } from "./names.ts";
 import { protocolError } from "./protocol-error.ts";
 
-/** What a client says first: the document in its HELLO. Members that are unknown are ignored. */
+/** The document of a HELLO, a client's first message. Members that are unknown are ignored. */
 export interface Hello {
   /** Versions of the protocol that the client speaks. */
   readonly versions: readonly number[];
   readonly database: string;
   /** Name and version of the client's software, for logs. */
   readonly client: string;
-  /** Whether it wants to be told how new the data are that it was answered with. Default: false. */
+  /** Whether the client wants notes of the data's version with its answers. Default: false. */
   readonly takesNotes?: boolean;
   /** Ids of this client's earlier connections to the server that are dead, 16 at most. Default: none. */
   readonly replaces?: readonly string[];
-  /** Ids of others that may be: the answer says which the server itself reads no further. Default: none. */
+  /** Ids of connections that may be dead. The answer lists those that the server has paused. Default: none. */
   readonly suspects?: readonly string[];
 }
 
-/** What a server answers: the document in its response to HELLO. */
+/** The document of the server's response to HELLO. */
 export interface Welcome {
   /** The version that both will speak. */
   readonly version: number;
   /** Name of the node. */
   readonly nodeId: string;
-  /** Whether the database knows sessions, so that writes may be sent again. Default: false. */
+  /** Whether the database supports sessions, so that writes may be sent again. Default: false. */
   readonly hasSessions?: boolean;
-  /** What the server calls the connection: who knows it may end it, in a later HELLO. */
+  /** The server's id for this connection. Any client that knows it can end the connection in a later HELLO. */
   readonly connectionId?: string;
-  /** Of the `suspects`, those that are alive: what came over them waits until there is room for it. */
+  /** The `suspects` that are alive: their requests wait until the server has capacity. */
   readonly held?: readonly string[];
 }
 
-/** The document of a HELLO. `credentials` has its place, and is null until there is a login. */
+/** The document of a HELLO. `credentials` is reserved, and is null until there is a login. */
 export function helloDocument(hello: Hello): DocumentObject {
   const { versions, database, client, takesNotes = false, replaces = [], suspects = [] } = hello;
   return {
@@ -62,16 +62,16 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
 
 /** Characters of a client's name that are kept. */
 const CLIENT_NAME_MAX = 128;
-/** Ids of connections that a handshake may name of each sort. */
+/** The most connection ids in each list of a handshake. */
 const IDS_MAX = 16;
 const HANDSHAKE = { maxBytes: HELLO_BYTES_MAX, code: "PROTOCOL_HANDSHAKE" } as const;
 
-/** What a later version may say there instead counts as left out. */
+/** Treats an unexpected value as absent, since a later version may send one. */
 function ifKnown<T>(schema: z.ZodMiniType<T>): z.ZodMiniOptional<z.ZodMiniType<T | undefined>> {
   return z.optional(z.catch(z.optional(schema), undefined));
 }
 
-/** Ids of connections; likewise. */
+/** A list of connection ids. Unexpected values are ignored here too. */
 const ids = z.optional(
   z.pipe(
     z.unknown(),
@@ -108,7 +108,7 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
 /**
  * Reads the document of a HELLO.
  *
- * @throws {KvsError} `PROTOCOL_HANDSHAKE` if it is none; `BAD_DATABASE_NAME`; `CODEC_…`.
+ * @throws {KvsError} `PROTOCOL_HANDSHAKE` if it is malformed; `BAD_DATABASE_NAME`; `CODEC_…`.
  */
 export function readHello(bytes: Uint8Array): Hello {
   const hello = HELLO.read(bytes);
@@ -119,8 +119,8 @@ export function readHello(bytes: Uint8Array): Hello {
 /**
  * Reads the document of the answer to a HELLO.
  *
- * @throws {KvsError} `PROTOCOL_HANDSHAKE` if it is none; `PROTOCOL_VERSION` if the server chose a
- *   version that this side does not speak; `CODEC_…`.
+ * @throws {KvsError} `PROTOCOL_HANDSHAKE` if it is malformed; `PROTOCOL_VERSION` if the server chose a version that
+ *   this side does not speak; `CODEC_…`.
  */
 export function readWelcome(bytes: Uint8Array): Welcome {
   const welcome = WELCOME.read(bytes);

@@ -12,17 +12,16 @@ import type { Isolation, Transaction, TransactionOptions } from "./transaction.t
  *    before a write. Keys of reads are any bytes of 1 to `KEY_MAX_BYTES`; no such key: absent.
  * 2. Bytes given to a call may be views of a larger frame. They stay unchanged until the promise of
  *    the call settles; copy what has to live longer.
- * 3. A write is durable once its promise fulfils. What rejects is a `KvsError` whose outcome is
- *    true, or a bug.
+ * 3. A write is durable once its promise fulfils. Every failure is a `KvsError` with an accurate outcome, or a bug.
  * 4. A write started earlier in the same turn, or in an earlier one, takes effect before a later one.
  */
 export interface HostedDatabase extends Database, RawAccess {
-  /** What it can do besides if it is replicated. */
+  /** Present if the database is replicated. */
   readonly replica?: HostedReplica;
   begin(options?: Isolation | TransactionOptions): Promise<HostedTransaction>;
 }
 
-/** What a replicated database can do besides. */
+/** The additional methods of a replicated database. */
 export interface HostedReplica {
   /** The version of the newest data that reads see on this node. */
   readonly version: number;
@@ -33,13 +32,13 @@ export interface HostedReplica {
    */
   openSession(): Promise<number>;
   /**
-   * What became of a write. One that has not been executed by now never will be.
+   * The outcome of a write. A write that has not been executed by now never will be.
    *
    * @returns The version of what it wrote, 0 if it had no effect.
    * @throws {KvsError} `SESSION_EXPIRED` (outcome unknown); as a write.
    */
   outcomeOf(write: NumberedWrite): Promise<number>;
-  /** The same database, whose reads may be behind. */
+  /** The same database, whose reads may be stale. */
   relaxed(freshness: Freshness): RawReads;
 }
 
@@ -47,18 +46,17 @@ export interface HostedReplica {
 export interface HostedTransaction extends Transaction, RawAccess {
   /** Whether it was neither committed nor rolled back, by its caller or for a reason of its own. */
   readonly isOpen: boolean;
-  /** Whether others wait for its locks. Missing where nobody can tell. */
+  /** Whether others wait for its locks. Absent if unknown. */
   readonly isAwaited?: boolean;
-  /** As `getRaw`, and nobody else writes the key before the transaction ends. */
+  /** As `getRaw`, and no other transaction writes the key before the transaction ends. */
   getForUpdateRaw(key: Uint8Array): Promise<RawEntry | undefined>;
-  /** @param write Its number, if it may be asked for again. */
+  /** @param write Its number, if it may be retried. */
   commit(write?: NumberedWrite): Promise<{ readonly version: number }>;
 }
 
 /**
- * Keys and values as bytes, and documents: of a database, or within a transaction. Of a replicated
- * database a write with a number is executed once, however often it is asked for; others do not look
- * at numbers.
+ * Keys and values as bytes, and documents: of a database, or within a transaction. A replicated database executes a
+ * numbered write once, however often it is retried. Other databases ignore the numbers.
  */
 export interface RawAccess {
   /**
@@ -85,7 +83,7 @@ export interface RawAccess {
    *
    * @param ordered Called at most once: writes that start after it take effect after this one, by
    *   rule 4; before that they may overtake it.
-   * @throws {KvsError} as `insertMany`; `CODEC_…` for what is no document.
+   * @throws {KvsError} as `insertMany`; `CODEC_…` for an invalid document.
    */
   insertRaw(
     collection: string,
@@ -97,7 +95,7 @@ export interface RawAccess {
   scanRaw(range: RawRange): RawCursor;
 }
 
-/** What only reads. */
+/** The methods that reads use. */
 export type RawReads = Pick<RawAccess, "documents" | "getRaw" | "scanRaw">;
 
 export interface RawEntry {
@@ -145,14 +143,14 @@ export interface RawScanEntry {
   readonly version: number;
 }
 
-/** A walk over entries, a bounded number at a time. */
+/** A cursor that returns entries in bounded batches. */
 export interface RawCursor {
   /**
    * The next entries: at most `entriesMax`, and none after the one whose bytes reach `bytesMax`.
    * Not called again before the promise settled, nor after `isEnd` or an error.
    */
   next(entriesMax: number, bytesMax: number): Promise<RawBatch>;
-  /** Gives up what the walk holds. Called once, at any moment, also while a step is under way. */
+  /** Releases the cursor's resources. Called once, at any time, even during a step. */
   close(): void;
 }
 
@@ -171,6 +169,6 @@ export interface DatabaseProvider {
    * @throws {KvsError} with outcome `none`; the client that asked gets it.
    */
   open(name: string): Promise<HostedDatabase>;
-  /** What the transactions of all its databases do, if it knows. */
+  /** Statistics of the transactions of all its databases, if available. */
   transactionFigures?(): TransactionFigures;
 }

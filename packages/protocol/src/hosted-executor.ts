@@ -65,13 +65,13 @@ function transactionExecutor(hosted: HostedTransaction): TransactionExecutor {
   };
 }
 
-/** The executor of a database or transaction of ours. */
+/** The executor behind an `ExecutorDatabase` or `ExecutorTransaction`; `undefined` for a program's own class. */
 function ownExecutor<E extends Executor>(hosted: object, prototype: RawView<E>): E | undefined {
   const isOwn = Object.prototype.isPrototypeOf.call(prototype, hosted);
   return isOwn ? (hosted as RawView<E>).executor : undefined;
 }
 
-/** Which calls answer a request. */
+/** The methods that answer each request. */
 type Calls = Partial<Readonly<Record<RequestType, readonly string[]>>>;
 
 const CONTENT_CALLS: Calls = {
@@ -108,7 +108,7 @@ const TRANSACTION_CALLS: Calls = {
   rollback: ["rollback"],
 };
 
-/** The requests whose calls are not ours. */
+/** The requests whose methods the program has supplied. */
 function replacedIn(hosted: object, prototype: object, calls: Calls): ReadonlySet<RequestType> {
   const types = Object.keys(calls) as RequestType[];
   const isReplaced = (name: string): boolean =>
@@ -147,7 +147,7 @@ type KeyType = "get" | "put" | "delete" | "batch" | "scan";
 
 type Content = RawAccess & Pick<HostedDatabase, "replica">;
 
-/** Where a read goes: to data that may be behind, if it allows that and there are any. */
+/** Routes a read to the replica's stale view, if the read allows that and there is a replica. */
 function readsOf(hosted: Content, { consistency }: RequestContext): RawReads {
   const freshness = freshnessOf(consistency);
   return (freshness && hosted.replica?.relaxed(freshness)) ?? hosted;
@@ -165,7 +165,7 @@ function keysOf(hosted: Content): RequestMethods<KeyType> {
       const raw = operations.map((operation) => {
         const key = keyBytes(operation.key);
         if (operation.type === "delete") return { type: "delete" as const, key };
-        decodeKey(key); // what is to be stored must be a key
+        decodeKey(key); // only valid keys may be stored
         const value = checkedBytes(operation.value);
         return { type: "put" as const, key, value, ttlMs: operation.ttlMs };
       });
@@ -333,7 +333,7 @@ function foundOf(document: object | undefined): FoundDocument | undefined {
   return document && { data: encodeDocument(document as DocumentObject, FOUND_LIMITS) };
 }
 
-/** @throws {KvsError} `CODEC_…` for what is no document. */
+/** @throws {KvsError} `CODEC_…` for an invalid document. */
 function checkedBytes(value: unknown): Uint8Array {
   if (!(value instanceof Encoded)) return encodeDocument(value as DocumentValue);
   checkDocument(value.bytes);

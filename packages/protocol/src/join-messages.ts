@@ -5,22 +5,22 @@ import { MEMBERS_BYTES_MAX } from "./limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";
 import { protocolError } from "./protocol-error.ts";
 
-/** What nodes of one cluster have to agree on: their log, and what its commands mean. */
+/** The version of the log and its commands, on which all nodes of a cluster must agree. */
 export const CLUSTER_VERSION = 1;
 
-/** Who asks is a stranger: two addresses and two names. */
+/** Small, because the sender is not trusted yet and needs only a few short texts. */
 const JOIN_REQUEST_BYTES_MAX: number = 16 << 10;
 const NODE_NAME = /^[A-Za-z0-9_.:[\]-]{1,64}$/;
 
-/** What a new node tells the cluster that is to take it in. */
+/** A new node's request to join a cluster. */
 export interface JoinRequest {
-  /** One of `addNode`: it works once. */
+  /** A single-use token from `addNode`. */
   readonly token: string;
-  /** What it wants to be called; the token may say otherwise. */
+  /** The requested name. A name in the token takes precedence. */
   readonly name: string;
   /** Host and port at which clients and the other nodes reach it. */
   readonly address: string;
-  /** Drawn by the node, and kept: with it the same node may ask again, and gets the same answer. */
+  /** A random text that the node generates and keeps. A retry with the same text gets the same answer. */
   readonly attempt: string;
   /** `CLUSTER_VERSION` of its program. */
   readonly version: number;
@@ -37,20 +37,20 @@ export interface NodeRecord {
   readonly address: string;
 }
 
-/** Who a new node is from now on, and whom it will meet. */
+/** The identity of a new node, and the members of its cluster. */
 export interface Invitation {
   readonly clusterId: number;
   readonly nodeId: number;
   readonly nodeName: string;
-  /** Whether it is to vote, and to hold no data. */
+  /** Whether the node votes without holding data. */
   readonly isWitness: boolean;
   /** All members, the new one among them. */
   readonly members: readonly NodeRecord[];
-  /** Of the cluster's data: older programs must not open the new node's either. Absent: the first. */
+  /** The format of the cluster's data, which keeps older programs from opening the new node's. Absent: the first. */
   readonly format?: number;
 }
 
-/** What a node needs to join, to be handed to it by a person. */
+/** The token that an operator gives to a new node. */
 export interface JoinToken {
   readonly token: string;
   /** Milliseconds since 1970. */

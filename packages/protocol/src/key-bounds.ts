@@ -8,8 +8,7 @@ export interface KeyBounds {
 }
 
 /**
- * The bounds that all of `gt`, `gte`, `lt`, `lte` and `prefix` together mean. They may be empty:
- * `from` at or after `to`.
+ * The intersection of `gt`, `gte`, `lt`, `lte` and `prefix`. It is empty if `from` is at or after `to`.
  *
  * @throws {KvsError} as `encodeKey`.
  */
@@ -26,7 +25,7 @@ function prefixBounds(prefix: Key | undefined): KeyBounds {
   return prefix === undefined ? { from: undefined, to: undefined } : keyPrefixRange(prefix);
 }
 
-/** The least bytes after the key: no encoded key begins another, so nothing lies between. */
+/** The smallest byte string after the key. No encoded key is a prefix of another, so none lies between. */
 function successor(key: Key): Uint8Array {
   const encoded = encodeKey(key);
   const next = new Uint8Array(encoded.length + 1);

@@ -59,8 +59,8 @@ export interface PutOptions extends VersionCondition {
   /**
    * Milliseconds until the value expires, 1 to 2^40. Default: never.
    *
-   * They count from this call. A read gets nothing that had expired when it began. A scan, and a
-   * transaction at `serializable` or `snapshot`, go by the moment of their first read.
+   * The time counts from this call. A read never returns a value that had expired when it began. A scan, and a
+   * transaction at `serializable` or `snapshot`, use the time of their first read.
    */
   readonly ttlMs?: number;
 }
@@ -82,7 +82,7 @@ export type KeyOperation =
   | { readonly type: "put"; readonly key: Key; readonly value: unknown; readonly ttlMs?: number }
   | { readonly type: "delete"; readonly key: Key };
 
-/** Keys and values of whatever answers requests. */
+/** Implements `KeyValue` over an executor. */
 export class ExecutorKeyValue implements KeyValue {
   readonly #executor: Executor;
 

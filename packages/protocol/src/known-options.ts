@@ -10,12 +10,12 @@ import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from
 import { protocolError } from "./protocol-error.ts";
 import type { ReadOptions } from "./read-options.ts";
 
-/** Every member of some options, once each: the compiler tells of one that is missing. */
+/** Lists every option of a type, so that the compiler reports a missing one. */
 export type OptionNames<T extends object> = { readonly [Name in keyof T]-?: true };
 
 /**
- * What a call may be told besides its arguments. Whoever misspells an option would otherwise get what
- * is done without it: every document, a value that never expires, a write without its condition.
+ * Rejects unknown options. A misspelt option would otherwise be ignored: a find would return every document, a value
+ * would never expire, a write would lose its condition.
  */
 export class KnownOptions<T extends object> {
   readonly #call: string;
@@ -23,8 +23,8 @@ export class KnownOptions<T extends object> {
   readonly #advice: (name: string) => string | undefined;
 
   /**
-   * @param call Who takes the options, for messages.
-   * @param advice What to do about a name that is none, where the nearest name does not say it.
+   * @param call The name of the method, for messages.
+   * @param advice Advice for an unknown name, where suggesting the closest name is not enough.
    */
   constructor(
     call: string,
@@ -41,9 +41,9 @@ export class KnownOptions<T extends object> {
   }
 
   /**
-   * The options themselves, or none if there are none.
+   * Returns the checked options, or an empty object for `undefined`.
    *
-   * @throws {KvsError} `BAD_OPTION` for what is no object, and for a member that is unknown, unless it is
+   * @throws {KvsError} `BAD_OPTION` for a value that is not an object, and for a member that is unknown, unless it is
    *   `undefined`: that counts as not given.
    *
    * Cost: a look-up for each member; nothing is allocated.
@@ -58,7 +58,7 @@ export class KnownOptions<T extends object> {
   }
 
   #refuse(options: T, name: string): void {
-    // What somebody added to the prototype of all objects is no option.
+    // Inherited members, such as additions to `Object.prototype`, are not options.
     if (!Object.hasOwn(options, name) || options[name as keyof T] === undefined) return;
     if (Array.isArray(options)) throw this.#noObject(options);
     const nearest = name.startsWith("$") ? undefined : closestName(name, [...this.#names]);
@@ -135,7 +135,7 @@ const DELETE_OPERATION: KnownOptions<KeyOperation & { type: "delete" }> = new Kn
 );
 
 /**
- * Checks the shape of one operation of a batch; its key and value are for the encoders.
+ * Checks the shape of one operation of a batch; the encoders check its key and value.
  *
  * @throws {KvsError} `BAD_OPTION`.
  */
@@ -144,7 +144,7 @@ export function checkOperation(operation: KeyOperation): void {
     const message = `an operation of a batch is {type: "put", key, value} or {type: "delete", key}, not ${describeGiven(operation)}`;
     throw protocolError("BAD_OPTION", message);
   }
-  // One without a type has always been a put.
+  // An operation without a type is a put, as in the first release.
   const type = (operation as Partial<KeyOperation>).type ?? "put";
   if (type === "put") PUT_OPERATION.read(operation as KeyOperation & { type: "put" });
   else if (type === "delete") DELETE_OPERATION.read(operation as KeyOperation & { type: "delete" });

@@ -17,7 +17,7 @@ export const FRAME_MESSAGES_MAX = 4096;
 export const FRAME_TARGET_BYTES: number = 256 << 10;
 /** Nesting within a frame, documents excluded: the grammar needs 4, the rest is for later fields. */
 export const WIRE_DEPTH_MAX = 16;
-/** The longest first frame: who has not said who it is gets no memory. */
+/** The longest first frame. A client gets little memory before its handshake. */
 export const HELLO_BYTES_MAX: number = 16 << 10;
 /** The longest message with all members of a cluster: a hundred of them take a fifth of it. */
 export const MEMBERS_BYTES_MAX: number = 256 << 10;
@@ -37,8 +37,8 @@ export const QUERY_BYTES_MAX: number = 16 << 20;
 /** Values of a query on the wire: the 100,000 of a filter, and the lists and objects of 10,000 conditions. */
 export const QUERY_VALUES_MAX = 250_000;
 /**
- * Lists and objects within each other in a query: each of the 100 levels of a filter may take two, and a
- * document to compare with 100 more.
+ * The nesting depth of a query: each of the 100 levels of a filter may take two, and a document to compare with 100
+ * more.
  */
 export const QUERY_DEPTH_MAX = 310;
 
@@ -46,31 +46,31 @@ export const QUERY_DEPTH_MAX = 310;
 export const CURSOR_BATCH_MAX = 10_000;
 /** Items a client asks for at once unless told otherwise. */
 export const CURSOR_BATCH_DEFAULT = 500;
-/** A step ends with the item that reaches this: what a slow reader can make the server hold. */
+/** A step ends with the item that reaches this: it bounds the memory that a slow reader holds on the server. */
 export const CURSOR_BATCH_BYTES: number = 1 << 20;
 /** Open cursors of one connection: each pins old versions. */
 export const CURSORS_MAX = 100;
-/** A cursor that nobody stepped for so long is closed. */
+/** The server closes a cursor that is idle for this long. */
 export const CURSOR_IDLE_MS = 60_000;
 
 /** Open transactions of one connection: each holds locks, and its writes in memory. */
 export const TRANSACTIONS_MAX = 1000;
-/** A transaction that nobody used for so long is rolled back, unless told otherwise. */
+/** The default idle time after which a transaction is rolled back. */
 export const TRANSACTION_TIMEOUT_MS = 60_000;
-/** The longest that may be asked for. */
+/** The longest idle timeout that a transaction may request. */
 export const TRANSACTION_TIMEOUT_MS_MAX = 3_600_000;
 
-/** How long a request may take unless told otherwise. */
+/** The default timeout of a request. */
 export const REQUEST_TIMEOUT_MS = 10_000;
-/** The longest deadline that a request carries: 24 days, what a timer can wait. */
+/** The longest deadline that a request carries: 24 days, the limit of a timer. */
 export const REQUEST_TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
-/** A new connection that has not said who it is for so long is closed. */
+/** The server closes a connection that sends no HELLO for this long. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
-/** A client that has heard nothing for so long asks whether the server is there. */
+/** A client pings a server that has been silent for this long. */
 export const HEARTBEAT_MS = 5000;
-/** A client that then hears nothing for so long again gives the connection up. */
+/** A client closes the connection if its ping is unanswered for this long. */
 export const HEARTBEAT_TIMEOUT_MS = 5000;
-/** A server that hears nothing from a client for so long, not even a heartbeat, hangs up. */
+/** The server closes a connection that sends nothing, not even a heartbeat, for this long. */
 export const IDLE_TIMEOUT_MS = 60_000;
 /** Texts of an error on the wire are cut to this many characters. */
 export const ERROR_TEXT_MAX = 4096;

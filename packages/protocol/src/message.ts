@@ -5,10 +5,10 @@ import * as z from "zod/mini";
 import { type ProtocolErrorCode, protocolError } from "./protocol-error.ts";
 
 /**
- * Messages of administration: a connection has two of them, and a cluster a few a second. They are read and
- * written by libraries, msgpackr and zod. What is hot (keys, values, documents, queries) has `@kvs/codec`.
+ * Administrative messages are rare: two per connection, and a few a second in a cluster. msgpackr encodes them and zod
+ * checks them. Hot data (keys, values, documents, queries) use `@kvs/codec`.
  *
- * Programs of the first release read them with `@kvs/codec`, so they are the same bytes as from there:
+ * Programs of the first release read them with `@kvs/codec`, so the bytes must match that codec's:
  *
  * - without `useRecords: false`, objects are records of msgpackr's own, and 64 to 127 take two bytes;
  * - without `variableMapSize`, each object takes two bytes more;
@@ -28,8 +28,8 @@ export function packMessage(message: object): Uint8Array {
 }
 
 /**
- * For each member of `T` its schema: none may be missing, and none be too many. `T` itself is written down, not
- * inferred: applications see it, and have no zod. So nothing of this file is exported from the package, either.
+ * A schema for exactly the members of `T`. `T` is declared, not inferred, because applications see it and do not have
+ * zod. For the same reason the package exports nothing from this file.
  */
 export type MembersOf<T> = {
   readonly [Name in keyof T]-?: undefined extends T[Name]
@@ -46,13 +46,13 @@ export function objectSchema<T>(members: MembersOf<T>): z.ZodMiniType<T> {
 export const countSchema: z.ZodMiniType<number> = z.int().check(z.nonnegative());
 
 export interface MessageLimits {
-  /** Of the encoded message. */
+  /** The longest encoded message. */
   readonly maxBytes: number;
   /** Default: `PROTOCOL_MALFORMED`. */
   readonly code?: ProtocolErrorCode;
 }
 
-/** Objects and lists within each other: the deepest message has 3. The rest is for members of later versions. */
+/** The nesting limit; the deepest message has 3. The rest is for members of later versions. */
 const DEPTH_MAX = 16;
 
 /** What a message holds, how it is checked, and how long it may be. */
@@ -69,8 +69,8 @@ export class MessageSchema<T> {
   }
 
   /**
-   * Reads a message that the other side sent. msgpackr trusts its input: it recurses as deep as that says, and
-   * takes extensions of its own. So nothing reaches it that `checkDocument` has not seen.
+   * Reads a message that the other side sent. msgpackr trusts its input: it recurses without limit and accepts its own
+   * extensions. So `checkDocument` validates the bytes first.
    *
    * @throws {KvsError} as `check`; `CODEC_…`.
    */
@@ -79,7 +79,7 @@ export class MessageSchema<T> {
     return this.check(PACKR.unpack(bytes));
   }
 
-  /** The message that a value is, without what is unknown. @throws {KvsError} of the code of this message, with the member that is wrong. */
+  /** Validates a value and drops unknown members. @throws {KvsError} with this message's code, naming the wrong member. */
   check(value: unknown): T {
     const result = this.#schema.safeParse(value, { error: describeIssue });
     if (result.success) return result.data;
@@ -100,7 +100,7 @@ function showPath(path: readonly PropertyKey[]): string {
     .slice(1);
 }
 
-/** What is wrong with a member. Asked for each time, since an application may have set other texts for all of zod. */
+/** Describes a wrong member. It is passed to each parse, since an application may have changed zod's global messages. */
 function describeIssue(issue: z.core.$ZodRawIssue): string {
   if (issue.input === undefined) return "is missing";
   return `must be ${wantedBy(issue)}, not ${describeValue(issue.input)}`;

@@ -1,7 +1,7 @@
 import type { KvsError } from "@kvs/env";
 import { type ProtocolErrorCode, protocolError } from "./protocol-error.ts";
 
-/** A node, as others are told of it. */
+/** The node that a redirect points to. */
 export interface LeaderHint {
   readonly name: string;
   /** Host and port. */
@@ -9,9 +9,9 @@ export interface LeaderHint {
 }
 
 /**
- * `NOT_LEADER`: only the leader of a cluster takes the request; nothing happened.
+ * The error of a request that only the leader executes, on another node.
  *
- * @param leader Who leads, as far as this node knows; `undefined`: nobody, for the moment.
+ * @param leader The leader as this node knows it; `undefined` while it knows none.
  */
 export function notLeader(leader: LeaderHint | undefined): KvsError<ProtocolErrorCode> {
   if (leader === undefined) {
@@ -23,7 +23,7 @@ export function notLeader(leader: LeaderHint | undefined): KvsError<ProtocolErro
   return protocolError("NOT_LEADER", message, { details: { leader: address, leaderName: name } });
 }
 
-/** Where `NOT_LEADER` says that the leader is; `undefined` if it does not, or is another error. */
+/** The leader's address in a `NOT_LEADER`; `undefined` if it has none, or for another error. */
 export function leaderAddressOf(error: KvsError): string | undefined {
   const { leader } = error.details;
   return error.code === "NOT_LEADER" && typeof leader === "string" ? leader : undefined;

@@ -1,19 +1,19 @@
-/** A write that may be asked for more than once, and is executed once at most. */
+/** Identifies a write that may be retried, and is executed at most once. */
 export interface NumberedWrite {
-  /** What `HostedReplica.openSession` answered. */
+  /** The id that `HostedReplica.openSession` returned. */
   readonly session: number;
   /** Its place among the writes of the session, from 1 on. */
   readonly sequence: number;
-  /** Nobody asks any more for writes of the session before this one; 0: no news. */
+  /** The client will not retry writes below this number; 0 leaves the floor unchanged. */
   readonly floor: number;
   /** Whether another copy of it may have been executed, or may still arrive. */
   readonly isRepeated: boolean;
 }
 
-/** How old the data may be that a read answers with. */
+/** How stale the data of a read may be. */
 export interface Freshness {
   /** Milliseconds; `Infinity`: any age. */
   readonly maxStalenessMs: number;
-  /** They are not older than this version. */
+  /** The data are not older than this version. */
   readonly minVersion: number;
 }

@@ -10,7 +10,7 @@ const PREPARE_OPTIONS: KnownOptions<PrepareOptions> = new KnownOptions("prepare"
 /** A transaction that was prepared, and waits for its decision. */
 export interface PreparedTransaction {
   readonly globalId: string;
-  /** Who decides, as `prepare` was told. */
+  /** The coordinator that was passed to `prepare`. */
   readonly coordinator: string;
   /** Milliseconds since 1970. */
   readonly preparedAtMs: number;
@@ -19,12 +19,12 @@ export interface PreparedTransaction {
 }
 
 export interface PrepareOptions {
-  /** Who will decide, for people who find it in doubt; 0 to 200 bytes. Default: nobody is named. */
+  /** Names the coordinator, for operators who find the transaction in doubt; 0 to 200 bytes. Default: empty. */
   readonly coordinator?: string;
 }
 
 /**
- * Checks what a transaction is prepared under.
+ * Checks the id of a prepared transaction.
  *
  * @throws {KvsError} `BAD_OPTION`.
  */

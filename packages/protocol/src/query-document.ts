@@ -17,16 +17,15 @@ import { protocolError } from "./protocol-error.ts";
 /** Regular expressions of one query: as many as a filter has conditions. */
 const EXPRESSIONS_MAX = 10_000;
 
-/** What a query may take on the wire; the database itself has narrower limits for what it means. */
+/** The limits of an encoded query. The database applies narrower limits to its content. */
 export const QUERY_LIMITS: DocumentLimits = {
   depthMax: QUERY_DEPTH_MAX,
   maxBytes: 2 * QUERY_BYTES_MAX,
 };
 
 /**
- * The document of a query, as FIND and COUNT carry it: its members as they are, save that a document
- * holds no regular expressions. These leave null in their places, and are listed in a member of their
- * own, `expressions`, as `[path within the filter, source, flags]`.
+ * Encodes a query as FIND and COUNT carry it. Documents cannot hold regular expressions, so each is replaced by null
+ * and listed in the member `expressions`, as `[path within the filter, source, flags]`.
  *
  * @throws {KvsError} `BAD_OPTION` for an unknown member. `QUERY_BAD_OPERAND` for what is `undefined` in a
  *   filter, sort or projection: a document leaves it out, and the query would find more than was asked for.
@@ -46,11 +45,11 @@ export function queryDocument(query: FindQuery): DocumentObject {
 }
 
 /**
- * The query that a document stands for. Members that are unknown are ignored; what those that are
- * known may hold is for the database to say, apart from the expressions.
+ * The query that a document stands for. Unknown members are ignored. Only the expressions are checked here; the
+ * database checks the rest.
  *
  * @param document Freshly decoded; its filter is changed.
- * @throws {KvsError} `BAD_OPTION` if an expression is none, or has no place in the filter.
+ * @throws {KvsError} `BAD_OPTION` if an expression is invalid, or has no place in the filter.
  */
 export function readQueryDocument(document: DocumentObject): FindQuery {
   const { filter, sort, skip, limit, projection, expressions } = document;
@@ -59,7 +58,7 @@ export function readQueryDocument(document: DocumentObject): FindQuery {
   return Object.fromEntries(members.filter(([, member]) => member !== undefined)) as FindQuery;
 }
 
-/** `QUERY_BAD_OPERAND` for what is no filter: a function that decides, a list, a text. */
+/** `QUERY_BAD_OPERAND` for a filter of the wrong type, such as a function, an array or a string. */
 export function noFilter(at: string, value: unknown): KvsError {
   const what = describeValue(value);
   const advice =
@@ -67,7 +66,7 @@ export function noFilter(at: string, value: unknown): KvsError {
   return badOperand(`at ${at}: ${what} is no filter; ${advice}`);
 }
 
-/** `QUERY_BAD_OPERAND` for what no document can hold, and no document is compared with. */
+/** `QUERY_BAD_OPERAND` for a value that documents can neither hold nor be compared with. */
 export function noDocumentValue(at: string, value: unknown): KvsError {
   const what = describeValue(value);
   let advice = "write a JSON value, bytes or a date";
@@ -86,11 +85,11 @@ function badOperand(message: string): KvsError {
   return new KvsError("QUERY_BAD_OPERAND", message, { outcome: "none" });
 }
 
-/** Types of what no document holds. */
+/** Types that documents cannot hold. */
 const NO_VALUES: ReadonlySet<string> = new Set(["undefined", "function", "symbol"]);
 
 /**
- * The query that a server was sent. One with too many values is refused before anything is made of it.
+ * Decodes a received query. A query with too many values is refused before it is decoded.
  *
  * @throws {KvsError} `QUERY_TOO_LARGE`, `PROTOCOL_BAD_REQUEST`, `BAD_OPTION`, `CODEC_…`.
  */
@@ -118,20 +117,20 @@ function toQuery(document: DocumentValue): FindQuery {
   return readQueryDocument(document as DocumentObject);
 }
 
-/** `QUERY_TOO_LARGE`: a query has more values than any that a database takes. */
+/** The error of a query with more values than any database accepts. */
 function tooManyValues(): Error {
   const message = `a query has more than the ${QUERY_VALUES_MAX} values allowed; split it into several queries`;
   return new KvsError("QUERY_TOO_LARGE", message, { outcome: "none" });
 }
 
-/** Looks at every value of one member of a query before it is encoded. */
+/** Checks every value of one member of a query before it is encoded. */
 class QueryWalk {
   readonly #member: string;
   /** Where regular expressions are listed; `undefined`: they have no place in this member. */
   readonly #expressions: DocumentValue[] | undefined;
-  /** Where the value is that is looked at. */
+  /** The path of the current value. */
   readonly #path: (string | number)[] = [];
-  /** Values that may follow; shared ones count each time. */
+  /** How many more values are allowed; shared ones count each time. */
   #left = QUERY_VALUES_MAX;
 
   constructor(member: string, expressions?: DocumentValue[]) {
@@ -200,7 +199,7 @@ class QueryWalk {
   }
 }
 
-/** As the encoder takes them: also those of another realm, and without a prototype. */
+/** Accepts what the encoder does, including objects of another realm or without a prototype. */
 function isPlainObject(value: object): value is Readonly<Record<string, unknown>> {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
@@ -235,7 +234,7 @@ function place(root: DocumentObject, path: readonly DocumentValue[], expression:
   }
 }
 
-/** Nothing is matched with it here: the database translates it into one that takes linear time. */
+/** The expression never runs here: the database translates it into one that takes linear time. */
 function toExpression(source: string, flags: string): RegExp {
   try {
     return new RegExp(source, flags);

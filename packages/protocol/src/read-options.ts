@@ -3,21 +3,21 @@ import { READ_OPTIONS } from "./known-options.ts";
 import type { Freshness } from "./numbered-write.ts";
 
 /**
- * How new the data are that a read of a cluster answers with.
+ * How fresh the data of a read in a cluster are.
  *
- * - `linearizable`: it sees every write that was acknowledged before it began, whoever made it.
+ * - `linearizable`: it sees every write that was acknowledged before it began, from any client.
  * - `bounded`: it may miss what was written within the last `maxStalenessMs`.
- * - `local`: it sees what the node has that is asked. That may be any age.
+ * - `local`: it sees the data of the node that answers, however stale.
  *
  * In all of them a client sees its own writes, and never goes back to older data than it has seen.
  */
 export type Consistency = "linearizable" | "bounded" | "local";
 
-/** Where there is one copy of the data every read is `linearizable`, whatever is asked for. */
+/** Without replication every read is `linearizable`, whatever the options say. */
 export interface ReadOptions {
-  /** Default: what the client was given, else `linearizable`. */
+  /** Default: the client's option, else `linearizable`. */
   readonly consistency?: Consistency | undefined;
-  /** Of `bounded`: 1 to 2^31 - 1. Default: 5000. */
+  /** For `bounded`: 1 to 2^31 - 1. Default: 5000. */
   readonly maxStalenessMs?: number | undefined;
 }
 
@@ -25,8 +25,7 @@ const STALENESS_MS = 5000;
 const STALENESS_MS_MAX: number = 2 ** 31 - 1;
 
 /**
- * Checks what a read is told. null is as good as nothing: a read without options finds no more than
- * one with them.
+ * Checks the options of a read. null counts as absent, which is safe: omitting them cannot widen the result.
  *
  * @throws {KvsError} `BAD_OPTION`.
  */

@@ -92,7 +92,7 @@ function skipFields(reader: FrameReader, count: number): void {
   for (let at = 0; at < count; at++) reader.skip();
 }
 
-/** A reading that can be paused at each `yield`. */
+/** A decoder that can be paused at each `yield`. */
 export type ReadSteps<T> = Generator<void, T, undefined>;
 
 /** Items of a list between two pauses: about a millisecond. */
@@ -130,7 +130,7 @@ export function readValue(reader: FrameReader): Encoded {
   return new Encoded(reader.bytes());
 }
 
-/** A key. Any bytes may be looked up; only those of a key are ever found. */
+/** Reads a key without validating its encoding: an invalid key is simply never found. */
 export function readKey(reader: FrameReader): Encoded {
   const key = reader.bytes();
   if (key.length === 0) throw reader.badField("a key has no bytes");
@@ -142,7 +142,7 @@ export function readKey(reader: FrameReader): Encoded {
   );
 }
 
-/** What is to be stored must be a key: whoever scans decodes it. */
+/** Reads and validates a key that will be stored, since scans must be able to decode it. */
 export function readNewKey(reader: FrameReader): Encoded {
   const key = readKey(reader);
   decodeKey(key.bytes);

@@ -1,7 +1,7 @@
 /**
- * Everything that can be asked, as plain data, and one table that says for each request which right it needs and how
- * it travels. Whatever stands between a caller and the data (a connection, a cluster, a transaction, a check of rights)
- * reads the table, and has no code for single requests. The bytes are those of docs/formats/wire.md.
+ * All requests as plain data, and one table that says for each request which right it needs and how it travels. Every
+ * layer between a caller and the data (a connection, a cluster, a transaction, a check of rights) reads the table, and
+ * has no code for single requests. The bytes are those of docs/formats/wire.md.
  *
  * A new request changes three files: this one (type, answer, code, row), the executor of `@kvs/query` that does the
  * work, and the class with the method for users. A write also needs a row in `ANSWERS` of the server's
@@ -64,7 +64,7 @@ import { ScanFlag } from "./wire-code.ts";
 
 /**
  * A request. Keys, values and documents are what the caller gave, or `Encoded`, so that a server need not decode what
- * it passes on. Bytes may be views of a larger frame: they stay unchanged until the answer is there.
+ * it passes on. Bytes may be views of a larger frame: they stay unchanged until the request is answered.
  */
 export type DataRequest =
   | { readonly type: "get"; readonly key: Key | Encoded }
@@ -124,7 +124,7 @@ export interface InsertRequest {
   readonly type: "insert";
   readonly collection: string;
   readonly documents: readonly (object | Encoded)[];
-  /** For documents without an `_id`, in their places. Absent: whoever stores them makes some. */
+  /** Ids for the documents without an `_id`, by position. If absent, the database generates them. */
   readonly ids?: readonly (string | undefined)[];
 }
 
@@ -257,7 +257,7 @@ export interface RequestKind {
   readonly name: string;
   /** Whether it changes data: then its outcome matters, and it is repeated only if it is `none`. */
   readonly isWrite: boolean;
-  /** Whether it means something on this connection only: then it is never repeated on another. */
+  /** Whether it is valid on one connection only, and so is never retried on another. */
   readonly isBound: boolean;
 }
 
@@ -269,8 +269,9 @@ export interface RequestFormat<T extends RequestType = RequestType> {
   /** The right that it needs: to the collection if the request has a member `collection`, else to its scope. */
   readonly access: Access;
   /**
-   * Who answers it. `data`: a database or a transaction; any node, if it only reads. `database`: a database alone.
-   * `transaction`: a transaction, whose number comes before the other fields. `cluster`: the node, for all databases.
+   * The executor that answers it. `data`: a database or a transaction; any node, if it only reads. `database`: a
+   * database alone. `transaction`: a transaction, whose number comes before the other fields. `cluster`: the node, for
+   * all databases.
    */
   readonly scope: "data" | "database" | "transaction" | "cluster";
   /** How many fields `write` writes. */
@@ -281,7 +282,7 @@ export interface RequestFormat<T extends RequestType = RequestType> {
   read(this: void, reader: FrameReader): RequestOf<T>;
   /** As `read`, for a request with a list that may be long. It pauses where a server can serve other connections. */
   readInSteps?(this: void, reader: FrameReader): ReadSteps<RequestOf<T>>;
-  /** Whether it is a read that may take long: it is ended once nobody waits for its answer. */
+  /** Whether it is a read that may take long: it is canceled once its answer is no longer awaited. */
   readonly isLong?: boolean;
   readonly answer: AnswerFormats[T];
 }
@@ -368,7 +369,7 @@ export const REQUEST_FORMATS: Formats = {
       frame.uintIfAny(limit);
     },
     read(reader) {
-      // The walk outlives the frame.
+      // The cursor outlives the frame.
       const [from, to] = [reader.bytesIfAny()?.slice(), reader.bytesIfAny()?.slice()];
       const flags = reader.uint();
       const isReverse = (flags & ScanFlag.REVERSE) !== 0;
@@ -655,7 +656,7 @@ export const REQUEST_FORMATS: Formats = {
 
 const FORMATS = Object.values(REQUEST_FORMATS) as unknown as readonly RequestFormat[];
 
-/** Messages that carry a request of the table or its context, or keep up a connection and its cursors. */
+/** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
 const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(RequestCode.HELLO, "hello", "bound"),
   kind(RequestCode.PING, "ping"),

@@ -8,7 +8,7 @@ const DEADLINE_MS_DEFAULT = 30_000;
 const PAUSE_MS_FIRST = 2;
 const PAUSE_MS_MAX = 500;
 
-/** What repeating takes. */
+/** The dependencies of `runTransaction`. */
 export interface TransactionRunner {
   readonly clock: Clock;
   readonly random: Random;
@@ -18,8 +18,8 @@ export interface TransactionRunner {
 /**
  * Runs a body in transactions until one commits. See `Database.transaction`.
  *
- * Pauses are drawn evenly from a range that doubles, so that those who met do not meet again.
- * Source: Brooker, "Exponential Backoff And Jitter" (AWS, 2015), full jitter.
+ * Pauses are drawn evenly from a range that doubles, so that conflicting transactions do not collide again. Source:
+ * Brooker, "Exponential Backoff And Jitter" (AWS, 2015), full jitter.
  */
 export async function runTransaction<R>(
   runner: TransactionRunner,
@@ -56,7 +56,7 @@ async function runOnce<R>(
   try {
     result = await body(tx);
   } catch (error) {
-    await tx.rollback().catch(() => undefined); // why the body failed says more
+    await tx.rollback().catch(() => undefined); // the body's error is more useful
     throw error;
   }
   try {
@@ -67,7 +67,7 @@ async function runOnce<R>(
   return result;
 }
 
-/** The body has prepared it: somebody else decides, and here is nothing to commit. */
+/** Whether the body prepared the transaction. Its coordinator then decides, so there is nothing to commit. */
 function isPrepared(error: unknown): boolean {
   return isKvsError(error, "TXN_ENDED") && error.details["preparedAs"] !== undefined;
 }

@@ -22,7 +22,7 @@ const RETRY_OPTIONS: KnownOptions<RetryOptions> = new KnownOptions("transaction"
 });
 
 /**
- * Checks what a transaction is begun with.
+ * Checks the options of `begin`.
  *
  * @returns The options that were given, and no others.
  * @throws {KvsError} `BAD_OPTION`.
@@ -45,7 +45,7 @@ export function checkTransactionOptions(
   };
 }
 
-/** How a body is repeated, and what each of its transactions is begun with. */
+/** The limits of retries, and the options of each attempt. */
 export interface CheckedRetries {
   readonly deadlineMs?: number | undefined;
   readonly attempts?: number | undefined;
@@ -69,8 +69,7 @@ export function transactionOptionsDocument(
 }
 
 /**
- * The counterpart of `transactionOptionsDocument`. Members that are unknown are a later client's, and
- * ignored.
+ * The counterpart of `transactionOptionsDocument`. Unknown members come from a newer client, and are ignored.
  *
  * @throws {KvsError} `BAD_OPTION`.
  */

@@ -23,7 +23,7 @@ import type { ReadOptions } from "./read-options.ts";
  *
  * - `read-committed`: each call sees what was committed before it. Writes of one key wait for each
  *   other; two calls may see different things.
- * - `snapshot`: all of it sees one moment. A key that another wrote since cannot be written.
+ * - `snapshot`: all reads see one snapshot. A key that another wrote since cannot be written.
  * - `serializable`: as if all had run one after the other, in an order that agrees with real time.
  */
 export type Isolation = "read-committed" | "snapshot" | "serializable";
@@ -33,17 +33,17 @@ export interface TransactionOptions {
   readonly isolation?: Isolation;
   /** Whether a write locks its key at once, or at commit. Default: `pessimistic`. */
   readonly mode?: "pessimistic" | "optimistic";
-  /** It only reads: it never waits, and never fails for what others do. Default: false. */
+  /** A read-only transaction never waits, and never fails because of other transactions. Default: false. */
   readonly readOnly?: boolean;
-  /** After so long without a call it is rolled back, 1 to 3,600,000. Default: 60,000. */
+  /** The idle time in milliseconds after which it is rolled back, 1 to 3,600,000. Default: 60,000. */
   readonly timeoutMs?: number;
 }
 
-/** How a body is repeated that met others. */
+/** How `transaction` retries after a conflict. */
 export interface RetryOptions extends TransactionOptions {
-  /** Begins no other try after so long. Default: 30,000. */
+  /** No new attempt begins after this many milliseconds. Default: 30,000. */
   readonly deadlineMs?: number;
-  /** Tries in all. Default: as many as the deadline allows. */
+  /** The most attempts. Default: as many as the deadline allows. */
   readonly attempts?: number;
 }
 
@@ -54,19 +54,18 @@ export interface Savepoint {
 }
 
 /**
- * Reads and writes that take effect at one moment, or not at all: the same calls as `kv` and
- * collections have, within the transaction. A write shows to the transaction's own reads at once, to
- * others when `commit` has answered.
+ * Reads and writes that take effect at one moment, or not at all: the same calls as `kv` and collections have, within
+ * the transaction. A write is visible to the transaction's own reads at once, and to others after `commit`.
  *
- * A call that meets others throws a retryable error, `TXN_CONFLICT`, `TXN_DEADLOCK` or
- * `TXN_LOCK_TIMEOUT`, and the transaction is rolled back: begin it again, or let `transaction` do it.
- * Versions of what the transaction wrote itself are 0 until it is committed.
+ * A call that conflicts with another transaction throws a retryable error, `TXN_CONFLICT`, `TXN_DEADLOCK` or
+ * `TXN_LOCK_TIMEOUT`, and the transaction is rolled back: begin it again, or let `transaction` do it. Versions of what
+ * the transaction wrote itself are 0 until it is committed.
  */
 export interface Transaction extends AsyncDisposable {
   readonly id: string;
   get<V = DocumentValue>(key: Key): Promise<V | undefined>;
   getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined>;
-  /** As `get`, and nobody else writes the key before this transaction ends. */
+  /** As `get`, and no other transaction writes the key before this transaction ends. */
   getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined>;
   scan<V = DocumentValue>(range?: KeyRangeOptions): AsyncIterable<KeyEntry<V>>;
   put(
@@ -78,7 +77,7 @@ export interface Transaction extends AsyncDisposable {
   batch(operations: readonly KeyOperation[]): Promise<void>;
   collection<T extends object>(name: string): Collection<T>;
   savepoint(): Promise<Savepoint>;
-  /** Takes back the writes since the savepoint; locks stay. */
+  /** Undoes the writes since the savepoint; locks stay. */
   rollbackTo(savepoint: Savepoint): Promise<void>;
   /**
    * @returns The version of everything it wrote.
@@ -87,12 +86,11 @@ export interface Transaction extends AsyncDisposable {
    */
   commit(): Promise<{ readonly version: number }>;
   /**
-   * First half of a commit over several databases: everything that could make it fail is behind it, its
-   * writes are durable, and its keys stay locked until `commitPrepared` or `rollbackPrepared` of the
-   * database decides, by whomever, whatever becomes of this session or the server. The transaction has
-   * ended here in any case; if this fails it is rolled back.
+   * The first phase of a two-phase commit. Afterwards nothing can prevent the commit: the writes are durable, and the
+   * keys stay locked until any client calls `commitPrepared` or `rollbackPrepared`, even if this session or the server
+   * ends. The call always ends this transaction; if it fails, the transaction is rolled back.
    *
-   * @param globalId 1 to 200 bytes, unique in the store: of one that was used before it is an error.
+   * @param globalId 1 to 200 bytes, unique in the store: reusing an id is an error.
    * @throws {KvsError} `BAD_OPTION`: it is still open. `TXN_PREPARED_EXISTS`, `TXN_VALUE_TOO_LARGE`,
    *   `TXN_PREPARE_UNSUPPORTED`; `TXN_TOO_MANY_PREPARED`, and as `commit` (retryable). With the outcome
    *   `unknown`: look for the id in `inDoubt`.
@@ -102,7 +100,7 @@ export interface Transaction extends AsyncDisposable {
   rollback(): Promise<void>;
 }
 
-/** A transaction of whatever answers requests. */
+/** Implements `Transaction` over an executor. */
 export class ExecutorTransaction extends RawView<TransactionExecutor> implements HostedTransaction {
   readonly #kv: ExecutorKeyValue;
 

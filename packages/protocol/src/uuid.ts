@@ -2,7 +2,7 @@ import type { Clock, Random } from "@kvs/env";
 
 const HEX = "0123456789abcdef";
 const UUID_BYTES = 16;
-/** Ids for which chance is asked at once: each question to the system costs more than the rest. */
+/** Ids whose random bytes are drawn at once. The system call costs more than the rest of the work. */
 const POOL_IDS = 64;
 
 /**
