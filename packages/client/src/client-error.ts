@@ -8,7 +8,7 @@ import { describeGiven } from "@kvs/protocol";
  * - `CLIENT_CLOSED`: the client was closed before the call.
  * - `CONNECTION_FAILED` (retryable): no server could be reached; nothing happened.
  * - `CONNECTION_LOST`: the connection broke during a request; the outcome says whether the request may have taken
- *   effect.
+ *   effect. The error is retryable if it ended a transaction without effect.
  */
 export type ClientErrorCode = "BAD_URL" | "CLIENT_CLOSED" | "CONNECTION_FAILED" | "CONNECTION_LOST";
 
