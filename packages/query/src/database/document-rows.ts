@@ -297,7 +297,9 @@ export class DocumentRows {
       return version !== undefined;
     };
     const space = makes ? this.#ensureSpace(collection) : this.#space(collection);
-    return typeof space === "number" ? write(space) : this.#whenFound(space, write);
+    if (typeof space === "number") return write(space);
+    if (target.call === undefined) return this.#whenFound(space, write);
+    return Promise.resolve(space).then(write); // a second place would wait for the first for ever
   }
 
   async #afterPause<T>(reading: T | Promise<T>): Promise<T> {

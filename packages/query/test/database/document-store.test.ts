@@ -212,3 +212,16 @@ test("a replacement whose _id is a bigint or bytes is refused in a short message
       );
     }
   }));
+
+test.each([true, false])(
+  "a long encoded replacement ends in a collection that is not known yet (upsert: %s)",
+  (upsert) =>
+    withDatabase(newStorage(), async (database) => {
+      const replacement = new Encoded(encodeDocument({ text: "x".repeat(300_000) }));
+      const request = { type: "update", collection: "c", id: "a", replacement, upsert } as const;
+
+      const isWritten = await hostedExecutor(database).execute(request, {});
+
+      expect(isWritten).toBe(upsert);
+    }),
+);
