@@ -63,6 +63,8 @@ export class Transaction implements LockOwner, AsyncDisposable {
   isPlaced = false;
   endsByItself = false;
   decided: Promise<Timestamp> | undefined = undefined;
+  /** Set by a caller that has queued its commit behind other calls: `Transactions.close` then leaves it open. */
+  isCommitDue = false;
   /** Why it was ended by somebody else. */
   #endedBy: KvsError | undefined;
   #lastUseMs: number;
@@ -146,8 +148,10 @@ export class Transaction implements LockOwner, AsyncDisposable {
     tree: number = MAIN_TREE,
   ): Promise<VersionedValue | undefined> {
     const waiting = this.lock(key, tree);
-    if (waiting !== undefined) await waiting;
-    return this.read(key, tree);
+    if (waiting === undefined) return this.read(key, tree);
+    const copy = new Uint8Array(key);
+    await waiting;
+    return this.read(copy, tree);
   }
 
   /** As `getForUpdate`, without reading. @returns `undefined` if the key is locked now. */
@@ -197,7 +201,8 @@ export class Transaction implements LockOwner, AsyncDisposable {
     checkSizes(key.length, value?.length ?? 0);
     const name = keyName(tree, key);
     const waiting = this.options.mode === "pessimistic" ? this.#lock(name) : undefined;
-    if (waiting !== undefined) return this.#writeLater(waiting, name, value?.slice());
+    if (waiting !== undefined)
+      return this.#writeLater(waiting, name, value && new Uint8Array(value));
     this.#note(name, value);
     return undefined;
   }
@@ -288,9 +293,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
         if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this.id, name);
       }
     }
-    const batch = await this.#writes.encodeInTurns(turns);
-    if (this.#endedBy !== undefined) throw this.#endedBy;
-    return batch;
+    return this.#writes.encodeInTurns(turns);
   }
 
   /** Locks what it writes, unless it has: in order, too, or it would go before one whose keys are still looked for. */
@@ -509,6 +512,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
 
   /** @throws {KvsError} `TXN_CONFLICT`. */
   #validate(): void {
+    if (this.#state === "ended") this.#requireOpen(); // an overlapping call failed, and the locks are gone
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
     const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`

@@ -273,7 +273,7 @@ export class Transactions {
     const message = "the store is closed; what was not committed is rolled back";
     for (const transaction of this.#open.values()) {
       const error = reason ?? transactionError("TXN_ENDED", message);
-      if (!transaction.isCommitting) transaction.giveUp(error);
+      if (!transaction.isCommitting && !transaction.isCommitDue) transaction.giveUp(error);
     }
   }
 

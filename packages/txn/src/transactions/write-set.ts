@@ -48,8 +48,9 @@ export class WriteSet {
   /** Writes, those among them that were written over. */
   #count = 0;
   #nameBytes = 0;
-  /** Names in order, made when a range is asked for. */
+  /** Names in order, made when a range is asked for. New ones are appended: sorting again takes linear time then. */
   #sorted: string[] | undefined;
+  #hasNewNames = false;
 
   /** @param copies Where the first value is copied to. Default: memory of its own. */
   constructor(copies?: ByteSlabs) {
@@ -89,7 +90,9 @@ export class WriteSet {
 
   put(name: string, value: Uint8Array): void {
     if (this.#chunks.length === 0) {
-      this.#chunks.push(this.#copies?.copy(value, 0, value.length) ?? value.slice());
+      const chunk = this.#copies?.take(value.length) ?? new Uint8Array(value.length);
+      chunk.set(value); // `slice` of a Buffer does not copy
+      this.#chunks.push(chunk);
     } else {
       this.#chunkFor(value.length).set(value, this.#used);
     }
@@ -123,7 +126,10 @@ export class WriteSet {
 
   /** Names written in a range, in order. */
   namesIn(range: NameRange): string[] {
-    this.#sorted ??= [...this.#places.keys()].toSorted(compareNames);
+    if (this.#sorted === undefined || this.#hasNewNames) {
+      this.#sorted = (this.#sorted ?? [...this.#places.keys()]).toSorted(compareNames);
+      this.#hasNewNames = false;
+    }
     return this.#sorted.filter((name) => isInRange(name, range));
   }
 
@@ -182,7 +188,10 @@ export class WriteSet {
     entries[place * NUMBERS + LENGTH] = length;
     entries[place * NUMBERS + BEFORE] = before ?? -1;
     this.#nameBytes += name.length;
-    if (before === undefined) this.#sorted = undefined;
+    if (before === undefined && this.#sorted !== undefined) {
+      this.#sorted.push(name);
+      this.#hasNewNames = true;
+    }
     this.#places.set(name, place);
   }
 

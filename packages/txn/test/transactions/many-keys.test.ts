@@ -145,3 +145,17 @@ test.each(["pessimistic", "optimistic"] as const)(
       expect(scene.entryCount()).toBeLessThan(2 * ENTRIES_MAX); // they change their owner once
     }),
 );
+
+test("a large commit fails if a lock timeout rolls its transaction back between two slices", () =>
+  withScene(async ({ transactions, store }) => {
+    await using holder = transactions.begin();
+    await holder.put(bytes("held"), bytes("h"));
+    const large = transactions.begin({ lockTimeoutMs: 2 });
+    await large.get(LAST);
+    await writeAll(large);
+
+    const calls = await Promise.allSettled([large.put(bytes("held"), bytes("t")), large.commit()]);
+
+    expect(calls.map(({ status }) => status)).toEqual(["rejected", "rejected"]);
+    expect(await store.get(LAST)).toBeUndefined();
+  }));

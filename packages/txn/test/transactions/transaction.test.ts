@@ -278,3 +278,21 @@ test("a write that gets its lock as its transaction is committed takes effect, o
       expect([gap, (await contentOf(store))[key] === "late"]).toEqual([gap, await written]);
     }
   }));
+
+test("keys and values are copied also if they are Buffers, and the call has to wait", () =>
+  scene(async ({ transactions }) => {
+    const [holder, tx] = [transactions.begin(), transactions.begin("read-committed")];
+    for (const key of ["b", "c"]) await holder.put(bytes(key), bytes("held"));
+    const reused = Buffer.from("c");
+
+    const calls = Promise.all([
+      tx.getForUpdate(reused).then((found) => found && text(found.value)),
+      tx.put(bytes("a"), reused),
+      tx.put(bytes("b"), reused),
+    ]);
+    reused.fill("x");
+    await holder.commit();
+    const [locked] = await calls;
+
+    expect([locked, await valueOf(tx, "a"), await valueOf(tx, "b")]).toEqual(["held", "c", "c"]);
+  }));

@@ -33,6 +33,8 @@ test("whatever is written, deleted and taken back, it holds what a plain map hol
         model = new Map(savepoint.model);
       }
       expect([...writes.names()].toSorted()).toEqual([...model.keys()].toSorted());
+      const inOrder = writes.namesIn({ tree: 1, from: "", to: undefined });
+      expect(inOrder).toEqual([...model.keys()].toSorted());
       for (const [each, value] of model) {
         expect(isSame(writes.get(each)!.value, value), `seed ${seed}, step ${step}`).toBe(true);
       }
