@@ -10,7 +10,7 @@ import {
   type TransactionExecutor,
   keyBytes,
 } from "@kvs/protocol";
-import { type PreparedTransactions, type Transaction } from "@kvs/txn";
+import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "./key-rows.ts";
 import { RowExecutor, type RowExecutorParts } from "./row-executor.ts";
 import { type RowStore } from "./row-store.ts";
@@ -53,7 +53,6 @@ export class LocalTransaction
   readonly #viaOf: RowStore["viaOf"];
   readonly #parts: RowExecutorParts;
   readonly #calls = new CallQueue();
-  #isEnding = false;
 
   constructor(database: string, parts: LocalTransactionParts) {
     const rows = new TransactionRows(parts.rows, parts.transaction);
@@ -71,7 +70,7 @@ export class LocalTransaction
   }
 
   get isOpen(): boolean {
-    return this.#transaction.isOpen && !this.#isEnding;
+    return this.#transaction.isOpen && !this.#transaction.isCommitDue;
   }
 
   get isAwaited(): boolean {
@@ -84,10 +83,11 @@ export class LocalTransaction
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
     const isOrdered = context.transaction !== undefined; // a server has a queue of its own
-    const goesFirst = type === "rollback" && !this.#isEnding;
+    const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
     if (isOrdered || goesFirst || this.#transaction.options.readOnly)
       return super.execute(request, context);
     const isRead = !isAboutTransaction(request) && REQUEST_FORMATS[type].access === "read";
+    if (type === "commit" || type === "prepare") this.#transaction.isCommitDue = true;
     if (!this.#calls.isFree(isRead)) return this.#executeLater(request, context, isRead);
     const { writeCount } = this.#rows;
     const answer = super.execute(request, context);
@@ -98,9 +98,11 @@ export class LocalTransaction
   }
 
   async #leaveAfter<T>(answer: Promise<T>): Promise<T> {
+    const call = this.#holdOffClose();
     try {
       return await answer;
     } finally {
+      if (call !== undefined) this.#rows.end(call);
       this.#calls.leave();
     }
   }
@@ -111,7 +113,7 @@ export class LocalTransaction
     context: RequestContext,
     isRead: boolean,
   ): Promise<AnswerTo<R>> {
-    this.#isEnding ||= request.type === "commit" || request.type === "prepare";
+    const call = this.#holdOffClose();
     const admitted = this.#calls.enterLater(isRead);
     try {
       if (isAboutTransaction(request)) {
@@ -124,8 +126,14 @@ export class LocalTransaction
       return await executor.execute(request, context);
     } finally {
       await admitted;
+      if (call !== undefined) this.#rows.end(call);
       this.#calls.leave();
     }
+  }
+
+  /** Closing the database waits for a commit or prepare from its call on. */
+  #holdOffClose(): WriteCall | undefined {
+    return this.#transaction.isCommitDue ? this.#rows.begin() : undefined;
   }
 
   getForUpdate({ key }: RequestOf<"getForUpdate">): Promise<Answers["getForUpdate"]> {

@@ -302,3 +302,30 @@ test("a batch that is refused half-way leaves nothing in its transaction", () =>
     await expect(batch).rejects.toMatchObject({ code: "TXN_TOO_LARGE" });
     expect((await tx.get(0)) === undefined).toBe(true);
   }));
+
+test("closing waits for a commit that is behind other calls of its transaction", async () => {
+  const storage = newStorage();
+
+  await withDatabase(storage, async (db) => {
+    await db.kv.put("a", 0);
+    const tx = await db.begin();
+    await Promise.all([
+      tx.batch(Array.from({ length: 600 }, (_, key) => ({ type: "put", key, value: 1 }))),
+      tx.commit(),
+      db.close(),
+    ]);
+  });
+
+  expect(await withDatabase(storage, (db) => db.kv.get(599))).toBe(1);
+});
+
+test("a rollback does not overtake a prepare", () =>
+  withDatabase(newStorage(), async (db) => {
+    const tx = await db.begin();
+    await tx.put("a", 1);
+
+    await Promise.all([tx.prepare("id"), tx.rollback()]);
+    await db.commitPrepared("id");
+
+    expect(await db.kv.get("a")).toBe(1);
+  }));
