@@ -63,6 +63,8 @@ const BOOLEAN = /^(?:true|false)$/i;
 /** What the last row of a report says that adds up the others. */
 const TOTAL =
   /^(?:(?:grand |sub-?)?totals?|sum|sums|summe|gesamt|gesamtsumme|insgesamt|totale|somme|suma|итого|всего|合计|合計)\s*:?$/i;
+/** The share by which rounding may have changed a sum. */
+const SUM_TOLERANCE = 1e-4;
 /** So many digits are kept exactly without a closer look. */
 const SHORT = 15;
 
@@ -220,6 +222,18 @@ export class ColumnSurvey {
     });
   }
 
+  /** Call it after the last record. @throws {CommandFailure} if that is called a total, and has the sum of a column. */
+  refuseTotal(): void {
+    const line = this.#total()?.line;
+    if (line === undefined) return;
+    const summed = this.#columns.find((column) => column.hasSumIn(line));
+    if (summed === undefined) return;
+    throw new CommandFailure(
+      `line ${line} adds up the column ${summed.name}, so it seems to be no record\n` +
+        `  say --footer ${line} to leave it out, or --footer ${line + 1} to store it`,
+    );
+  }
+
   /** An `_id` is a text. */
   #wishedType(name: string): ColumnType | undefined {
     if ((this.#wishes.renames.get(name) ?? name) === "_id") return "text";
@@ -252,6 +266,10 @@ export class ColumnNotes {
   /** The marks with which all fields so far are numbers. */
   readonly #marks = new Set<DecimalMark>(MARKS);
   #hasNumbers = false;
+  /** The latest number, its line, and the sum of those before it. */
+  #latest = 0;
+  #latestLine = 0;
+  #sum = 0;
   #exception: Sighting | undefined;
   #ambiguous: Sighting | undefined;
   #blank: Sighting | undefined;
@@ -278,6 +296,21 @@ export class ColumnNotes {
     this.#hasNumbers ||= marks.length > 0 || isNumberLike(field.replace(UNIT, ""));
     if (this.#marks.size === 0) this.#exception ??= { line, field };
     if (AMBIGUOUS.test(field)) this.#ambiguous ??= { line, field };
+    if (marks[0] !== undefined) this.#add(Number(plainDigits(field, marks[0])), line);
+  }
+
+  #add(number: number, line: number): void {
+    this.#sum += this.#latest;
+    this.#latest = number;
+    this.#latestLine = line;
+  }
+
+  /** Whether its latest number is in this line, and is the sum of the others. Zeros prove nothing. */
+  hasSumIn(line: number): boolean {
+    return (
+      line === this.#latestLine &&
+      Math.abs(this.#sum - this.#latest) < Math.abs(this.#sum) * SUM_TOLERANCE
+    );
   }
 
   #noteTypes(field: string, line: number): void {

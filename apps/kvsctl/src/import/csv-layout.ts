@@ -9,6 +9,9 @@ const DELIMITERS = [",", ";", "\t", "|"];
 const SEPARATOR_LINE = /^"?sep=([ -~\t])"?$/i;
 /** Records that are looked at: more stand above no table. */
 const RECORDS_SEEN = 30;
+/** Common units, alone or per another, or anything in square brackets. */
+const UNIT =
+  /^(?:\[.+\]|\(?(?:[$€£¥%]|USD|EUR|GBP|CHF|°[CF]?|[kcmµhM]?(?:[gmslVAW]|Wh|Hz|Pa)|min|h|pcs)(?:\/(?:[shl]|min|kg|m[²³]?))?\)?)$/;
 
 /** How the records of a file of CSV are written. */
 export interface CsvLayout {
@@ -34,7 +37,7 @@ interface Row {
  * @param headerLine The line of that record, if the caller was told; 0: none does.
  * @returns `undefined` if there is no record.
  * @throws {CommandFailure} if the names cannot be read, two columns have the same, or the first record
- *   seems to stand above those that name the columns.
+ *   seems to stand above those that name the columns, or the second to hold units.
  */
 export function findLayout(
   records: readonly RecordText[],
@@ -56,7 +59,10 @@ export function findLayout(
     throw new CommandFailure(`--header ${headerLine}: no record begins on that line`);
   }
   if (header === undefined) return undefined;
-  if (headerLine === undefined) checkFirst(rows, header.line);
+  if (headerLine === undefined) {
+    checkFirst(rows, header.line);
+    checkSecond(rows, header.line);
+  }
   const names = readNames(header, delimiter);
   const [, ...others] = header.text.split(delimiter);
   const skipsBlanks = others.length > 0 && others.every((name) => name.startsWith(" "));
@@ -127,6 +133,21 @@ function checkFirst([first, ...others]: readonly Row[], line: number): void {
   throw new CommandFailure(
     `line ${line} seems to stand above the names of the columns: ${named}\n` +
       `  say --header ${names.line} if line ${names.line} names them, or --header ${line}`,
+  );
+}
+
+/** A line of units below the names would become a document, and turn the numbers of its columns into texts. */
+function checkSecond(rows: readonly Row[], headerLine: number): void {
+  const [second, ...others] = rows.filter(({ line }) => line > headerLine);
+  if (second === undefined || second.fields.some(isNumberLike)) return;
+  const unit = second.fields.find((field, at) => {
+    const below = others.flatMap(({ fields }) => fields[at] || []);
+    return UNIT.test(field) && below.length > 1 && below.every(isNumberLike);
+  });
+  if (unit === undefined) return;
+  throw new CommandFailure(
+    `line ${second.line} seems to hold units: it has ${JSON.stringify(unit)} above a column of numbers\n` +
+      `  delete that line, or say --header ${headerLine} to store it as a record`,
   );
 }
 

@@ -83,6 +83,7 @@ export async function surveyCsv(
     last = record;
   }
   if (last !== undefined && isWhole) noteFields(survey, last, found); // else it may be cut off
+  if (isWhole && footerLine === undefined) survey.refuseTotal();
   return { ...found, columns: survey.columns(layout.delimiter, isWhole) };
 }
 

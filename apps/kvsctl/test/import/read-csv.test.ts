@@ -194,7 +194,7 @@ test("what columns may hold besides is told with an example and the option, and 
 });
 
 test("totals below the records are told, and left out if the caller says where they begin", async () => {
-  const text = "no,name,amount\n1,tea,7\n2,cup,8\nTotal,,15\nSource: the till\n";
+  const text = "no,name,amount\n1,tea,7\n2,cup,8\nTotal,,99\nSource: the till\n";
   const whole = text.slice(0, text.indexOf("Source"));
   let table: CsvTable | undefined;
   await collect(readCsvStream(inChunks(bytesOf(whole), 9), NO_WISHES, (found) => (table = found)));
@@ -207,6 +207,25 @@ test("totals below the records are told, and left out if the caller says where t
     { no: 1, name: "tea", amount: 7 },
     { no: 2, name: "cup", amount: 8 },
   ]);
+});
+
+test("a last line with the sum of a column is refused until the caller says where the records end", async () => {
+  const text = "name;amount\ntea;0,10\ncup;1.000,20\nSumme;1.000,30\n";
+
+  await expect(documents(text)).rejects.toThrow(
+    /^line 4 adds up the column amount.*\n.*--footer 4.*--footer 5/,
+  );
+  expect(await documents(text, { footerLine: 4 })).toHaveLength(2);
+  expect(await documents(text, { footerLine: 5 })).toHaveLength(3);
+  expect(await documents("firm,debt\nShell,0\nEni,0\nTotal,0\n")).toHaveLength(3);
+});
+
+test.each(["$", "kg", "[m/s]", "°C"])("a line of units such as %s is refused", async (unit) => {
+  const text = `name,amount,count\n,${unit},-\ntea,7,1\ncup,8,2\n`;
+
+  await expect(documents(text)).rejects.toThrow("line 2 seems to hold units");
+  expect(await documents(text, { headerLine: 1 })).toHaveLength(3);
+  expect(await documents(`name,unit\ntea,${unit}\ncup,each\n`)).toHaveLength(2);
 });
 
 test("digits and signs of other keyboards are numbers", async () => {
