@@ -62,11 +62,13 @@ export interface RowAccess {
    *
    * @param row Any row that may be read.
    * @param make Makes the space.
+   * @param find Looks for it again.
    * @returns The space, if it is there now.
    */
   noteAbsentSpace?(
     row: Uint8Array,
     make: () => number | Promise<number>,
+    find: () => number | undefined | Promise<number | undefined>,
   ): Promise<number | undefined>;
 }
 

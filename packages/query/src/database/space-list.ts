@@ -68,7 +68,11 @@ export class SpaceList {
     const found = this.find(database, kind, name);
     if (typeof found === "number" || rows.noteAbsentSpace === undefined) return found;
     return this.#noteAbsent(found, () =>
-      rows.noteAbsentSpace!(COUNTER_ROW, () => this.ensure(database, kind, name)),
+      rows.noteAbsentSpace!(
+        COUNTER_ROW,
+        () => this.ensure(database, kind, name),
+        () => this.find(database, kind, name),
+      ),
     );
   }
 

@@ -164,7 +164,10 @@ export class TransactionRows implements RowAccess {
       readForWrite: (row) => this.read(row),
       write: (keys, evaluate) => admitted.then(() => this.write(keys, evaluate)),
       walk: (options) => this.#walkAfter(admitted, options),
-      noteAbsentSpace: (_row, make) => admitted.then(make), // an earlier call may be about to write there
+      noteAbsentSpace: async (row, make, find) => {
+        await admitted; // an earlier call may have made it by then
+        return (await find()) ?? this.noteAbsentSpace(row, make);
+      },
     };
   }
 

@@ -329,3 +329,31 @@ test("a rollback does not overtake a prepare", () =>
 
     expect(await db.kv.get("a")).toBe(1);
   }));
+
+test("a queued read makes no collection, and finds one that an earlier call has made", () =>
+  withDatabase(newStorage(), async (db) => {
+    const tx = await db.begin({ isolation: "read-committed" });
+
+    const [, , absent, made] = await Promise.all([
+      tx.put("a", 1),
+      tx.collection("made").insert({ _id: "x" }),
+      tx.collection("absent").get("x"),
+      tx.collection("made").get("x"),
+    ]);
+    await tx.commit();
+
+    expect([absent, made]).toEqual([undefined, { _id: "x" }]);
+    expect((await db.stats()).collections).toEqual(["made"]);
+  }));
+
+test("a transaction stays open if the id of its prepare is refused", () =>
+  withDatabase(newStorage(), async (db) => {
+    const tx = await db.begin();
+    await tx.put("a", 1);
+
+    await expect(tx.prepare("")).rejects.toThrow(/id/);
+
+    expect(tx.isOpen).toBe(true);
+    await tx.commit();
+    expect(await db.kv.get("a")).toBe(1);
+  }));
