@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { listMutants } from "@kvs/mutants-tool";
+import { changesOf, listMutants } from "@kvs/mutants-tool";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { type Scenario } from "./scenario.ts";
 
@@ -137,8 +137,10 @@ function findScenario(name: string, scenarios: readonly Scenario[]): Scenario {
 function findMutant(name: string, scenario: Scenario): string {
   const all = listMutants();
   if (all.has(name)) return name;
-  const found = [...all.values()].filter(({ seeds }) => seeds?.[scenario.name] !== undefined);
-  const lines = found.map(({ id }) => `  ${id}`);
+  const pinned = [...all.values()].filter(({ seeds }) => seeds?.[scenario.name] !== undefined);
+  const lines = [...pinned, ...changesOf(scenario.unpinnedMutants ?? [])].map(
+    ({ id }) => `  ${id}`,
+  );
   if (name === "list") throw new UsageError(lines.join("\n"), 0);
   throw new UsageError(
     `error: scenario "${scenario.name}" has no mutant "${name}". Known:\n${lines.join("\n")}`,

@@ -3,6 +3,8 @@ export interface Scenario {
   readonly name: string;
   /** One line for `--scenario list`. */
   readonly description: string;
+  /** Mutants to try it with, beside those that name a seed of it: it may take many seeds to find one. */
+  readonly unpinnedMutants?: readonly string[];
   /** Every kind of fault that this scenario makes, so that a kind that never came shows as 0. */
   readonly faultKinds: readonly string[];
   /**

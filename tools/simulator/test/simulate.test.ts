@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { argumentsOf } from "../src/jobs.ts";
 import { parseArguments } from "../src/command-line.ts";
+import { scenarios } from "../src/registry.ts";
 import { simulate } from "../src/simulate.ts";
 import { type Summary } from "../src/tally.ts";
 import { demoScenario } from "./demo-scenario.ts";
@@ -216,9 +217,19 @@ test.each([
 test("lists and help are no mistakes", async () => {
   expect(await sim("--scenario", "list")).toMatchObject({ exitCode: 0, warnings: "" });
   expect((await sim("--scenario", "list")).output).toContain("demo");
-  const listing = ["--scenario", "env", "--mutant", "list"];
-  expect(() => parseArguments(listing, [{ ...demoScenario, name: "env" }], tmpdir())).toThrow(
-    expect.objectContaining({ exitCode: 0, message: expect.stringContaining("env.skip-datasync") }),
-  );
   expect((await sim("--help")).output).toContain("--twice");
+});
+
+test.each([
+  ["env", "env.skip-datasync"],
+  ["storage", "wal.ignore-epoch"],
+  ["cluster", "server.found-alone"],
+])("%s lists its mutants, with or without a seed, and takes %s", (scenario, mutant) => {
+  const parse = (name: string) =>
+    parseArguments(["--scenario", scenario, "--mutant", name], scenarios, tmpdir());
+
+  expect(() => parse("list")).toThrow(
+    expect.objectContaining({ exitCode: 0, message: expect.stringContaining(mutant) }),
+  );
+  expect(parse(mutant)).toMatchObject({ mutant });
 });

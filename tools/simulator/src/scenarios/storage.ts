@@ -15,6 +15,7 @@ import { StorageRun } from "./storage/storage-run.ts";
 export const storageScenario: Scenario = {
   name: "storage",
   description: "one store with a model beside it, under crashes, disk faults and damage",
+  unpinnedMutants: ["wal.ignore-epoch"],
   faultKinds: [
     ...allowedKinds({ canCrashAll: false }).filter((kind) => !kind.startsWith("network.")),
     CRASH_POINTS,
