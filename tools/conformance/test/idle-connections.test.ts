@@ -27,6 +27,8 @@ const BYTES_PER_CONNECTION_MAX: number = 64 << 10;
 const DESCRIPTORS = CONNECTIONS_MAX + 2048;
 /** What the server may have opened besides: segments of its log, connections of HTTP. */
 const DESCRIPTORS_SLACK = 16;
+/** Between rounds of work. Without it, client and server take a core for as long as the test waits for time-outs. */
+const PAUSE_MS = 20;
 
 const missing = whatIsMissing();
 if (missing !== undefined) console.log(`skipped: ten thousand idle connections: ${missing}`);
@@ -104,8 +106,10 @@ class Work {
     const over = new AbortController();
     const end = (): void => over.abort();
     promise.then(end, end);
-    do await this.#round();
-    while (!over.signal.aborted);
+    do {
+      await this.#round();
+      await wait(PAUSE_MS);
+    } while (!over.signal.aborted);
     return promise;
   }
 

@@ -6,8 +6,8 @@ import { ROOT } from "../src/change.ts";
 import { trialsOf } from "../src/trial.ts";
 import { tryOne } from "../src/try-all.ts";
 
-/** Of some two hundred; `pnpm mutants` runs all. */
-const SHARE = 24;
+/** Trials of each type, of some 250; `pnpm mutants` runs all. One by seeds costs as much as several by tests. */
+const SHARES = { tests: 14, seeds: 3 };
 
 /** Another share with each commit: a number that follows from its id. */
 function seedOfCommit(): number {
@@ -19,9 +19,11 @@ const attempts = [...listMutants().values()].flatMap((change) =>
   trialsOf(change).map((trial) => ({ change, trials: [trial], id: change.id })),
 );
 
-test.each(shuffle(createRandom(seedOfCommit()), attempts).slice(0, SHARE))(
-  "$id is noticed",
-  async (attempt) => {
-    expect(await tryOne(attempt)).toMatchObject({ type: "noticed" });
-  },
+const shuffled = shuffle(createRandom(seedOfCommit()), attempts);
+const share = Object.entries(SHARES).flatMap(([type, count]) =>
+  shuffled.filter(({ trials }) => trials[0]!.type === type).slice(0, count),
 );
+
+test.each(share)("$id is noticed", async (attempt) => {
+  expect(await tryOne(attempt)).toMatchObject({ type: "noticed" });
+});

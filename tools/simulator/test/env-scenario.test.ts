@@ -1,5 +1,5 @@
 import { validateHistory, parseHistory } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { envScenario } from "../src/scenarios/env.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { Tally } from "../src/tally.ts";
@@ -11,8 +11,14 @@ async function runSeeds(seeds: number): Promise<SeedResult[]> {
   return results;
 }
 
+let fifty: readonly SeedResult[] = [];
+
+beforeAll(async () => {
+  fifty = await runSeeds(50);
+});
+
 test("ten seeds are without violations, and each gives the same trace twice", async () => {
-  const first = await runSeeds(10);
+  const first = fifty.slice(0, 10);
   const second = await runSeeds(10);
 
   expect(first.flatMap(({ violations }) => violations)).toEqual([]);
@@ -20,9 +26,9 @@ test("ten seeds are without violations, and each gives the same trace twice", as
   expect(new Set(first.map(({ hash }) => hash)).size).toBe(10);
 });
 
-test("fifty seeds meet every kind of fault, and no violation", async () => {
+test("fifty seeds meet every kind of fault, and no violation", () => {
   const tally = new Tally(envScenario.faultKinds);
-  for (const [index, result] of (await runSeeds(50)).entries()) {
+  for (const [index, result] of fifty.entries()) {
     tally.addSeed(index, result);
   }
   const { faults, probes, violations } = tally.summary(0);

@@ -49,7 +49,8 @@ async function liveWithFailedSync(
     SHORT_SCRIPT.run(environment, model, {
       onAcknowledged: () => {
         if (isLogBroken) answeredAfter++;
-        oracle.note(storage);
+        // Up to the failure each life is the same, and storage-oracles.test.ts judges its answers.
+        if (syncs > failing) oracle.note(storage);
       },
       onFailed: (error) => {
         if (!isKvsError(error)) throw error;

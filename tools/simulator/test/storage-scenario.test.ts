@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import {
   CRASH_IMAGES,
   CRASH_POINTS,
@@ -22,6 +22,15 @@ const STATES = [
   "wal.torn-tail",
 ];
 
+const run = (seed: number): Promise<SeedResult> => storageScenario.run(seed, { wantsTrace: true });
+
+/** A seed takes seconds, so both tests look at the same first runs. */
+const firstRuns: SeedResult[] = [];
+
+beforeAll(async () => {
+  for (let at = 0; at < SEEDS_MIN; at++) firstRuns.push(await run(FIRST_SEED + at));
+});
+
 test(
   "a store lives through random workloads, crashes, faults and damage",
   { timeout: TIMEOUT_MS },
@@ -31,7 +40,7 @@ test(
     let runs = 0;
     for (; runs < SEEDS_MIN || (runs < SEEDS_MAX && !isMet()); runs++) {
       const seed = FIRST_SEED + runs;
-      const { violations, operations, probes, faults } = await storageScenario.run(seed, {});
+      const { violations, operations, probes, faults } = firstRuns[runs] ?? (await run(seed));
       expect(violations, `seed ${seed}`).toEqual([]);
       for (const [name, count] of [...probes, ...faults, ["operations", operations] as const]) {
         counts.set(name, (counts.get(name) ?? 0) + count);
@@ -46,13 +55,11 @@ test(
 );
 
 test("the same seed gives the same run", { timeout: TIMEOUT_MS }, async () => {
-  const run = (seed: number): Promise<SeedResult> =>
-    storageScenario.run(seed, { wantsTrace: true });
-  const [first, second] = [await run(6), await run(6)];
+  const [first, second] = [firstRuns[0]!, await run(FIRST_SEED)];
 
   expect(second.hash).toBe(first.hash);
   expect(second.trace).toEqual(first.trace);
   expect(second.operations).toBe(first.operations);
   expect(second.faults).toEqual(first.faults);
-  expect((await run(7)).hash).not.toBe(first.hash);
+  expect(firstRuns[1]!.hash).not.toBe(first.hash);
 });

@@ -282,8 +282,7 @@ export class StorageRun {
     const random = this.#random.split("damage");
     const damages = drawDamages(storage, this.#model.allowance(), random);
     const { store } = this.#knobs;
-    const options = { store };
-    const report = await exploreDamage(storage, this.#model, damages, options);
+    const report = await exploreDamage(storage, this.#model, damages, { store });
     this.#violations.push(...report.violations);
   }
 
