@@ -1,3 +1,4 @@
+import { basename, join } from "node:path";
 import { defineConfig } from "vitest/config";
 
 /**
@@ -14,9 +15,16 @@ export default defineConfig({
     testTimeout: 300_000,
     hookTimeout: 300_000,
     pool: "forks",
+    // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
+    // The tests of level import a folder, which only Vite resolves.
+    experimental: { viteModuleRunner: basename(process.cwd()) === "level", nodeLoader: false },
+    // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile") },
+    // Simulations make much short-lived garbage, and other tests have a use for the other cores.
+    execArgv: ["--min-semi-space-size=64", "--single-threaded-gc"],
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
-    // Turbo runs two packages at a time.
+    // Turbo runs three packages at a time.
     maxWorkers: 2,
     allowOnly: false,
     // A missing snapshot is a failure; `-u` writes it.

@@ -1,7 +1,6 @@
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import config from "../../vitest.config.ts";
-import { changeSource, isChanged } from "./src/change.ts";
 
 /** Runs files in the order of the trial. Vitest starts with the slowest, which puts off the first failure. */
 class GivenOrder extends BaseSequencer {
@@ -13,23 +12,8 @@ class GivenOrder extends BaseSequencer {
   }
 }
 
-/**
- * A package's tests on changed sources. Vitest gives its processes what Vite has transformed, so that Node's
- * hook does not see it: https://vite.dev/guide/api-plugin.html#transform
- */
+/** A package's tests as a trial: in one process, until the first failure. */
 export default defineConfig({
-  ...config,
-  plugins: [
-    {
-      name: "changed-sources",
-      enforce: "pre",
-      transform: (source, id) => changeSource(pathOf(id), source),
-      // Vitest keeps what was transformed on the disk, for all processes, and by the text of the file alone:
-      // https://vitest.dev/config/fsmodulecache
-      configureVitest: ({ defineCacheKeyGenerator }) =>
-        defineCacheKeyGenerator(({ id }) => (isChanged(pathOf(id)) ? false : undefined)),
-    },
-  ],
   test: {
     ...config.test,
     // The report of the package's own run is not to be overwritten.
@@ -43,8 +27,3 @@ export default defineConfig({
     hookTimeout: 0,
   },
 });
-
-/** Vite appends a query to some. */
-function pathOf(id: string): string {
-  return id.replace(/\?.*$/u, "");
-}

@@ -21,7 +21,11 @@ export interface RunOptions {
 export async function runKvsctl(words: readonly string[], options: RunOptions): Promise<Ending> {
   const child = spawn(process.execPath, [MAIN, ...words], {
     cwd: options.cwd,
-    env: { PATH: process.env["PATH"], ...options.variables },
+    env: {
+      PATH: process.env["PATH"],
+      NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+      ...options.variables,
+    },
   });
   const written = { stdout: "", stderr: "" };
   for (const name of ["stdout", "stderr"] as const) {

@@ -4,8 +4,6 @@ import { fileURLToPath } from "node:url";
 import type { Ending } from "@kvs/server-app/testing";
 
 const HOST = fileURLToPath(new URL("./warm-host.ts", import.meta.url));
-/** That of kvsctl itself. */
-const COMPILE_CACHE = fileURLToPath(new URL("../node_modules/.cache/compile", import.meta.url));
 
 /** A command for the host. */
 export interface HostRequest {
@@ -22,7 +20,7 @@ export type HostAnswer = Ending;
  */
 export class WarmKvsctl {
   readonly #child: ChildProcess = fork(HOST, {
-    env: { NODE_COMPILE_CACHE: COMPILE_CACHE },
+    env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] },
     execArgv: [],
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });

@@ -155,6 +155,7 @@ class ComposeCluster implements AsyncDisposable {
     const variables = this.#services.get(name)!.environment;
     const env = {
       PATH: process.env["PATH"],
+      NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
       ...variables,
       // One machine has all of them, and other servers.
       KVS_HOST: name,

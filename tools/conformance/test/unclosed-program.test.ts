@@ -8,8 +8,6 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { ServerProcess } from "../src/server-process.ts";
 
 const PROGRAM = fileURLToPath(new URL("../src/unclosed-program.ts", import.meta.url));
-/** A start from sources takes a second less with what was compiled before. */
-const CACHE = fileURLToPath(new URL("../node_modules/.cache/compile", import.meta.url));
 
 let folder: string;
 let server: ServerProcess;
@@ -32,7 +30,6 @@ test("programs that close nothing end, not before their last answer, and the nex
 /** @returns What the program printed before it ended by itself. @throws If its exit code is not 0. */
 async function run(step: string): Promise<string> {
   const parameters = [PROGRAM, step, folder, server.url("default"), String(server.pid)];
-  const env = { ...process.env, NODE_COMPILE_CACHE: CACHE };
-  const { stdout } = await promisify(execFile)(process.execPath, parameters, { env });
+  const { stdout } = await promisify(execFile)(process.execPath, parameters);
   return stdout;
 }

@@ -18,10 +18,7 @@ export interface Change {
 const VARIABLE = "SOURCE_CHANGES";
 const HOOK: string = new URL("./load-hook.ts", import.meta.url).href;
 
-/**
- * The variables of a process in which the sources are changed: of Node, and of Vitest with this tool's
- * configuration. Its own child processes load the same.
- */
+/** The variables of a process in which the sources are changed. Its own child processes load the same. */
 export function changedEnvironment(
   changes: readonly Change[],
   variables: NodeJS.ProcessEnv = process.env,
@@ -34,11 +31,6 @@ export function changedEnvironment(
 /** The changes that are made in this process. */
 export function activeChanges(): readonly Change[] {
   return JSON.parse(process.env[VARIABLE] ?? "[]") as Change[];
-}
-
-/** Whether what is loaded in place of a file is another text. @param path Absolute. */
-export function isChanged(path: string): boolean {
-  return activeChanges().some(({ file }) => resolve(ROOT, file) === path);
 }
 
 /**

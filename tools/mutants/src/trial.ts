@@ -47,7 +47,7 @@ const TEST_MAX_MS = 60_000;
 export const TRIAL_MAX_MS = 600_000;
 /** A change gets twice the time of the unchanged sources, and this for a cold cache. */
 const SPARE_MS = 5000;
-const COMPILE_CACHE: string = join(ROOT, "node_modules/.cache/mutants");
+const COMPILE_CACHE: string = join(ROOT, "node_modules/.cache/compile");
 const REASON_CHARACTERS_MAX = 160;
 
 /** Everything that is to notice a mutant, each by itself. */

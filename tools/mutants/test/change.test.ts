@@ -40,6 +40,9 @@ test("a change that does not fit, or fits in several places, is refused", () => 
 test("a process loads the changed source, and ends if the change does not fit", () => {
   expect(textSeenWith([])).toBe("as it stands");
   expect(textSeenWith([CHANGE])).toBe("changed");
+  // All of them share a compile cache, in which a text of the same length must not pass for another.
+  expect(textSeenWith([])).toBe("as it stands");
+  expect(textSeenWith([{ ...CHANGE, replace: '"AS IT STANDS"' }])).toBe("AS IT STANDS");
   expect(() => textSeenWith([{ ...CHANGE, find: "nowhere" }])).toThrow(
     "mutants.other-text does not fit tools/mutants/test/loaded.ts",
   );

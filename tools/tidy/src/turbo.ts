@@ -2,7 +2,8 @@ import { type CommandResult, runCommand } from "./run-command.ts";
 
 const OPTIONS = [
   "--continue=dependencies-successful",
-  "--concurrency=2",
+  // Tests of real processes wait much of their time: two at a time leave one of two cores idle.
+  "--concurrency=3",
   "--output-logs=errors-only",
   "--log-order=grouped",
   "--no-color",

@@ -73,7 +73,11 @@ export class Fleet {
     const node = await ServerProcess.start({
       dataDir: this.folderOf(name),
       program: [PROGRAM, JSON.stringify(settings)],
-      ...(changes.length > 0 && { variables: changedEnvironment(changes, {}) }),
+      ...(changes.length > 0 && {
+        variables: changedEnvironment(changes, {
+          NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+        }),
+      }),
       flags: [
         "--host",
         LOOPBACK,
