@@ -75,6 +75,7 @@ export class StorageRun {
   #isHealed = false;
   /** How often a sync fails. */
   #syncFailed = 0;
+  #isFullAtRandom = false;
   /** Reads that had failed when the present process began. */
   #readErrors = 0;
   /** Disk calls until the power fails; 0 if it does not. */
@@ -156,6 +157,7 @@ export class StorageRun {
     const { syncFailed = 0, ...drawn } = plan.disk.calls;
     const calls = { ...drawn, inMemory: pick(this.#random.split("in-memory"), [0, 0.5, 0.9]) };
     this.#syncFailed = syncFailed;
+    this.#isFullAtRandom = (drawn.full ?? 0) > 0;
     return { ...plan, network: NO_FAULTS.network, disk: { ...plan.disk, calls } };
   }
 
@@ -189,6 +191,7 @@ export class StorageRun {
       open,
       knobs,
       random,
+      isFullAtRandom: this.#isFullAtRandom,
       copies: this.#copies,
       batches: knobs.batchesPerLife,
       onBatch: (planned) => this.#takeWork(planned),

@@ -31,6 +31,8 @@ export interface WorkloadOptions {
   readonly open: ModelledStore;
   readonly knobs: StoreKnobs;
   readonly random: Random;
+  /** Whether the disk answers random writes with `DISK_FULL`, also those that overwrite. */
+  readonly isFullAtRandom?: boolean;
   /** Called for each operation that is begun. */
   readonly onOperation: () => void;
   /** Called before each batch; returns whether there is work left for it. */
@@ -268,9 +270,10 @@ export class Workload {
 
   /** With few pages all may be changed: then a read waits for one to be written, which may take space, too. */
   get #mayReadFail(): (error: unknown) => boolean {
-    const { disk } = this.#options.environment;
+    const { environment, isFullAtRandom = false } = this.#options;
+    const mayWriteFail = isFullAtRandom || environment.disk.overwritingTakesSpace?.("") === true;
     const mayWait = this.#knobs.frames < FRAMES_FOR_READERS;
-    return mayWait && disk.overwritingTakesSpace?.("") === true ? isPassing : isPassingRead;
+    return mayWait && mayWriteFail ? isPassing : isPassingRead;
   }
 
   async #think(random: Random, factor = 1): Promise<void> {
