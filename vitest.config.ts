@@ -1,4 +1,4 @@
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 
 /**
@@ -16,8 +16,7 @@ export default defineConfig({
     hookTimeout: 300_000,
     pool: "forks",
     // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
-    // The tests of level import a folder, which only Vite resolves.
-    experimental: { viteModuleRunner: basename(process.cwd()) === "level", nodeLoader: false },
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile") },
     // Simulations make much short-lived garbage, and other tests have a use for the other cores.

@@ -42,6 +42,7 @@ const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 
 rmSync(into, { recursive: true, force: true });
 mkdirSync(unpacked, { recursive: true });
+process.env["TURBO_TELEMETRY_DISABLED"] = "1";
 run("turbo", "run", "build", "--output-logs=errors-only");
 run("pnpm", "--silent", "--filter", "./packages/*", "-r", "pack", "--pack-destination", into);
 run("npm", "pack", "--silent", "--pack-destination", into);

@@ -59,7 +59,7 @@ export const mutants = [
     tests: {
       "packages/client/test/request-frames.test.ts": "whose deadline has passed is taken out",
     },
-    seeds: { cluster: 1 },
+    seeds: { cluster: 30 },
   },
   {
     id: "client.ignore-leader",

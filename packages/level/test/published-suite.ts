@@ -1,4 +1,4 @@
-import suite from "abstract-level/test";
+import suite from "abstract-level/test/index.js";
 import tape from "tape";
 
 /** What a run of the suite of `abstract-level` came to. */

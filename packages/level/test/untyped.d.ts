@@ -1,4 +1,4 @@
-declare module "abstract-level/test" {
+declare module "abstract-level/test/index.js" {
   /** The published suite: it registers its tests with `test`, a `tape`. */
   export default function suite(options: {
     readonly test: unknown;
