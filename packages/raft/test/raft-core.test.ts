@@ -316,6 +316,16 @@ test("a voter asks its witness again, if what it asked for was lost or had to be
   expect(stage.messages("fetch-request")).toEqual([]);
 });
 
+test("a voter fetches the longer log of a witness whose term is older than its own", () => {
+  const stage = new Stage("nodes=3 witnesses=(n3)");
+  stage.do("node n2 term=3 log=(1)", "node n3 term=2 log=(1,2)", "crash n1");
+
+  stage.do("campaign n2", "settle", "campaign n2", "settle");
+
+  expect(stage.core(2).role).toBe("leader");
+  expect(stage.core(2).state.log.termAt(2)).toBe(2);
+});
+
 test("a witness that fell behind is given position and members, and no state", () => {
   const stage = new Stage("nodes=3 witnesses=(n3)");
   stage.elect(1);

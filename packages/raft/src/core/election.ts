@@ -286,7 +286,7 @@ function onVote(state: RaftState): void {
  * A witness with a longer log refuses, and never campaigns itself: without its entries, nobody
  * might ever be elected.
  */
-function learnFromRefusal(state: RaftState, response: VoteResponse): void {
+export function learnFromRefusal(state: RaftState, response: VoteResponse): void {
   if (!isWitness(state.membership.current, response.from)) return;
   const { lastTerm, lastIndex } = state.log;
   const isLonger =

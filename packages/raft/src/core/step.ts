@@ -16,6 +16,7 @@ import {
   becomeFollower,
   handOver,
   isLeaderProtected,
+  learnFromRefusal,
   onElectionTimeout,
   stepPreVoteRequest,
   stepTimeoutNow,
@@ -104,6 +105,10 @@ function answerStale(state: RaftState, message: Message): void {
   if (message.type === "vote-request" && message.isPreVote) {
     stepPreVoteRequest(state, message);
     return;
+  }
+  // A pre-vote raises no term, so a witness that missed an election keeps refusing in its older one.
+  if (message.type === "vote-response" && !message.granted && state.role === "pre-candidate") {
+    learnFromRefusal(state, message);
   }
   state.drop("stale-term");
   if (!isFromLeader(message)) return;
