@@ -48,7 +48,12 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     if (request.type !== "get") return this.#answer(request, context) as AnswerTo<R>;
     // No closure here: its variables would be allocated for each get.
     if (this.#replica.isFresh(freshnessOf(context.consistency))) {
-      return this.#local().execute(request, context);
+      try {
+        const found = this.#local().execute(request, context);
+        return found instanceof Promise ? found.catch(this.#rethrow) : found;
+      } catch (error) {
+        return this.#rethrow(error);
+      }
     }
     return this.#getLater(request, context) as Promise<AnswerTo<R>>;
   }
@@ -62,6 +67,11 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       return this.#local().begin(options);
     });
   }
+
+  /** The store may close under a read, or be replaced by a snapshot. */
+  readonly #rethrow = (error: unknown): never => {
+    throw this.#replica.explain(error);
+  };
 
   #answer(request: DataRequest, context: RequestContext): unknown {
     const { scope, kind, answer } = REQUEST_FORMATS[request.type];

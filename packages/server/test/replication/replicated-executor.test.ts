@@ -1,6 +1,8 @@
+import { KvsError } from "@kvs/env";
 import { type DataRequest, REQUEST_FORMATS } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { answersOf } from "../../src/replication/replicated-executor.ts";
+import { ReplicatedExecutor, answersOf } from "../../src/replication/replicated-executor.ts";
+import { toClientError } from "../../src/replication/replication-error.ts";
 
 test("every write has a row in ANSWERS, unless repeating it gives the same answer anyway", () => {
   const writes = Object.entries(REQUEST_FORMATS)
@@ -11,3 +13,25 @@ test("every write has a row in ANSWERS, unless repeating it gives the same answe
 
   expect(missing).toEqual(["decidePrepared"]);
 });
+
+function readClosedStore(): never {
+  throw new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
+}
+
+test.each([
+  ["before", readClosedStore],
+  ["during", () => Promise.resolve().then(readClosedStore)],
+])(
+  "a get that needs no confirmation can be retried if the store closes %s it",
+  async (_, execute) => {
+    const replica = {
+      isFresh: () => true,
+      explain: (error: unknown) => toClientError(error, undefined),
+    };
+    const executor = new ReplicatedExecutor(replica as never, () => ({ execute }) as never);
+
+    await expect(async () => executor.execute({ type: "get", key: "a" }, {})).rejects.toMatchObject(
+      { code: "SHUTTING_DOWN", retryable: true },
+    );
+  },
+);
