@@ -162,7 +162,7 @@ function decodeShortAscii(bytes: Uint8Array, from: number, to: number): string |
   return text;
 }
 
-/** Whether the bytes in [from, to) are well-formed UTF-8. Allocates nothing. */
+/** Whether the bytes in [from, to) are well-formed UTF-8. Copies nothing; a range of more than 256 bytes allocates one view. */
 export function isUtf8(bytes: Uint8Array, from = 0, to: number = bytes.length): boolean {
   assert(from >= 0 && from <= to && to <= bytes.length, "the range lies within the bytes");
   if (to - from > LOOP_MAX) return nodeBuffer.isUtf8(bytes.subarray(from, to));
