@@ -122,7 +122,7 @@ export const AREAS: readonly Area[] = [
     name: "expiry",
     files: ["packages/query/src/database/expiry.ts"],
     quickTests: testsIn("query/test/database", ["expiry"]),
-    slowTests: testsIn("query/test/database", ["key-value-view", "open-database"]),
+    slowTests: testsIn("query/test/database", ["key-rows", "open-database"]),
     scenario: "storage",
   },
 ];

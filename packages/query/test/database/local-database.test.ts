@@ -1,7 +1,7 @@
 import { type Clock, createRandom, sleep } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { CopiedChunks } from "../../src/database/copied-chunks.ts";
+import { CopiedChunks } from "../../src/database/local-database.ts";
 
 function withClock(body: (clock: Clock) => Promise<void>): Promise<void> {
   const world = new InstantWorld(new SimStorage({ random: createRandom(1) }));
