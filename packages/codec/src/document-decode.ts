@@ -1,4 +1,5 @@
 import { assert } from "@kvs/env";
+import { ArrayChunker, PLAIN_ELEMENTS_MAX } from "./chunked-array.ts";
 import { toDate } from "./date-value.ts";
 import {
   SLICE_VALUES,
@@ -8,6 +9,7 @@ import {
 } from "./document-scan.ts";
 import { type DocumentLimits, type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readFloat32, readFloat64 } from "./float64.ts";
+import { ListedObject } from "./listed-object.ts";
 import { readName } from "./member-name.ts";
 import { SHAPE_OF, Shape, Token, WIDTH_OF, readLength, readUnsigned } from "./msgpack.ts";
 import { readTimestampMs } from "./timestamp.ts";
@@ -194,27 +196,38 @@ export class CheckedDecoder {
   }
 }
 
+/** V8 lists the names of an object of this size in about 0.2 ms. */
+const PLAIN_MEMBERS_MAX = 2048;
+
 /** An array or object that is being decoded. */
 interface Unfinished {
-  readonly value: DocumentValue[] | Record<string, DocumentValue>;
+  readonly value: DocumentValue[] | Record<string, DocumentValue> | ObjectLister | ArrayChunker;
+  readonly isArray: boolean;
   /** Elements or members still to come. */
   left: number;
   /** Its own name in the object around it. */
   readonly name: string;
+  readonly offset: number;
 }
 
-/** Decodes a checked value in pieces, for who has to let others have their turns. */
+/** Decodes a checked value in slices, so that the caller can pause between them. */
 export class SlicedDecoder {
   readonly #bytes: Uint8Array;
-  readonly #decoder: CheckedDecoder;
+  #decoder: CheckedDecoder;
+  #readNames: ReadonlySet<string> | undefined;
   /** The innermost last. */
   readonly #open: Unfinished[] = [];
   #result: DocumentValue | undefined;
 
-  /** @param offset Where the value begins. */
-  constructor(bytes: Uint8Array, offset: number) {
+  /**
+   * @param offset Where the value begins.
+   * @param readNames If given, an object with many members becomes a `ListedObject` with only these as properties,
+   *   and a very long array is held in chunks.
+   */
+  constructor(bytes: Uint8Array, offset: number, readNames?: ReadonlySet<string>) {
     this.#bytes = bytes;
     this.#decoder = new CheckedDecoder(bytes, offset);
+    this.#readNames = readNames;
   }
 
   /** The value, once `run` has returned true. */
@@ -228,30 +241,98 @@ export class SlicedDecoder {
     for (let left = valuesMax; this.#result === undefined; left--) {
       if (left <= 0) return false;
       const around = this.#open.at(-1);
-      if (around?.left === 0) {
-        this.#open.pop();
-        this.#add(around.name, around.value);
-      } else {
-        if (around !== undefined) around.left--;
-        this.#next(around === undefined || Array.isArray(around.value) ? "" : this.#decoder.name());
-      }
+      if (around === undefined) this.#next("");
+      else if (around.left === 0) this.#close();
+      else this.#next(around.isArray ? "" : this.#decoder.name());
     }
     return true;
   }
 
   #next(name: string): void {
-    const shape = SHAPE_OF[this.#bytes[this.#decoder.position]!]!;
-    if (shape === Shape.MAP) this.#open.push({ value: {}, left: this.#decoder.length(), name });
-    else if (shape !== Shape.ARRAY) this.#add(name, this.#decoder.value());
-    else this.#open.push({ value: [], left: this.#decoder.length(), name });
+    const offset = this.#decoder.position;
+    const shape = SHAPE_OF[this.#bytes[offset]!]!;
+    if (shape === Shape.MAP || shape === Shape.ARRAY) {
+      const count = this.#decoder.length();
+      const isArray = shape === Shape.ARRAY;
+      const value = isArray ? this.#newArray(count) : this.#newObject(count);
+      this.#open.push({ value, isArray, left: count, name, offset });
+    } else {
+      this.#add(name, this.#decoder.value());
+    }
+  }
+
+  #newArray(count: number): Unfinished["value"] {
+    return this.#readNames === undefined || count <= PLAIN_ELEMENTS_MAX ? [] : new ArrayChunker();
+  }
+
+  #newObject(count: number): Unfinished["value"] {
+    const names = this.#readNames;
+    return names === undefined || count <= PLAIN_MEMBERS_MAX ? {} : new ObjectLister(names);
+  }
+
+  #close(): void {
+    const { name, value, offset } = this.#open.pop()!;
+    if (value instanceof ObjectLister || value instanceof ArrayChunker) {
+      this.#add(name, value.finish(this.#bytes.subarray(offset, this.#decoder.position)));
+    } else {
+      this.#add(name, value);
+    }
   }
 
   #add(name: string, value: DocumentValue): void {
-    const around = this.#open.at(-1)?.value;
-    if (around === undefined) this.#result = value;
-    else if (Array.isArray(around)) around.push(value);
-    else setMember(around, name, value);
+    const around = this.#open.at(-1);
+    if (around === undefined) {
+      this.#result = value;
+      return;
+    }
+    around.left--;
+    if (Array.isArray(around.value)) around.value.push(value);
+    else if (around.value instanceof ArrayChunker) around.value.add(value);
+    else if (!(around.value instanceof ObjectLister)) setMember(around.value, name, value);
+    else if (!around.value.add(name, value)) this.#restartPlain();
   }
+
+  #restartPlain(): void {
+    this.#decoder = new CheckedDecoder(this.#bytes, this.#open[0]!.offset);
+    this.#readNames = undefined;
+    this.#open.length = 0;
+  }
+}
+
+/** Collects the members of a `ListedObject`. */
+class ObjectLister {
+  readonly #readNames: ReadonlySet<string>;
+  readonly #names: string[] = [];
+  readonly #values: DocumentValue[] = [];
+  readonly #readPositions: number[] = [];
+  #rank = 0;
+
+  constructor(readNames: ReadonlySet<string>) {
+    this.#readNames = readNames;
+  }
+
+  /** Returns false if a plain object would list this member earlier. Only other encoders than ours write such an order. */
+  add(name: string, value: DocumentValue): boolean {
+    const rank = rankOf(name);
+    if (rank < this.#rank) return false;
+    this.#rank = rank;
+    if (this.#readNames.has(name)) this.#readPositions.push(this.#names.length);
+    this.#names.push(name);
+    this.#values.push(value);
+    return true;
+  }
+
+  finish(encoded: Uint8Array): ListedObject {
+    const object = new ListedObject({ names: this.#names, values: this.#values, encoded });
+    for (const at of this.#readPositions) setMember(object, this.#names[at]!, this.#values[at]!);
+    return object;
+  }
+}
+
+/** JavaScript lists array indexes first, in ascending order. All other names share the last rank. */
+function rankOf(name: string): number {
+  const last = 2 ** 32 - 1;
+  return /^(?:0|[1-9]\d{0,9})$/u.test(name) ? Math.min(Number(name), last) : last;
 }
 
 /** Sets a member of a new object, whatever its name. */

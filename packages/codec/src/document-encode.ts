@@ -1,6 +1,7 @@
 import { assert, describeValue } from "@kvs/env";
 import { ByteSlabs } from "./byte-slabs.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { asChunked } from "./chunked-array.ts";
 import { codecError } from "./codec-error.ts";
 import { isDate } from "./date-value.ts";
 import {
@@ -12,6 +13,7 @@ import {
   NESTING_MAX,
 } from "./document-value.ts";
 import { writeFloat64 } from "./float64.ts";
+import { ListedObject } from "./listed-object.ts";
 import { TIMESTAMP_TYPE, Token } from "./msgpack.ts";
 import { utf8Length } from "./utf8.ts";
 
@@ -109,12 +111,23 @@ class DocumentEncoder {
     else if (value instanceof Uint8Array) this.#bytes(value);
     else if (isDate(value)) this.#date(value, depth);
     else if (isPlainObject(value)) this.#object(value as Record<string, DocumentValue>, depth);
-    else throw this.#unsupported(describeValue(value), depth);
+    else this.#instance(value, depth);
+  }
+
+  #instance(value: object, depth: number): void {
+    const encoded = ListedObject.listsOf(value)?.encoded;
+    if (encoded === undefined) throw this.#unsupported(describeValue(value), depth);
+    this.#writer.bytes(encoded);
   }
 
   #array(array: readonly DocumentValue[], depth: number): void {
     if (depth >= this.#depthMax) throw this.#tooDeep(depth);
     if (array.length > this.#end - this.#writer.position) throw this.#tooLarge();
+    const chunked = asChunked(array);
+    if (chunked !== undefined) {
+      this.#writer.bytes(chunked.encoded);
+      return;
+    }
     this.#header(Token.ARRAY, Token.ARRAY_16, array.length);
     for (let position = 0; position < array.length; position++) {
       this.#path[depth] = position;

@@ -17,10 +17,13 @@ const FEW_NAMES = 8;
 
 /** Names of members that somebody asks for, made once for many documents. */
 export class MemberNames {
+  /** All names that are read within the members, if they are known. `decodeMembersInTurns` then works as `decodeListedInTurns`. */
+  readonly nested: ReadonlySet<string> | undefined;
   readonly #names: ReadonlySet<string>;
   readonly #encoded: readonly Uint8Array[];
 
-  constructor(names: ReadonlySet<string>) {
+  constructor(names: ReadonlySet<string>, nested?: ReadonlySet<string>) {
+    this.nested = nested;
     this.#names = names;
     this.#encoded = names.size > FEW_NAMES ? [] : Array.from(names, (name) => encodeUtf8(name));
   }
@@ -70,11 +73,23 @@ export async function decodeMembersInTurns(
 ): Promise<DocumentObject> {
   const walk = new MemberWalk(bytes, names);
   for (let left = names.count; left > 0 && (await walk.findInTurns(turns)); left--) {
-    const decoder = new SlicedDecoder(bytes, walk.from);
+    const decoder = new SlicedDecoder(bytes, walk.from, names.nested);
     while (!decoder.run(SLICE_VALUES)) await turns.wait();
     setMember(found, walk.name(), decoder.result);
   }
   return found;
+}
+
+/**
+ * Decodes a value that is only compared or encoded, over as many turns as it takes. Each object with thousands of members
+ * becomes a `ListedObject`, and each array with over a million elements is held in chunks. Both share the bytes.
+ *
+ * @param value Bytes that `checkDocument` accepts.
+ */
+export async function decodeListedInTurns(value: Uint8Array, turns: Turns): Promise<DocumentValue> {
+  const decoder = new SlicedDecoder(value, 0, new Set());
+  while (!decoder.run(SLICE_VALUES)) await turns.wait();
+  return decoder.result;
 }
 
 /**
@@ -116,7 +131,7 @@ function heapBytes(shape: number, length: number): number {
   }
 }
 
-/** Finds members of an encoded object by their names, without decoding the others. */
+/** Finds members of an encoded object by their names, without decoding the others. The elements of an array are members without names. */
 export class MemberWalk {
   readonly count: number;
   /** Of the member that was found: its first byte, and its value in [from, to). */
@@ -126,6 +141,7 @@ export class MemberWalk {
   to: number;
   readonly #bytes: Uint8Array;
   readonly #names: MemberNames | undefined;
+  readonly #isArray: boolean;
   #nameFrom = 0;
   #isWanted = false;
   #membersLeft: number;
@@ -134,7 +150,8 @@ export class MemberWalk {
 
   /** @param names Default: every member is one of them. */
   constructor(bytes: Uint8Array, names?: MemberNames) {
-    assert(SHAPE_OF[bytes[0]!] === Shape.MAP, "members are those of an object");
+    this.#isArray = names === undefined && isEncodedArray(bytes);
+    assert(this.#isArray || isEncodedObject(bytes), "members are those of an object");
     this.#bytes = bytes;
     this.#names = names;
     this.count = readLength(bytes, 0);
@@ -169,6 +186,11 @@ export class MemberWalk {
     return readName(this.#bytes, this.#nameFrom, this.from);
   }
 
+  /** The value of the member that was found, decoded at once. */
+  value(): DocumentValue {
+    return new CheckedDecoder(this.#bytes, this.from).value();
+  }
+
   #begin(): void {
     const at = this.to;
     const token = this.#bytes[at];
@@ -176,7 +198,7 @@ export class MemberWalk {
     this.#membersLeft--;
     this.memberFrom = at;
     this.#nameFrom = at + 1 + WIDTH_OF[token]!;
-    this.from = this.#nameFrom + readLength(this.#bytes, at);
+    this.from = this.#isArray ? at : this.#nameFrom + readLength(this.#bytes, at);
     if (!(this.from < this.#bytes.length)) throw truncated(at, 2, this.#bytes.length);
     this.to = this.from;
     this.#valuesLeft = 1;
@@ -246,7 +268,7 @@ export async function takeMemberInTurns(
     walk.to - walk.from > SHORT_DOCUMENT_BYTES ? SHAPE_OF[bytes[walk.from]!] : undefined;
   if (longShape === Shape.ARRAY) return { value: [], rest };
   if (longShape === Shape.MAP) return { value: {}, rest };
-  return { value: new CheckedDecoder(bytes).valueAt(walk.from), rest };
+  return { value: walk.value(), rest };
 }
 
 function cutOut(bytes: Uint8Array, walk: MemberWalk): WithoutMember {
@@ -254,7 +276,7 @@ function cutOut(bytes: Uint8Array, walk: MemberWalk): WithoutMember {
   writeObjectHeader(writer, walk.count - 1);
   writer.bytes(bytes.subarray(1 + WIDTH_OF[bytes[0]!]!, walk.memberFrom));
   writer.bytes(bytes.subarray(walk.to));
-  return { value: new CheckedDecoder(bytes).valueAt(walk.from), rest: writer.view() };
+  return { value: walk.value(), rest: writer.view() };
 }
 
 /**
@@ -272,6 +294,11 @@ export function textMember(bytes: Uint8Array, name: string): string | undefined 
 /** Whether what `checkDocument` accepted is an object, with names and values. */
 export function isEncodedObject(bytes: Uint8Array): boolean {
   return SHAPE_OF[bytes[0]!] === Shape.MAP;
+}
+
+/** Whether what `checkDocument` accepted is an array. */
+export function isEncodedArray(bytes: Uint8Array): boolean {
+  return SHAPE_OF[bytes[0]!] === Shape.ARRAY;
 }
 
 /** Writes an encoded object with one more member in front, whose name it does not have. */

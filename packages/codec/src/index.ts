@@ -1,6 +1,7 @@
 export { ByteReader } from "./byte-reader.ts";
 export { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "./byte-slabs.ts";
 export { ByteWriter, type ByteWriterOptions, WRITER_MAX_BYTES } from "./byte-writer.ts";
+export { chunksOf } from "./chunked-array.ts";
 export { type CodecErrorCode } from "./codec-error.ts";
 export { compareBytes } from "./compare-bytes.ts";
 export { compareStrings } from "./compare-strings.ts";
@@ -18,6 +19,8 @@ export {
   type WithoutMember,
   decodeMembers,
   decodeMembersInTurns,
+  decodeListedInTurns,
+  isEncodedArray,
   isEncodedObject,
   prependMember,
   decodedSizeInTurns,
@@ -42,6 +45,7 @@ export {
 export { type HexdumpNote, type HexdumpOptions, hexdump } from "./hexdump.ts";
 export { type Key, type KeyPart, compareKeys } from "./key.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";
+export { ListedObject } from "./listed-object.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
 export { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "./utf8.ts";

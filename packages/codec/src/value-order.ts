@@ -1,8 +1,10 @@
 import { assert } from "@kvs/env";
+import { CHUNK_ELEMENTS, asChunked, chunkAt } from "./chunked-array.ts";
 import { compareBytes } from "./compare-bytes.ts";
 import { compareStrings } from "./compare-strings.ts";
 import { isDate } from "./date-value.ts";
 import { type DocumentObject, type DocumentValue, NESTING_MAX } from "./document-value.ts";
+import { ListedObject } from "./listed-object.ts";
 
 /**
  * A total order over everything a document may hold, across types as MongoDB orders BSON:
@@ -70,22 +72,28 @@ function compareArrays(
   depth: number,
 ): number {
   const common = Math.min(left.length, right.length);
-  for (let position = 0; position < common; position++) {
-    const difference = compareAt(left[position], right[position], depth + 1);
+  const isChunked = (asChunked(left) ?? asChunked(right)) !== undefined;
+  const steps = isChunked ? Math.ceil(common / CHUNK_ELEMENTS) : common;
+  for (let at = 0; at < steps; at++) {
+    const difference = isChunked
+      ? compareArrays(chunkAt(left, at), chunkAt(right, at), depth)
+      : compareAt(left[at], right[at], depth + 1);
     if (difference !== 0) return difference;
   }
   return left.length - right.length;
 }
 
 function compareObjects(left: DocumentObject, right: DocumentObject, depth: number): number {
-  const leftNames = presentNames(left);
-  const rightNames = presentNames(right);
+  const { names: leftNames, values: leftValues } = membersOf(left);
+  const { names: rightNames, values: rightValues } = membersOf(right);
   const common = Math.min(leftNames.length, rightNames.length);
   for (let position = 0; position < common; position++) {
     const leftName = leftNames[position]!;
     const rightName = rightNames[position]!;
-    const leftValue = left[leftName];
-    const rightValue = right[rightName];
+    const leftValue = leftValues === undefined ? left[leftName] : leftValues[position];
+    const rightValue = rightValues === undefined ? right[rightName] : rightValues[position];
+    if (typeof leftValue !== "object" && leftValue === rightValue && leftName === rightName)
+      continue;
     const difference =
       valueRank(leftValue) - valueRank(rightValue) ||
       compareStrings(leftName, rightName) ||
@@ -95,8 +103,18 @@ function compareObjects(left: DocumentObject, right: DocumentObject, depth: numb
   return leftNames.length - rightNames.length;
 }
 
+/** The values of a plain object are read by name. */
+function membersOf(object: DocumentObject): {
+  names: readonly string[];
+  values?: readonly Value[];
+} {
+  return ListedObject.listsOf(object) ?? { names: presentNames(object) };
+}
+
 function presentNames(object: DocumentObject): readonly string[] {
-  return Object.keys(object).filter((name) => object[name] !== undefined);
+  const names = Object.keys(object);
+  const isPresent = (name: string): boolean => object[name] !== undefined;
+  return names.every(isPresent) ? names : names.filter(isPresent);
 }
 
 function valueRank(value: Value): number {

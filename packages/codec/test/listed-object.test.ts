@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import {
+  ListedObject,
+  appendMembers,
+  compareValues,
+  decodeDocument,
+  decodeListedInTurns,
+  encodeDocument,
+} from "../src/index.ts";
+
+const turns = { wait: () => undefined };
+const wide = Object.fromEntries(Array.from({ length: 3000 }, (_, at) => [`k${at}`, [at]]));
+
+test("a listed object compares and encodes as the plain one", async () => {
+  const plain = { 2: 1, 10: 1, ...wide, "01": 1, 4_294_967_295: 1, z: wide };
+  const bytes = encodeDocument(plain);
+
+  const listed = await decodeListedInTurns(bytes, turns);
+
+  expect(listed).toBeInstanceOf(ListedObject);
+  expect(encodeDocument(listed).join()).toBe(bytes.join());
+  for (const other of [plain, wide, {}, { ...plain, z: [] }, { ...plain, more: 1 }]) {
+    expect(compareValues(listed, other)).toBe(compareValues(plain, other));
+    expect(compareValues(other, listed)).toBe(compareValues(other, plain));
+  }
+});
+
+test("an index that is stored after other names still compares first", async () => {
+  const bytes = appendMembers(encodeDocument(wide), 1, [encodeDocument("7"), encodeDocument(1)]);
+
+  expect(compareValues(await decodeListedInTurns(bytes, turns), decodeDocument(bytes))).toBe(0);
+});
