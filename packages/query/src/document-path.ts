@@ -1,4 +1,5 @@
-import { type DocumentObject, type DocumentValue } from "@kvs/codec";
+import { type DocumentObject, type DocumentValue, chunksOf } from "@kvs/codec";
+import { ElementStack, PAUSE_WORK } from "./element-stack.ts";
 import { isArray, isObject } from "./filter/value-kind.ts";
 import { queryError } from "./query-error.ts";
 
@@ -123,12 +124,15 @@ export function valuesAt(
 /** Elements of shorter arrays are copied: that costs less than a list for each. */
 const COPIED_ELEMENTS_MAX = 16;
 
-/** The values that `compilePath` asks about, in its order. A long array at the end of the path is one of the lists. */
-export function reachedLists(
+/**
+ * The values that `compilePath` asks about, in its order. A long array at the end of the path is not copied.
+ * Finding the next list is short work, so a list may be empty.
+ */
+export function* reachedLists(
   document: DocumentObject,
   path: DocumentPath,
   leafArrays: LeafArrays,
-): readonly (readonly (DocumentValue | undefined)[])[] {
+): Generator<readonly (DocumentValue | undefined)[], void, undefined> {
   let last: (DocumentValue | undefined)[] = [];
   const lists: (readonly (DocumentValue | undefined)[])[] = [last];
   const add: ValueQuestion = (value) => {
@@ -139,12 +143,17 @@ export function reachedLists(
     if (leafArrays === "whole" || !isArray(value)) return add(value);
     if (value.length <= COPIED_ELEMENTS_MAX) return isFoundInElements(value, add);
     last = [value];
-    lists.push(value, last);
+    lists.push(...chunksOf(value), last);
     return false;
   };
+  const stack = new ElementStack();
   if (path.names.length === 1) addLeaf(readMember(document, path.text));
-  else new PathSearch(path, add, addLeaf).isFoundInObject(document, 0);
-  return lists;
+  else new PathSearch(path, add, addLeaf, stack).isFoundInObject(document, 0);
+  while (!stack.run(PAUSE_WORK)) {
+    last = [];
+    yield* lists.splice(0, lists.length, last);
+  }
+  yield* lists;
 }
 
 /** An object's own member, or `undefined`: what it inherits does not count. */
@@ -183,8 +192,16 @@ class PathSearch {
   readonly #isPlain: boolean;
   readonly #question: ValueQuestion;
   readonly #atLeaf: ValueQuestion;
+  readonly #stack: ElementStack | undefined;
 
-  constructor(path: DocumentPath, question: ValueQuestion, atLeaf: ValueQuestion) {
+  /** @param stack Takes the arrays on the way, for questions that only collect values. The caller runs it. */
+  constructor(
+    path: DocumentPath,
+    question: ValueQuestion,
+    atLeaf: ValueQuestion,
+    stack?: ElementStack,
+  ) {
+    this.#stack = stack;
     this.#names = path.names;
     this.#indexes = path.names.map(indexOfName);
     this.#isPlain = !path.names.some(isInheritedName);
@@ -210,12 +227,23 @@ class PathSearch {
   }
 
   #isFoundInArray(array: readonly DocumentValue[], at: number): boolean {
+    if (this.#stack !== undefined) return this.#defer(this.#stack, array, at);
     const index = this.#indexes[at]!;
     for (let position = 0; position < array.length; position++) {
       const element = array[position];
       if (isObject(element) && this.isFoundInObject(element, at)) return true;
       if (position === index && this.#isFoundAtIndex(element, at + 1)) return true;
     }
+    return false;
+  }
+
+  #defer(stack: ElementStack, array: readonly DocumentValue[], at: number): false {
+    const atIndex = (element: DocumentValue): void => void this.#isFoundAtIndex(element, at + 1);
+    stack.push(array, (element, position) => {
+      // Pushed first, so that it follows the arrays within the element.
+      if (position === this.#indexes[at]) stack.push([element], atIndex);
+      if (isObject(element)) this.isFoundInObject(element, at);
+    });
     return false;
   }
 

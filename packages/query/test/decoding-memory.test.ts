@@ -37,7 +37,8 @@ test("a query is refused only if what it looks into is too large decoded", () =>
 
     const refusal = { code: "MEMORY_LIMIT", retryable: false };
     await expect(things.count({ "list.a": 1 })).rejects.toMatchObject(refusal);
-    await expect(projected.next(1, MIB)).rejects.toMatchObject(refusal);
+    expect((await projected.next(4, MIB)).items).toHaveLength(4);
+    await projected.close();
     await expect(things.find({ sort: { within: 1 } }).toArray()).rejects.toMatchObject({
       code: "QUERY_SORT_TOO_LARGE",
     });

@@ -6,6 +6,7 @@ import {
   SHORT_DOCUMENT_BYTES,
   appendMembers,
   compareValues,
+  decodeListedInTurns,
   decodeMembers,
   decodeMembersInTurns,
   decodeObjectInto,
@@ -147,7 +148,7 @@ async function* distinctValues(
 ): Steps {
   const sort = [{ path, direction: 1 }] as const;
   const sorter = new ExternalSorter({ sort, skip: 0, limit: Infinity, space, turns: execution });
-  const names = new MemberNames(new Set(path.names.slice(0, 1)));
+  const names = new MemberNames(new Set(path.names.slice(0, 1)), new Set(path.names));
   const seen = new Set<DocumentValue>();
   let added = 0;
   const add = async (id: string, members: DocumentObject): Promise<void> => {
@@ -176,7 +177,11 @@ async function* distinctValues(
     for await (const documents of sorter.sorted()) {
       const kept: StoredDocument[] = [];
       for (const document of documents) {
-        const { v } = decodeObjectInto(document.data, {});
+        const { data } = document;
+        const { v } =
+          data.length <= SHORT_DOCUMENT_BYTES
+            ? decodeObjectInto(data, {})
+            : ((await decodeListedInTurns(data, execution)) as DocumentObject);
         if (last === undefined || compareValues(last, v) !== 0) kept.push(document);
         last = v;
         await execution.wait();

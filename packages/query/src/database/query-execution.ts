@@ -19,13 +19,14 @@ import {
   decodeQueryInTurns,
 } from "@kvs/protocol";
 import { parsePath } from "../document-path.ts";
+import { PAUSE_WORK } from "../element-stack.ts";
 import { type UnindexedFilter, compileUnindexed } from "../filter/compile-filter.ts";
-import { type FilterNode } from "../filter/filter-node.ts";
+import { type FilterNode, type ValueTest } from "../filter/filter-node.ts";
 import { parseFilterDeferring } from "../filter/parse-filter.ts";
-import { AT_ONCE_WORK_MAX, PAUSE_WORK, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
+import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { type Projection, parseProjection } from "../projection/parse-projection.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
-import { type SortKey, sortKeyOf } from "../sort/sort-key.ts";
+import { type SortKey, sortKeyInTurns, sortKeyOf } from "../sort/sort-key.ts";
 import { type SortSpec, parseSort } from "../sort/sort-spec.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 
@@ -187,19 +188,26 @@ export class QueryExecution implements Turns {
 
   /** Also where no document is tested: an invalid regular expression is an error whatever the collection holds. */
   async #index(): Promise<void> {
-    for (const list of this.plan.lists.splice(0)) await list.indexInTurns(this);
+    const { plan } = this;
+    if (plan.lists.length === 0) return;
+    for (const list of plan.lists) await list.indexInTurns(this);
+    this.#plan = { ...plan, lists: [], testCost: costOf(plan.filter, plan.lists) };
   }
 
   async #test(documents: readonly StoredDocument[]): Promise<Match[]> {
-    const { lists, names, testCost } = this.plan;
     // Not before the walk has begun: a query sees the moment of its start.
-    if (lists.length > 0) await this.#index();
+    if (this.plan.lists.length > 0) await this.#index();
+    const { names, testCost } = this.plan;
     const found: Match[] = [];
     for (const document of documents) {
       const { data } = document;
-      const work = bytesOf(document) * testCost;
-      const isShort = data.length <= SHORT_DOCUMENT_BYTES && work <= AT_ONCE_WORK_MAX;
-      const match = isShort ? this.#testShort(document) : await this.#testLong(document);
+      const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+      let work = bytesOf(document) * testCost;
+      if (isShort && work > AT_ONCE_WORK_MAX) work = testedBytesOf(document, names) * testCost;
+      const match =
+        isShort && work <= AT_ONCE_WORK_MAX
+          ? this.#testShort(document)
+          : await this.#testLong(document);
       if (match !== undefined) found.push(match);
       if (names.count > 0) this.#note(match !== undefined);
       this.#unpaused += data.length + work;
@@ -245,7 +253,7 @@ export class QueryExecution implements Turns {
     return this.withDecoded(values, async () => {
       const members = await decodeMembersInTurns(data, names, this, { _id: id });
       if (!(await this.#matches(members, bytesOf(document)))) return undefined;
-      const key = this.#isSorting ? sortKeyOf(members, sort) : undefined;
+      const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
       return { document, members: {}, isWhole: false, key };
     });
   }
@@ -311,15 +319,16 @@ function planOf(query: FindQuery): QueryPlan {
   const parsed = parseFilterDeferring(filter ?? {});
   const order = parseSort(sort ?? {});
   const names = new Set(order.map(({ path }) => path.names[0]!));
-  addNames(parsed, names);
+  const nested = new Set(order.flatMap(({ path }) => path.names.slice(1)));
+  addNames(parsed, names, nested);
   names.delete("_id");
   const { matches, lists } = compileUnindexed(parsed);
   return {
     matches,
     lists,
-    names: new MemberNames(names),
+    names: new MemberNames(names, nested),
     filter: parsed,
-    testCost: costOf(parsed),
+    testCost: costOf(parsed, lists),
     id: idIn(filter ?? {}),
     sort: isStoredOrder(order) ? [] : order,
     skip: countOf("skip", skip, 0),
@@ -328,15 +337,29 @@ function planOf(query: FindQuery): QueryPlan {
   };
 }
 
-/** Adds the names of the members that a filter looks at. */
-function addNames(node: FilterNode, names: Set<string>): void {
-  if (node.type === "field") names.add(parsePath(node.path).names[0]!);
-  else if (node.type === "not") addNames(node.filter, names);
-  else if (node.type !== "element") for (const filter of node.filters) addNames(filter, names);
+/** Adds the names of the members that a filter looks at, and the names that it reads within them. */
+function addNames(part: FilterNode | ValueTest, names: Set<string>, nested: Set<string>): void {
+  if (part.type === "field") {
+    for (const [at, name] of parsePath(part.path).names.entries())
+      (at === 0 ? names : nested).add(name);
+  }
+  if ("test" in part) addNames(part.test, nested, nested);
+  else if ("filter" in part) addNames(part.filter, names, nested);
+  else if ("filters" in part) for (const filter of part.filters) addNames(filter, names, nested);
 }
 
 function bytesOf({ id, data }: StoredDocument): number {
   return id.length + data.length;
+}
+
+/** As `bytesOf`, of only the members with these names. It takes a walk through the document. */
+function testedBytesOf({ id, data }: StoredDocument, names: MemberNames): number {
+  const walk = new MemberWalk(data, names);
+  let bytes = id.length;
+  for (let left = names.count; left > 0 && walk.find() === "found"; left--) {
+    bytes += walk.to - walk.from;
+  }
+  return bytes;
 }
 
 /** Ids are different, and documents are walked in their order: whatever follows decides nothing. */

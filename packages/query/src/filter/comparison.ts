@@ -1,7 +1,7 @@
-import { compareStrings, compareValues, type DocumentValue } from "@kvs/codec";
+import { compareStrings, compareValues, type DocumentValue, ListedObject } from "@kvs/codec";
 import { type ValueQuestion } from "../document-path.ts";
 import { type ComparisonOperator, type ComparisonTest } from "./filter-node.ts";
-import { isDate, kindOf } from "./value-kind.ts";
+import { isArray, isDate, isObject, kindOf } from "./value-kind.ts";
 
 /**
  * Compiles a comparison with one value.
@@ -81,12 +81,21 @@ function compareOther(operator: ComparisonOperator, wanted: DocumentValue): Valu
     const ms = wanted.getTime();
     return (value) => isDate(value) && isWanted(value.getTime() - ms);
   }
+  let operand: DocumentValue | undefined; // made on first use: parsing a large one has filled this turn
   const kind = kindOf(wanted);
   return (value) =>
     typeof value === "object" &&
     value !== null &&
     kindOf(value) === kind &&
-    isWanted(compareValues(value, wanted));
+    isWanted(compareValues(value, (operand ??= listed(wanted))));
+}
+
+/** An operand with the members of its objects listed once. Otherwise each comparison lists them, however small the document. */
+export function listed(value: DocumentValue): DocumentValue {
+  if (isArray(value)) return value.map(listed);
+  if (!isObject(value)) return value;
+  const names = Object.keys(value).filter((name) => value[name] !== undefined);
+  return new ListedObject({ names, values: names.map((name) => listed(value[name]!)) });
 }
 
 function orderQuestion(operator: ComparisonOperator): (order: number) => boolean {

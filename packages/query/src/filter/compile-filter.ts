@@ -5,13 +5,12 @@ import {
   type LeafArrays,
   type ValueQuestion,
   compilePath,
+  indexOfName,
   parsePath,
 } from "../document-path.ts";
 import { compileComparison } from "./comparison.ts";
 import { type FilterNode, type ValueTest } from "./filter-node.ts";
 import { Membership } from "./membership.ts";
-import { DeferredRegex } from "./query-reader.ts";
-import { compileRegex } from "./regular-expression.ts";
 import { typeNameOf } from "./type-names.ts";
 import { isArray, isObject, type MutableObject } from "./value-kind.ts";
 
@@ -33,7 +32,7 @@ export function compileFilter(node: FilterNode): DocumentQuestion {
 /** A compiled filter that answers once each of its lists is indexed. */
 export interface UnindexedFilter {
   readonly matches: DocumentQuestion;
-  /** Those of `$in` and `$nin`, and a list of one for each other `DeferredRegex`. */
+  /** Those of `$in` and `$nin`, and a list of one for each other regular expression. */
   readonly lists: Membership[];
 }
 
@@ -80,11 +79,9 @@ export function compileTest(test: ValueTest, lists: Membership[]): ValueQuestion
       return list.has;
     }
     case "regex": {
-      if (test instanceof DeferredRegex) {
-        return compileTest({ type: "in", values: [], expressions: [test] }, lists);
-      }
-      const hasMatch = compileRegex(test);
-      return (value) => typeof value === "string" && hasMatch(value);
+      const list = new Membership({ type: "in", values: [], expressions: [test] });
+      lists.push(list);
+      return (value) => typeof value === "string" && list.expressions[0]!.test(value);
     }
     case "exists":
       return (value) => value !== undefined;
@@ -132,8 +129,14 @@ function elemMatchDocuments(question: DocumentQuestion): ValueQuestion {
   return (value) => isArray(value) && value.some((element) => isFound(element));
 }
 
+/** A view of a longer array is cheaper than a copy. It serves paths, which only read by name. */
+const COPIED_ELEMENTS_MAX = 16;
+
 /** An array within an array is a document to `$elemMatch`, its positions the names. */
 export function asDocument(array: readonly DocumentValue[]): DocumentObject {
+  if (array.length > COPIED_ELEMENTS_MAX) {
+    return new Proxy({}, { get: (_, name) => array[indexOfName(String(name))] });
+  }
   const document: MutableObject = {};
   for (const [position, element] of array.entries()) document[position] = element;
   return document;

@@ -1,8 +1,9 @@
 import { compareValues, type DocumentValue, type Turns } from "@kvs/codec";
 import { type ValueQuestion } from "../document-path.ts";
 import { sortInTurns } from "../sort/sort-in-turns.ts";
+import { listed } from "./comparison.ts";
 import { type InTest } from "./filter-node.ts";
-import { compileRegex } from "./regular-expression.ts";
+import { CompiledRegex } from "./regular-expression.ts";
 
 /** Values that are indexed between two looks at the clock. */
 const SLICE_VALUES = 1024;
@@ -14,10 +15,11 @@ const SLICE_VALUES = 1024;
  * Cost: one look-up for null, booleans, numbers and texts; a binary search for all else.
  */
 export class Membership {
+  /** Filled when the list is indexed. */
+  readonly expressions: CompiledRegex[] = [];
   readonly #test: InTest;
   readonly #scalars: Set<unknown> = new Set();
   #others: DocumentValue[] = [];
-  readonly #hasMatch: ((text: string) => boolean)[] = [];
 
   constructor(test: InTest) {
     this.#test = test;
@@ -27,13 +29,14 @@ export class Membership {
     if (value === undefined) return this.#scalars.has(null);
     if (typeof value === "object" && value !== null) return isAmong(this.#others, value);
     if (this.#scalars.has(canonical(value))) return true;
-    return typeof value === "string" && this.#hasMatch.some((isMatch) => isMatch(value));
+    return typeof value === "string" && this.expressions.some((each) => each.test(value));
   };
 
   index(): void {
     this.#add(this.#test.values);
     this.#others.sort(compareValues);
-    for (const expression of this.#test.expressions) this.#hasMatch.push(compileRegex(expression));
+    for (const expression of this.#test.expressions)
+      this.expressions.push(new CompiledRegex(expression));
   }
 
   /** As `index`, over as many turns as it takes: 100,000 texts take 20 ms, and objects several times as long. */
@@ -46,13 +49,13 @@ export class Membership {
     this.#others = await sortInTurns(this.#others, compareValues, turns);
     for (const expression of expressions) {
       await turns.wait();
-      this.#hasMatch.push(compileRegex(expression));
+      this.expressions.push(new CompiledRegex(expression));
     }
   }
 
   #add(values: readonly DocumentValue[]): void {
     for (const value of values) {
-      if (typeof value === "object" && value !== null) this.#others.push(value);
+      if (typeof value === "object" && value !== null) this.#others.push(listed(value));
       else this.#scalars.add(canonical(value));
     }
   }

@@ -109,7 +109,7 @@ export class QueryReader {
 }
 
 /** A regular expression that is parsed when it is first read, and throws then if it is invalid. */
-export class DeferredRegex implements RegexTest {
+class DeferredRegex implements RegexTest {
   readonly type = "regex";
   readonly #parse: () => RegexTest;
   #parsed: RegexTest | undefined;

@@ -1,3 +1,5 @@
+import { type Turns } from "@kvs/codec";
+import { assert } from "@kvs/env";
 import { RE2JS } from "re2js";
 import { queryError } from "../query-error.ts";
 import { type RegexTest } from "./filter-node.ts";
@@ -14,8 +16,8 @@ export const REGEX_PATTERN_MAX = 4096;
 export const REGEX_INSTRUCTIONS_MAX = 1000;
 
 /**
- * Characters of a text times instructions of the pattern that is tried on it: a test cannot be
- * interrupted, and takes up to a third of a second at this bound, mostly a few milliseconds. A pattern of
+ * Characters of a text times instructions of the pattern that is tried on it: a test
+ * takes up to half a second at this bound, mostly a few milliseconds. A pattern of
  * ten instructions may be tried on 800,000 characters, the largest on 8,000.
  */
 export const REGEX_WORK_MAX: number = 8 << 20;
@@ -76,20 +78,139 @@ function plainEscapes(source: string, isUnicode: boolean): string {
 }
 
 /**
- * Compiles a test that was parsed: "does the text hold a match?". It throws `QUERY_TEXT_TOO_LONG` for
+ * A parsed test, compiled: "does the text hold a match?". It throws `QUERY_TEXT_TOO_LONG` for
  * a text beyond `REGEX_WORK_MAX`.
  *
  * Cost: time linear in the text, whatever the pattern; some 30 ns a character for most, 40 µs for the
  * worst that is allowed. Source: Cox, "Regular Expression Matching
  * Can Be Simple And Fast" (2007).
  */
-export function compileRegex({ pattern, options }: RegexTest): (text: string) => boolean {
-  const expression = compile(pattern, options);
-  const charactersMax = Math.floor(REGEX_WORK_MAX / expression.programSize());
-  return (text) => {
-    if (text.length > charactersMax) throw textTooLong(text.length, charactersMax);
-    return expression.test(text);
+export class CompiledRegex {
+  /** The most that a character costs, in plain conditions on a byte. */
+  readonly cost: number;
+  readonly #expression: RE2JS;
+  readonly #charactersMax: number;
+
+  constructor({ pattern, options }: RegexTest) {
+    this.#expression = compile(pattern, options);
+    const instructions = this.#expression.programSize();
+    this.#charactersMax = Math.floor(REGEX_WORK_MAX / instructions);
+    this.cost = Math.max(COST_MIN, INSTRUCTION_COST * instructions);
+  }
+
+  test(text: string): boolean {
+    this.#checkLength(text);
+    return this.#expression.test(text);
+  }
+
+  /** As `test`, with pauses within the text. */
+  async testInTurns(text: string, turns: Turns): Promise<boolean> {
+    this.#checkLength(text);
+    const engine = this.#expression.re2() as Engine;
+    if (engine.prefixComplete) return this.#expression.test(text);
+    const literals: Literals = {
+      hasString: ({ str }) => text.includes(str),
+      hasAnyString: () => true,
+    };
+    if (engine.prefilter?.eval(literals, 0) === false) return false;
+    const search = new SlicedSearch(engine, text);
+    for (;;) {
+      const isFound = search.run();
+      if (isFound !== undefined) return isFound;
+      await turns.wait();
+    }
+  }
+
+  #checkLength({ length }: string): void {
+    if (length > this.#charactersMax) throw textTooLong(length, this.#charactersMax);
+  }
+}
+
+/** Building a state of the automaton costs this much at least, and this much for each instruction. */
+const COST_MIN = 128;
+const INSTRUCTION_COST = 4;
+
+/** What is used of the inner parts of re2js. The library does not document them, so tests compare `testInTurns` with `test`. */
+interface Engine {
+  /** Whether the pattern is a plain text. */
+  readonly prefixComplete: boolean;
+  /** Rules out a text that lacks a literal which every match contains. */
+  readonly prefilter: { eval(literals: Literals, position: number): boolean } | null;
+  /** Flags that hold wherever a match begins. */
+  readonly cond: number;
+  readonly dfa: {
+    readonly numClasses: number;
+    runeClass(point: number): number;
+    start(input: { context(): number }, position: number): State;
+    /** `null` if the cache of states is full. */
+    step(state: State, pointClass: number, point: number, anchor: number): State | null;
+    resetCache(kept: State): State;
   };
+}
+
+interface Literals {
+  hasString(literal: { readonly str: string }): boolean;
+  hasAnyString(): boolean;
+}
+
+interface State {
+  readonly isMatch: boolean;
+  readonly nfaStates: readonly number[];
+  /** Transitions that are known, by class of character. */
+  readonly next: readonly (State | null)[] | null;
+  readonly nextAnchored: State["next"];
+}
+
+/** Constants of re2js: a flag of `cond`, and the character after the last one. */
+const BEGIN_TEXT = 4;
+const END_TEXT = -1;
+/** Known transitions in one slice, and how many of them a new one counts as. A slice takes 5 ms at worst. */
+const SLICE_STEPS = 65_536;
+const NEW_STEP_COST = 1024;
+
+/** Steps the library's automaton through a text: its own loop cannot pause, and a match may span any cut of the text. */
+class SlicedSearch {
+  readonly #dfa: Engine["dfa"];
+  readonly #text: string;
+  readonly #isAnchored: boolean;
+  #state: State;
+  #position = 0;
+
+  constructor({ dfa, cond }: Engine, text: string) {
+    this.#dfa = dfa;
+    this.#text = text;
+    this.#isAnchored = (cond & BEGIN_TEXT) !== 0;
+    this.#state = dfa.start({ context: () => BEGIN_TEXT }, 0);
+  }
+
+  /** Whether the text holds a match; `undefined` if this slice did not decide it. */
+  run(): boolean | undefined {
+    const [dfa, text, isAnchored] = [this.#dfa, this.#text, this.#isAnchored];
+    let [state, at] = [this.#state, this.#position];
+    for (let left = SLICE_STEPS; left > 0; left--) {
+      if (at === text.length) return this.#step(state, dfa.numClasses, END_TEXT).isMatch;
+      const point = text.codePointAt(at)!;
+      at += point > 0xffff ? 2 : 1;
+      const pointClass = dfa.runeClass(point);
+      const known = (isAnchored ? state.nextAnchored : state.next)?.[pointClass] ?? undefined;
+      if (known === undefined) left -= NEW_STEP_COST;
+      state = known ?? this.#step(state, pointClass, point);
+      if (state.isMatch || state.nfaStates.length === 0) return state.isMatch;
+    }
+    this.#state = state;
+    this.#position = at;
+    return undefined;
+  }
+
+  #step(state: State, pointClass: number, point: number): State {
+    const dfa = this.#dfa;
+    const anchor = Number(this.#isAnchored);
+    const next =
+      dfa.step(state, pointClass, point, anchor) ??
+      dfa.step(dfa.resetCache(state), pointClass, point, anchor);
+    assert(next !== null, "an empty cache has room for two states");
+    return next;
+  }
 }
 
 function compile(pattern: string, options: string): RE2JS {

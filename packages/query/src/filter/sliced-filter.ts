@@ -1,20 +1,24 @@
-import { type DocumentObject, type DocumentValue, type Turns } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  ListedObject,
+  type Turns,
+  chunksOf,
+} from "@kvs/codec";
 import { type ValueQuestion, parsePath, reachedLists } from "../document-path.ts";
+import { PAUSE_WORK, workOf } from "../element-stack.ts";
 import { asDocument, compileTest, compileUnindexed, leafArraysOf } from "./compile-filter.ts";
 import { type FilterNode, type ValueTest } from "./filter-node.ts";
 import { type Membership } from "./membership.ts";
+import { type CompiledRegex } from "./regular-expression.ts";
 import { isArray, isObject } from "./value-kind.ts";
 
-/** Work between two looks at the clock. Work is the bytes that are tested times `costOf` their filter. */
-export const PAUSE_WORK: number = 64 << 10;
-/** The most work for one call of a compiled filter: some 6 ms on an array of numbers. */
+/** The most work for one call of a compiled filter, in bytes times `costOf` it: 6 ms on numbers, 20 ms for the worst expression. */
 export const AT_ONCE_WORK_MAX: number = 1 << 20;
-/** A regular expression, in other conditions. The worst one then takes 25 ms for `PAUSE_WORK`. */
-const EXPRESSION_COST = 128;
-/** What a value counts as, beside the characters of a text. */
-const VALUE_BYTES = 16;
 /** So many conditions of an `$elemMatch` are tried on an element at once: a promise for each takes four times as long. */
 const ELEMENT_COST_MAX = 8;
+/** Values within such an element. */
+const ELEMENT_VALUES_MAX = 256;
 
 type ElemMatch = Extract<ValueTest, { type: "elemMatch" }>;
 type Value = DocumentValue | undefined;
@@ -23,13 +27,15 @@ type Value = DocumentValue | undefined;
 interface Part {
   readonly holds: ValueQuestion;
   readonly cost: number;
+  /** If the part is just this. */
+  readonly expression?: CompiledRegex | undefined;
 }
 
 /**
  * Answers as `compileFilter` does, and pauses between conditions and between the elements of arrays. A compiled filter
  * cannot pause: 2,000 conditions on an array of 30,000 numbers take it a third of a second.
  *
- * One condition on one value is not cut, and neither is following one path.
+ * One comparison of two values is not cut; the size of a filter bounds it.
  */
 export class SlicedFilter {
   readonly #turns: Turns;
@@ -76,9 +82,11 @@ export class SlicedFilter {
     document: DocumentObject,
   ): Promise<boolean> {
     const lists = reachedLists(document, parsePath(path), leafArraysOf(test));
-    // A dotted path may pass over a long array and reach nothing.
-    if (path.includes(".")) await this.#turns.wait();
-    for (const values of lists) if (await this.#holdsForAny(test, values)) return true;
+    for (const values of lists) {
+      // A dotted path may pass over a long array and reach nothing.
+      if (path.includes(".")) await this.#turns.wait();
+      if (await this.#holdsForAny(test, values)) return true;
+    }
     return false;
   }
 
@@ -87,11 +95,13 @@ export class SlicedFilter {
     const parts = this.#compiledTests.get(test) ?? (await this.#compileTest(test));
     for (let at = 0; at < values.length; at++) {
       const value = values[at];
-      const bytes = VALUE_BYTES + (typeof value === "string" ? value.length : 0);
+      const bytes = workOf(value);
       for (let part = 0; part < parts.length; part++) {
-        const { holds, cost } = parts[part]!;
+        const { holds, cost, expression } = parts[part]!;
         if (this.#isDue(cost * bytes)) await this.#turns.wait();
-        if (holds(value)) return true;
+        const isLong =
+          expression !== undefined && typeof value === "string" && cost * bytes > AT_ONCE_WORK_MAX;
+        if (isLong ? await expression.testInTurns(value, this.#turns) : holds(value)) return true;
       }
     }
     return false;
@@ -100,11 +110,11 @@ export class SlicedFilter {
   async #hasElement(test: ElemMatch, values: readonly Value[]): Promise<boolean> {
     const [whole] = this.#compiledTests.get(test) ?? (await this.#compileTest(test));
     const { holds, cost } = whole!;
-    for (const array of values.filter(isArray)) {
+    for (const array of values.filter(isArray).flatMap(chunksOf)) {
       for (const element of array) {
-        if (this.#isDue(cost * VALUE_BYTES)) await this.#turns.wait();
-        const isFound =
-          cost <= ELEMENT_COST_MAX ? holds([element]) : await this.#matchesElement(test, element);
+        if (this.#isDue(cost * workOf(element))) await this.#turns.wait();
+        const isQuick = cost <= ELEMENT_COST_MAX && countDown(element, ELEMENT_VALUES_MAX) >= 0;
+        const isFound = isQuick ? holds([element]) : await this.#matchesElement(test, element);
         if (isFound) return true;
       }
     }
@@ -119,17 +129,22 @@ export class SlicedFilter {
   async #compileNode(node: FilterNode): Promise<Part> {
     const { matches, lists } = compileUnindexed(node);
     await this.#index(lists);
-    const part = { holds: matches as ValueQuestion, cost: costOf(node) };
+    const part = { holds: matches as ValueQuestion, cost: costOf(node, lists) };
     this.#compiledNodes.set(node, part);
     return part;
   }
 
   /** Parts of which one has to hold. Each expression of an `$in` is one. */
   async #compileTest(test: ValueTest): Promise<readonly Part[]> {
-    const lists: Membership[] = [];
     const tests = test.type === "in" ? [{ ...test, expressions: [] }, ...test.expressions] : [test];
-    const parts = tests.map((each) => ({ holds: compileTest(each, lists), cost: costOf(each) }));
-    await this.#index(lists);
+    const parts: Part[] = [];
+    for (const each of tests) {
+      const lists: Membership[] = [];
+      const holds = compileTest(each, lists);
+      await this.#index(lists);
+      const expression = each.type === "regex" ? lists[0]!.expressions[0] : undefined;
+      parts.push({ holds, cost: costOf(each, lists), expression });
+    }
     this.#compiledTests.set(test, parts);
     return parts;
   }
@@ -146,11 +161,27 @@ export class SlicedFilter {
   }
 }
 
-/** How many conditions a filter may try on each value of a document. */
-export function costOf(part: FilterNode | ValueTest): number {
-  if ("test" in part) return costOf(part.test);
-  if ("filter" in part) return Math.max(1, costOf(part.filter));
-  if ("filters" in part) return part.filters.reduce((sum, filter) => sum + costOf(filter), 0);
-  if (part.type === "in") return 1 + part.expressions.length * EXPRESSION_COST;
-  return part.type === "regex" ? EXPRESSION_COST : 1;
+/** What a filter may cost for each byte of a document, in plain conditions. Expressions count once their lists are indexed. */
+export function costOf(part: FilterNode | ValueTest, lists: readonly Membership[]): number {
+  let cost = conditionsOf(part);
+  for (const list of lists) for (const expression of list.expressions) cost += expression.cost;
+  return cost;
+}
+
+function conditionsOf(part: FilterNode | ValueTest): number {
+  if ("test" in part) return conditionsOf(part.test);
+  if ("filter" in part) return Math.max(1, conditionsOf(part.filter));
+  return "filters" in part
+    ? part.filters.reduce((sum, filter) => sum + conditionsOf(filter), 0)
+    : 1;
+}
+
+/** Subtracts the number of values within a value, and stops once the result is negative. */
+function countDown(value: Value, from: number): number {
+  if (value instanceof ListedObject) return -1;
+  if (!isArray(value) && !isObject(value)) return from;
+  const inner = isArray(value) ? value : Object.values(value);
+  let left = from - inner.length;
+  for (let at = 0; at < inner.length && left >= 0; at++) left = countDown(inner[at], left);
+  return left;
 }

@@ -1,100 +1,96 @@
 import {
   ByteWriter,
-  type DocumentValue,
   MemberWalk,
+  SHORT_DOCUMENT_BYTES,
   type Turns,
   appendMembers,
-  decodeDocumentInTurns,
   encodeDocument,
   encodeDocumentInto,
+  isEncodedArray,
   isEncodedObject,
 } from "@kvs/codec";
-import { isArray } from "../filter/value-kind.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { applyProjection, projectValue } from "./apply-projection.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
 
-/** The time and the memory that a projection may take. */
-export interface ProjectionBudget extends Turns {
-  withDecoded<T>(values: readonly Uint8Array[], body: () => Promise<T>): Promise<T>;
-}
-
 /**
- * As `applyProjection`, from bytes to bytes, over as many turns as it takes. Objects are copied member by member without
- * being decoded. Arrays are decoded, and each element is projected at once.
+ * As `applyProjection`, from bytes to bytes, over as many turns as it takes. Long objects and arrays are copied part by part;
+ * only short values within them are decoded.
  */
 export async function projectInTurns(
   projection: Projection,
   { id, data }: StoredDocument,
-  budget: ProjectionBudget,
+  turns: Turns,
 ): Promise<Uint8Array> {
   const writer = new ByteWriter({ initialBytes: data.length });
-  const projector = new Projector(writer, projection.type === "include", budget);
+  const projector = new Projector(writer, projection.type === "include", turns);
   const count = await projector.members(data, projection.members);
   const head = encodeDocument(applyProjection(projection, { _id: id }));
   return appendMembers(head, count, [writer.view()]);
 }
 
-/** Members or elements between two looks at the clock. */
-const PAUSE_VALUES = 64;
+/** The bytes that a member or element counts as, beside its own. */
+const MEMBER_BYTES = 64;
 
 class Projector {
   readonly #writer: ByteWriter;
   readonly #isInclusion: boolean;
-  readonly #budget: ProjectionBudget;
-  #seen = 0;
+  readonly #turns: Turns;
+  #unpausedBytes = 0;
 
-  constructor(writer: ByteWriter, isInclusion: boolean, budget: ProjectionBudget) {
+  constructor(writer: ByteWriter, isInclusion: boolean, turns: Turns) {
     this.#writer = writer;
     this.#isInclusion = isInclusion;
-    this.#budget = budget;
+    this.#turns = turns;
   }
 
-  /** Writes the members that remain of an object, and returns their number. */
-  async members(object: Uint8Array, tree: ProjectionTree): Promise<number> {
+  /** Writes the members that remain of an object, or the elements of an array, and returns their number. */
+  async members(bytes: Uint8Array, tree: ProjectionTree): Promise<number> {
     const writer = this.#writer;
-    const walk = new MemberWalk(object);
+    const walk = new MemberWalk(bytes);
+    const hasNames = isEncodedObject(bytes);
     let count = 0;
-    while (await walk.findInTurns(this.#budget)) {
-      if (++this.#seen % PAUSE_VALUES === 0) await this.#budget.wait();
-      const branch = tree.get(walk.name());
+    for (let left = walk.count; left > 0; left--) {
+      while (walk.find(SHORT_DOCUMENT_BYTES) === "more") await this.#turns.wait();
+      if (this.#isDue(walk)) await this.#turns.wait();
+      const branch = hasNames ? tree.get(walk.name()) : tree;
       const before = writer.position;
       if (branch !== undefined && branch !== "all") {
-        writer.bytes(object.subarray(walk.memberFrom, walk.from));
-        const remains = await this.#value(object.subarray(walk.from, walk.to), branch);
+        if (hasNames) writer.bytes(bytes.subarray(walk.memberFrom, walk.from));
+        const remains =
+          walk.to - walk.from <= SHORT_DOCUMENT_BYTES
+            ? this.#shortValue(walk, branch)
+            : await this.#longValue(bytes.subarray(walk.from, walk.to), branch);
         if (!remains) writer.truncate(before);
       } else if ((branch === "all") === this.#isInclusion) {
-        writer.bytes(object.subarray(walk.memberFrom, walk.to));
+        writer.bytes(bytes.subarray(walk.memberFrom, walk.to));
       }
       if (writer.position > before) count++;
     }
     return count;
   }
 
+  #isDue({ memberFrom, to }: MemberWalk): boolean {
+    this.#unpausedBytes += MEMBER_BYTES + to - memberFrom;
+    if (this.#unpausedBytes < SHORT_DOCUMENT_BYTES) return false;
+    this.#unpausedBytes = 0;
+    return true;
+  }
+
   /** Writes what remains of a value, and returns whether anything does. */
-  #value(bytes: Uint8Array, tree: ProjectionTree): Promise<boolean> {
-    if (isEncodedObject(bytes)) return this.#counted(bytes, () => this.members(bytes, tree));
-    // It counts twice: the projection of one element may be as large.
-    return this.#budget.withDecoded([bytes, bytes], async () => {
-      const value = await decodeDocumentInTurns(bytes, { valuesMax: Infinity }, this.#budget);
-      if (!isArray(value)) return this.#atOnce(value!, tree);
-      return this.#counted(bytes, () => this.#elements(value, tree));
-    });
-  }
-
-  async #elements(array: readonly DocumentValue[], tree: ProjectionTree): Promise<number> {
-    let count = 0;
-    for (const element of array) {
-      if (++this.#seen % PAUSE_VALUES === 0) await this.#budget.wait();
-      if (this.#atOnce(element, tree)) count++;
-    }
-    return count;
-  }
-
-  #atOnce(value: DocumentValue, tree: ProjectionTree): boolean {
-    const part = projectValue(value, tree, this.#isInclusion);
+  #shortValue(walk: MemberWalk, tree: ProjectionTree): boolean {
+    const part = projectValue(walk.value(), tree, this.#isInclusion);
     if (part !== undefined) encodeDocumentInto(part, this.#writer);
     return part !== undefined;
+  }
+
+  /** As `#shortValue`, without decoding it. */
+  #longValue(bytes: Uint8Array, tree: ProjectionTree): boolean | Promise<boolean> {
+    if (isEncodedObject(bytes) || isEncodedArray(bytes)) {
+      return this.#counted(bytes, () => this.members(bytes, tree));
+    }
+    if (!this.#isInclusion) this.#writer.bytes(bytes);
+    return !this.#isInclusion;
   }
 
   /** Copies the header of an object or array, and lowers its count to what `write` returns. */

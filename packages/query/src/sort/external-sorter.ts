@@ -1,10 +1,10 @@
-import { ByteSlabs, type DocumentValue, type Turns } from "@kvs/codec";
+import { ByteSlabs, type DocumentValue, ListedObject, type Turns, chunksOf } from "@kvs/codec";
 import { type Environment, type KvsError, type MemoryBudget } from "@kvs/env";
 import { type TemporaryFile } from "@kvs/txn";
 import { type DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";
 import { type SortPlace, placeComparator } from "./document-sorter.ts";
-import { sortInTurns } from "./sort-in-turns.ts";
+import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
 import { type SortKey } from "./sort-key.ts";
 import { type SortSpec } from "./sort-spec.ts";
 import {
@@ -241,7 +241,7 @@ export class ExternalSorter {
   }
 
   async #readRuns(): Promise<EntrySource[]> {
-    const readers = await this.#runs!.readers();
+    const readers = await this.#runs!.readers(this.#options.turns);
     for (const reader of readers) await reader.begin();
     return readers;
   }
@@ -250,9 +250,13 @@ export class ExternalSorter {
     const held = this.#first?.toArray() ?? this.#all;
     this.#all = [];
     this.#first = this.#newFirst();
-    return sortInTurns(held, this.#compare, this.#options.turns);
+    const runItems = Math.min(RUN_ITEMS, Math.ceil(PAUSE_KEY_BYTES / this.#keyBytes));
+    return sortInTurns(held, this.#compare, this.#options.turns, runItems);
   }
 }
+
+/** Bytes of keys, by `sizeOf`, that are sorted between two pauses: keys that begin alike are compared to their ends. */
+const PAUSE_KEY_BYTES: number = 512 << 10;
 
 /** Documents given at once, and bytes of them. */
 const BATCH_DOCUMENTS = 256;
@@ -267,12 +271,23 @@ function sizeOf(value: DocumentValue | SortKey): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 0;
   if (value instanceof Uint8Array) return 100 + value.length;
+  if (Array.isArray(value)) return 56 + sizeOfAll(value);
+  const lists = ListedObject.listsOf(value);
+  if (lists !== undefined)
+    return 64 * lists.names.length + sizeOfAll(lists.names) + sizeOfAll(lists.values);
+  const object = value as { readonly [name: string]: DocumentValue };
   let bytes = 56;
-  if (Array.isArray(value)) {
-    for (const element of value) bytes += 8 + sizeOf(element ?? null);
-  } else {
-    const object = value as { readonly [name: string]: DocumentValue };
-    for (const name of Object.keys(object)) bytes += 80 + name.length + sizeOf(object[name]!);
+  for (const name of Object.keys(object)) bytes += 80 + name.length + sizeOf(object[name]!);
+  return bytes;
+}
+
+function sizeOfAll(values: readonly DocumentValue[]): number {
+  let bytes = 8 * values.length;
+  for (const chunk of chunksOf(values)) {
+    for (let at = 0; at < chunk.length; at++) {
+      const value = chunk[at]!;
+      if (typeof value !== "number") bytes += sizeOf(value);
+    }
   }
   return bytes;
 }

@@ -1,5 +1,12 @@
-import { compareStrings, compareValues, type DocumentObject, type DocumentValue } from "@kvs/codec";
+import {
+  compareStrings,
+  compareValues,
+  type DocumentObject,
+  type DocumentValue,
+  type Turns,
+} from "@kvs/codec";
 import { indexOfName, readMember } from "../document-path.ts";
+import { ElementStack, PAUSE_WORK } from "../element-stack.ts";
 import { isArray, isObject } from "../filter/value-kind.ts";
 import { queryError } from "../query-error.ts";
 import { type SortSpec } from "./sort-spec.ts";
@@ -33,6 +40,18 @@ export function sortKeyOf(document: DocumentObject, sort: SortSpec): SortKey {
     key.push(value ?? null);
   }
   return key.slice(); // an array that has grown keeps room for 17 elements: 130 bytes for each document of a sort
+}
+
+/** As `sortKeyOf`, with pauses between the elements of arrays. */
+export async function sortKeyInTurns(
+  document: DocumentObject,
+  sort: SortSpec,
+  turns: Turns,
+): Promise<SortKey> {
+  const stack = new ElementStack();
+  const search = startSearch(document, sort, stack);
+  while (!stack.run(PAUSE_WORK / sort.length)) await turns.wait();
+  return search.least();
 }
 
 /** Orders two keys of the same sort: negative, zero or positive. */
@@ -72,15 +91,31 @@ export function compareSortValues(
 
 /** The first of all keys that a document with arrays has. */
 function leastKey(document: DocumentObject, sort: SortSpec): SortKey {
-  if (sort.length === 1) return [new LeastValue(sort[0]!).of(document)];
-  const keys = new LeastKey(sort);
-  const start: Place = { value: document, at: 0 };
-  keys.visit(sort.map(() => start));
-  return keys.least();
+  return startSearch(document, sort, undefined).least();
+}
+
+/** With a stack, the search is complete once the caller has run it; without one, at once. */
+function startSearch(
+  document: DocumentObject,
+  sort: SortSpec,
+  stack: ElementStack | undefined,
+): LeastValue | LeastKey {
+  const search = sort.length === 1 ? new LeastValue(sort[0]!, stack) : new LeastKey(sort, stack);
+  search.start(document);
+  return search;
+}
+
+function visitEach(
+  array: readonly DocumentValue[],
+  stack: ElementStack | undefined,
+  visit: (element: DocumentValue) => void,
+): void {
+  if (stack === undefined) for (const element of array) visit(element);
+  else stack.push(array, visit);
 }
 
 /**
- * The same for a sort by one field, which most are. An array may have millions of elements, and an object for each of
+ * As `LeastKey`, for a sort by one field, which most are. An array may have millions of elements, and an object for each of
  * them takes the event loop for seconds.
  *
  * Recursion ends: each call stands deeper in the document.
@@ -89,18 +124,23 @@ class LeastValue {
   readonly #names: readonly string[];
   readonly #indexes: readonly number[];
   readonly #direction: number;
+  readonly #stack: ElementStack | undefined;
   #least: DocumentValue | undefined;
   #isFound = false;
 
-  constructor({ path, direction }: SortSpec[number]) {
+  constructor({ path, direction }: SortSpec[number], stack: ElementStack | undefined) {
+    this.#stack = stack;
     this.#names = path.names;
     this.#indexes = path.names.map(indexOfName);
     this.#direction = direction;
   }
 
-  of(document: DocumentObject): DocumentValue | undefined {
+  start(document: DocumentObject): void {
     this.#visit(document, 0);
-    return this.#least;
+  }
+
+  least(): SortKey {
+    return [this.#least];
   }
 
   #visit(start: DocumentValue, from: number): void {
@@ -122,13 +162,13 @@ class LeastValue {
     }
     if (!isArray(value) || isWhole) this.#offer(value);
     else if (value.length === 0) this.#offer(undefined);
-    else for (let at = 0; at < value.length; at++) this.#offer(value[at]);
+    else visitEach(value, this.#stack, (element) => this.#offer(element));
   }
 
   /** Elements that are no documents have no members; an array without elements has none either. */
   #visitElements(array: readonly DocumentValue[], at: number): void {
     if (array.length === 0) this.#visit(null, at);
-    for (const element of array) this.#visit(isObject(element) ? element : null, at);
+    visitEach(array, this.#stack, (element) => this.#visit(isObject(element) ? element : null, at));
   }
 
   #offer(value: DocumentValue | undefined): void {
@@ -154,17 +194,24 @@ interface Place {
  */
 class LeastKey {
   readonly #sort: SortSpec;
+  readonly #stack: ElementStack | undefined;
   #least: SortKey | undefined;
 
-  constructor(sort: SortSpec) {
+  constructor(sort: SortSpec, stack: ElementStack | undefined) {
     this.#sort = sort;
+    this.#stack = stack;
+  }
+
+  start(document: DocumentObject): void {
+    const place: Place = { value: document, at: 0 };
+    this.#visit(this.#sort.map(() => place));
   }
 
   least(): SortKey {
     return this.#least!;
   }
 
-  visit(from: readonly Place[]): void {
+  #visit(from: readonly Place[]): void {
     const places = from.map((place, field) => this.#follow(place, field));
     const isOpen = places.map((place) => isArray(place.value) && place.isWhole !== true);
     const array = places[isOpen.indexOf(true)]?.value;
@@ -175,13 +222,13 @@ class LeastKey {
     if (places.some((place, field) => isOpen[field] && place.value !== array)) {
       throw parallelArrays(this.#sort.filter((_, field) => isOpen[field]));
     }
-    // An empty array ends its own fields; a path that goes on beyond it finds nothing.
-    const elements = array.length === 0 ? [undefined] : array;
-    for (const element of elements) {
-      this.visit(
+    const enter = (element?: DocumentValue): void =>
+      this.#visit(
         places.map((place, field) => (isOpen[field] ? this.#enter(place, field, element) : place)),
       );
-    }
+    // An empty array ends its own fields; a path that goes on beyond it finds nothing.
+    if (array.length === 0) enter();
+    else visitEach(array, this.#stack, enter);
   }
 
   /** Goes on along a path until it ends or meets an array. */

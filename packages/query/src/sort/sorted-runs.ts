@@ -2,8 +2,10 @@ import {
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
+  SHORT_DOCUMENT_BYTES,
   type Turns,
   decodeDocument,
+  decodeListedInTurns,
   decodeUtf8,
   encodeDocument,
   utf8Length,
@@ -59,6 +61,7 @@ export class SortedRuns {
     for await (const { key, sequence, document } of entries) {
       const { id, data } = document;
       const encodedKey = encodeKey(key);
+      if (encodedKey.length >= WRITE_BYTES) await turns.wait();
       writer.u32(encodedKey.length);
       writer.u64(sequence);
       writer.u32(utf8Length(id));
@@ -77,9 +80,11 @@ export class SortedRuns {
   }
 
   /** Ends writing, and gives a reader of each run. @throws {KvsError} errors of the disk. */
-  async readers(): Promise<RunReader[]> {
+  async readers(turns: Turns): Promise<RunReader[]> {
     await this.#file.complete();
-    return this.#ends.map((to, at) => new RunReader(this.#file, this.#ends[at - 1] ?? 0, to));
+    return this.#ends.map(
+      (to, at) => new RunReader(this.#file, this.#ends[at - 1] ?? 0, to, turns),
+    );
   }
 
   close(): Promise<void> {
@@ -123,6 +128,7 @@ export interface EntrySource {
 export class RunReader implements EntrySource {
   readonly #file: TemporaryFile;
   readonly #to: number;
+  readonly #turns: Turns;
   /** Bytes of the run that are in memory, and where they begin. */
   #buffer: Uint8Array = new Uint8Array(0);
   #bufferFrom: number;
@@ -131,7 +137,8 @@ export class RunReader implements EntrySource {
   #dataBytes = 0;
   head: SortPlace | undefined;
 
-  constructor(file: TemporaryFile, from: number, to: number) {
+  constructor(file: TemporaryFile, from: number, to: number, turns: Turns) {
+    this.#turns = turns;
     this.#file = file;
     this.#bufferFrom = from;
     this.#position = from;
@@ -166,12 +173,16 @@ export class RunReader implements EntrySource {
     const sequence = view.getUint32(4, true) + view.getUint32(8, true) * 0x1_0000_0000;
     this.#idBytes = view.getUint32(12, true);
     this.#dataBytes = view.getUint32(16, true);
-    const lists = decodeDocument(await this.#read(keyBytes), KEY_LIMITS) as DocumentValue[][];
-    const key = lists.map(([value]) => value);
+    const encoded = await this.#read(keyBytes);
+    const lists =
+      keyBytes <= SHORT_DOCUMENT_BYTES
+        ? decodeDocument(encoded, KEY_LIMITS)
+        : await decodeListedInTurns(encoded, this.#turns);
+    const key = (lists as DocumentValue[][]).map(([value]) => value);
     this.head = { key, first: key[0], sequence };
   }
 
-  /** The next bytes, valid until the next call. */
+  /** The next bytes, which may share memory with their neighbours. */
   async #read(count: number): Promise<Uint8Array> {
     const from = this.#position;
     this.#position += count;

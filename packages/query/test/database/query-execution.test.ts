@@ -1,5 +1,5 @@
 import { type DocumentObject, encodeDocument } from "@kvs/codec";
-import { CancelSource, TurnBudget } from "@kvs/env";
+import { CancelSource, type Environment, MemoryBudget, TurnBudget } from "@kvs/env";
 import {
   type Answers,
   Encoded,
@@ -9,7 +9,8 @@ import {
 } from "@kvs/protocol";
 import { RE2JS } from "re2js";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { newStorage, withDatabase } from "./fixture.ts";
+import { openDatabase } from "../../src/index.ts";
+import { SMALL, newStorage, withDatabase } from "./fixture.ts";
 
 const COUNT = 800;
 
@@ -163,3 +164,46 @@ test.each([
     expect(Math.max(most, tried.mock.calls.length)).toBeLessThan(10);
   }),
 );
+
+test("objects with thousands of members are tested and sorted without listing their names", () =>
+  withDatabase(newStorage(), async (_, { environment }) => {
+    // So little memory that the sort goes to disk.
+    const memory = { value: new MemoryBudget(4 << 20) };
+    const database = await openDatabase(
+      Object.create(environment, { memory }) as Environment,
+      "bounded",
+      SMALL,
+    );
+    const things = database.collection("things");
+    const wide = Object.fromEntries(Array.from({ length: 5000 }, (_each, at) => [`k${at}`, at]));
+    await things.insertMany([3, 1, 4, 1, 5, 2].map((n) => ({ n, a: [{ ...wide, z: { n } }] })));
+    const filters = [
+      { "a.z.n": 1 },
+      { a: { $elemMatch: { k7: 7, "z.n": 4 } } },
+      { a: { $gt: { k0: 0 } } },
+      { "a.constructor": null },
+    ];
+    onTestFinished(() => void vi.restoreAllMocks());
+    const keys = vi.spyOn(Object, "keys");
+
+    const counts = await Promise.all(filters.map((filter) => things.count(filter)));
+    const sorted = await things.find({ sort: { a: -1 }, projection: { n: 1 } }).toArray();
+
+    expect(keys.mock.calls.filter(([object]) => "k0" in object && "k1" in object).length).toBe(0);
+    expect(counts).toEqual([2, 1, 6, 6]);
+    expect(sorted).toMatchObject([5, 4, 3, 2, 1, 1].map((n) => ({ n })));
+    expect(await things.count({ a: { ...wide, z: { n: 1 } } })).toBe(2);
+    expect(await things.distinct("a", { n: 1 })).toEqual([{ ...wide, z: { n: 1 } }]);
+  }));
+
+test("the names of an operand are not listed for each document", () =>
+  withDatabase(newStorage(), async (database) => {
+    const things = database.collection("things");
+    await things.insertMany(Array.from({ length: 50 }, () => ({ a: { b: 1 } })));
+    onTestFinished(() => void vi.restoreAllMocks());
+    const keys = vi.spyOn(Object, "keys");
+
+    await things.count({ $or: [{ a: { operand: 1 } }, { a: { $in: [{ operand: 2 }] } }] });
+
+    expect(keys.mock.calls.filter(([object]) => "operand" in object).length).toBeLessThan(20);
+  }));

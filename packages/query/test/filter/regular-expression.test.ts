@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileFilter, parseFilter, REGEX_PATTERN_MAX, REGEX_WORK_MAX } from "../../src/index.ts";
 import { stripExtended } from "../../src/filter/regex-extended.ts";
+import { CompiledRegex } from "../../src/filter/regular-expression.ts";
 
 function isFound(pattern: string | RegExp, text: string, options?: string): boolean {
   const operand =
@@ -149,4 +150,38 @@ test("simple patterns find what JavaScript's own engine finds", () => {
     }),
     { numRuns: 2000 },
   );
+});
+
+test("a search in turns agrees with the library's own", async () => {
+  const atoms =
+    String.raw`a b ab K é 😀 . \n ^ $ \A \z \b \B | a* b+? (ab|ba) (^|a) [^a] \w{2} (b$)? [^\s\S]`.split(
+      " ",
+    );
+  const patterns = fc.string({ unit: fc.constantFrom(...atoms), maxLength: 5 });
+  const texts = fc.array(fc.string({ unit: fc.constantFrom("a", "b", "k", "É", "😀", "\n", " ") }));
+  await fc.assert(
+    fc.asyncProperty(
+      patterns,
+      fc.subarray(["i", "m", "s"]),
+      texts,
+      async (pattern, flags, tried) => {
+        const regex = new CompiledRegex({ type: "regex", pattern, options: flags.join("") });
+        for (const text of tried) {
+          expect(await regex.testInTurns(text, { wait: () => undefined })).toBe(regex.test(text));
+        }
+      },
+    ),
+    { numRuns: 2000 },
+  );
+});
+
+test("a search in turns keeps its place when the cache of states overflows", async () => {
+  const regex = new CompiledRegex({ type: "regex", pattern: "^x[ab]*a[ab]{900}[cd]", options: "" });
+  const noise = Array.from({ length: 200 }, (_, at) => `${"a".repeat(at % 29)}b`).join("");
+  const turns = { wait: () => undefined };
+
+  expect(await regex.testInTurns(`x${noise}a${"b".repeat(900)}c`, turns)).toBe(true);
+  await expect(regex.testInTurns("a".repeat(10_000), turns)).rejects.toMatchObject({
+    code: "QUERY_TEXT_TOO_LONG",
+  });
 });

@@ -1,3 +1,4 @@
+import { decodeListedInTurns, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { SlicedFilter } from "../../src/filter/sliced-filter.ts";
@@ -43,4 +44,39 @@ test.each([
   const sliced = new SlicedFilter({ wait: () => undefined });
 
   expect(await sliced.matches(parseFilter({ a: { $elemMatch } }), { a })).toBe(expected);
+});
+
+const NUMBERS = Array.from({ length: 20_000 }, (_, at) => at);
+
+test.each([
+  [{ a: { $elemMatch: { b: 19_999 } } }, [{ b: NUMBERS }], true],
+  [{ "a.b": 1 }, [...NUMBERS, { b: 1 }], true],
+  [{ "a.20000.b": 1 }, [...NUMBERS, { b: 1 }], true],
+  [{ "a.b": null }, NUMBERS, false],
+  [{ a: { $regex: "a[ab]{900}[cd]" } }, "ab".repeat(200), false],
+])("one long element, path or text is tested with pauses: %j", async (query, a, expected) => {
+  const wait = vi.fn<() => undefined>();
+
+  expect(await new SlicedFilter({ wait }).matches(parseFilter(query), { a })).toBe(expected);
+
+  expect(wait.mock.calls.length).toBeGreaterThan(3);
+});
+
+test("a long array within an array has only its positions as names", async () => {
+  const node = parseFilter({
+    a: { $elemMatch: { 77: 77, length: null, constructor: null, "07": null } },
+  });
+
+  expect(await new SlicedFilter({ wait: () => undefined }).matches(node, { a: [NUMBERS] })).toBe(
+    true,
+  );
+});
+
+test("paths and $elemMatch reach the last chunk of a very long array", async () => {
+  const [turns, last] = [{ wait: () => undefined }, 1 << 20];
+  const a = Array.from({ length: last + 1 }, (_, at) => Number(at === last));
+  const long = await decodeListedInTurns(encodeDocument({ a }), turns);
+  const query = { a: { $eq: 1, $size: last + 1, $elemMatch: { $gt: 0 } }, [`a.${last}`]: 1 };
+
+  expect(await new SlicedFilter(turns).matches(parseFilter(query), long)).toBe(true);
 });

@@ -6,11 +6,14 @@ import { projectInTurns } from "../../src/projection/project-in-turns.ts";
 import { document } from "../arbitrary.ts";
 
 /** The bytes of a projection in turns, and of one at once. */
-async function project(given: DocumentObject, fields: object): Promise<[Uint8Array, Uint8Array]> {
+async function project(
+  given: DocumentObject,
+  fields: object,
+  wait = (): undefined => undefined,
+): Promise<[Uint8Array, Uint8Array]> {
   const [projection, data] = [parseProjection(fields), encodeDocument(given)];
-  const budget = { wait: () => undefined, withDecoded: <T>(_: unknown, body: () => T) => body() };
   const whole = applyProjection(projection, decodeObjectInto(data, { _id: "x" }));
-  return [await projectInTurns(projection, { id: "x", data }, budget), encodeDocument(whole)];
+  return [await projectInTurns(projection, { id: "x", data }, { wait }), encodeDocument(whole)];
 }
 
 test("a projection in turns gives the same document as one at once", async () => {
@@ -31,3 +34,21 @@ test("headers stay as short as they were, so that the longest document can be pr
 
   expect(inTurns).toEqual(atOnce);
 });
+
+test.each([true, false])(
+  "long elements are projected part by part, inclusion %s",
+  async (isKept) => {
+    const text = "x".repeat(40_000);
+    const list = Array.from({ length: 6000 }, (_, c) => (c % 3 === 0 ? c : { c, d: [c] }));
+    let pauses = 0;
+
+    const [inTurns, atOnce] = await project(
+      { a: [text, [{ b: list, text }], 1, []] },
+      { "a.b.c": isKept },
+      () => void pauses++,
+    );
+
+    expect(JSON.stringify(decodeDocument(inTurns))).toBe(JSON.stringify(decodeDocument(atOnce)));
+    expect(pauses).toBeGreaterThan(10);
+  },
+);

@@ -181,3 +181,23 @@ test("a walk that is left after its last documents holds nothing, in memory or o
     }
   });
 });
+
+test("a few large keys are sorted with pauses", async () => {
+  let pauses = 0;
+  const space = { memory: new MemoryBudget(1 << 30), temporaryFile: undefined };
+  const turns = { wait: () => void pauses++ };
+  const sorter = new ExternalSorter({
+    sort: parseSort({ a: 1 }),
+    skip: 0,
+    limit: Infinity,
+    space,
+    turns,
+  });
+  const [data, padding] = [encodeDocument({}), "x".repeat(300_000)];
+  for (const id of "31750642") await sorter.add({ id, data }, [[id, padding]]);
+
+  const { value } = await sorter.sorted().next();
+
+  expect(value?.map(({ id }) => id).join("")).toBe("01234567");
+  expect(pauses).toBeGreaterThan(4);
+});

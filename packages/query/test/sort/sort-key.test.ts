@@ -4,6 +4,7 @@ import { aggregate } from "mingo";
 import { expect, test } from "vitest";
 import { compareDocuments, compareSortKeys, parseSort, sortKeyOf } from "../../src/index.ts";
 import { document, value } from "../arbitrary.ts";
+import { sortKeyInTurns } from "../../src/sort/sort-key.ts";
 
 function sorted(documents: readonly unknown[], sort: unknown): readonly unknown[] {
   const spec = parseSort(sort);
@@ -229,3 +230,19 @@ test("one field has the key that it has beside others", () => {
     { numRuns: 2000 },
   );
 });
+
+test.each([{ "a.b": -1 }, { "a.c": 1 }, { "a.b": 1, "a.c": -1 }])(
+  "the key of long arrays is found with pauses: %j",
+  async (fields) => {
+    const long = {
+      a: Array.from({ length: 500 }, (_, at) => ({ b: at % 7, c: at === 9 ? [] : [at, -at] })),
+    };
+    const order = parseSort(fields);
+    let pauses = 0;
+
+    const key = await sortKeyInTurns(long, order, { wait: () => void pauses++ });
+
+    expect(key).toEqual(sortKeyOf(long, order));
+    expect(pauses).toBeGreaterThan(10);
+  },
+);
