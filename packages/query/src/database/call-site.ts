@@ -2,6 +2,8 @@
 const FRAMES_MAX = 40;
 /** Folders of a package that hold code of ours; tests beside them are users. */
 const OURS = /^(?:src|wiring|dist)\//u;
+/** Its path, and its line and column. Loaders put a query between them. */
+const FILE_URL = /^file:\/\/([^?]*).*(:\d+:\d+)$/u;
 
 /**
  * Where in the user's code the call that is going on was made: the innermost place that is not in
@@ -30,7 +32,7 @@ function callPlaces(): string[] {
   else engine.stackTraceLimit = before;
   const places: string[] = [];
   for (const [, place] of (stack ?? "").matchAll(/^ +at (?:.*\()?(.*:\d+:\d+)\)?$/gmu)) {
-    places.push(place!.replace(/^async /u, "").replace(/^file:\/\//u, ""));
+    places.push(place!.replace(/^async /u, "").replace(FILE_URL, "$1$2"));
   }
   return places;
 }
