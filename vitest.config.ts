@@ -19,8 +19,6 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile") },
-    // Simulations make much short-lived garbage, and other tests have a use for the other cores.
-    execArgv: ["--min-semi-space-size=64", "--single-threaded-gc"],
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
     // Turbo runs three packages at a time.

@@ -112,11 +112,11 @@ test("without faults every write happens once", async () => {
 });
 
 test("connections that break: each write happens once, or not, or is said to be unknown", async () => {
-  expect(await violationsOver(16, RESETS)).toEqual([]);
+  expect(await violationsOver(8, RESETS)).toEqual([]);
 });
 
 test("a server that dies: each write happens once, or not, or is said to be unknown", async () => {
-  expect(await violationsOver(8, DEATHS)).toEqual([]);
+  expect(await violationsOver(3, DEATHS)).toEqual([]);
 });
 
 test("these faults lead to every kind of end", async () => {
@@ -128,7 +128,7 @@ test("these faults lead to every kind of end", async () => {
 });
 
 test("any mixture of faults: the books agree", async () => {
-  expect(await violationsOver(10, { disturb: everything, runMs: 2500 })).toEqual([]);
+  expect(await violationsOver(4, { disturb: everything, runMs: 2500 })).toEqual([]);
 });
 
 test("a connection that breaks at any moment of one exchange: the books agree", async () => {

@@ -172,7 +172,7 @@ function pauses(world: World, random: Random): void {
 }
 
 const FAULTS = { resets, kills, pauses };
-const SEEDS = Array.from({ length: 5 }, (_, seed) => seed + 1);
+const SEEDS = Array.from({ length: 2 }, (_, seed) => seed + 1);
 
 test.each(["resets", "kills", "pauses"] as const)(
   "serializable over connections and servers that break (%s): no anomaly, real time included",

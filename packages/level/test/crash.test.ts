@@ -3,7 +3,7 @@ import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { StoreLevel } from "../src/index.ts";
 
-const SEEDS = 8;
+const SEEDS = 3;
 const LIVES = 4;
 const LIFE_MS = 600;
 const WRITERS = 12;

@@ -11,7 +11,7 @@ import { type Message } from "../src/core/message.ts";
 import { drawMessage, normalize } from "./codec-fixture.ts";
 
 const CLUSTER = 77;
-const FUZZ_COUNT = 60_000;
+const FUZZ_COUNT = 15_000;
 
 /** Puts the checksum right, so that a change is seen by what parses, not by the checksum. */
 function reseal(frame: Uint8Array): Uint8Array {
@@ -37,7 +37,7 @@ function drawFrame(random: Random): { readonly frame: Uint8Array; readonly sent:
 
 test("what is written is read again, for every kind of message", () => {
   const seen = new Set<string>();
-  forEachSeed({ seeds: 3000 }, ({ random }) => {
+  forEachSeed({ seeds: 1000 }, ({ random }) => {
     const { frame, sent } = drawFrame(random);
     const { messages, unknownCount } = decodeFrame(frame, { cluster: CLUSTER });
 

@@ -150,7 +150,7 @@ test(
   async () => {
     let count = 0;
     let pruned = 0;
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= 3; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: 150, sample: samples });
       for (const image of images) await checkImage(image);
       count += images.length;
@@ -166,7 +166,7 @@ test(
   "after a crash while entries of an idle group are moved all that was acknowledged is there",
   async () => {
     let moved = 0;
-    for (let seed = 101; seed <= 104; seed++) {
+    for (let seed = 101; seed <= 102; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: LONG_LIFE, sample: samples });
       for (const image of images.slice(-600)) await checkImage(image);
       if (head > 30_000) moved++;

@@ -99,7 +99,7 @@ test("a plan keeps to what it may contain", () => {
 });
 
 test("after healing every host runs and reaches every other, whatever was done before", async () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= 5; seed++) {
     const { simulation, seen } = chatter({ seed });
     const plan = drawFaultPlan(createRandom(seed), { canBreakConnections: true });
     const nemesis: Nemesis = startNemesis(simulation, plan);

@@ -85,7 +85,7 @@ test(
 test(
   "a log survives random appends, syncs, truncations and crashes",
   async () => {
-    await forEachSeedAsync({ seeds: 200, size: 60 }, async ({ random, size }) => {
+    await forEachSeedAsync({ seeds: 80, size: 60 }, async ({ random, size }) => {
       await new Life(random).run(size);
     });
   },

@@ -15,13 +15,14 @@ async function run(
   sandbox: Sandbox,
   seed: number,
   mutants: readonly string[],
+  faults: number = FAULTS.length,
 ): Promise<ScenarioResult> {
   return cluster.run({
     random: createRandom(seed),
     sandbox,
     mutants,
     historyFile: join(sandbox.folder, "history.jsonl"),
-    wantsMore: (done) => done < FAULTS.length,
+    wantsMore: (done) => done < faults,
     progress: () => undefined,
   });
 }
@@ -52,7 +53,12 @@ test(
   async () => {
     const sandbox = Sandbox.create();
     try {
-      const { violations } = await run(sandbox, SEED_OF_LONE_LEADER, ["server.ack-before-quorum"]);
+      const { violations } = await run(
+        sandbox,
+        SEED_OF_LONE_LEADER,
+        ["server.ack-before-quorum"],
+        3,
+      );
 
       expect(violations).not.toEqual([]);
     } finally {

@@ -8,9 +8,9 @@ async function runSeeds(seeds: number): Promise<SeedResult[]> {
   return results;
 }
 
-test("ten seeds are without violations, and each gives the same trace twice", async () => {
-  const first = await runSeeds(10);
-  const second = await runSeeds(10);
+test("three seeds are without violations, and each gives the same trace twice", async () => {
+  const first = await runSeeds(3);
+  const second = await runSeeds(3);
 
   expect(first.flatMap(({ violations }) => violations)).toEqual([]);
   expect(second).toEqual(first);

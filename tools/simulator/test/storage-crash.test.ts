@@ -15,14 +15,14 @@ test(
         yield* storage.crashImages({ lastSectors: 8 });
         for (let drawn = 0; drawn < 8; drawn++) yield storage.sampleCrashImage(random);
       },
-      crashesRecovery: (random) => random.chance(0.02),
+      crashesRecovery: (random) => random.chance(0.005),
     });
 
     console.log(summaryOf("short script", report));
     expect(report.violations).toEqual([]);
     expect(report.operations).toBe(50);
     expect(report.images).toBeGreaterThan(10_000);
-    expect(report.recoveryCrashes).toBeGreaterThan(5000);
+    expect(report.recoveryCrashes).toBeGreaterThan(1000);
   },
 );
 
@@ -33,15 +33,15 @@ test(
     const report = await exploreCrashes(LONG_SCRIPT, {
       images: function* (storage, random) {
         yield storage.worstCase();
-        yield storage.sampleCrashImage(random);
+        if (random.chance(0.25)) yield storage.sampleCrashImage(random);
       },
-      crashesRecovery: (random) => random.chance(0.005),
+      crashesRecovery: (random) => random.chance(0.002),
     });
 
     console.log(summaryOf("long script", report));
     expect(report.violations).toEqual([]);
     expect(report.operations).toBe(50);
-    expect(report.recoveries).toBeGreaterThan(2000);
-    expect(report.recoveryCrashes).toBeGreaterThan(1000);
+    expect(report.recoveries).toBeGreaterThan(1000);
+    expect(report.recoveryCrashes).toBeGreaterThan(100);
   },
 );

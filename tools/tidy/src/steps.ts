@@ -28,6 +28,8 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
     command("format", "oxfmt", "--check"),
     command("lint", "oxlint", "--type-aware", "--deny-warnings"),
     task("types", "types"),
+    // One program for all tests: each project would check the sources below it once more.
+    command("test-types", "tsc", "-p", "tsconfig.tests.json"),
     ...CHECKS.map(({ name, check }) => ({
       name,
       run: async () => describeFindings(await check(context)),
