@@ -12,7 +12,7 @@ interface Chunked {
   readonly encoded: Uint8Array;
 }
 
-const CHUNKED = Symbol("chunked");
+const CHUNKED: unique symbol = Symbol("chunked");
 
 /**
  * Collects more than `PLAIN_ELEMENTS_MAX` elements in chunks. V8 allocates a plain array in one step, which takes 55 ms for
