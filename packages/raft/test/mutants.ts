@@ -36,6 +36,15 @@ export const mutants = [
     seeds: { raft: 2 },
   },
   {
+    id: "raft.fetch-cuts-in-same-term",
+    breaks:
+      "a witness's entries replace acknowledged ones, and the leader of the term commits them",
+    file: "packages/raft/src/core/repair.ts",
+    find: "mayCutAcknowledged ? state.term + 1 : state.term",
+    replace: "state.term",
+    tests: { "packages/raft/test/raft-core.test.ts": "commits no witness's entry" },
+  },
+  {
     id: "raft.commit-older-term",
     breaks: "entries of earlier terms are committed by counting (figure 8)",
     file: "packages/raft/src/core/append.ts",

@@ -326,6 +326,43 @@ test("a voter fetches the longer log of a witness whose term is older than its o
   expect(stage.core(2).state.log.termAt(2)).toBe(2);
 });
 
+/** n1 leads term 3 with the log (1,1,3). n2 has acknowledged (1,1). The witness n5 holds (1,2), of a deposed leader. */
+function withOutdatedWitness(): Stage {
+  const stage = new Stage("nodes=5 witnesses=(n5) messageMaxBytes=1");
+  stage.do("node n1 term=2 log=(1,1)", "node n2 term=2 log=(1)", "node n3 term=2 log=(1)");
+  stage.do("node n4 term=2 log=(1,2)", "node n5 term=2 log=(1,2)", "campaign n1");
+  while (stage.core(1).state.leading?.peers.get(2)?.matchIndex !== 2) {
+    stage.do("drop to=n5", "deliver");
+  }
+  stage.do("settle except=(n2,n5)");
+  expect([stage.core(1).commitIndex, stage.core(2).lastIndex]).toEqual([3, 2]);
+  return stage;
+}
+
+test("a leader's heartbeat commits no witness's entry that replaced an acknowledged one", () => {
+  const stage = withOutdatedWitness();
+  stage.do("campaign n2", "settle except=(n1,n3,n4)");
+  expect(stage.core(2).state.log.termAt(2)).toBe(2);
+
+  stage.do("tick n1 count=3", "deliver to=n2 type=heartbeat-request");
+
+  expect(stage.printed.join()).not.toContain("n2 applies 2/2");
+  stage.do("run count=60");
+  expect(stage.core(2).state.log.termAt(2)).toBe(1);
+  expect(stage.core(2).appliedIndex).toBeGreaterThan(2);
+});
+
+test("a voter keeps a committed entry that a witness with a later last term lacks", () => {
+  const stage = withOutdatedWitness();
+  stage.do("tick n1 count=3", "deliver to=n2 type=heartbeat-request", "drop");
+  expect(stage.core(2).commitIndex).toBe(2);
+
+  stage.do("campaign n2", "settle except=(n1,n3,n4)", "tick n2 count=3");
+
+  expect(stage.core(2).state.log.termAt(2)).toBe(1);
+  expect(stage.messages("fetch-request")).toEqual([]);
+});
+
 test("a witness that fell behind is given position and members, and no state", () => {
   const stage = new Stage("nodes=3 witnesses=(n3)");
   stage.elect(1);

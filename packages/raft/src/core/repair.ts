@@ -5,11 +5,9 @@
  *   serves: two entries with the same index and term are the same entry (Raft paper §5.3, log matching).
  * - Entries that only a witness has. It never campaigns, and refuses its vote to a shorter log; so a
  *   refused candidate takes over the witness's longer log and campaigns again. That log is better by
- *   Raft paper §5.4.1, hence holds all that is committed: nothing committed is cut off. The fetched entries count
+ *   Raft paper §5.4.1, hence holds every entry that this node helped to commit. The fetched entries count
  *   for no leader's quorum until that leader has compared them itself.
  */
-import { assert } from "@kvs/env";
-
 import { truncateLog } from "./append.ts";
 import { isVoter, isWitness, membersOf, onConfigurationAppended } from "./configuration.ts";
 import { becomeFollower, fetchFromWitness, sendFetch } from "./election.ts";
@@ -148,8 +146,11 @@ function followWitness(state: RaftState, response: FetchResponse): void {
     state.drop("unexpected"); // the log changed since it asked
     return;
   }
-  // The entries may be of a term that this node has not heard of (Raft paper §5.1).
-  if (response.term > state.term) becomeFollower(state, response.term, NOBODY);
+  if (!prepareFor(state, response)) {
+    state.fetchFrom = NOBODY;
+    state.drop("unexpected");
+    return;
+  }
   const before = log.lastIndex;
   for (const batch of response.entries) extend(state, batch);
   const last = lastIndexOf(response.entries.at(-1)!);
@@ -157,11 +158,34 @@ function followWitness(state: RaftState, response: FetchResponse): void {
   else if (log.lastIndex !== before) sendFetch(state, response.from, last);
 }
 
+/**
+ * Enters the term in which the fetched entries may be taken. Returns false if they contradict a committed one.
+ *
+ * A witness's log can be better than this node's, and still be a deposed leader's:
+ *
+ *   leader of term 3   1 1 3    has committed all of it, with other voters
+ *   this node          1 1      was cut off while it caught up, and has acknowledged index 2
+ *   witness            1 2
+ *
+ * That leader never compares index 2 again, and its next heartbeat commits whatever stands there. So a node that cuts
+ * its log leaves the term, unless the witness's log is that of the term's leader.
+ */
+function prepareFor(state: RaftState, response: FetchResponse): boolean {
+  const { log } = state;
+  const differences = response.entries.map((batch) => log.firstDifference(batch));
+  const from = differences.find((index) => index !== undefined) ?? Infinity;
+  if (from <= state.commitIndex) return false;
+  const mayCutAcknowledged = from <= log.lastIndex && response.lastTerm < state.term;
+  // The entries may also be of a term that this node has not heard of (Raft paper §5.1).
+  const term = Math.max(response.term, mayCutAcknowledged ? state.term + 1 : state.term);
+  if (term > state.term) becomeFollower(state, term, NOBODY);
+  return true;
+}
+
 function extend(state: RaftState, batch: EntryBatch): void {
   const { log } = state;
   const from = log.firstDifference(batch);
   if (from === undefined) return;
-  assert(from > state.commitIndex, "a better log holds all that is committed");
   if (from <= log.lastIndex) truncateLog(state, from);
   const added = sliceBatch(batch, from, lastIndexOf(batch) + 1);
   log.append(added);
