@@ -535,7 +535,7 @@ const BUFFER_BYTES_MIN: number = 64 << 10;
 const SPARE_BUFFERS_MAX = 2;
 
 /** Groups that wait to be written, oldest first, and the buffers of those that were. */
-export class GroupQueue {
+class GroupQueue {
   #groups: Group[] = [];
   #bytes = 0;
   readonly #spareBuffers: Uint8Array[] = [];

@@ -147,7 +147,7 @@ export class GroupCommit {
     }
   }
 
-  /** The log now ends at `lsn`; who waits for more is told so. */
+  /** The log now ends at `lsn`; waiters for later positions are rejected. */
   cutAfter(lsn: Lsn): void {
     this.#attemptedLsn = Math.min(this.#attemptedLsn, lsn) as Lsn;
     this.#durableLsn = Math.min(this.#durableLsn, lsn) as Lsn;

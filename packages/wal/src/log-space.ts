@@ -95,7 +95,7 @@ export class LogSpace {
     return geometry.baseBefore(endLsn() + needed);
   }
 
-  /** One attempt at a time: who asks for as much, or less, shares it. */
+  /** One attempt at a time: callers that ask for as much, or less, share it. */
   #prepareThrough(base: number): Promise<void> {
     if (this.#attempt !== undefined && this.#attempt.base >= base) return this.#attempt.done;
     const before = this.#attempt?.done.catch(() => undefined);

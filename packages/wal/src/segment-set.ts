@@ -299,7 +299,7 @@ export class SegmentSet {
   }
 
   async #dropLast(): Promise<void> {
-    // From here on nobody counts on it: who needs one waits until it can be made anew.
+    // From here on nobody counts on it: a writer that needs one waits until it can be made anew.
     const last = this.#segments.pop()!;
     try {
       await this.#mark(last);

@@ -218,7 +218,7 @@ export class Wal implements AsyncDisposable {
    *
    * Unless it is urgent, `WalOptions.reserveBytes` more must be there and stay: so urgent records
    * have room when others are refused, and others are let in again only when the reserve is full.
-   * Who appends without asking may use it up.
+   * A caller that appends without asking may use it up.
    *
    * @returns `undefined` if that is so already.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable, outcome none): ask again whenever you like;
@@ -234,8 +234,8 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * What `ensureSpace` would have to ask the file system for: bytes of new segments, 0 if all are there. For who has to
-   * know whether records will find room before it decides that there will be any. Cost: a few comparisons.
+   * What `ensureSpace` would have to ask the file system for: bytes of new segments, 0 if all are there. This lets a
+   * caller check that records will fit before it commits to writing them. Cost: a few comparisons.
    */
   missingBytes(bytes: number, request: SpaceRequest = {}): number {
     return this.#parts.space.missing(bytes, request);
@@ -320,7 +320,7 @@ export class Wal implements AsyncDisposable {
     return this.#parts.space.dropSpares();
   }
 
-  /** The file of the segment that begins at `base`: for who copies it while it is claimed. */
+  /** The file of the segment that begins at `base`: it can be copied while it is claimed. */
   pathOf(base: number): string {
     return this.#segments.pathOf(base);
   }

@@ -97,7 +97,7 @@ export function limitBatch(batch: EntryBatch, maxBytes: number): EntryBatch {
   return sliceBatch(batch, firstIndex, firstIndex + low);
 }
 
-/** What entries weigh. */
+/** The sum of `bytesOf` over the batches. */
 export function weightOf(entries: readonly EntryBatch[]): number {
   let bytes = 0;
   for (const batch of entries) bytes += bytesOf(batch);

@@ -180,7 +180,7 @@ export class Progress {
   isLoading = false;
   /** Whether the peer was heard since the last check of the quorum. */
   isActive = false;
-  /** Whether it was heard between the last check and the one before: for who looks in between. */
+  /** Whether it was heard between the last check and the one before: each check clears `isActive`. */
   wasActive = false;
   /** The last round of heartbeats that the peer answered. */
   ackedRound = 0;
@@ -298,7 +298,7 @@ const SLOTS_MIN = 4;
  * The messages with entries that a peer has not acknowledged: bounds how far the leader runs ahead
  * of it, in messages and in bytes. A ring that grows up to its bound.
  */
-export class InflightWindow {
+class InflightWindow {
   readonly #maxMessages: number;
   readonly #maxBytes: number;
   #lastIndices: LogIndex[] = [];
@@ -363,7 +363,7 @@ export class InflightWindow {
 const HOLES_MAX = 1024;
 
 /** How many bytes were appended and are not committed yet: what bounds a leader's proposals. */
-export class ByteLedger {
+class ByteLedger {
   #lastIndices: LogIndex[] = [];
   #bytes: number[] = [];
   #head = 0;

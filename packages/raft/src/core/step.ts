@@ -100,7 +100,7 @@ function raiseTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** An older term: who still leads in it, or would like to lead, is told. */
+/** An older term. A sender that still leads in it, or asks for a pre-vote, is told the present one. */
 function answerStale(state: RaftState, message: Message): void {
   if (message.type === "vote-request" && message.isPreVote) {
     stepPreVoteRequest(state, message);

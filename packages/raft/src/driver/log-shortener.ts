@@ -25,7 +25,7 @@ export class LogShortener {
   /** What was applied when cutting was tried last. */
   #triedIndex: LogIndex = 0;
 
-  /** @param snapshots Of a witness: absent. */
+  /** @param snapshots Absent on witnesses. */
   constructor(owner: ShortenerOwner, snapshots: Snapshots | undefined) {
     this.#owner = owner;
     this.#snapshots = snapshots;

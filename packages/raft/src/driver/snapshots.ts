@@ -74,7 +74,7 @@ export class Snapshots {
     this.#savedIndex = savedIndex;
   }
 
-  /** Of a state in memory: up to here a snapshot of it survives a crash. */
+  /** The index of the last durable snapshot, from which a state in memory restarts. */
   get savedIndex(): LogIndex {
     return this.#savedIndex;
   }

@@ -120,7 +120,7 @@ export function encodeBase(writer: ByteWriter, group: GroupId, newBase: NewBase)
   writer.u8(keepsSuffix ? 1 : 0);
   writer.varint(point.index);
   writer.varint(point.term);
-  // Who waits to be invited knows no members.
+  // A node that waits to be invited knows no members.
   const isKnown = point.configuration.incoming.length > 0;
   writer.varBytes(isKnown ? encodeConfiguration(point.configuration) : new Uint8Array(0));
 }

@@ -309,10 +309,6 @@ class PayloadCache {
     this.#maxBytes = maxBytes;
   }
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get(start: number): Payloads | undefined {
     const found = this.#held.get(start);
     if (found === undefined) return undefined;
