@@ -636,10 +636,6 @@ class LockGuards {
   /** Those that keep ranges. */
   readonly #ranged = new Map<LockOwner, (key: string) => boolean>();
 
-  get isEmpty(): boolean {
-    return this.#guards.size === 0;
-  }
-
   /** An owner guards once. */
   add(owner: LockOwner, keys: GuardedKeys): void {
     const { points, covers } = keys;

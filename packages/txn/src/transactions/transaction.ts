@@ -263,7 +263,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
     const isOptimistic = this.options.mode === "optimistic";
     const isLong = this.#isLong;
     const place = order?.isEmpty === true && !isOptimistic && !isLong ? undefined : order?.come();
-    const isCounted = isLong && underWay.begin(); // closing the store waits until it is proposed
+    const isCounted = underWay.begin(); // closing the store waits until it is proposed
     try {
       if (place !== undefined) await this.#waitForTurn(order!, place);
       else if (isOptimistic) await this.#lockAll();
@@ -273,7 +273,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
       this.decided = this.#context.propose(this, writes, batch, via);
     } finally {
       if (place !== undefined) order!.leave(place);
-      if (isLong) underWay.end(isCounted);
+      underWay.end(isCounted);
     }
     return this.decided;
   }
