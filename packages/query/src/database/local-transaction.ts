@@ -1,6 +1,7 @@
 import {
   type AnswerTo,
   type Answers,
+  type Batches,
   type DataRequest,
   Encoded,
   REQUEST_FORMATS,
@@ -84,17 +85,40 @@ export class LocalTransaction
     const { type } = request;
     const isOrdered = context.transaction !== undefined; // a server has a queue of its own
     const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
-    if (isOrdered || goesFirst || this.#transaction.options.readOnly)
-      return super.execute(request, context);
+    if (isOrdered || goesFirst) return super.execute(request, context);
     const isRead = !isAboutTransaction(request) && REQUEST_FORMATS[type].access === "read";
+    if (isRead && REQUEST_FORMATS[type].answer.type === "batches") {
+      return this.#inOrder(super.execute(request, context) as Batches<unknown>) as AnswerTo<R>;
+    }
     if (type === "commit" || type === "prepare") this.#transaction.isCommitDue = true;
     if (!this.#calls.isFree(isRead)) return this.#executeLater(request, context, isRead);
+    return this.#executeNow(request, context, isRead);
+  }
+
+  /** Only a call that has not taken effect when it returns enters the queue. */
+  #executeNow<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+    isRead: boolean,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { writeCount } = this.#rows;
     const answer = super.execute(request, context);
     const isDone = this.#rows.writeCount > writeCount || !this.#transaction.isOpen;
     if (isDone || !(answer instanceof Promise)) return answer;
     this.#calls.enter(isRead);
     return this.#leaveAfter(answer);
+  }
+
+  /** Opening a scan or cursor reads nothing yet, so each of its steps takes a place among the calls. */
+  #inOrder<T>(batches: Batches<T>): Batches<T> {
+    return {
+      next: async (itemsMax, bytesMax) => {
+        if (this.#calls.isFree(true)) this.#calls.enter(true);
+        else await this.#calls.enterLater(true);
+        return this.#leaveAfter(batches.next(itemsMax, bytesMax));
+      },
+      close: () => batches.close(),
+    };
   }
 
   async #leaveAfter<T>(answer: Promise<T>): Promise<T> {

@@ -357,3 +357,46 @@ test("a transaction stays open if the id of its prepare is refused", () =>
     await tx.commit();
     expect(await db.kv.get("a")).toBe(1);
   }));
+
+test("the commit of a read-only transaction waits for the reads before it", () =>
+  withDatabase(newStorage(), async (db) => {
+    await db.collection<object>("c").insert({ _id: "x" });
+    const tx = await db.begin({ readOnly: true });
+    const inside = tx.collection("c");
+
+    const [found, count] = await Promise.all([inside.get("x"), inside.count(), tx.commit()]);
+
+    expect([found, count]).toEqual([{ _id: "x" }, 1]);
+  }));
+
+test("a scan, a find and distinct begin before the calls that follow them", () =>
+  withDatabase(newStorage(), async (db) => {
+    await db.collection<object>("c").insert({ _id: "x" });
+    await db.kv.put("a", 1);
+    const tx = await db.begin();
+    const inside = tx.collection<{ _id: string }>("c");
+
+    const [ids, found, entries] = await Promise.all([
+      inside.distinct("_id"),
+      inside.find().toArray(),
+      collect(tx.scan()),
+      inside.insert({ _id: "y" }),
+      tx.put("b", 2),
+      tx.commit(),
+    ]);
+
+    expect([ids, found, entries]).toMatchObject([["x"], [{ _id: "x" }], [{ key: "a" }]]);
+  }));
+
+test("closing waits for a commit that waits for a lock", async () => {
+  const storage = newStorage();
+
+  await withDatabase(storage, async (db) => {
+    const [holder, tx] = [await db.begin(), await db.begin({ mode: "optimistic" })];
+    await tx.put("a", 1);
+    await holder.put("a", 2);
+    await Promise.all([tx.commit(), db.close()]);
+  });
+
+  expect(await withDatabase(storage, (db) => db.kv.get("a"))).toBe(1);
+});
