@@ -324,3 +324,28 @@ test("a long value is checked over several turns within a transaction, too", asy
     { change: (_database, { clock }) => void (wait = vi.spyOn(TurnBudget.of(clock), "wait")) },
   );
 });
+
+const LATE = { error: "DEADLINE_EXCEEDED", limits: { connectionRequestsMax: 1 } };
+
+test.each([
+  { name: "commit", code: COMMIT, ...LATE },
+  { name: "prepare", code: RequestCode.PREPARE, ...LATE },
+  { name: "rollback", code: ROLLBACK, ...LATE },
+  { name: "prepare", code: RequestCode.PREPARE, error: "OVERLOADED", limits: { requestsMax: 1 } },
+])("a $name that is refused with $error rolls back", async ({ code, error, limits }) => {
+  await withServer({ server: { limits }, memory: { commitMs: 500 } }, async ({ peer, metric }) => {
+    const client = await peer();
+    const number = await begin(client);
+    await put(client, number, "a", 1);
+
+    client.send(
+      [1, PUT, 60_000, keyOf("slow"), encodeDocument(1)],
+      [2, code, 100, number, "id", "me"],
+    );
+    await client.answerTo(1);
+
+    expect(codeOf(await client.answerTo(2))).toBe(error);
+    expect([metric("kvs_client_transactions"), metric("kvs_locks")]).toEqual([0, 0]);
+    expect(await read(client, "a")).toBeUndefined();
+  });
+});

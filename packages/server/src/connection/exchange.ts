@@ -211,7 +211,7 @@ export class Exchange implements HandledRequest {
       if (resume === undefined) this.#begin(reader);
       else {
         this.#resume = undefined;
-        this.#checkAdmission(this.#kind);
+        this.#checkAdmission(this.#kind, reader);
         resume();
       }
     } catch (error) {
@@ -314,7 +314,7 @@ export class Exchange implements HandledRequest {
     if (kind.code === RequestCode.ONCE) kind = this.#readOnce(reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
-    this.#checkAdmission(kind);
+    this.#checkAdmission(kind, reader);
     this.#reservation?.requireFit(reader);
     this.#begun[kind.code]!++;
     const handler = handlerOf(kind.code);
@@ -332,12 +332,19 @@ export class Exchange implements HandledRequest {
     throw reader.badField(`a request with code ${code} is no write`);
   }
 
-  /** @throws {KvsError} `SHUTTING_DOWN`, `OVERLOADED`, `DEADLINE_EXCEEDED`; nothing has happened. */
-  #checkAdmission(kind: RequestKind): void {
+  /**
+   * A client forgets a transaction once it has asked to end it. Refusing that request therefore rolls the transaction
+   * back; it would otherwise keep its locks until its idle timeout. A closing server has already done so.
+   *
+   * @throws {KvsError} `SHUTTING_DOWN`, `OVERLOADED`, `DEADLINE_EXCEEDED`; nothing was written.
+   */
+  #checkAdmission(kind: RequestKind, reader: FrameReader): void {
     const { admission, isClosing } = this.#parts;
     if (isClosing() && !ENDS_SOON.has(kind.code)) throw shuttingDown();
-    if (this.#nowMs > this.#deadlineMs) throw deadlineExceeded("none");
-    if (!admission.hasCapacity && !FREES_CAPACITY.has(kind.code)) throw overloaded(admission);
+    const isLate = this.#nowMs > this.#deadlineMs;
+    if (!isLate && (admission.hasCapacity || FREES_CAPACITY.has(kind.code))) return;
+    if (ENDS_TRANSACTION.has(kind.code)) this.transactions.discard(reader.uint());
+    throw isLate ? deadlineExceeded("none") : overloaded(admission);
   }
 
   #succeed(request: InFlight, write: () => void): void {
@@ -414,6 +421,13 @@ const FREES_CAPACITY: ReadonlySet<RequestCode> = new Set([
   RequestCode.CLUSTER_STATUS,
   RequestCode.CURSOR_CLOSE,
   RequestCode.COMMIT,
+  RequestCode.ROLLBACK,
+]);
+
+/** Requests that end the transaction in their first field. */
+const ENDS_TRANSACTION: ReadonlySet<RequestCode> = new Set([
+  RequestCode.COMMIT,
+  RequestCode.PREPARE,
   RequestCode.ROLLBACK,
 ]);
 

@@ -85,6 +85,13 @@ export class TransactionTable {
     this.#transactions.delete(number);
   }
 
+  /** Rolls one back and forgets it, without waiting. A commit or prepare that was already requested goes first. */
+  discard(number: number): void {
+    const transaction = this.find(number);
+    this.remove(number);
+    transaction?.rollback().catch(() => undefined); // what failed has ended, too
+  }
+
   /**
    * Rolls back all transactions whose commit was not requested, and refuses new ones.
    *
