@@ -45,6 +45,14 @@ const CURSOR_CODES: ReadonlySet<number> = new Set([
   RequestCode.CURSOR_NEXT,
   RequestCode.CURSOR_CLOSE,
 ]);
+/**
+ * Requests that an overloaded client still sends, one for each transaction or cursor. The server would otherwise keep
+ * their locks and snapshots until they expire.
+ */
+const RELEASING_CODES: ReadonlySet<number> = new Set([
+  RequestCode.ROLLBACK,
+  RequestCode.CURSOR_CLOSE,
+]);
 
 export class Dispatcher implements RequestPath, ChannelPath {
   readonly pinned: ChannelPath = this;
@@ -146,7 +154,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     kind: RequestKind,
     { fields, isNumbered }: { readonly fields: number; readonly isNumbered: boolean },
   ): FrameWriter {
-    this.#checkCapacity();
+    this.checkCapacity();
     const options = { id: this.#pending.takeId(), timeoutMs: this.#settings.timeoutMs };
     return lane.begin(kind, fields, { ...options, isNumbered });
   }
@@ -177,7 +185,13 @@ export class Dispatcher implements RequestPath, ChannelPath {
   }
 
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
-    this.#checkCapacity();
+    if (this.#closing !== undefined) throw clientClosed();
+    if (!RELEASING_CODES.has(kind.code)) this.#pending.checkCapacity();
+    return this.beginAdmittedOn(channel, kind, fields);
+  }
+
+  /** As `beginOn`, for a call that has passed `checkCapacity` before. It works while the client closes. */
+  beginAdmittedOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
     const { timeoutMs } = this.#settings;
     return this.#pinned.begin(channel, kind, { fields, id: this.#pending.takeId(), timeoutMs });
   }
@@ -228,13 +242,15 @@ export class Dispatcher implements RequestPath, ChannelPath {
     for (const request of this.#pending.all()) {
       if (request.kind === STATUS) this.#pending.reject(request, clientClosed()); // no caller awaits it
     }
+    // A commit that waits for the session is not pending yet. It resumes before this function does.
+    if (this.session.opening !== undefined) await this.session.opening;
     await this.#pending.idle();
     this.#nodes.close();
     this.#timer.stop();
   }
 
   /** @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
-  #checkCapacity(): void {
+  checkCapacity(): void {
     if (this.#closing !== undefined) throw clientClosed();
     this.#pending.checkCapacity();
   }
@@ -409,8 +425,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
 
   /** Opens a session, even while the client closes, because pending writes need it. */
   #askSession(channel: Channel): Promise<number> {
-    const { timeoutMs } = this.#settings;
-    this.#pinned.begin(channel, OPEN_SESSION, { fields: 0, id: this.#pending.takeId(), timeoutMs });
+    this.beginAdmittedOn(channel, OPEN_SESSION, 0);
     return this.submitOn(channel, OPEN_SESSION, (reader) => reader.uint());
   }
 }

@@ -2,8 +2,8 @@ import { type KvsError, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type DataRequest,
-  type FrameReader,
   type FrameWriter,
+  NUMBER,
   RequestCode,
   type RequestKind,
   type TransactionExecutor,
@@ -110,6 +110,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 
   async #prepare(request: DataRequest & { readonly type: "prepare" }): Promise<undefined> {
+    this.#admitEnd();
     const prepared = send(this, request);
     this.#end("is being prepared");
     try {
@@ -150,12 +151,12 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   async #requestCommit(): Promise<number> {
     const dispatcher = this.#dispatcher;
     const { session, hasSessions } = dispatcher;
+    this.#admitEnd();
     if (!hasSessions) {
       const committed = send(this, { type: "commit" });
       this.#end("is being committed");
       return committed;
     }
-    this.#requireOpen();
     this.#end("is being committed");
     if (!session.isOpen) await session.open(this.#channel);
     const commit = { sequence: 0, isSettled: false };
@@ -164,12 +165,12 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
       this.#letGo();
       throw transactionLost(this.id, undefined);
     }
-    const frame = dispatcher.beginOn(this.#channel, ONCE, ONCE_FIELDS + 1);
+    const frame = dispatcher.beginAdmittedOn(this.#channel, ONCE, ONCE_FIELDS + 1);
     session.writeNext(frame, COMMIT.code);
     frame.uint(this.#number);
     session.note(commit);
     try {
-      return await this.#submit(COMMIT, readNumber);
+      return await this.#submit(COMMIT, NUMBER.read);
     } catch (error) {
       const isOpen = isKvsError(error) && error.outcome === "unknown" && !IS_FINAL.has(error.code);
       if (!isOpen) throw error;
@@ -183,7 +184,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   async #askOutcome(session: number, sequence: number, cause: KvsError): Promise<number> {
     let version: number;
     try {
-      version = await ask(this.#dispatcher, OUTCOME, 2, readNumber, (frame) => {
+      version = await ask(this.#dispatcher, OUTCOME, 2, NUMBER.read, (frame) => {
         frame.uint(session);
         frame.uint(sequence);
       });
@@ -192,6 +193,22 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     }
     if (version === 0) throw transactionLost(this.id, cause);
     return version;
+  }
+
+  /**
+   * Checks that a commit or prepare can be sent, and rolls back if it cannot.
+   *
+   * @throws {KvsError} `TXN_ENDED`, `CLIENT_CLOSED`, `OVERLOADED`.
+   */
+  #admitEnd(): void {
+    this.#requireOpen();
+    try {
+      this.#dispatcher.checkCapacity();
+    } catch (error) {
+      this.#end("has ended");
+      this.#letGo();
+      throw error;
+    }
   }
 
   #requireOpen(): void {
@@ -226,8 +243,4 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 /** Whether a kind of request is made WITHIN a transaction; others are about it. */
 function isData({ code }: RequestKind): boolean {
   return requestFormat(code)?.scope === "data";
-}
-
-function readNumber(reader: FrameReader): number {
-  return reader.uint();
 }

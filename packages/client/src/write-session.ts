@@ -48,6 +48,11 @@ export class WriteSession {
     return this.#id !== 0;
   }
 
+  /** The attempt to open a session, while one is under way. */
+  get opening(): Promise<void> | undefined {
+    return this.#opening;
+  }
+
   /**
    * Tries to open a session, and resolves when the attempt ends. `opened` is called then, or after a pause if it
    * failed.

@@ -1,6 +1,7 @@
 import { type Environment, isKvsError } from "@kvs/env";
 import { type Transaction } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { withReplicas } from "./replicated-world.ts";
 import { type World, type WorldOptions, failureOf, withServer } from "./world.ts";
 
 function withEngine(
@@ -255,4 +256,49 @@ test("queries and scans are sent in the order of the calls, as they were at the 
     const [found] = await Promise.all([reads, tx.commit()]);
 
     expect(found).toMatchObject([[{ _id: "b" }], { _id: "a" }, { value: { key: "k" } }]);
+  }));
+
+test.each([
+  ["rollback", (tx: Transaction): Promise<unknown> => tx.rollback(), undefined],
+  ["commit", (tx: Transaction): Promise<unknown> => tx.commit(), { code: "OVERLOADED" }],
+  ["prepare", (tx: Transaction): Promise<unknown> => tx.prepare("id"), { code: "OVERLOADED" }],
+])("the %s of an overloaded client releases the locks", async (_, end, failure) => {
+  await withEngine(async ({ connect }) => {
+    await using db = await connect({ requestsMax: 2 });
+    const tx = await db.begin();
+    await tx.put("a", 1);
+    const others = Promise.all([db.kv.get("b"), db.kv.get("c")]);
+
+    const ended = await end(tx).catch((error: unknown) => error);
+    await others;
+
+    expect({ ended }).toMatchObject({ ended: failure });
+    expect((await db.stats()).transactions).toMatchObject({ open: 0, locks: 0, committed: 0 });
+  });
+});
+
+test("an overloaded client closes the cursor of a loop that was left", () =>
+  withEngine(async ({ connect, server }) => {
+    await using db = await connect({ requestsMax: 2 });
+    await db.kv.batch(Array.from({ length: 600 }, (_, key) => ({ type: "put", key, value: 1 })));
+    const entries = db.kv.scan()[Symbol.asyncIterator]();
+    await entries.next();
+
+    await Promise.all([db.kv.get("b"), db.kv.get("c"), entries.return?.()]);
+    await db.kv.get("d");
+
+    expect(server().metrics()).toContain("\nkvs_cursors 0\n");
+  }));
+
+test("close waits for a commit that has to open the session first", () =>
+  withReplicas({}, async ({ connect, leader }) => {
+    await leader();
+    const db = await connect();
+    const tx = await db.begin();
+    await tx.put("a", 1);
+
+    await Promise.all([tx.commit(), db.close()]);
+
+    await using other = await connect();
+    expect(await other.kv.get("a")).toBe(1);
   }));
