@@ -246,9 +246,16 @@ function parseDocument(
   } catch (error) {
     if (error instanceof UnfitValue) return { document: undefined, problem: error.message };
     const reason = error instanceof Error ? error.message : String(error);
-    const [, bare] = /[:[,]\s*(-?(?:NaN|Infinity|None|undefined))\b/.exec(text) ?? [];
-    const advice = bare === undefined ? "" : `; ${bare} is no JSON: write null`;
-    const problem = `not JSON: ${reason.replaceAll(/\s+/g, " ")}${advice}`;
+    const problem = `not JSON: ${reason.replaceAll(/\s+/g, " ")}${adviceOn(text)}`;
     return { document: undefined, problem };
   }
+}
+
+/** Names the common mistakes for which the parser reports only a token or a position. */
+function adviceOn(text: string): string {
+  if (text.trimStart().startsWith("```")) return "; remove the Markdown fence";
+  const [, bare] = /[:[,]\s*(-?(?:NaN|Infinity|None|undefined))\b/.exec(text) ?? [];
+  if (bare !== undefined) return `; ${bare} is no JSON: write null`;
+  const [, closing] = /,\s*([\]}])(?:[\s,\]}]|$)/.exec(text) ?? [];
+  return closing === undefined ? "" : `; remove the comma before ${closing}`;
 }

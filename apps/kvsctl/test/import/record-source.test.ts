@@ -138,3 +138,17 @@ test("what programs write beside JSON is named", async () => {
     'the file begins with a comment, "// exported today", which JSON has not',
   );
 });
+
+test("a comma after the last member is named", async () => {
+  expect(await documents("comma.jsonl", '{"a":1,}\n{"a":[1, ]}\n{"a":",}" 1}')).toEqual([
+    expect.stringMatching(/^not JSON: .*; remove the comma before }$/),
+    expect.stringMatching(/^not JSON: .*; remove the comma before ]$/),
+    expect.not.stringContaining("remove the comma"),
+  ]);
+});
+
+test.each(["json", "jsonl"])("a Markdown fence around %s is named", async (format) => {
+  const [first] = await documents(`fence.${format}`, '```json\n{"a":1}\n```\n');
+
+  expect(first).toMatch(/; remove the Markdown fence$/);
+});
