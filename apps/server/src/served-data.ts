@@ -114,13 +114,13 @@ function encryptionOf({ keyFile, keyVariable }: ServerConfig): {
   return { encryption: { provider: variableKeyProvider(keyVariable) } };
 }
 
-/** Time for the cluster to have a leader that takes the node in. */
+/** How long a joining node waits for a leader to admit it. */
 const JOIN_TIMEOUT_MS = 30_000;
 
 /**
- * Asks the members of a cluster to take this node in.
+ * Asks the members of a cluster to admit this node.
  *
- * @param identity The attempt is kept by the node: asked again with it, the cluster answers alike.
+ * @param identity The node keeps its attempt, so that a retry gets the same answer.
  * @throws {KvsError} `CONNECTION_FAILED`, and as `Cluster.joinCluster`.
  */
 async function askToJoin(

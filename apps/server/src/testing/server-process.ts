@@ -30,7 +30,7 @@ export interface ServerProcessOptions {
 /** Small files and caches, so that many servers fit into a test; a free port. */
 const TEST_FLAGS = ["--port", "0", "--memory", "16MB", "--wal-segment-size", "1MB"];
 
-/** As main.ts wants it: without this the process starts anew. */
+/** Without these flags, main.ts restarts the process to set them. */
 const NODE_FLAGS = ["--max-semi-space-size=16", "--v8-pool-size=1"];
 
 /** A real server in a process of its own, for tests: started on a free port, stopped by a signal. */
