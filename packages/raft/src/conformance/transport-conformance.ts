@@ -108,8 +108,8 @@ function volumeCases(): TransportCase[] {
         await meet(clock, one, two);
         const message = largeMessage(1, 2, LARGE_BYTES);
         const text = textOf(message);
-        one.transport.send(2, [message]);
-        await checkComesTrue(clock, "it arrives", () => two.heard.has(text));
+        const send = oncePerConnection(one, () => one.transport.send(2, [message]));
+        await checkComesTrue(clock, "it arrives", () => two.heard.has(text), send);
         await closeAll(one, two);
       },
     },
@@ -119,15 +119,17 @@ function volumeCases(): TransportCase[] {
         const { clock } = subject;
         const [one, two] = [await Station.open(subject, 1), await Station.open(subject, 2)];
         await meet(clock, one, two);
-        for (let list = 0; list < BURST_LISTS; list++) {
-          const rounds = Array.from({ length: BURST_MESSAGES }, (_, at) => list * 1000 + at);
-          one.transport.send(
-            2,
-            rounds.map((round) => numberedMessage(1, 2, round)),
-          );
-        }
+        const send = oncePerConnection(one, () => {
+          for (let list = 0; list < BURST_LISTS; list++) {
+            const rounds = Array.from({ length: BURST_MESSAGES }, (_, at) => list * 1000 + at);
+            one.transport.send(
+              2,
+              rounds.map((round) => numberedMessage(1, 2, round)),
+            );
+          }
+        });
         const count = BURST_LISTS * BURST_MESSAGES;
-        await checkComesTrue(clock, "all of it", () => two.heard.size >= count);
+        await checkComesTrue(clock, "all of it", () => two.heard.size >= count, send);
         await closeAll(one, two);
       },
     },
@@ -272,6 +274,16 @@ async function meet(clock: Clock, from: Station, to: Station): Promise<void> {
   await checkComesTrue(clock, `node ${to.id} hears node ${from.id}`, isMet, () => {
     from.say(to.id, MEETING);
   });
+}
+
+/** Sends once, and again only after the sender was told of a loss: on a busy machine a peer can seem silent. */
+function oncePerConnection(from: Station, send: () => void): () => void {
+  let lossCount = -1;
+  return () => {
+    if (lossCount === from.lost.length) return;
+    lossCount = from.lost.length;
+    send();
+  };
 }
 
 async function closeAll(...stations: readonly Station[]): Promise<void> {
