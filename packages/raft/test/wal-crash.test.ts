@@ -150,7 +150,7 @@ test(
   async () => {
     let count = 0;
     let pruned = 0;
-    for (let seed = 1; seed <= 3; seed++) {
+    for (let seed = 1; seed <= 6; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: 150, sample: samples });
       for (const image of images) await checkImage(image);
       count += images.length;

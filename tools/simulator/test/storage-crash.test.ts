@@ -33,7 +33,7 @@ test(
     const report = await exploreCrashes(LONG_SCRIPT, {
       images: function* (storage, random) {
         yield storage.worstCase();
-        if (random.chance(0.25)) yield storage.sampleCrashImage(random);
+        if (random.chance(0.5)) yield storage.sampleCrashImage(random);
       },
       crashesRecovery: (random) => random.chance(0.002),
     });
