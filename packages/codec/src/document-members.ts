@@ -244,8 +244,31 @@ export interface WithoutMember {
 
 /** Takes one member out of an encoded object that `checkDocument` accepted. */
 export function takeMember(bytes: Uint8Array, name: string): WithoutMember {
-  const walk = new MemberWalk(bytes, new MemberNames(new Set([name])));
-  return walk.find() === "found" ? cutOut(bytes, walk) : { value: undefined, rest: bytes };
+  const writer = new ByteWriter({ initialBytes: bytes.length + HEADER_BYTES_MAX });
+  const value = writeWithoutMember(writer, bytes, new MemberNames(new Set([name])));
+  return { value, rest: writer.view() };
+}
+
+/**
+ * As `takeMember`, for many documents: appends the rest to `writer`, and returns what the member holds.
+ *
+ * @param name One name.
+ */
+export function writeWithoutMember(
+  writer: ByteWriter,
+  bytes: Uint8Array,
+  name: MemberNames,
+): DocumentValue | undefined {
+  const walk = new MemberWalk(bytes, name);
+  if (walk.find() !== "found") {
+    writer.bytes(bytes);
+    return undefined;
+  }
+  writeObjectHeader(writer, walk.count - 1);
+  const from = 1 + WIDTH_OF[bytes[0]!]!;
+  if (from < walk.memberFrom) writer.bytes(bytes.subarray(from, walk.memberFrom));
+  if (walk.to < bytes.length) writer.bytes(bytes.subarray(walk.to));
+  return walk.value();
 }
 
 /**
@@ -269,14 +292,6 @@ export async function takeMemberInTurns(
   if (longShape === Shape.ARRAY) return { value: [], rest };
   if (longShape === Shape.MAP) return { value: {}, rest };
   return { value: walk.value(), rest };
-}
-
-function cutOut(bytes: Uint8Array, walk: MemberWalk): WithoutMember {
-  const writer = new ByteWriter({ initialBytes: bytes.length + HEADER_BYTES_MAX });
-  writeObjectHeader(writer, walk.count - 1);
-  writer.bytes(bytes.subarray(1 + WIDTH_OF[bytes[0]!]!, walk.memberFrom));
-  writer.bytes(bytes.subarray(walk.to));
-  return { value: walk.value(), rest: writer.view() };
 }
 
 /**

@@ -27,6 +27,7 @@ export {
   takeMember,
   takeMemberInTurns,
   textMember,
+  writeWithoutMember,
 } from "./document-members.ts";
 export {
   type Turns,

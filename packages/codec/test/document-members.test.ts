@@ -14,6 +14,7 @@ import {
   decodedSizeInTurns,
   takeMember,
   takeMemberInTurns,
+  writeWithoutMember,
   textMember,
 } from "../src/document-members.ts";
 import { checkDocumentInTurns } from "../src/document-scan.ts";
@@ -74,6 +75,10 @@ test("an object is taken apart and joined again", async () => {
       deepStrictEqual(rest, encodeDocument(object));
       deepStrictEqual(takeMember(bytes, "_id"), { value, rest });
       deepStrictEqual(takeMember(rest, "_id"), { value: undefined, rest });
+      const all = new ByteWriter();
+      for (const each of [bytes, rest])
+        writeWithoutMember(all, each, new MemberNames(new Set(["_id"])));
+      deepStrictEqual(all.view(), Uint8Array.from([...rest, ...rest]));
     }),
   );
 });

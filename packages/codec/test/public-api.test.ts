@@ -60,6 +60,7 @@ test("the package exports these names", () => {
       "utf8Length",
       "varintLength",
       "writeVarint",
+      "writeWithoutMember",
     ]
   `);
 });

@@ -1,6 +1,7 @@
 import {
   ByteWriter,
   type DocumentObject,
+  MemberNames,
   MemberWalk,
   SHORT_DOCUMENT_BYTES,
   type Turns,
@@ -15,6 +16,7 @@ import {
   isEncodedObject,
   takeMember,
   takeMemberInTurns,
+  writeWithoutMember,
 } from "@kvs/codec";
 import { describeValue } from "@kvs/env";
 import {
@@ -47,6 +49,7 @@ import { isoTime } from "./iso-time.ts";
 const LONG_BYTES: number = 1 << 20;
 /** What a row takes at most besides its document. */
 const ROW_HEAD_BYTES = 16;
+const ID = new MemberNames(new Set(["_id"]));
 
 export interface DocumentRowsParts {
   readonly database: string;
@@ -75,7 +78,7 @@ export class DocumentRows {
     if (isLong(documents)) return this.#insertInTurns(request, context);
     const insertion = new Insertion(this.#encoder, this.#rows.uuids, request.ids);
     for (const document of documents) {
-      if (document instanceof Encoded) insertion.addEncoded(takeId(document.bytes));
+      if (document instanceof Encoded) insertion.addEncoded(document.bytes);
       else insertion.add(document);
     }
     const { ids } = insertion;
@@ -110,8 +113,8 @@ export class DocumentRows {
         if (hasTime !== undefined) await hasTime;
         if (!(document instanceof Encoded)) insertion.add(document);
         else if (document.bytes.length <= SHORT_DOCUMENT_BYTES)
-          insertion.addEncoded(takeId(document.bytes));
-        else await insertion.addInTurns(await takeIdInTurns(document.bytes, budget), budget);
+          insertion.addEncoded(document.bytes);
+        else await insertion.addInTurns(document.bytes, budget);
       }
       await this.#requireDistinctInTurns(collection, ids);
       const space = await this.#ensureSpace(collection);
@@ -443,29 +446,33 @@ class Insertion {
   }
 
   add(document: object): void {
-    const id = this.#begin(idOf(document));
+    const id = this.#noteId(idOf(document));
+    writeDocumentHead(this.#writer, 1);
     encodeDocumentInto(withoutId(document, id), this.#writer);
     this.#ends.push(this.#writer.position);
   }
 
-  /** Adds one that is encoded, and was checked. */
-  addEncoded({ value: given, rest }: WithoutMember): void {
-    this.#begin(given);
-    this.#writer.bytes(rest);
+  /** Checks and adds one that is encoded. */
+  addEncoded(bytes: Uint8Array): void {
+    checkDocument(bytes);
+    requireObject(bytes);
+    writeDocumentHead(this.#writer, 1);
+    this.#noteId(writeWithoutMember(this.#writer, bytes, ID));
     this.#ends.push(this.#writer.position);
   }
 
   /** As `addEncoded`, of a long one. */
-  async addInTurns({ value: given, rest }: WithoutMember, turns: Turns): Promise<void> {
-    this.#begin(given);
+  async addInTurns(bytes: Uint8Array, turns: Turns): Promise<void> {
+    const { value: given, rest } = await takeIdInTurns(bytes, turns);
+    this.#noteId(given);
+    writeDocumentHead(this.#writer, 1);
     await this.#writer.bytesInTurns(rest, turns);
     this.#ends.push(this.#writer.position);
   }
 
-  #begin(given: unknown): string {
+  #noteId(given: unknown): string {
     if (given !== undefined) checkDocumentId(given, true);
     const id = given ?? this.#given?.[this.ids.length] ?? this.#uuids.next();
-    writeDocumentHead(this.#writer, 1);
     this.ids.push(id);
     return id;
   }
