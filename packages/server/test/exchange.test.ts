@@ -1,7 +1,7 @@
 import { encodeDocument } from "@kvs/codec";
-import { AssertionFailure, KvsError, MemoryBudget, sleep as sleepBy } from "@kvs/env";
+import { AssertionFailure, type Clock, KvsError, MemoryBudget, sleep as sleepBy } from "@kvs/env";
 import { type HostedDatabase, OperationCode, RequestCode } from "@kvs/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { EngineDatabases } from "../src/testing/engine-databases.ts";
 import { type Message } from "./peer.ts";
 import { type WorldOptions, keyOf, withServer } from "./world.ts";
@@ -58,6 +58,38 @@ test("a long frame is handled over several turns, and others come between", asyn
     expect(client.frameCount - before).toBe(4);
     expect(new Set(client.answers.map(([id]) => id)).size).toBe(4000); // that of the HELLO among them
   });
+});
+
+test("the first request of a long frame counts towards the budget of its turn", async () => {
+  let workedMs = 0;
+  const events: string[] = [];
+  let serverClock: Clock;
+  const authorize = (): boolean => {
+    workedMs += 10;
+    events.push("request");
+    serverClock.defer(() => events.push("turn"));
+    return true;
+  };
+  const change: WorldOptions["change"] = (_database, { clock }) => {
+    const nowMs = clock.monotonicMs.bind(clock);
+    vi.spyOn(clock, "monotonicMs").mockImplementation(() => nowMs() + workedMs);
+    serverClock = clock;
+  };
+  await withServer(
+    { knobs: { buggify: false }, server: { authorize }, change },
+    async ({ peer }) => {
+      const client = await peer();
+      const long = encodeDocument("x".repeat(10_000));
+
+      client.send(
+        [1, RequestCode.PUT, 60_000, keyOf("a"), long],
+        [2, RequestCode.PUT, 60_000, keyOf("b"), long],
+      );
+      await Promise.all([client.answerTo(1), client.answerTo(2)]);
+
+      expect(events).toEqual(["request", "turn", "request", "turn"]);
+    },
+  );
 });
 
 test("a connection beyond its limit is not read until there is room; nothing is refused", async () => {

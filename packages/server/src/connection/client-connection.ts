@@ -77,6 +77,8 @@ const NEVER: Promise<void> = new Promise(() => undefined);
 
 /** A partial frame counts as stalled after this time without new bytes. */
 const PART_MS = 2000;
+/** One request of a longer frame can take milliseconds. */
+const TIMED_FRAME_BYTES: number = 16 << 10;
 
 export class ClientConnection {
   /** A secret shared with the client, so that no other client can end this connection. */
@@ -314,6 +316,8 @@ export class ClientConnection {
     metrics.framesReceived.add();
     metrics.bytesReceived.add(bytes.length);
     this.#heldReservation = reservation;
+    // The budget counts from its first use, which would be after the check of the frame and its first request.
+    if (bytes.length > TIMED_FRAME_BYTES) this.#host.budget.isSpent();
     try {
       const reader = new FrameReader(bytes);
       if (this.#state === "hello") this.#greet(reader, bytes.length);

@@ -105,9 +105,12 @@ function requestsOfRound(round: number): readonly (readonly Request[])[] {
   ];
 }
 
+/** Compiled code is thrown away at the first kind of value that it has not seen, so these vary. */
 function sampleDocument(round: number, at: number): DocumentObject {
+  const _id = `${round}:${at}`;
+  if (at % 4 === 3) return { name: "Zürich – 東京".repeat(at % 16), note: "", _id };
   return {
-    _id: `${round}:${at}`,
+    _id,
     name: `Place ${at}`,
     country: at % 8 === 0 ? "CH" : "LI",
     rank: at,
