@@ -126,9 +126,9 @@ export class RaftFleet {
    */
   canLose(ids: readonly number[]): boolean {
     const gone = new Set([...this.lost, ...ids]);
-    // A node that no leader has told of its group gives no vote yet.
-    for (const [id, { configuration }] of this.#replicas) {
-      if (configuration.incoming.length === 0) gone.add(id);
+    // A node that no leader has told of its group gives no vote yet. It may not even have started.
+    for (const id of this.numbers.map((number) => this.idOf(number))) {
+      if ((this.#replicas.get(id)?.configuration.incoming.length ?? 0) === 0) gone.add(id);
     }
     for (const [id, { core }] of this.#replicas) {
       if (this.lost.has(id) && !this.isPresent(id)) continue;
