@@ -186,8 +186,8 @@ export const mutants = [
     id: "raft.stall-restarts-wait",
     breaks: "each time a node stood still it waits for its leader anew",
     file: "packages/raft/src/core/election.ts",
-    find: 'if (state.role === "leader") {\n    restartElectionTimer(state);\n    return;',
-    replace: "if (state.role !== undefined) {\n    restartElectionTimer(state);\n    return;",
+    find: "if (!state.hasWaitBegun) state.electionElapsed += count;",
+    replace: "restartElectionTimer(state);",
     tests: {
       "packages/raft/test/rules.test.ts":
         "a node that stands still again and again campaigns in the end",

@@ -241,6 +241,16 @@ test("a node that stands still again and again campaigns in the end", () => {
   expect(core.role).toBe("pre-candidate");
 });
 
+test("a leader that stands still again and again, and hears nobody, steps down in the end", () => {
+  const { core } = ledByOne().node(1);
+  for (let round = 0; round < 10 && core.role === "leader"; round++) {
+    core.stalled(9);
+    for (let tick = 0; tick < 7; tick++) core.tick();
+  }
+
+  expect(core.role).not.toBe("leader");
+});
+
 test("ticks that a node makes up for do not count towards a wait that began after them", () => {
   const stage = new Stage(`nodes=3 ${PAPER}`);
   stage.do("tick n2");

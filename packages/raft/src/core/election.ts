@@ -328,6 +328,7 @@ export function tickCheckQuorum(state: RaftState): void {
   state.electionElapsed = 0;
   const leading = leadershipOf(state);
   leading.own.isActive = true;
+  leading.hasStalled = false;
   const isHeard = isQuorumActive(state);
   for (const progress of leading.others) {
     progress.wasActive = progress.isActive;
@@ -502,8 +503,11 @@ export function restartElectionTimer(state: RaftState): void {
  * safe as well, but on a busy machine, where event loops stand still again and again, nobody would ever campaign.
  */
 export function waitAfterStall(state: RaftState, count: number): void {
-  if (state.role === "leader") {
-    restartElectionTimer(state);
+  const { leading } = state;
+  if (leading !== undefined) {
+    // Only once for each check of the quorum: a leader that hears nobody must step down in the end.
+    if (!leading.hasStalled) restartElectionTimer(state);
+    leading.hasStalled = true;
     return;
   }
   if (!state.hasWaitBegun) state.electionElapsed += count;

@@ -29,6 +29,8 @@ export class Leadership {
   /** Whether the commit index grew since the last Ready. */
   isCommitNews = false;
   heartbeatElapsed = 0;
+  /** Whether the process stood still since the last check of the quorum. */
+  hasStalled = false;
   /** The last round of heartbeats that was sent; rounds begin at 1 in each term. */
   round = 0;
   /** Reads of followers that came in this turn. */
