@@ -55,7 +55,7 @@ const AMBIGUOUS = /^-?[1-9]\d{0,2}[.,]\d{3}$/;
 const UNIT = /^[$€£¥]\s?|\s?[$€£¥%]$/;
 /** Where a date is expected, so that numbers may be the days by which spreadsheets count. */
 const DATE_NAME =
-  /date|day|born|birth|shipped|delivered|created|updated|modified|expires|datum|fecha|(?:^|[ _-])(?:at|on|time|timestamp|datetime)$/i;
+  /date|day|born|birth|shipped|delivered|created|updated|modified|expires|expiry|joined|hired|registered|ordered|published|started|ended|closed|deadline|since|until|datum|fecha|(?:^|[ _-])(?:at|on|due|start|end|when|time|timestamp|datetime)$/i;
 const DATE_NAME_IN_CAMEL_CASE = /[a-z](?:At|On|Time)$/;
 /** Days from 1927 to 2173, and perhaps a time. */
 const SERIAL = /^[1-9]\d{4}(?:[.,]\d+)?$/;

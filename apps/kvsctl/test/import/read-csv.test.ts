@@ -188,6 +188,10 @@ test("what columns may hold besides is told with an example and the option, and 
     'paid is text, for line 2 has "TRUE"; --type paid=boolean stores true and false',
     "weightAt has numbers such as 45000.5 in line 2, which spreadsheets show as 2023-03-15; --type weightAt=excel stores dates",
   ]);
+  expect(await hints("joined,due,spend\n46053,46054,46055\n")).toEqual([
+    expect.stringContaining("--type joined=excel"),
+    expect.stringContaining("--type due=excel"),
+  ]);
   expect(await hints("day\n01/02/2026\n")).toEqual([
     'day is text, for line 2 has "01/02/2026"; --type day=dmy or day=mdy stores dates, day or month first',
   ]);
