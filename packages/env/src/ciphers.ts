@@ -17,6 +17,11 @@ export interface Cipher {
    */
   seal(message: CipherMessage, plain: Uint8Array, sealed: Uint8Array): void;
   /**
+   * As `seal`, in place, with a pause after every `stepBytes`. Nonce and associated data are read in the first step.
+   * Where a cipher lacks it, long texts are sealed in one turn.
+   */
+  sealInSteps?(message: CipherMessage, text: Uint8Array, stepBytes: number): Iterable<void>;
+  /**
    * Decrypts `sealed` into `plain` (same length).
    *
    * @returns false if key, nonce, tag, associated data or text do not belong together; `plain`

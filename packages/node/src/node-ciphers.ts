@@ -39,6 +39,21 @@ class AesGcm implements Cipher {
     message.tag.set(cipher.getAuthTag());
   }
 
+  *sealInSteps(message: CipherMessage, text: Uint8Array, stepBytes: number): Iterable<void> {
+    checkLengths(message, text, text);
+    const cipher = createCipheriv(ALGORITHM, this.#key, message.nonce, CIPHER_OPTIONS);
+    cipher.setAAD(message.associated);
+    for (let from = 0; from < text.length; from += stepBytes) {
+      const plain = text.subarray(from, from + stepBytes);
+      const sealed = cipher.update(plain);
+      assert(sealed.length === plain.length, "counter mode keeps the length");
+      plain.set(sealed);
+      yield;
+    }
+    cipher.final();
+    message.tag.set(cipher.getAuthTag());
+  }
+
   open(message: CipherMessage, sealed: Uint8Array, plain: Uint8Array): boolean {
     checkLengths(message, sealed, plain);
     const decipher = createDecipheriv(ALGORITHM, this.#key, message.nonce, CIPHER_OPTIONS);

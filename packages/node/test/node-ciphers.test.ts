@@ -32,6 +32,24 @@ test("test case 16 of the GCM specification", () => {
   expect(message.tag).toEqual(hex("76fc6ece0f4e1768cddf8853bb2d551b"));
 });
 
+test("sealing in steps gives the same text and tag, though the associated data change meanwhile", () => {
+  const cipher = nodeCiphers.aes256Gcm(bytes(32));
+  for (const length of [1, 99, 100, 101, 4096]) {
+    const whole = { nonce: bytes(12), associated: bytes(20), tag: new Uint8Array(16) };
+    const stepped = structuredClone(whole);
+    const text = bytes(length);
+    const expected = new Uint8Array(length);
+    cipher.seal(whole, text, expected);
+
+    const steps = Array.from(cipher.sealInSteps!(stepped, text, 100), () =>
+      stepped.associated.fill(0),
+    );
+
+    expect([text, stepped.tag]).toEqual([expected, whole.tag]);
+    expect(steps).toHaveLength(Math.ceil(length / 100));
+  }
+});
+
 test("what was sealed opens, in place as well, for every length", () => {
   const cipher = nodeCiphers.aes256Gcm(bytes(32));
   for (const length of [0, 1, 15, 16, 17, 4096, 70_000]) {

@@ -180,7 +180,7 @@ export class AppendBuffer {
         }
         to += part.length;
       }
-      if (key !== undefined) this.#sealer?.seal(bytes, offset, header, key);
+      if (key !== undefined) yield* this.#sealer!.sealInSteps(bytes, offset, header, key);
       yield* sealFragmentInSteps(bytes, offset, header);
     }
   }

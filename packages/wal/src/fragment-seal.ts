@@ -33,6 +33,7 @@
  */
 import {
   type Cipher,
+  type CipherMessage,
   type DataKeys,
   NONCE_BYTES,
   NonceSequence,
@@ -40,7 +41,7 @@ import {
   assert,
 } from "@kvs/env";
 
-import { FRAGMENT_HEADER_BYTES, BLOCK_FLAGS, SEAL_BYTES } from "./record-format.ts";
+import { FRAGMENT_HEADER_BYTES, BLOCK_FLAGS, SEAL_BYTES, STEP_BYTES } from "./record-format.ts";
 import { LOG_ID_BYTES, type LogIdentity, putUint64 } from "./segment-format.ts";
 import { currentKeyUnknown } from "./wal-error.ts";
 
@@ -120,11 +121,22 @@ export class FragmentSealer {
    *   included.
    */
   seal(target: Uint8Array, offset: number, header: PlacedHeader, key: SealKey): void {
-    const from = offset + FRAGMENT_HEADER_BYTES;
-    const content = target.subarray(from + SEAL_BYTES, from + header.length);
-    this.#binding.begin(header, header.length, header.start, key.id);
-    const seal = target.subarray(from, from + SEAL_BYTES);
-    this.sealText({ seal, associated: this.#binding.bytes(), key }, content, content);
+    const content = contentOf(target, offset, header);
+    key.cipher.seal(this.#beginFragment(target, offset, header, key), content, content);
+  }
+
+  /** As `seal`, of a long fragment: 60 MB take over 100 ms. Others may be sealed between its steps. */
+  *sealInSteps(
+    target: Uint8Array,
+    offset: number,
+    header: PlacedHeader,
+    key: SealKey,
+  ): Iterable<void> {
+    const { cipher } = key;
+    const content = contentOf(target, offset, header);
+    const message = this.#beginFragment(target, offset, header, key);
+    if (cipher.sealInSteps === undefined) cipher.seal(message, content, content);
+    else yield* cipher.sealInSteps(message, content, STEP_BYTES);
   }
 
   /** Seals `plain` into `sealed`, and writes the seal. */
@@ -133,6 +145,27 @@ export class FragmentSealer {
     plain: Uint8Array,
     sealed: Uint8Array,
   ): void {
+    key.cipher.seal(this.#begin(seal, associated, key), plain, sealed);
+  }
+
+  /** For a block, to which it belongs alone. */
+  newBinding(): SealBinding {
+    return this.#binding.another();
+  }
+
+  #beginFragment(
+    target: Uint8Array,
+    offset: number,
+    header: PlacedHeader,
+    key: SealKey,
+  ): CipherMessage {
+    const from = offset + FRAGMENT_HEADER_BYTES;
+    this.#binding.begin(header, header.length, header.start, key.id);
+    return this.#begin(target.subarray(from, from + SEAL_BYTES), this.#binding.bytes(), key);
+  }
+
+  /** Writes the key's number and a new nonce into a seal. */
+  #begin(seal: Uint8Array, associated: Uint8Array, key: SealKey): CipherMessage {
     assert(seal.length === SEAL_BYTES, "a seal has 32 bytes");
     seal[0] = key.id;
     seal[1] = key.id >>> 8;
@@ -141,13 +174,13 @@ export class FragmentSealer {
     this.#nonces.writeNext(seal, NONCE_OFFSET);
     const nonce = seal.subarray(NONCE_OFFSET, TAG_OFFSET);
     const tag = seal.subarray(TAG_OFFSET);
-    key.cipher.seal({ nonce, associated, tag }, plain, sealed);
+    return { nonce, associated, tag };
   }
+}
 
-  /** For a block, to which it belongs alone. */
-  newBinding(): SealBinding {
-    return this.#binding.another();
-  }
+function contentOf(target: Uint8Array, offset: number, { length }: PlacedHeader): Uint8Array {
+  const from = offset + FRAGMENT_HEADER_BYTES;
+  return target.subarray(from + SEAL_BYTES, from + length);
 }
 
 /** The key that a sealed payload names. */

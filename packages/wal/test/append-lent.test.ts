@@ -1,6 +1,7 @@
 import { compareBytes, concatBytes } from "@kvs/codec";
-import { type Clock, yieldTurn } from "@kvs/env";
-import { expect, test } from "vitest";
+import { type Clock, KEY_BYTES, yieldTurn } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { expect, test, vi } from "vitest";
 
 import { Wal, type WalOptions } from "../src/index.ts";
 import {
@@ -84,6 +85,29 @@ test("a lent record is copied and summed over several turns", async () => {
   for (; wal.durableLsn < end; turns++) await yieldTurn(clock);
 
   expect(turns).toBeGreaterThan(8);
+  const [record] = await readAll(wal);
+  expect(compareBytes(record!.payload, concatBytes([HEAD, body]))).toBe(0);
+});
+
+test("a lent record is encrypted in steps, and other records are sealed meanwhile", async () => {
+  const cipher = createNodeEnvironment().ciphers.aes256Gcm(new Uint8Array(KEY_BYTES));
+  const atOnce = vi.spyOn(cipher, "seal");
+  const environment = environmentOn(newStorage(), SMALL_GROUPS);
+  let nowMs = 0;
+  const clock: Clock = { ...environment.clock, monotonicMs: () => (nowMs += 6) };
+  const keys = { currentId: 1, cipherOf: () => cipher };
+  const wal = await Wal.open(
+    { ...environment, clock },
+    { path: PATH, segmentBytes: 4 << 20, keys },
+  );
+  const body = payloadOf(2, 2 << 20);
+
+  const end = wal.appendLent(7, HEAD, body);
+  void wal.sync();
+  for (; wal.durableLsn < end; await yieldTurn(clock)) wal.append(8, payloadOf(3, 600));
+  await wal.sync();
+
+  expect(Math.max(...atOnce.mock.calls.map(([, plain]) => plain.length))).toBeLessThan(body.length);
   const [record] = await readAll(wal);
   expect(compareBytes(record!.payload, concatBytes([HEAD, body]))).toBe(0);
 });
