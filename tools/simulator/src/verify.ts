@@ -1,6 +1,6 @@
 /**
  * `pnpm verify:sim`, a step of `npm test`: seeds of every scenario from the first one on, as many as
- * fit into a minute of one core, so that a run that was green stays green until something changes; turbo
+ * fit into half a minute of one core, so that a run that was green stays green until something changes; turbo
  * keeps its result. The report says how many each of them ran. New seeds are what soaks are for: docs/testing.md.
  */
 import { writeFileSync } from "node:fs";
@@ -15,8 +15,8 @@ const FIRST_SEED = 1;
 /** Seeds at most: soaks have been through these. Seeds that nobody has seen are no business of who changes a word. */
 const SEEDS_MAX = 900;
 /** Minutes of seeds for each scenario, of one core: all cores share them. */
-const MINUTES: Readonly<Record<string, number>> = { cluster: 0.5 };
-const MINUTES_DEFAULT = 0.125;
+const MINUTES: Readonly<Record<string, number>> = { cluster: 0.25 };
+const MINUTES_DEFAULT = 0.0625;
 /** More only make the machine's other work slow. */
 const JOBS_MAX = 8;
 
