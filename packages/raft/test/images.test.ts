@@ -37,7 +37,7 @@ class Vast implements StateMachine {
   #point: LogPoint | undefined;
   count = 0;
   restoredPieces = 0;
-  /** The most that was seen of buffers outside of the heap, without garbage. */
+  /** The most that was seen of buffers outside of the heap, without garbage; up to 8 MiB too low, to save collections. */
   peakBytes = 0;
 
   constructor(pieces: number) {
@@ -84,8 +84,9 @@ class Vast implements StateMachine {
   }
 
   look(): void {
-    if (process.memoryUsage().arrayBuffers <= this.peakBytes) return;
+    if (process.memoryUsage().arrayBuffers <= this.peakBytes + 8 * CHUNK_BYTES) return;
     collectGarbage();
+    collectGarbage(); // another thread frees dead buffers, and only the next collection waits for it
     this.peakBytes = Math.max(this.peakBytes, process.memoryUsage().arrayBuffers);
   }
 }
