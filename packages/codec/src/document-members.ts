@@ -244,8 +244,10 @@ export interface WithoutMember {
 
 /** Takes one member out of an encoded object that `checkDocument` accepted. */
 export function takeMember(bytes: Uint8Array, name: string): WithoutMember {
+  const walk = new MemberWalk(bytes, new MemberNames(new Set([name])));
+  if (walk.find() !== "found") return { value: undefined, rest: bytes };
   const writer = new ByteWriter({ initialBytes: bytes.length + HEADER_BYTES_MAX });
-  const value = writeWithoutMember(writer, bytes, new MemberNames(new Set([name])));
+  const value = cutOut(writer, bytes, walk);
   return { value, rest: writer.view() };
 }
 
@@ -260,10 +262,13 @@ export function writeWithoutMember(
   name: MemberNames,
 ): DocumentValue | undefined {
   const walk = new MemberWalk(bytes, name);
-  if (walk.find() !== "found") {
-    writer.bytes(bytes);
-    return undefined;
-  }
+  if (walk.find() === "found") return cutOut(writer, bytes, walk);
+  writer.bytes(bytes);
+  return undefined;
+}
+
+/** Writes the object without the member that was found, and returns what that holds. */
+function cutOut(writer: ByteWriter, bytes: Uint8Array, walk: MemberWalk): DocumentValue {
   writeObjectHeader(writer, walk.count - 1);
   const from = 1 + WIDTH_OF[bytes[0]!]!;
   if (from < walk.memberFrom) writer.bytes(bytes.subarray(from, walk.memberFrom));
