@@ -37,8 +37,8 @@ class Vast implements StateMachine {
   #point: LogPoint | undefined;
   count = 0;
   restoredPieces = 0;
-  /** The most that was seen of buffers outside of the heap, without garbage; up to 8 MiB too low, to save collections. */
-  peakBytes = 0;
+  /** The most that was seen of buffers outside of the heap, without garbage. It starts high, to save collections. */
+  peakBytes = liveBytes() + 16 * CHUNK_BYTES;
 
   constructor(pieces: number) {
     this.#pieces = pieces;
@@ -84,15 +84,19 @@ class Vast implements StateMachine {
   }
 
   look(): void {
-    if (process.memoryUsage().arrayBuffers <= this.peakBytes + 8 * CHUNK_BYTES) return;
-    collectGarbage();
-    collectGarbage(); // another thread frees dead buffers, and only the next collection waits for it
-    this.peakBytes = Math.max(this.peakBytes, process.memoryUsage().arrayBuffers);
+    if (process.memoryUsage().arrayBuffers <= this.peakBytes) return;
+    this.peakBytes = Math.max(this.peakBytes, liveBytes());
   }
 }
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
+
+function liveBytes(): number {
+  collectGarbage();
+  collectGarbage(); // another thread frees dead buffers, and only the next collection waits for it
+  return process.memoryUsage().arrayBuffers;
+}
 
 let folder = "";
 beforeEach(() => {
