@@ -43,6 +43,8 @@ export const mutants = [
     find: "mayCutAcknowledged ? state.term + 1 : state.term",
     replace: "state.term",
     tests: { "packages/raft/test/raft-core.test.ts": "commits no witness's entry" },
+    seeds: { raft: 10 },
+    shows: /state machine safety/u,
   },
   {
     id: "raft.commit-older-term",

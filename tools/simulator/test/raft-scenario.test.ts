@@ -16,6 +16,13 @@ test("three seeds are without violations, and each gives the same trace twice", 
   expect(second).toEqual(first);
 });
 
+test("a seed makes a voter fetch a deposed leader's entry from a witness, without a violation", async () => {
+  const { probes, violations } = await raftScenario.run(10, {});
+
+  expect(probes.get("raft.outdated-witness-fetched")).toBe(1);
+  expect(violations).toEqual([]);
+});
+
 test("the trace is one that others can judge", async () => {
   const { trace, history } = await raftScenario.run(3, { wantsTrace: true, wantsHistory: true });
   const names = new Set(trace!.map((line) => (JSON.parse(line) as { name: string }).name));

@@ -27,17 +27,17 @@ export class RaftAudit {
     this.#fleet = fleet;
   }
 
-  async forTicks(ticks: number): Promise<void> {
-    await this.forMs(ticks * this.#fleet.knobs.tickMs);
+  async forTicks(ticks: number, isReached?: () => boolean): Promise<void> {
+    await this.forMs(ticks * this.#fleet.knobs.tickMs, isReached);
   }
 
-  /** Checks everything after each event; ends at the first violation. */
-  async forMs(forMs: number): Promise<void> {
+  /** Checks everything after each event; ends at the first violation, or as soon as `isReached` holds. */
+  async forMs(forMs: number, isReached?: () => boolean): Promise<void> {
     const { simulation, judge } = this.#fleet;
     const untilMs = simulation.nowMicros / 1000 + forMs;
     const until = (): boolean => {
       judge.check();
-      return judge.violations.length > 0;
+      return judge.violations.length > 0 || isReached?.() === true;
     };
     await simulation.run({ untilMs, until });
   }

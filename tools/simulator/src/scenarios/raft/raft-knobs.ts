@@ -36,6 +36,8 @@ export interface RaftKnobs {
   readonly canRot: boolean;
   /** Whether nothing disturbs a healthy leader: pre-vote and check of the quorum are on. */
   readonly isCalm: boolean;
+  /** Whether `OutdatedWitness` runs before the faults of the plan. */
+  readonly outdatesWitness: boolean;
 }
 
 /** What a directed run sets, whatever the seed would draw. */
@@ -51,8 +53,25 @@ interface Shape {
 /** Voters of a group; three are what most have. */
 const VOTERS = [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 
+/** Seeds with the cluster that `OutdatedWitness` needs. */
+const OUTDATED_WITNESS_SHARE = 0.05;
+
 /** Draws what kind of cluster a seed has, and what may happen to it. */
 export function drawKnobs(random: Random): RaftKnobs {
+  const knobs = drawAnyCluster(random);
+  if (!random.split("outdated witness").chance(OUTDATED_WITNESS_SHARE)) return knobs;
+  return {
+    ...knobs,
+    ...membersOf({ voters: 5, witnesses: 1, learners: 0, spares: 0 }),
+    settings: { ...knobs.settings, messageMaxBytes: 1 },
+    canChangeMembers: false,
+    canTransfer: false,
+    canLoseDisks: false,
+    outdatesWitness: true,
+  };
+}
+
+function drawAnyCluster(random: Random): RaftKnobs {
   const isCalm = random.chance(0.85);
   // Without pre-vote and the check of the quorum, removed nodes may disturb for ever.
   const canChangeMembers = isCalm && random.chance(0.6);
@@ -87,6 +106,7 @@ export function drawKnobs(random: Random): RaftKnobs {
     leaderTroubles: troubles,
     canRot: plan !== NO_FAULTS && random.chance(0.3),
     isCalm,
+    outdatesWitness: false,
   };
 }
 

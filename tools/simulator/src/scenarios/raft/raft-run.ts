@@ -18,6 +18,7 @@ import { RaftFleet } from "./raft-fleet.ts";
 import { RaftHistory } from "./raft-history.ts";
 import { RaftJudge } from "./raft-judge.ts";
 import { LeaderTrouble } from "./leader-trouble.ts";
+import { OutdatedWitness } from "./outdated-witness.ts";
 import { drawKnobs, type RaftOverrides } from "./raft-knobs.ts";
 
 const WARM_UP_TICKS = 60;
@@ -86,7 +87,8 @@ export class RaftRun {
   }
 
   async #safety(): Promise<void> {
-    const { plan, safetyMs } = this.fleet.knobs;
+    const { plan, safetyMs, outdatesWitness } = this.fleet.knobs;
+    if (outdatesWitness) await new OutdatedWitness(this.fleet, this.audit).run();
     const nemesis = startNemesis(this.simulation, plan);
     if (plan !== NO_FAULTS) this.#trouble.start();
     this.#leaderTrouble.start();
