@@ -143,7 +143,8 @@ test("a lease rests on followers that have promised to wait", () => {
   // Leases were switched on at this node first.
   for (const answer of answers) stage.hand({ ...answer, patienceTicks: 0 });
 
-  expect(answers.length > 0 && stage.core(1).leaseRead(30) === undefined).toBe(true);
+  expect(answers).not.toEqual([]);
+  expect(stage.core(1).leaseRead(30)).toBeUndefined();
 });
 
 test("a promise lasts for its whole time from when it was made", () => {
@@ -152,10 +153,10 @@ test("a promise lasts for its whole time from when it was made", () => {
   stage.do("deliver to=n2");
   stage.node(2).act((core) => core.tick(100, 8));
   stage.do("tick n2 count=9", "drop", "campaign n3", "deliver to=n2");
-  const isKept = !stage.messages("vote-response", { from: 2 }).some((m) => m.granted);
+  expect(stage.messages("vote-response", { from: 2 }).filter((m) => m.granted)).toEqual([]);
   stage.do("tick n2", "drop", "campaign n3", "deliver to=n2");
 
-  expect(isKept && stage.messages("vote-response", { from: 2 }).some((m) => m.granted)).toBe(true);
+  expect(stage.messages("vote-response", { from: 2 })).toMatchObject([{ granted: true }]);
 });
 
 test("no lease counts across a stall", () => {
@@ -163,5 +164,6 @@ test("no lease counts across a stall", () => {
   const read = stage.core(1).leaseRead(30);
   stage.core(1).stalled();
 
-  expect(read !== undefined && !stage.core(1).confirmsLeaseRead(read, 31)).toBe(true);
+  expect(read).toBeDefined();
+  expect(stage.core(1).confirmsLeaseRead(read!, 31)).toBe(false);
 });

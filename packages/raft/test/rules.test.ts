@@ -16,29 +16,27 @@ function ledByOne(settings = ""): Stage {
 test("a vote is durable before it is answered", () => {
   const stage = new Stage(`nodes=3 ${PAPER}`);
   stage.do("slow n2", "campaign n1", "deliver to=n2 type=vote-request");
-  const isSilent = stage.messages("vote-response", { from: 2 }).length === 0;
+  expect(stage.messages("vote-response", { from: 2 })).toEqual([]);
   stage.do("persist n2");
-
-  expect(isSilent && stage.messages("vote-response", { from: 2 }).length === 1).toBe(true);
+  expect(stage.messages("vote-response", { from: 2 })).toHaveLength(1);
 });
 
 test("entries are acknowledged once they are durable", () => {
   const stage = ledByOne();
   stage.do("slow n2", "propose n1 a", "deliver to=n2 type=append-request");
-  const isSilent = stage.messages("append-response", { from: 2 }).length === 0;
+  expect(stage.messages("append-response", { from: 2 })).toEqual([]);
   stage.do("persist n2");
-
-  expect(isSilent && stage.messages("append-response", { from: 2 }).length === 1).toBe(true);
+  expect(stage.messages("append-response", { from: 2 })).toHaveLength(1);
 });
 
 test("the leader counts itself after its own disk", () => {
   const stage = ledByOne();
   const before = stage.core(1).commitIndex;
   stage.do("slow n1", "propose n1 a", "settle except=(n3)");
-  const isPatient = stage.core(1).commitIndex === before;
+  expect(stage.core(1).commitIndex).toBe(before);
   stage.do("persist n1");
 
-  expect(isPatient && stage.core(1).commitIndex === before + 1).toBe(true);
+  expect(stage.core(1).commitIndex).toBe(before + 1);
 });
 
 test("a late append erases nothing that matches", () => {
@@ -69,7 +67,9 @@ test("an entry of an earlier term is not committed by counting (figure 8)", () =
     stage.do("deliver to=n3 type=append-request", "deliver from=n3");
   }
 
-  expect(stage.core(1).commitIndex < 2).toBe(true);
+  expect(stage.core(1).role).toBe("leader");
+  expect(stage.core(3).lastIndex).toBe(2);
+  expect(stage.core(1).commitIndex).toBeLessThan(2);
 });
 
 test("a follower commits no further than what it compared", () => {
@@ -86,7 +86,8 @@ test("a follower commits no further than what it compared", () => {
   const envelope = { type: "append-request", group: 1, from: 1, to: 3, term } as const;
   stage.hand({ ...envelope, prevIndex: 1, prevTerm: 1, entries, commitIndex, stableIndex: 0 });
 
-  expect(commitIndex >= 3 && stage.core(3).commitIndex === 2).toBe(true);
+  expect(commitIndex).toBeGreaterThanOrEqual(3);
+  expect(stage.core(3).commitIndex).toBe(2);
 });
 
 test("a late acknowledgement takes nothing back", () => {
@@ -146,16 +147,14 @@ test("a leader of an earlier term is not followed", () => {
   const { term } = stage.core(3);
   stage.hand(late!);
 
-  expect(stage.core(3).term === term && stage.core(3).leader === 2).toBe(true);
+  expect([stage.core(3).term, stage.core(3).leader]).toEqual([term, 2]);
 });
 
 test("a node votes once in a term", () => {
   const stage = new Stage(`nodes=3 ${PAPER}`);
   stage.do("campaign n1", "campaign n2", "deliver from=n1 to=n3", "deliver from=n2 to=n3");
 
-  expect(stage.messages("vote-response", { from: 3 }).filter((m) => m.granted).length === 1).toBe(
-    true,
-  );
+  expect(stage.messages("vote-response", { from: 3 }).filter((m) => m.granted)).toHaveLength(1);
 });
 
 test("the promise of a vote is no vote", () => {
@@ -164,11 +163,11 @@ test("the promise of a vote is no vote", () => {
   for (const id of [2, 3, 4]) stage.do(`deliver to=n${id}`);
   const promises = stage.messages("vote-response");
   stage.do("deliver from=n2", "deliver from=n3");
-  const isCandidate = stage.core(1).role === "candidate";
+  expect(stage.core(1).role).toBe("candidate");
   stage.do("drop");
   for (const promise of promises.slice(0, 3)) stage.hand({ ...promise, term: 1 });
 
-  expect(isCandidate && stage.core(1).role === "candidate").toBe(true);
+  expect(stage.core(1).role).toBe("candidate");
 });
 
 test("a repeated vote is one vote", () => {
@@ -195,7 +194,7 @@ test("a new leader reads after it committed an entry of its term", () => {
   stage.do("campaign n1", "deliver to=n2", "deliver from=n2", "drop");
   stage.do("read n1", "settle");
 
-  expect(stage.printed.some((text) => text.includes("may read at 0"))).toBe(false);
+  expect(stage.printed.join()).not.toContain("may read at 0");
 });
 
 test("a read is confirmed by heartbeats that were sent after it", () => {
@@ -206,7 +205,8 @@ test("a read is confirmed by heartbeats that were sent after it", () => {
   stage.do("drop", "read n1", "drop");
   for (const answer of answers) stage.hand(answer);
 
-  expect(stage.printed.some((text) => text.includes("may read"))).toBe(false);
+  expect(answers).toHaveLength(2);
+  expect(stage.printed.join()).not.toContain("may read");
 });
 
 test("an answer to an earlier attempt confirms no later one", () => {
@@ -220,14 +220,14 @@ test("an answer to an earlier attempt confirms no later one", () => {
   const answer = { type: "read-response", group, from: to, to: from, term, index: 0 } as const;
   stage.hand({ ...answer, context: context - 1 });
 
-  expect(stage.printed.some((text) => text.includes("n3 may read at 0"))).toBe(false);
+  expect(stage.printed.join()).not.toContain("n3 may read at 0");
 });
 
 test("of two that campaign in the same moment one is elected at once", () => {
   const stage = new Stage("nodes=3");
   stage.do("crash n1", "campaign n2", "campaign n3", "settle");
 
-  expect(stage.core(2).role === "leader" && stage.core(3).leader === 2).toBe(true);
+  expect([stage.core(2).role, stage.core(3).leader]).toEqual(["leader", 2]);
 });
 
 test("a node that stands still again and again campaigns in the end", () => {
@@ -268,9 +268,8 @@ test("a configuration goes with its entry", () => {
   if (stage.core(2).role !== "leader") stage.do("campaign n2", "settle except=(n1)");
   stage.do("tick n2 count=3", "settle");
 
-  expect(stage.core(2).role === "leader" && stage.core(1).configuration.learners.length === 0).toBe(
-    true,
-  );
+  expect(stage.core(2).role).toBe("leader");
+  expect(stage.core(1).configuration.learners).toEqual([]);
 });
 
 test("a new leader changes members after it committed an entry of its term", () => {
@@ -278,7 +277,7 @@ test("a new leader changes members after it committed an entry of its term", () 
   stage.do("node n1 term=1 log=(1)", "node n2 term=1 log=(1)", "node n3 term=1 log=(1)");
   stage.do("campaign n1", "deliver to=n2", "deliver from=n2", "drop");
 
-  expect(stage.do("change n1 remove=(n3)").includes("RAFT_CHANGE_PENDING")).toBe(true);
+  expect(stage.do("change n1 remove=(n3)")).toContain("RAFT_CHANGE_PENDING");
 });
 
 test("while joint, both halves decide", () => {
@@ -293,7 +292,7 @@ test("a learner's acknowledgement commits nothing", () => {
   const stage = new Stage(`nodes=5 learners=(n3,n4,n5) ${PAPER}`);
   stage.do("campaign n1", "settle", "propose n1 a", "settle except=(n2)");
 
-  expect(stage.core(1).commitIndex < stage.core(1).lastIndex).toBe(true);
+  expect(stage.core(1).commitIndex).toBeLessThan(stage.core(1).lastIndex);
 });
 
 test("a leader that is removed leaves office", () => {
@@ -307,20 +306,20 @@ test("a node that was removed does not disturb a leader that is heard", () => {
   const stage = ledByOne("preVote=off");
   stage.do("campaign n3", "settle");
 
-  expect(stage.core(1).role === "leader" && stage.core(1).term === 1).toBe(true);
+  expect([stage.core(1).role, stage.core(1).term]).toEqual(["leader", 1]);
 });
 
 test("quiet followers that are woken do not depose a leader that sleeps", () => {
   const stage = ledByOne("quietAfterTicks=6");
   stage.do("tick n1 count=3", "settle");
-  const wereQuiet = [1, 2, 3].every((id) => stage.core(id).isHibernating);
+  expect([1, 2, 3].filter((id) => stage.core(id).isHibernating)).toEqual([1, 2, 3]);
   stage.do("lost n2 peer=n3", "lost n3 peer=n2", "settle");
   // What goes to the leader is a little slower than the rest.
   for (let tick = 0; tick < 80; tick++) {
     stage.do("tick n1 n2 n3", "deliver to=n3", "deliver to=n2", "deliver to=n3", "settle");
   }
 
-  expect(wereQuiet && stage.core(1).role === "leader" && stage.core(1).term === 1).toBe(true);
+  expect([stage.core(1).role, stage.core(1).term]).toEqual(["leader", 1]);
 });
 
 test("a refused request for votes does not keep an idle group awake", () => {
@@ -344,10 +343,10 @@ test("a leader that hears no quorum steps down", () => {
 test("leadership passes to a node that has all entries", () => {
   const stage = ledByOne();
   stage.do("propose n1 a", "settle except=(n3)", "transfer n1 to=n3");
-  const isEarly = stage.messages("timeout-now").length > 0;
+  expect(stage.messages("timeout-now")).toEqual([]);
   stage.do("deliver to=n3 type=timeout-now");
 
-  expect(!isEarly && stage.core(3).role === "follower").toBe(true);
+  expect(stage.core(3).role).toBe("follower");
 });
 
 test("a snapshot older than the log changes nothing", () => {
@@ -366,7 +365,7 @@ test("what is applied is durable here", () => {
   const stage = ledByOne();
   stage.do("slow n1", "propose n1 a", "settle");
 
-  expect(stage.core(1).appliedIndex <= stage.node(1).store.lastIndex).toBe(true);
+  expect(stage.core(1).appliedIndex).toBeLessThanOrEqual(stage.node(1).store.lastIndex);
 });
 
 test("a leader whose disk hangs makes way", () => {
@@ -374,19 +373,17 @@ test("a leader whose disk hangs makes way", () => {
   stage.do("slow n1", "propose n1 a", "settle");
   for (let at = 0; at < 25; at++) stage.do("tick n1", "settle");
 
-  expect(stage.core(1).role !== "leader" && stage.core(2).role === "leader").toBe(true);
+  expect([stage.core(1).role, stage.core(2).role]).toEqual(["follower", "leader"]);
 });
 
 test("a node that lost entries neither votes nor campaigns", () => {
   const stage = new Stage(`nodes=3 ${PAPER}`);
   stage.do("node n1 term=1 log=(1,1,1)", "node n2 term=1 log=(1,1)", "node n3 term=1 log=(1,1,1)");
   stage.do("crash n3", "damage n3 from=3 to=3", "restart n3", "campaign n3");
-  const isQuiet = stage.messages("vote-request", { from: 3 }).length === 0;
+  expect(stage.messages("vote-request", { from: 3 })).toEqual([]);
   stage.do("campaign n1", "deliver to=n3");
 
-  expect(isQuiet && !stage.messages("vote-response", { from: 3 }).some((m) => m.granted)).toBe(
-    true,
-  );
+  expect(stage.messages("vote-response", { from: 3 })).toMatchObject([{ granted: false }]);
 });
 
 test("a long write, and those behind it, get more time before the disk counts as hung", () => {
