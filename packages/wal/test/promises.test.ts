@@ -6,13 +6,9 @@ import { newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { LogModel, checkImage } from "./log-model.ts";
 import { runScript } from "./script.ts";
 
-/**
- * At each acknowledgement the least that a power cut would leave holds all that
- * was acknowledged.
- */
-async function checkAcknowledgements(): Promise<void> {
+test("what is acknowledged is durable at that moment", async () => {
   const storage = newStorage();
-  const wal = await openWal(storage, {});
+  const wal = await openWal(storage);
   const model = new LogModel(wal.endLsn);
   const images: { storage: SimStorage; expectation: ReturnType<LogModel["expectation"]> }[] = [];
   wal.onDurable((lsn) => {
@@ -23,10 +19,6 @@ async function checkAcknowledgements(): Promise<void> {
 
   expect(images.length).toBeGreaterThan(5);
   for (const image of images) await checkImage(image.storage, image.expectation);
-}
-
-test("what is acknowledged is durable at that moment", async () => {
-  await checkAcknowledgements();
 });
 
 /**
@@ -35,12 +27,12 @@ test("what is acknowledged is durable at that moment", async () => {
  */
 async function recordsAfterAlignedCut(isReopened = false): Promise<number[]> {
   const storage = newStorage();
-  let first = await openWal(storage, {});
+  let first = await openWal(storage);
   first.append(1, payloadOf(0, 200));
   await first.sync();
   if (isReopened) {
     storage.processDied();
-    first = await openWal(storage, {});
+    first = await openWal(storage);
   }
   // A group of three whose first record is torn: its sectors are lost, the others are there.
   const start = first.endLsn;
@@ -49,11 +41,11 @@ async function recordsAfterAlignedCut(isReopened = false): Promise<number[]> {
   storage.overwrite("log/00000000000000000000.wal", start, new Uint8Array(32));
 
   storage.processDied();
-  const second = await openWal(storage, {});
+  const second = await openWal(storage);
   second.append(2, payloadOf(9, 600));
   await second.close();
 
-  const third = await openWal(storage, {});
+  const third = await openWal(storage);
   const records = await readAll(third);
   return records.map(({ kind }) => kind);
 }
@@ -64,8 +56,7 @@ test("the remains of a cut tail are not taken for records, even where one would 
   expect(await recordsAfterAlignedCut(true)).toEqual([1, 2]);
 });
 
-/** Segments are recycled whose records stand at the same offsets as the new ones. */
-async function recycleEqualSizes(): Promise<void> {
+test("a recycled segment's old records are not taken for new ones, even of equal size", async () => {
   const storage = newStorage();
   const random = createRandom(3);
   const wal = await openWal(storage, { spareSegments: 3 });
@@ -88,16 +79,11 @@ async function recycleEqualSizes(): Promise<void> {
   // Beyond the end lies a whole segment of stale records, in their old places.
   const tail = storage.files().at(-1)!;
   expect(storage.readFile(tail).some((byte) => byte !== 0)).toBe(true);
-}
-
-test("a recycled segment's old records are not taken for new ones, even of equal size", async () => {
-  await recycleEqualSizes();
 });
 
-/** Flips each bit of a record's header, and reads the log. */
-async function readFlippedHeaders(): Promise<void> {
+test("any flipped bit of a record's header is damage", async () => {
   const storage = newStorage();
-  const wal = await openWal(storage, {});
+  const wal = await openWal(storage);
   for (let index = 0; index < 3; index++) {
     wal.append(index + 1, payloadOf(index, 50));
     await wal.sync();
@@ -106,19 +92,14 @@ async function readFlippedHeaders(): Promise<void> {
   for (let bit = 0; bit < 32 * 8; bit++) {
     const image = storage.clone();
     image.flipBit("log/00000000000000000000.wal", 8 * (64 + 82) + bit);
-    const reading = openWal(image, {}).then((log) => readAll(log));
+    const reading = openWal(image).then((log) => readAll(log));
     await expect(reading).rejects.toMatchObject({ code: "WAL_DAMAGED" });
   }
-}
-
-test("any flipped bit of a record's header is damage", async () => {
-  await readFlippedHeaders();
 });
 
-/** Gives a record every kind of false length, under a right checksum of the header's word. */
-async function readFalseLengths(): Promise<void> {
+test("a corrupt length is damage, and reads no more than its segment", async () => {
   const storage = newStorage();
-  const wal = await openWal(storage, {});
+  const wal = await openWal(storage);
   for (let index = 0; index < 3; index++) {
     wal.append(index + 1, payloadOf(index, 50));
     await wal.sync();
@@ -137,8 +118,4 @@ async function readFalseLengths(): Promise<void> {
     await expect(reading).rejects.toMatchObject({ code: "WAL_DAMAGED" });
     expect(Math.max(...reads)).toBeLessThanOrEqual(4096);
   }
-}
-
-test("a corrupt length is damage, and reads no more than its segment", async () => {
-  await readFalseLengths();
 });
