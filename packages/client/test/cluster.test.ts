@@ -174,7 +174,8 @@ test("a node whose news are old is not believed", async () => {
     const db = await world.connect();
     await world.sleep(1500);
 
-    await db.kv.put("a", 1); // the leader is slow, and not left for the one that was deposed
+    // The leader is slow. A client that left it for the deposed one would not learn the outcome.
+    await expect(db.kv.put("a", 1)).resolves.toEqual({ version: expect.any(Number) });
 
     await db.close();
   });
