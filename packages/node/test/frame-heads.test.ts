@@ -66,9 +66,8 @@ test("long frames are unmasked however their bytes are cut, short ones are left 
       const key = bytes.subarray(from, from + 4); // what ws finds, and unmasks with
       const found = bytes.subarray(from + 4, at).map((byte, place) => byte ^ key[place & 3]!);
       expect(content.equals(found)).toBe(true);
-      if (round % 2 === 1 && content.length > 1000 && key.every((byte) => byte === 0)) {
-        expect(content.equals(bytes.subarray(from + 4, at))).toBe(true);
-      }
+      // Chunks of a few bytes may cut a mask in two, which is then left to ws.
+      if (round % 2 === 1 && content.length > 1000) expect([...key]).toEqual([0, 0, 0, 0]);
       if (content.length <= 1000) expect(key.equals(mask)).toBe(true);
     }
   }
