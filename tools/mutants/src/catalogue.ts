@@ -7,7 +7,7 @@ import { type Change, ROOT } from "./change.ts";
 export interface Mutant extends Change {
   /** What goes wrong, in one line. */
   readonly breaks: string;
-  /** Files of tests, from the root, each with a part of the name of the test there that fails. */
+  /** Test files, relative to the root, each with a part of the name of the test that fails. */
   readonly tests?: Readonly<Record<string, string>>;
   /** Scenarios of the simulator, each with a seed that finds it, tried before all others. */
   readonly seeds?: Readonly<Record<string, number>>;
@@ -21,7 +21,7 @@ const FILES = "{packages,tools}/*/test/**/*mutants.ts";
 /**
  * All mutants by id, in their order.
  *
- * @throws {Error} if two have the same id, or nothing is said to notice one.
+ * @throws {Error} if two have the same id, or one names neither tests nor seeds.
  */
 export function listMutants(): ReadonlyMap<string, Mutant> {
   const require = createRequire(import.meta.url);

@@ -47,10 +47,8 @@ export function changeSource(path: string, source: string): string {
 
 /** @throws {Error} unless the text to be found occurs exactly once. */
 export function applyChange(source: string, { id, file, find, replace }: Change): string {
-  const [before, after, ...others] = source.split(find);
-  if (find !== "" && after !== undefined && others.length === 0) {
-    return `${before}${replace}${after}`;
-  }
-  const count = find === "" ? 0 : others.length + (after === undefined ? 0 : 1);
+  const parts = source.split(find);
+  const count = find === "" ? 0 : parts.length - 1;
+  if (count === 1) return parts.join(replace);
   throw new Error(`${id} does not fit ${file}: what it replaces is there ${count} times, not once`);
 }

@@ -5,9 +5,9 @@ import { type Random, shuffle } from "@kvs/env";
 import { type Area } from "./areas.ts";
 import { type Change, ROOT } from "./change.ts";
 
-/** What these change is text, or what no test can see. */
+/** Stryker's mutators that change only texts, or nothing that a test can see. */
 const EXCLUDED = ["StringLiteral", "ObjectLiteral", "ArrayDeclaration", "Regex", "ArrowFunction"];
-/** It logs; nobody reads that here. */
+/** A logger for Stryker that prints nothing. */
 const SILENT = new Proxy({}, { get: () => () => false });
 
 /**
@@ -21,7 +21,7 @@ export async function drawChanges(area: Area, count: number, random: Random): Pr
     content: readFileSync(join(ROOT, name), "utf8"),
     mutate: true,
   }));
-  // Stryker's own run is not used: docs/decisions says why.
+  // Decision 0076 says why Stryker only finds the changes, and does not run the tests.
   const instrumenter = new Instrumenter(SILENT as never);
   const { mutants } = await instrumenter.instrument(sources, {
     plugins: null,
@@ -47,7 +47,7 @@ function offsetOf(source: string, { line, column }: { line: number; column: numb
   return offset + column;
 }
 
-/** The change with so many whole lines around it that it occurs once. */
+/** The change with enough whole lines around it to occur only once. */
 function unique(
   source: string,
   start: number,

@@ -20,14 +20,14 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
 
 const areaNames = AREAS.map(({ name }) => name).join(", ");
 const command = new Command("pnpm mutants")
-  .description("puts each deliberate bug into the sources, and looks whether its tests notice")
+  .description("puts each deliberate bug into the sources, and checks that its tests notice")
   .argument(
     "[names...]",
     "mutants, or the beginnings of their names; with --draw areas, or changes such as tree.7; default: all, then some drawn changes",
   )
-  .option("--list", "say what there is, and run nothing")
-  .option("--draw <count>", `instead draw so many small changes in ${areaNames}`, parseCount)
-  .option("--seed <seed>", "what is drawn follows from it; default: a drawn one", parseCount)
+  .option("--list", "list the mutants or changes, and run nothing")
+  .option("--draw <count>", `instead draw this many small changes in ${areaNames}`, parseCount)
+  .option("--seed <seed>", "the seed of the draw; default: a random one", parseCount)
   .option("--quick", "try drawn changes with the quick tests of their area only")
   .option("--jobs <count>", "tests that run at the same time", parseCount, 1)
   .parse();
@@ -61,7 +61,7 @@ function summarize(outcomes: readonly Outcome[]): boolean {
   return noticed === outcomes.length;
 }
 
-/** Each mutant with each that is to notice it. */
+/** One attempt for each trial of the mutants that the command line names. */
 function listAttempts(): Attempt[] {
   const names = command.args;
   const mutants = [...listMutants().values()].filter(

@@ -5,7 +5,7 @@ import { type Change, ROOT, changedEnvironment } from "./change.ts";
 import { type Mutant } from "./catalogue.ts";
 import { type Ended, runLimited } from "./run-limited.ts";
 
-/** One look whether something notices a change of the sources. */
+/** One run of tests or seeds that should notice a change of the sources. */
 export type Trial =
   | {
       readonly type: "tests";
@@ -19,15 +19,15 @@ export type Trial =
       readonly type: "seeds";
       readonly scenario: string;
       readonly seed: number;
-      /** If that one finds nothing, so many from 1 on are tried. */
+      /** If `seed` finds nothing, the seeds from 1 to this one are tried. */
       readonly others: number;
       readonly shows?: RegExp | undefined;
       readonly limitMs: number;
     };
 
 /**
- * `noticed`: a test failed, or a seed found a broken promise. `unseen`: all went well. `unfit`: nothing can be said,
- * for nothing ran as it was meant to.
+ * `noticed`: a test failed, or a seed found a broken promise. `unseen`: all went well. `unfit`: the trial did not run
+ * as intended, and shows nothing.
  */
 export interface Verdict {
   readonly type: "noticed" | "unseen" | "unfit";
@@ -50,7 +50,7 @@ const SPARE_MS = 5000;
 const COMPILE_CACHE: string = join(ROOT, "node_modules/.cache/compile");
 const REASON_CHARACTERS_MAX = 160;
 
-/** Everything that is to notice a mutant, each by itself. */
+/** One trial for each test and each scenario that must notice a mutant. */
 export function trialsOf({ tests = {}, seeds = {}, shows }: Mutant): Trial[] {
   return [
     ...Object.entries(tests).map(([file, name]): Trial => ({
@@ -143,8 +143,8 @@ function judgeReport(file: string, { exitCode, output, usedMs }: Ended, ifNone: 
     const message = testResults.find((result) => result.message)?.message;
     return { type: "unfit", reason: message ?? ifNone };
   }
-  // A broken assertion where no test waits for it ends the run with an error, too.
-  if (exitCode !== 0) return { type: "noticed", reason: "an error that no test waits for" };
+  // An assertion that fails outside any test also ends the run with an error.
+  if (exitCode !== 0) return { type: "noticed", reason: "an unhandled error" };
   return { type: "unseen", reason: `${numPassedTests} tests pass`, usedMs };
 }
 
