@@ -116,8 +116,11 @@ function describeCommand(): Command {
     .option("--jobs <count>", "share the seeds between processes", integerBetween(1, JOBS_MAX), 1)
     .option("--stride <number>", "from one seed to the next", count, 1)
     .option("--twice", "run each seed twice and compare the trace hashes")
-    .option("--bail", "end after the first seed with a violation; of several jobs each does")
-    .option("--mutant <name>", 'put a deliberate bug into the sources; "list" names all')
+    .option("--bail", "stop each job at its first seed with a violation")
+    .option(
+      "--mutant <name>",
+      'put a deliberate bug into the sources; "list" names those of the scenario',
+    )
     .option("--json", "end with one line of JSON")
     .option("--history <file>", "write the history of operations (one seed)")
     .option("--trace <file>", "write the trace of events (one seed)")

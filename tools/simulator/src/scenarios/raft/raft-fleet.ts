@@ -2,7 +2,7 @@
  * The hosts of a cluster, and which node lives on which. A host whose disk was lost comes back as another
  * node: ids are `host + 1000 × lives of its disk before`.
  */
-import { assert, type Environment, isKvsError } from "@kvs/env";
+import { type Environment, isKvsError } from "@kvs/env";
 import { type RaftNode, type RaftObserver } from "@kvs/raft";
 import { type WalLogStore } from "@kvs/raft/wal";
 import { type SimHost, SimStorage, type Simulation } from "@kvs/sim";
@@ -27,7 +27,7 @@ export class RaftFleet {
   readonly observer: RaftObserver | undefined;
   /** Whether clients and operators are at work. */
   isBusy = true;
-  /** Whether clients write whatever their share of reads is: somebody waits for a commit. */
+  /** Makes the leader's clients write, whatever their share of reads: a check waits for a commit. */
   needsWrites = false;
   /** Whether members change, and leaders hand over. */
   isChanging = true;
@@ -177,7 +177,6 @@ export class RaftFleet {
   #keepsQuorum(voters: readonly number[], gone: ReadonlySet<number>): boolean {
     if (voters.length === 0) return true;
     const left = voters.filter((id) => !gone.has(id));
-    assert(voters.length > 0, "an empty half asks for nothing");
     return left.length > voters.length / 2 && left.some((id) => !this.isWitness(id));
   }
 }

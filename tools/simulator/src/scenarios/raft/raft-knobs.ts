@@ -168,13 +168,12 @@ function membersOf({ voters, witnesses, learners, spares }: Shape): {
 
 /** Small limits, so that they are met. */
 function drawSettings(random: Random, isCalm: boolean): Partial<RaftSettings> {
-  const isUncalm = !isCalm;
   return {
     electionTicksMin: 10,
     electionTicksMax: pick(random, [20, 30]),
     heartbeatTicks: pick(random, [1, 3, 5]),
-    preVote: isUncalm ? random.chance(0.3) : true,
-    checkQuorum: isUncalm ? random.chance(0.3) : true,
+    preVote: isCalm || random.chance(0.3),
+    checkQuorum: isCalm || random.chance(0.3),
     messageMaxBytes: pick(random, [1, 100, 1 << 20]),
     inflightMessagesMax: pick(random, [1, 2, 8, 64]),
     applyMaxBytes: pick(random, [1, 1000, 1 << 23]),
