@@ -11,7 +11,7 @@ const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
 delays.enable();
 let turnCpuMaxMs = 0;
 
-/** Whoever waits for the event loop waits for it to come round: so long, on a machine with nothing else to do. */
+/** Measures the processor time between two runs of a timer: how long a client would wait on an idle machine. */
 function watchTurns(): void {
   let before = process.threadCpuUsage();
   setInterval(() => {

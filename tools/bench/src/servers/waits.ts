@@ -9,9 +9,9 @@ import { KvsServer } from "./kvs-server.ts";
 
 const MIB: number = 1 << 20;
 const CLIENTS = 12;
-/** A load waits for its memory, on slow machines for long. */
+/** A load may wait a long time for memory on a slow machine. */
 const PATIENCE = { timeoutMs: 300_000, connectTimeoutMs: 60_000 };
-/** Halves of frames are held for so long. */
+/** How long unfinished frames stay open. */
 const HOLD_MS = 1000;
 
 /** A server under load. */
@@ -46,7 +46,7 @@ function puts(prefix: number, count: number): { type: "put"; key: string; value:
 
 const LOADS: readonly LongLoad[] = [
   {
-    name: "gets", // 60 of a document of 10 MB at once
+    name: "gets", // 60 at once, of a document of 10 MB
     prepare: ({ clients, scale }) =>
       clients[0]!.collection("large").insert({ _id: "a", text: text(scale(10 * MIB)) }),
     run: ({ clients }) =>
@@ -87,7 +87,7 @@ const LOADS: readonly LongLoad[] = [
       ),
   },
   {
-    name: "frames", // eight of 64 MB, of which 60 come
+    name: "frames", // eight of 64 MB, each cut off after 60 MB
     run: async ({ server, scale }) => {
       const sending = Array.from({ length: 8 }, () =>
         sendHalfFrame(server.port, 64 * MIB, scale(60 * MIB)),
@@ -115,7 +115,7 @@ const LOADS: readonly LongLoad[] = [
     },
   },
   {
-    name: "expressions", // a filter with 9,000 regular ones, which half of the documents fail
+    name: "expressions", // a filter with 9,000 regular expressions; half of the documents match none
     prepare: ({ clients }) =>
       clients[0]!
         .collection("named")
