@@ -283,17 +283,29 @@ function onVote(state: RaftState): void {
 }
 
 /**
- * A witness with a longer log refuses, and never campaigns itself: without its entries, nobody
+ * A witness with a better log refuses, and never campaigns itself: without its entries, nobody
  * might ever be elected.
+ *
+ * Of several witnesses, the one with the best log is asked. Another may have a deposed leader's log, which this node
+ * cannot take; if the latest refusal counted, that witness could displace the useful one in every election.
  */
 export function learnFromRefusal(state: RaftState, response: VoteResponse): void {
   if (!isWitness(state.membership.current, response.from)) return;
-  const { lastTerm, lastIndex } = state.log;
-  const isLonger =
-    response.lastTerm > lastTerm ||
-    (response.lastTerm === lastTerm && response.lastIndex > lastIndex);
-  if (isLonger) fetchFromWitness(state, response.from);
+  const { election, log } = state;
+  assert(election !== undefined, "votes are refused in an election");
+  if (!isBetterLog(response, log)) return;
+  if (election.bestRefusal !== undefined && !isBetterLog(response, election.bestRefusal)) return;
+  election.bestRefusal = response;
+  fetchFromWitness(state, response.from);
 }
+
+/** Whether one log is strictly better than another, by the order of `isUpToDate`. */
+export function isBetterLog(one: LogEnd, other: LogEnd): boolean {
+  if (one.lastTerm !== other.lastTerm) return one.lastTerm > other.lastTerm;
+  return one.lastIndex > other.lastIndex;
+}
+
+type LogEnd = Pick<VoteResponse, "lastTerm" | "lastIndex">;
 
 /** Asks a witness for what follows this node's last entry. */
 export function fetchFromWitness(state: RaftState, from: NodeId): void {
@@ -479,7 +491,7 @@ function beginElection(state: RaftState): void {
   state.leader = NOBODY;
   state.leading = undefined;
   state.isHibernating = false;
-  state.election = { votes: new Map(), ownVoteNumber: 0 };
+  state.election = { votes: new Map(), ownVoteNumber: 0, bestRefusal: undefined };
   restartElectionTimer(state);
 }
 

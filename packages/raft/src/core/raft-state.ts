@@ -14,7 +14,12 @@ import { type EntryBatch } from "./entry.ts";
 import { type GroupId, type LogIndex, NOBODY, type NodeId, type Term } from "./ids.ts";
 import { type HibernatingLeadership, Leadership } from "./leadership.ts";
 import { RaftLog } from "./log.ts";
-import { type FetchRequest, type NodeFormats, type SnapshotMetadata } from "./message.ts";
+import {
+  type FetchRequest,
+  type NodeFormats,
+  type SnapshotMetadata,
+  type VoteResponse,
+} from "./message.ts";
 import { checkOptions, type RaftOptions, type RaftSettings } from "./raft-options.ts";
 import { type RaftObserver } from "./raft-trace.ts";
 import { NextReady } from "./ready.ts";
@@ -52,6 +57,8 @@ export interface Election {
   readonly votes: Map<NodeId, boolean>;
   /** The Ready that carries the vote for oneself; 0 while none does. */
   ownVoteNumber: number;
+  /** The refusal of the witness with the best log, if that is better than this node's. */
+  bestRefusal: VoteResponse | undefined;
 }
 
 const FIRST_FORMATS: NodeFormats = { newest: 1, current: 1 };

@@ -10,7 +10,7 @@
  */
 import { truncateLog } from "./append.ts";
 import { isVoter, isWitness, membersOf, onConfigurationAppended } from "./configuration.ts";
-import { becomeFollower, fetchFromWitness, sendFetch } from "./election.ts";
+import { becomeFollower, fetchFromWitness, isBetterLog, sendFetch } from "./election.ts";
 import { type EntryBatch, lastIndexOf, sliceBatch } from "./entry.ts";
 import { type LogIndex, NOBODY, type NodeId } from "./ids.ts";
 import { type FetchRequest, type FetchResponse } from "./message.ts";
@@ -129,10 +129,8 @@ function mayFollowWitness(state: RaftState, from: NodeId): boolean {
 
 function followWitness(state: RaftState, response: FetchResponse): void {
   const { log } = state;
-  const { prevIndex, prevTerm, lastIndex, lastTerm } = response;
-  const isBetter =
-    lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex > log.lastIndex);
-  if (!isBetter) {
+  const { prevIndex, prevTerm, lastIndex } = response;
+  if (!isBetterLog(response, log)) {
     state.fetchFrom = NOBODY;
     state.drop("unexpected");
     return;
