@@ -167,3 +167,26 @@ test("a snapshot is gathered whole from chunks that share one Buffer", async () 
 
   expect([...(await gatherSnapshot(chunks()))]).toEqual([1, 2]);
 });
+
+test("a reader is told that the snapshot is gone if it is removed while the reader opens it", async () => {
+  const environment = environmentOn(newStorage());
+  const { disk } = environment;
+  const store = new DiskSnapshotStore(environment, "image");
+  const snapshot = await saveAt(store, 7);
+  const open = disk.open.bind(disk);
+  disk.open = async (path, options) => {
+    await store.clear();
+    return await open(path, options);
+  };
+
+  expect(await snapshot.read(0, 3)).toBeUndefined();
+});
+
+test("a snapshot that something else removed cannot be read", async () => {
+  const environment = environmentOn(newStorage());
+  const snapshot = await saveAt(new DiskSnapshotStore(environment, "image"), 7);
+
+  await environment.disk.unlink("image");
+
+  await expect(snapshot.read(0, 3)).rejects.toMatchObject({ code: "DISK_NOT_FOUND" });
+});

@@ -90,7 +90,7 @@ export class DiskSnapshotStore implements SnapshotStore {
 
   /** A draft is whole and durable: it gets the name of the snapshot. */
   async #name(path: string): Promise<void> {
-    // From here on the name may lead to other bytes: who reads the old snapshot is told.
+    // From here on the name may lead to other bytes: readers of the old snapshot are told.
     if (this.#snapshot !== undefined) this.#snapshot.isReplaced = true;
     await this.#environment.disk.rename(path, this.#path);
   }
@@ -170,7 +170,13 @@ class DiskSnapshot implements StoredSnapshot {
   async read(offset: number, length: number): Promise<Uint8Array | undefined> {
     assert(offset + length <= this.sizeBytes, "a snapshot is read up to its end");
     if (this.isReplaced) return undefined;
-    const bytes = await readChunk(this.#environment, this.#path, { offset, length });
+    let bytes: Uint8Array;
+    try {
+      bytes = await readChunk(this.#environment, this.#path, { offset, length });
+    } catch (error) {
+      if (this.isReplaced && isKvsError(error, "DISK_NOT_FOUND")) return undefined;
+      throw error;
+    }
     if (this.isReplaced) return undefined;
     if (bytes.length !== length) throw logDamaged("the snapshot of the state is cut short");
     return bytes;
