@@ -14,8 +14,8 @@
  *
  * The segments must then follow one another without a gap. Two exceptions: of two files that have
  * begun at one base, the one of the older epoch is a stray, or a second name of the same file; and
- * spares behind a gap are strays if
- * there is another stray for each base that is missing, for it is the file that had that name.
+ * spares behind a gap are strays if there is another stray for each base that is missing, for it is the
+ * file that had that name.
  *
  * Source: Pillai et al., "All File Systems Are Not Created Equal" (OSDI 2014), on names that outlive
  * or precede their files.
@@ -82,15 +82,14 @@ export async function findSegments(
       const nameBase = parseSegmentName(name);
       const isNew = name === NEW_SEGMENT_NAME;
       if (nameBase === undefined && !isNew) continue;
-      const file = await disk.open(pathIn(directory, name), { readOnly });
-      candidates.push(
-        await identify({ file, path: pathIn(directory, name), nameBase: nameBase ?? -1 }),
-      );
+      const path = pathIn(directory, name);
+      const file = await disk.open(path, { readOnly });
+      candidates.push(await identify({ file, path, nameBase: nameBase ?? -1 }));
     }
     const found = arrange(candidates, directory);
-    for (const { segments, strays } of found === undefined ? [] : [found]) {
-      await checkLengths(segments);
-      if (strays.length > 0) environment.hooks.probe("wal.stray-files");
+    if (found !== undefined) {
+      await checkLengths(found.segments);
+      if (found.strays.length > 0) environment.hooks.probe("wal.stray-files");
     }
     await closeOthers(candidates, found);
     return found;

@@ -43,8 +43,8 @@ export interface DumpOptions {
  *       00000000  68 65 6c 6c 6f                                   |hello|
  *     101  end of the log (zeros)
  *
- * Records that are sealed together are shown when the last of them was read; from the middle of such a
- * run on, without what is in them.
+ * The records of a sealed block are shown when the last of them was read. A dump that begins inside a
+ * block shows that block's records without their contents.
  *
  * The last line tells where reading ended and why: `zeros` is a clean end; `WAL_DAMAGED` or a torn
  * tail can be told apart by `checkWal`.
@@ -141,13 +141,10 @@ function openedPayload(
 ): Uint8Array | string | undefined {
   const { flags, start, payload } = fragment;
   if ((flags & SEALED_FRAGMENT) !== 0 && keys === undefined) return undefined;
-  try {
+  return orCode(() => {
     const content = opener.open(fragment, start, payload);
     return partName(flags) === "whole" ? opener.restore(flags, start, content) : content;
-  } catch (error) {
-    if (isKvsError(error)) return error.code;
-    throw error;
-  }
+  });
 }
 
 function partName(flags: number): string {
@@ -163,7 +160,7 @@ function describeEnd({ position, reason, expected, found }: Rejection): string {
 }
 
 /** A fragment, and what is in it where that takes more than the fragment to tell. */
-export interface ShownFragment {
+interface ShownFragment {
   readonly fragment: Fragment;
   /** Of one in a block: its content, why there is none, or `undefined` if that cannot be said. */
   readonly opened: { readonly content: Uint8Array | string | undefined } | undefined;

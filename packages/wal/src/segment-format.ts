@@ -181,8 +181,7 @@ export function parentOf(path: string): string {
   return slash === 0 ? "/" : path.slice(0, slash);
 }
 
-/** 64-bit positions in bytes, as two halves: no BigInt is made. */
-
+/** A 64-bit position is written and read as two halves, so that no BigInt is made. */
 const TWO_32 = 0x1_0000_0000;
 
 /** Writes a safe integer >= 0, little-endian. */

@@ -34,10 +34,10 @@ export interface ReaderOptions extends CursorOptions {
 }
 
 /**
- * Reads records in order, in large chunks. Memory: one chunk of 1 MiB, or the largest record; of sealed
- * runs as much again.
+ * Reads records in order, in large chunks. Memory: one chunk of 1 MiB, or the largest record; and as much
+ * again for sealed blocks.
  *
- * Begun inside a block, it reads from the block's first fragment on: nothing of a block can be opened without.
+ * Begun inside a block, it reads from the block's first fragment on: a block can only be opened whole.
  *
  * One call at a time.
  */
