@@ -1,5 +1,6 @@
 import { type Environment, type Timer, assert, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { Probe } from "@kvs/btree";
+import { Descent, NEWEST_VERSION, Probe } from "@kvs/btree";
+import { compareBytes } from "@kvs/codec";
 import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type MiniTransaction, repeatUntilDone } from "./mini-transaction.ts";
@@ -9,20 +10,25 @@ import { ensureUrgentLog } from "./space-reservation.ts";
 import { type Forest } from "./forest.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Publisher } from "./publisher.ts";
+import { type KeySpan } from "./scan.ts";
 import { type Timestamp } from "./timestamp.ts";
 
-/** Places remembered; beyond it the oldest are forgotten, and later writes nearby prune them. */
+/** Places remembered; beyond it the oldest are forgotten. */
 const PLACES_MAX = 8192;
+/** Sweeps remembered; beyond it none is added, and a later scan asks again. */
+const SWEEPS_MAX = 64;
 /** Places that are done with are cut off so many at a time: one at a time would move all others. */
 const DONE_PLACES_MAX = 1024;
 /** Values from this length on may have pages of their own, which only a vacuum gives back. */
 const LONG_VALUE_BYTES = 512;
-/** Leaves looked at in one turn among the batches: about a millisecond. */
+/** Leaves of places, and of sweeps, looked at in one turn among the batches: each about a millisecond. */
 const LEAVES_PER_TURN = 16;
 /** Log that one leaf may take: it, its parent, a sibling and a bitmap page, on two levels. */
 const LOG_BYTES_PER_LEAF: number = 32 << 10;
 /** Pause before what nobody can need is looked for: readers and more deletes may be under way. */
 const DELAY_MS = 20;
+/** Pause between the turns of a sweep: readers pay for its rows until they are gone. */
+const SWEEP_DELAY_MS = 2;
 /** Pause after a full disk. */
 const RETRY_MS = 1000;
 
@@ -30,6 +36,15 @@ interface Place {
   readonly tree: number;
   readonly key: Uint8Array;
   readonly timestamp: Timestamp;
+}
+
+/** Keys whose leaves are all to be vacuumed, from left to right. */
+interface Sweep extends KeySpan {
+  readonly tree: number;
+  /** What the scan passed is not newer, so the sweep waits until the horizon is here. */
+  readonly timestamp: Timestamp;
+  /** The way to the next leaf. */
+  readonly descent: Descent;
 }
 
 export interface JanitorParts {
@@ -47,7 +62,10 @@ export interface JanitorParts {
  * Gives back the space of deleted keys and replaced long values, soon after no reader can need them.
  * (Short replaced values go when their leaf is written again; that costs nothing extra.)
  *
- * It only hurries: what it forgets or does not come to is pruned by later writes.
+ * It learns of them in two ways. A batch names its keys; those places are forgotten when there are too many, and when
+ * the store closes. Later writes to their leaves prune what is left, but nobody writes to the head of a queue again.
+ * So a scan that passes mostly dead rows names the keys that it passed, and the janitor sweeps their leaves. A sweep
+ * visits no more leaves than that scan did.
  */
 export class Janitor {
   readonly #parts: JanitorParts;
@@ -58,6 +76,8 @@ export class Janitor {
   #head = 0;
   /** Where those begin that were not looked at while an old reader held on to them. */
   #looked = 0;
+  /** In the order of their timestamps. */
+  readonly #sweeps: Sweep[] = [];
   /** In whose turns it works; `undefined` before `start`. */
   #queue: BatchQueue | undefined;
   #timer: Timer | undefined;
@@ -96,6 +116,18 @@ export class Janitor {
     this.#schedule();
   }
 
+  /** Notes the keys of a scan that passed mostly rows that gave no entry. */
+  noteWaste(tree: number, span: KeySpan): void {
+    const { forest, pager, publisher } = this.#parts;
+    const sweeps = this.#sweeps;
+    if (sweeps.length === SWEEPS_MAX) return;
+    if (sweeps.some((sweep) => sweep.tree === tree && overlaps(sweep, span))) return;
+    const descent = new Descent(forest.tree(tree).state, pager);
+    descent.probe.set(span.first, span.first.length, NEWEST_VERSION);
+    sweeps.push({ ...span, tree, timestamp: publisher.publishedTs, descent });
+    this.#schedule();
+  }
+
   /** Begins no more work, and waits for what is under way. */
   async stop(): Promise<void> {
     this.#isStopped = true;
@@ -106,24 +138,27 @@ export class Janitor {
   #schedule(delayMs: number = DELAY_MS): void {
     const queue = this.#queue;
     if (queue === undefined || this.#timer !== undefined || this.#isStopped) return;
-    if (this.#places.length === this.#head) return;
+    if (this.#places.length === this.#head && this.#sweeps.length === 0) return;
     const { clock, trace } = this.#parts.environment;
     this.#timer = scheduleUpkeep(clock, delayMs, () => {
       this.#timer = undefined;
       if (this.#parts.guard.isPoisoned) return;
       this.#running = queue
-        .exclusive(() => this.#work())
-        .then(() => this.#schedule())
+        .exclusive(async () => {
+          await this.#visitPlaces();
+          await this.#sweep();
+        })
+        .then(() => this.#schedule(this.#dueSweep() === undefined ? DELAY_MS : SWEEP_DELAY_MS))
         .catch((error: unknown) => {
           const fields = { error: String(error) };
           trace.event("warn", "txn.janitor", "space could not be given back", fields);
-          // Of a damaged place, which is forgotten, who reads there is told what is wrong.
+          // A damaged place is forgotten; its readers are told what is wrong.
           this.#schedule(isKvsError(error) && error.retryable ? RETRY_MS : DELAY_MS);
         });
     });
   }
 
-  async #work(): Promise<void> {
+  async #visitPlaces(): Promise<void> {
     const { forest, wal, horizon } = this.#parts;
     for (let leaves = 0; leaves < LEAVES_PER_TURN && !this.#isStopped; leaves++) {
       const limit = horizon();
@@ -134,6 +169,39 @@ export class Janitor {
       writer.begin(this.#probe.set(place.key, place.key.length, place.timestamp));
       await repeatUntilDone(this.#parts, () => writer.vacuum(limit));
     }
+  }
+
+  async #sweep(): Promise<void> {
+    for (let leaves = 0; leaves < LEAVES_PER_TURN && !this.#isStopped; leaves++) {
+      const sweep = this.#dueSweep();
+      if (sweep === undefined) return;
+      await ensureUrgentLog(this.#parts.wal, LOG_BYTES_PER_LEAF);
+      let hasMore = false;
+      try {
+        hasMore = await this.#sweepLeaf(sweep);
+      } finally {
+        if (!hasMore) this.#sweeps.shift();
+      }
+    }
+  }
+
+  #dueSweep(): Sweep | undefined {
+    const [first] = this.#sweeps;
+    return first !== undefined && first.timestamp <= this.#parts.horizon() ? first : undefined;
+  }
+
+  /** Vacuums the next leaf of a sweep. Returns whether another follows. */
+  async #sweepLeaf({ tree, last, descent }: Sweep): Promise<boolean> {
+    const { forest, pager, horizon } = this.#parts;
+    // The fence is taken first: a leaf that becomes empty takes over the rows of the next, which are still to do.
+    descent.restart();
+    await pager.attempt(() => descent.reachWithFences(0));
+    const { probe, high } = descent;
+    const { writer } = forest.tree(tree);
+    writer.begin(probe);
+    await repeatUntilDone(this.#parts, () => writer.vacuum(horizon()));
+    probe.set(high.bytes, high.length, high.version);
+    return high.isFinite && compareBytes(high.bytes.subarray(0, high.length), last) <= 0;
   }
 
   #hasWork(limit: Timestamp): boolean {
@@ -167,4 +235,8 @@ export class Janitor {
     this.#looked = Math.max(0, this.#looked - this.#head);
     this.#head = 0;
   }
+}
+
+function overlaps(one: KeySpan, other: KeySpan): boolean {
+  return compareBytes(one.first, other.last) <= 0 && compareBytes(other.first, one.last) <= 0;
 }

@@ -20,7 +20,7 @@ import {
   readOverflow,
 } from "@kvs/btree";
 import { compareBytes } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { type TurnBudget, assert } from "@kvs/env";
 import { type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
 import { type ValueMemory } from "./store-reads.ts";
@@ -49,10 +49,20 @@ export interface ScanSource {
   readonly memory: ValueMemory | undefined;
   /** See `ReadOptions`. */
   readonly holdsLocks: boolean;
+  readonly budget: TurnBudget;
+}
+
+/** The keys from `first` to `last`, both included. */
+export interface KeySpan {
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
 }
 
 /** Rows that one step looks at at most: old versions and tombstones give no entry. */
 const STEP_ROWS = 4096;
+/** A scan is wasteful from so many rows on, a few leaves, if it needs more than so many for each entry. */
+const WASTEFUL_ROWS_MIN = 256;
+const ROWS_PER_ENTRY_MAX = 4;
 
 /**
  * Walks over the keys of a range as of one timestamp, in steps. Of each key's versions it takes the
@@ -67,12 +77,16 @@ export class Scan {
   readonly #packing: ValuePacking;
   readonly #memory: ValueMemory | undefined;
   readonly #holdsLocks: boolean;
+  readonly #budget: TurnBudget;
   readonly #cursor: Cursor;
   readonly #range: ScanRange;
   readonly #timestamp: Timestamp;
   readonly #found: EntryGatherer;
   #left: number;
   #isDone = false;
+  /** Rows looked at, and entries returned. */
+  #rowCount = 0;
+  #entryCount = 0;
   /** Forward: the last key that was decided. Reverse: the key whose versions are being seen. */
   readonly #key: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   #keyBytes = -1;
@@ -91,6 +105,7 @@ export class Scan {
     this.#packing = packing;
     this.#memory = source.memory;
     this.#holdsLocks = source.holdsLocks;
+    this.#budget = source.budget;
     this.#range = range;
     this.#timestamp = timestamp;
     this.#left = range.limit ?? Number.POSITIVE_INFINITY;
@@ -103,8 +118,15 @@ export class Scan {
     const found = this.#found;
     while (found.count === 0 && !this.#isDone && this.#left > 0) {
       await this.#pager.attempt(() => this.#gather());
+      if (found.count === 0 && !this.#isDone) await this.#budget.wait();
     }
-    if (found.long.length === 0) return found.take(NO_LONG_VALUES);
+    this.#entryCount += found.count;
+    return found.take(found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong());
+  }
+
+  /** The long values of the entries found, by their index. */
+  async #readLong(): Promise<ReadonlyMap<number, Uint8Array>> {
+    const found = this.#found;
     const values = new Map<number, Uint8Array>();
     let longBytes = 0;
     for (const { overflow } of found.long) {
@@ -120,7 +142,17 @@ export class Scan {
     } finally {
       this.#memory?.give(longBytes);
     }
-    return found.take(values);
+    return values;
+  }
+
+  /** The keys passed so far, if most of their rows gave no entry: those may be garbage. */
+  wastefulSpan(): KeySpan | undefined {
+    const rows = this.#rowCount;
+    if (rows < WASTEFUL_ROWS_MIN || rows <= ROWS_PER_ENTRY_MAX * this.#entryCount) return undefined;
+    const { bytes, length } = startOf(this.#range);
+    const start = bytes.slice(0, length);
+    const end = this.#cursor.key.slice(0, this.#cursor.keyBytes);
+    return this.#range.reverse === true ? { first: end, last: start } : { first: start, last: end };
   }
 
   /** Adds to `#found` until it is enough; may be left by a page miss, and goes on. */
@@ -135,12 +167,12 @@ export class Scan {
 
   #gatherForward(): void {
     const cursor = this.#cursor;
-    for (let rows = 0; rows < STEP_ROWS && !this.#isEnough();) {
+    for (const end = this.#rowCount + STEP_ROWS; this.#rowCount < end && !this.#isEnough();) {
       if (!cursor.next() || this.#isBeyond(cursor.key, cursor.keyBytes)) {
         this.#isDone = true;
         return;
       }
-      rows += this.#takeLeaf();
+      this.#rowCount += this.#takeLeaf();
     }
   }
 
@@ -198,6 +230,7 @@ export class Scan {
         this.#takeCandidate();
         return;
       }
+      this.#rowCount++;
       if (!this.#isKey(cursor.key, cursor.keyBytes)) {
         this.#takeCandidate();
         this.#remember();

@@ -1,4 +1,4 @@
-import { type Environment } from "@kvs/env";
+import { type Environment, TurnBudget } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
 import { BatchApplication } from "./batch-application.ts";
 import { BatchQueue, LeafPrefetch } from "./batch-queue.ts";
@@ -90,6 +90,7 @@ function assembleReading(foundation: Foundation): ReadingParts {
     publisher,
     packing: unpacking,
     memory: valueMemory,
+    budget: TurnBudget.of(clock),
     requireOpen,
   });
   forest.watchReaders((from, below) => reads.isSeen(from, below));
@@ -113,7 +114,7 @@ interface WritingParts extends Pick<
 function assembleWriting(foundation: Foundation, reading: ReadingParts): WritingParts {
   const { environment, engine, options, requireOpen } = foundation;
   const { wal, pager, guard, mini, forest, header, holds } = engine;
-  const { publisher, time, horizon, packing } = reading;
+  const { publisher, time, reads, horizon, packing } = reading;
   const { path, isReplicated, mayBlock } = options;
   const { clock } = environment;
   const checkpointing = { environment, pager, wal, guard, mini, publisher, forest, holds, header };
@@ -144,6 +145,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
     delayMs: () => schedule.delayMs,
   });
   janitor.start(queue);
+  reads.watchWaste((tree, span) => janitor.noteWaste(tree, span));
   const following = { queue, space, publisher, janitor, schedule, isReplicated, requireOpen };
   const replicated = new ReplicatedWrites(following);
   return { checkpointer, schedule, space, janitor, liveUndo, logSync, queue, replicated };

@@ -19,7 +19,7 @@ import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type Publisher } from "./publisher.ts";
-import { type EntryBatch, GathererPool, Scan, type ScanRange } from "./scan.ts";
+import { type EntryBatch, GathererPool, type KeySpan, Scan, type ScanRange } from "./scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
@@ -49,6 +49,7 @@ export interface StoreReadsParts {
   readonly packing: ValuePacking;
   /** Where long values wait for memory; `undefined`: they do not. */
   readonly memory: ValueMemory | undefined;
+  readonly budget: TurnBudget;
   /** @throws {KvsError} `TXN_CLOSED`. */
   readonly requireOpen: () => void;
 }
@@ -62,7 +63,9 @@ export class StoreReads {
   readonly #requireOpen: () => void;
   readonly #reader: RowReader;
   readonly #memory: ValueMemory | undefined;
+  readonly #budget: TurnBudget;
   readonly #gatherers = new GathererPool();
+  #onWaste: ((tree: number, span: KeySpan) => void) | undefined;
   readonly snapshots: SnapshotRegistry = new SnapshotRegistry();
 
   constructor(parts: StoreReadsParts) {
@@ -72,7 +75,13 @@ export class StoreReads {
     this.#requireOpen = parts.requireOpen;
     this.#packing = parts.packing;
     this.#memory = parts.memory;
+    this.#budget = parts.budget;
     this.#reader = new RowReader(parts.pager, parts.packing, parts.memory);
+  }
+
+  /** Has the listener told of each scan that passed mostly rows that gave no entry. */
+  watchWaste(listener: (tree: number, span: KeySpan) => void): void {
+    this.#onWaste = listener;
   }
 
   /** No reader, now or later, reads below it. */
@@ -135,6 +144,7 @@ export class StoreReads {
     const tree = this.#treeToRead(NO_KEY, options);
     const snapshot = this.#hold(options);
     const gatherer = this.#gatherers.take();
+    let scan: Scan | undefined;
     try {
       const source = {
         pager: this.#pager,
@@ -143,8 +153,9 @@ export class StoreReads {
         gatherer,
         memory: this.#memory,
         holdsLocks: readsUnderLocks(options),
+        budget: this.#budget,
       };
-      const scan = new Scan(source, options, snapshot.timestamp);
+      scan = new Scan(source, options, snapshot.timestamp);
       for (;;) {
         const batch = await scan.next().catch(tellClosed);
         if (batch.count === 0) return;
@@ -154,6 +165,8 @@ export class StoreReads {
     } finally {
       this.#gatherers.giveBack(gatherer);
       snapshot.close();
+      const span = scan?.wastefulSpan();
+      if (span !== undefined) this.#onWaste?.(tree.treeId, span);
     }
   }
 
