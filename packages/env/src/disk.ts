@@ -234,3 +234,12 @@ export async function writeFullyAt(
     done += await file.writeAt(done === 0 ? source : source.subarray(done), position + done);
   }
 }
+
+/** The directory that holds `path`; "." for a bare name, "/" for a name at the root. */
+export function parentOf(path: string): string {
+  let end = path.length;
+  while (end > 1 && path.endsWith("/", end)) end--;
+  const slash = path.lastIndexOf("/", end - 1);
+  if (slash < 0) return ".";
+  return slash === 0 ? "/" : path.slice(0, slash);
+}

@@ -22,6 +22,7 @@ export {
   type FileLock,
   type FileStat,
   type OpenOptions,
+  parentOf,
   readFullyAt,
   readFullyAtSync,
   writeFullyAt,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type File, readFullyAt, readFullyAtSync, writeFullyAt } from "../src/disk.ts";
+import { type File, parentOf, readFullyAt, readFullyAtSync, writeFullyAt } from "../src/disk.ts";
 
 /** A file that moves at most `step` bytes a call, as the contract allows. */
 function slowFile(step: number, content: number[]): File {
@@ -65,4 +65,10 @@ test("an error in the middle is passed on", async () => {
       position === 2 ? Promise.reject(new Error("full")) : Promise.resolve(1),
   };
   await expect(writeFullyAt(file, new Uint8Array(5), 0)).rejects.toThrow("full");
+});
+
+test("every kind of path has a parent", () => {
+  const paths = ["data", "data/", "a/b", "a/b/c", "a/b///", "/data", "/a/b", "/"];
+
+  expect(paths.map(parentOf)).toEqual([".", ".", "a", "a/b", "a", "/", "/a", "/"]);
 });

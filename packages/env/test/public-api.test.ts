@@ -30,6 +30,7 @@ test("the package exports these names", () => {
       "isKvsError",
       "noTestHooks",
       "noTrace",
+      "parentOf",
       "pick",
       "quote",
       "readFullyAt",

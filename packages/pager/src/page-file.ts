@@ -5,6 +5,7 @@ import {
   KvsError,
   assert,
   isKvsError,
+  parentOf,
   readFullyAt,
   writeFullyAt,
 } from "@kvs/env";
@@ -273,7 +274,7 @@ export async function createPageFile(
     await file.close();
   }
   await disk.rename(newPath, path);
-  await disk.syncDirectory(directoryOf(path));
+  await disk.syncDirectory(parentOf(path));
 }
 
 /**
@@ -341,10 +342,4 @@ async function readHeaderCopy(
     if (!isKvsError(error, "DISK_IO")) throw error;
   }
   return decodeFileHeader(page.subarray(0, count), id, file.path, knownFormat);
-}
-
-function directoryOf(path: string): string {
-  const end = path.lastIndexOf("/");
-  if (end === 0) return "/";
-  return end < 0 ? "." : path.slice(0, end);
 }

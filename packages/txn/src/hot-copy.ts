@@ -4,6 +4,7 @@ import {
   type File,
   KvsError,
   assert,
+  parentOf,
   readFullyAt,
   sleep,
   writeFullyAt,
@@ -26,7 +27,6 @@ import {
 import { type KeyRing } from "./key-ring.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type PageRewriter } from "./key-ring-rotation.ts";
-import { parentOf } from "./store-files.ts";
 import { outdatedCopy } from "./txn-error.ts";
 
 /** Pages read at once: 1 MiB, half a millisecond to check. Every chunk costs some turns of the event loop. */

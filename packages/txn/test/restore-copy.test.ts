@@ -18,7 +18,6 @@ import {
   wholeCopy,
 } from "../src/hot-copy-format.ts";
 import { dataKeysOf } from "../src/index.ts";
-import { parentOf } from "../src/store-files.ts";
 import { copyOf, inPieces, restoreInto } from "./copy-fixture.ts";
 import { codeIs, contentOf, newStorage, put, withStore } from "./fixture.ts";
 import { testProvider } from "./test-keys.ts";
@@ -141,11 +140,6 @@ test("the keys of a store that is not open are given to who has the master key",
     const wrong = dataKeysOf(environment, "store", testProvider({ first: 3 }));
     await expect(wrong).rejects.toThrow(codeIs("KEY_REFUSED"));
   });
-});
-
-test("the directory above is told of every kind of path", () => {
-  const above = ["data", "data/", "a/b", "a/b///", "/data", "/a/b"].map((path) => parentOf(path));
-  expect(above).toEqual([".", ".", "a", "a", "/", "/a"]);
 });
 
 test("a copy that comes over a network is passed on as it is, and is none before its end", async () => {

@@ -172,15 +172,6 @@ export function pathIn(directory: string, name: string): string {
   return directory === "" || directory.endsWith("/") ? directory + name : `${directory}/${name}`;
 }
 
-/** The directory that holds `path`; "." for a bare name, "/" for a name at the root. */
-export function parentOf(path: string): string {
-  let end = path.length;
-  while (end > 1 && path.endsWith("/", end)) end--;
-  const slash = path.lastIndexOf("/", end - 1);
-  if (slash < 0) return ".";
-  return slash === 0 ? "/" : path.slice(0, slash);
-}
-
 /** A 64-bit position is written and read as two halves, so that no BigInt is made. */
 const TWO_32 = 0x1_0000_0000;
 

@@ -12,7 +12,15 @@
  *    bytes, which no reader takes for records of their new place (see log-cursor.ts).
  * 4. One change of names at a time (`#changes`).
  */
-import { type Environment, type File, Mutex, assert, isKvsError, readFullyAt } from "@kvs/env";
+import {
+  type Environment,
+  type File,
+  Mutex,
+  assert,
+  isKvsError,
+  parentOf,
+  readFullyAt,
+} from "@kvs/env";
 
 import { type FoundSegment, findSegments, repairNames } from "./find-segments.ts";
 import { Geometry } from "./geometry.ts";
@@ -26,7 +34,6 @@ import {
   decodeSegmentHeader,
   emptyDroppedHeader,
   encodeSegmentHeader,
-  parentOf,
   pathIn,
   segmentName,
   toIdentity,

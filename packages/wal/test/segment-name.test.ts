@@ -1,7 +1,7 @@
 import { AssertionFailure } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { parentOf, parseSegmentName, pathIn, segmentName } from "../src/segment-format.ts";
+import { parseSegmentName, pathIn, segmentName } from "../src/segment-format.ts";
 
 test("names of segments sort as their bases, up to 2^53", () => {
   const bases = [0, 4096, 2 ** 31, 2 ** 32, 2 ** 53 - 1];
@@ -21,13 +21,8 @@ test("other names are not those of segments", () => {
   expect(parseSegmentName("00000000000000004096.wal.bak")).toBeUndefined();
 });
 
-test("paths and parents", () => {
+test("a name is joined to its directory by one slash", () => {
   expect(pathIn("a/b", "c")).toBe("a/b/c");
   expect(pathIn("/", "c")).toBe("/c");
   expect(pathIn("", "c")).toBe("c");
-  expect(parentOf("a/b/c")).toBe("a/b");
-  expect(parentOf("a/b/")).toBe("a");
-  expect(parentOf("a")).toBe(".");
-  expect(parentOf("/a")).toBe("/");
-  expect(parentOf("/")).toBe("/");
 });

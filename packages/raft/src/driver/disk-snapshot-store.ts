@@ -20,6 +20,7 @@ import {
   type Environment,
   type File,
   isKvsError,
+  parentOf,
   readFullyAt,
   writeFullyAt,
 } from "@kvs/env";
@@ -96,7 +97,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   async #take(): Promise<StoredSnapshot> {
-    await this.#environment.disk.syncDirectory(directoryOf(this.#path));
+    await this.#environment.disk.syncDirectory(parentOf(this.#path));
     this.#snapshot = await openSnapshot(this.#environment, this.#path);
     return this.#snapshot;
   }
@@ -244,9 +245,4 @@ function decodeFacts(reader: ByteReader): Footer {
   const configuration = decodeConfiguration(reader.bytes(reader.remaining));
   if (configuration === undefined) throw logDamaged("the snapshot of the state has no members");
   return { point: { index, term, configuration }, sizeBytes, checksum };
-}
-
-function directoryOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash === -1 ? "" : path.slice(0, slash);
 }
