@@ -131,7 +131,8 @@ export class TwoPhaseCommit {
         throw error;
       }
       const { code, message, details } = error; // it stays undecided until the next `resume`
-      throw new KvsError(code, message, { outcome: "unknown", details, cause: error });
+      const text = message.slice(code.length + 2); // the code is put before it again
+      throw new KvsError(code, text, { outcome: "unknown", details, cause: error });
     }
   }
 

@@ -1,4 +1,4 @@
-import { type Clock, type Environment, createRandom, sleep } from "@kvs/env";
+import { type Clock, type Environment, KvsError, createRandom, sleep } from "@kvs/env";
 import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
@@ -379,3 +379,19 @@ test("a crash while one participant hears of the decision later than the other: 
   }
   expect(crashes).toBeGreaterThan(5);
 });
+
+test("a decision that may be durable stays undecided, and its error names the code once", () =>
+  life(newStorage(), async (banks) => {
+    const { store } = banks.a;
+    const lost = new KvsError("WAL_SYNC_FAILED", "the disk failed", { outcome: "unknown" });
+    banks.b.afterPrepare = async () => {
+      await sleep(banks.clock, 100);
+      store.propose = () => Promise.reject(lost);
+    };
+
+    await expect(transfer(banks, "gid", 3)).rejects.toMatchObject({
+      message: "WAL_SYNC_FAILED: the disk failed",
+      outcome: "unknown",
+    });
+    expect(await banks.coordinator.decision("gid")).toBe("undecided");
+  }));
