@@ -152,7 +152,7 @@ export class Cursor {
 
   /**
    * Moves on to a later row of the leaf that it stands in, in the turn in which it came to stand
-   * there: for who reads a whole leaf from `view` at once.
+   * there: for a caller that reads a whole leaf from `view` at once.
    */
   skipTo(slot: number): void {
     assert(this.#isStanding() && slot >= this.slot, "a cursor skips rows of its own leaf");

@@ -138,7 +138,7 @@ export interface File {
    * environment has. One such call at a time for a file.
    *
    * @param mayBlock Whether the event loop may stand still meanwhile, where that is faster and the disk
-   *   is known to be quick: for who has nothing else to do. Default: false.
+   *   is known to be quick: for a process that has nothing else to do. Default: false.
    * @throws {KvsError} `DISK_FULL`: nothing is durable, the file stays usable. `DISK_SYNC_FAILED`:
    *   see 4 above.
    */

@@ -9,7 +9,7 @@ const DELETIONS_PER_MAP = 1024;
  * ever in them, for reachable until its next full collection: transactions that were over long ago were
  * copied again and again, a third of all processor time. A new map begins a new chain.
  *
- * Who adds entries while it iterates may come to see some that were deleted meanwhile, and not see the
+ * A loop that adds entries while it iterates may see some that were deleted meanwhile, and not see the
  * new ones.
  */
 export class FreshMap<K, V> {

@@ -13,9 +13,9 @@ interface Waiting {
  * The memory that requests, answers, transactions and sorts may hold together. Limits for each of
  * them do not bound the process: a thousand connections below theirs end it all the same.
  *
- * 1. Who waits is served in the order of arrival: a large request is not passed by small ones for ever.
- * 2. Only who holds nothing may wait. Two that hold half of the room each and wait for more would
- *    wait for each other: who needs more than it has calls `tryTake`, and goes to disk or gives up.
+ * 1. Waiters are served in the order of arrival: a large request is not passed by small ones for ever.
+ * 2. Only a task that holds nothing may wait. Two that hold half of the room each and wait for more would
+ *    wait for each other: a task that needs more than it has calls `tryTake`, and goes to disk or gives up.
  * 3. What is taken is given back in whatever parts, exactly once.
  * 4. What exists already, or frees memory, is noted with `charge`: it may exceed the limit, and then
  *    others wait for longer.

@@ -51,8 +51,8 @@ export interface ListenOptions {
   /** Frames longer than this close the connection before they are read. Default 64 MiB + 64 KiB. */
   readonly maxFrameBytes?: number;
   /**
-   * The same for the first frame of each connection, at most `maxFrameBytes`: who has not said who it
-   * is gets less memory. Default: `maxFrameBytes`.
+   * The same for the first frame of each connection, at most `maxFrameBytes`: a peer gets less memory
+   * until it has identified itself. Default: `maxFrameBytes`.
    */
   readonly maxFirstFrameBytes?: number;
   /** Connections at once; the next is refused with HTTP status 503. Default 10,000. */
@@ -62,8 +62,8 @@ export interface ListenOptions {
   /** Whether a connection may be opened at this path. Default: every path. */
   readonly acceptsPath?: (path: string) => boolean;
   /**
-   * Whether who asks for a connection with these headers of HTTP gets one, and not status 403. Names are in
-   * lower case. A simulated network has none, and does not ask. Default: everybody does.
+   * Whether a handshake with these HTTP headers is accepted; if not, it gets status 403. Names are in
+   * lower case. A simulated network has none, and does not ask. Default: all are accepted.
    */
   readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>) => boolean;
   /** Called for each new connection; must call `connection.start` before it returns. */

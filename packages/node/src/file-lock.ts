@@ -58,7 +58,7 @@ const DISK_CODES: ReadonlyMap<number | undefined, DiskErrorCode> = new Map([
 const LOOK_MS = 10;
 /** Where copying the file loses the lock, an idle owner looks this often, and takes it back. */
 const WATCH_MS = 100;
-/** Who takes the lock back waits so long for a contender that is about to be refused. */
+/** A process that takes the lock back waits so long for a contender that is about to be refused. */
 const RETAKE_MS = 200;
 /** A helper takes some 3 ms. One that hangs is given up: then there is one lock only. */
 const HELPER_MS = 5000;

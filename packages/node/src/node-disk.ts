@@ -19,7 +19,7 @@ import { type HeldLock, lockFile, lockedError } from "./file-lock.ts";
 import { openNodeFile } from "./node-file.ts";
 import { WriteTimes } from "./write-times.ts";
 
-/** A database's files are its user's own; who wants to share them changes the mode afterwards. */
+/** A database's files are its user's own; to share them, change the mode afterwards. */
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 /** File systems that never overwrite in place, by the numbers of statfs(2): Btrfs, ZFS, bcachefs. */
@@ -167,7 +167,7 @@ export class NodeDisk implements Disk {
     try {
       return COPYING_ON_WRITE.has(statfsSync(this.#resolve(path)).type >>> 0);
     } catch {
-      return false; // who opens a file there is told why
+      return false; // opening a file there reports why
     }
   }
 

@@ -45,7 +45,7 @@ import { QuickCalls } from "./quick-calls.ts";
 import { type WriteTimes } from "./write-times.ts";
 
 /**
- * Zeros that `allocate` writes and syncs at a time: who waits for another file of the same disk waits for
+ * Zeros that `allocate` writes and syncs at a time: a sync of another file on the same disk waits for
  * these, too. 2 MiB take some 2 ms.
  */
 const ZEROS_BYTES = 2 << 20;

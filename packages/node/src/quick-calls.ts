@@ -9,7 +9,7 @@ const PAUSE_FACTOR = 50;
  * Decides whether a call may block the event loop: as long as this takes, in the mean, no longer than
  * handing the call to a thread would. That is so while the system has in its memory what is asked for.
  *
- * Each call earns what the thread would have cost, and pays what it took. Who has nothing left pauses, so
+ * Each call earns what the thread would have cost, and pays what it took. With nothing left the calls pause, so
  * that a disk which is slow throughout is asked here for 2 % of the time.
  */
 export class QuickCalls {

@@ -79,7 +79,7 @@ function makeServer(options: ListenOptions, target: string): http.Server {
     noDelay: true,
     keepAlive: true,
     keepAliveInitialDelay: KEEPALIVE_MS,
-    // Who offers another protocol, as `Upgrade: h2c` does, takes HTTP/1.1 as well (RFC 9110, 7.8). Node.js
+    // A client that offers another protocol, as `Upgrade: h2c` does, takes HTTP/1.1 as well (RFC 9110, 7.8). Node.js
     // before 24.9 does not ask, and such requests are refused there.
     shouldUpgradeCallback: ({ headers }: http.IncomingMessage) =>
       headers.upgrade?.toLowerCase() === "websocket",

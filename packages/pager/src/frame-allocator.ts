@@ -37,7 +37,7 @@ interface Request extends Wish {
  * No deadlock, with four frames and any number of attempts: pins hold only until an older attempt
  * needs the frame. The oldest attempt that waits takes what is free, else what is clean and
  * unpinned, else what a write makes clean, else its own oldest pins (if it needs several frames), else
- * the pins of the youngest. What nobody can take from it is its own four pages. Who loses a pin may
+ * the pins of the youngest. What nobody can take from it is its own four pages. An attempt that loses a pin may
  * miss that page again; the oldest never does, so it ends, and then there is another oldest.
  *
  * An attempt waits for one thing at a time, and never for another attempt.

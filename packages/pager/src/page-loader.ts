@@ -221,7 +221,7 @@ export class PageLoader {
 
   /**
    * Brings in the pages behind one that was just read, if somebody reads them in their order. What is wrong
-   * with one of them is told to who asks for it.
+   * with one of them is reported when it is asked for.
    */
   #readAhead(id: PageId): void {
     const count = this.#ahead.pagesBehind(id);

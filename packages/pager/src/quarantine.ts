@@ -5,7 +5,7 @@ import { type PageId } from "./page-id.ts";
 const PAGES_MAX = 1024;
 
 /**
- * Pages that were found damaged. Who asks for one gets the same error again, without another read,
+ * Pages that were found damaged. A request for one gets the same error again, without another read,
  * until the page is written anew or given up; all other pages are as good as before.
  */
 export class Quarantine {

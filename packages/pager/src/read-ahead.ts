@@ -5,7 +5,7 @@ import { type PageId } from "./page-id.ts";
 const PAGES_MAX = 32;
 /** The share of the cache that may be read ahead. */
 const CACHE_DIVISOR = 64;
-/** Who walks over leaves passes over so many other pages in between: parents and bitmaps. */
+/** A walk over leaves passes over so many other pages in between: parents and bitmaps. */
 const GAP_MAX = 4;
 
 /**

@@ -65,7 +65,7 @@ export class ReadAround {
     this.#underWay++;
     this.#file
       .readAt(this.#begin(block), block * BLOCK_PAGES * PAGE_BYTES)
-      .catch(() => undefined) // who wants one of the pages will be told
+      .catch(() => undefined) // a request for one of the pages reports it
       .finally(() => {
         this.#underWay--;
       });

@@ -54,7 +54,7 @@ export class OpenDatabases {
     }
   }
 
-  /** Closes all databases, one after the other. Later requests to them fail. */
+  /** Closes all databases. Later requests to them fail. */
   async close(): Promise<void> {
     for (const name of this.#entries.keys()) this.#close(name);
     for (const closed of this.#closing.values()) await closed;

@@ -3,8 +3,8 @@ import { type Timestamp } from "./timestamp.ts";
 /**
  * The one way in for changes: where evaluated batches go to become durable, applied and visible.
  *
- * In a process alone it is the engine's log (`Store`); in a server it is consensus. Who evaluates
- * (conditions, filters, constraints) never knows which, and has to make sure itself that what it
+ * In a process alone it is the engine's log (`Store`); in a server it is consensus. The code that evaluates
+ * conditions, filters and constraints never knows which, and has to make sure itself that what it
  * evaluated against has not changed when the batch is applied: by holding locks on the keys from
  * before it reads until `propose` has answered.
  *
@@ -31,7 +31,7 @@ export interface CommitPipe {
     writer?: BatchWriter,
   ): Promise<{ readonly version: Timestamp }>;
   /**
-   * Waits until all that was proposed is durable: for who has read what writers were told nothing certain about.
+   * Waits until all that was proposed is durable: for a reader that has seen writes whose outcome is unknown.
    * A pipe that tells places has it.
    *
    * @throws {KvsError} if nobody can tell whether it will be.
@@ -41,7 +41,7 @@ export interface CommitPipe {
   nowMs?(): number;
 }
 
-/** Who has a batch proposed. */
+/** The writer on whose behalf a batch is proposed. */
 export interface BatchWriter {
   /**
    * The batch is applied, and all that are proposed later come after it, on the disk, too: what it wrote can be
@@ -51,10 +51,9 @@ export interface BatchWriter {
 }
 
 /**
- * The way in for one write that its caller has something to add to: a pipe of its own, over the one of all writes.
+ * The pipe for one write: the one that its caller brings, or else the pipe of all writes.
  *
- * @param via Absent: there is nothing to add. What is no pipe goes to `propose` as `origin`, for programs that were
- *   written before a write could bring its pipe.
+ * @param via An object that is not a pipe is passed to `propose` as `origin`, which older programs rely on.
  */
 export function pipeVia(pipe: CommitPipe, via: CommitPipe | object | undefined): CommitPipe {
   if (via === undefined) return pipe;

@@ -408,7 +408,7 @@ const FRAMES_DIVISOR = 4;
  * its head and its checksum, is then paid once. Here are the keys that undo needs, until the record is
  * complete and it is known whether it commits.
  */
-export class JoinedRows {
+class JoinedRows {
   /** Rows of the record under way; 0 if there is none. */
   count = 0;
   /** Whether one of them is being inserted. */

@@ -309,7 +309,7 @@ const DISTANCE_MAX = 2 ** 31;
  * An image says all that came before it: the page's chain starts anew there.
  *
  * Kept in flat arrays, which grow by doubling and are used again: millions of ops cost no object. An
- * entry is 16 bytes that lie together, for who follows a chain has them in no cache.
+ * entry is 16 bytes that lie together, because a walk along a chain finds them in no cache.
  */
 export class RedoIndex {
   #entries = new Uint32Array(ENTRY_WORDS * ENTRIES_FIRST);

@@ -60,7 +60,7 @@ export class ReplicatedWrites {
 
   /**
    * What the file system must have free so that this store can apply batches of `pendingBytes` in all, and then `batch`;
-   * 0 if its files have room for them. For who decides what comes into the log: a batch that is there has to be applied.
+   * 0 if its files have room for them. Ask before a batch enters the log: once it is there, it has to be applied.
    * Cost: well below a microsecond.
    */
   missingBytes(pendingBytes: number, batch?: Uint8Array): number {

@@ -345,8 +345,8 @@ export function isBatchFull(count: number, bytes: number): boolean {
 
 /**
  * Some entries of a scan, in order, with their bytes in one buffer of the reader's own: no
- * object is made for an entry. `key` and `value` are views of it, so who keeps one for long keeps all;
- * `slice` it then.
+ * object is made for an entry. `key` and `value` are views of it, so one that is kept keeps all in
+ * memory; `slice` it then.
  */
 export class EntryBatch {
   readonly count: number;
@@ -415,7 +415,7 @@ export function batchOf(entries: readonly Entry[]): EntryBatch {
 
 const versionOf = ({ version }: Entry): Timestamp => version;
 
-/** A longer value has memory of its own: who keeps a short one beside it does not keep it. */
+/** A longer value has memory of its own: a short one that is kept does not keep it in memory. */
 const INLINE_BYTES_MAX = 4096;
 
 /** Where a long value of a batch is to be read from. */

@@ -175,7 +175,7 @@ const SEGMENT_BYTES_USUAL: number = 64 << 10;
 /** A delete asks for half of it: enough for many, until a checkpoint brings log back. */
 const LOG_KEPT_BYTES_MIN: number = 256 << 10;
 
-/** What a log with segments of this length keeps for who is urgent. */
+/** What a log with segments of this length keeps for urgent writes. */
 export function keptLogBytes(segmentBytes: number): number {
   const kept = Math.min(LOG_KEPT_BYTES, segmentBytes);
   return segmentBytes < SEGMENT_BYTES_USUAL ? kept : Math.max(kept, LOG_KEPT_BYTES_MIN);

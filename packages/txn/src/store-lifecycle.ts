@@ -124,7 +124,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
   const onLogFull = (): void => schedule.noteFullLog();
   const space = new SpaceReservation({ environment, path, isReplicated, pager, wal, onLogFull });
 
-  // Taking back a batch may leave empty leaves to the janitor, who works in turns of the queue.
+  // Taking back a batch may leave empty leaves to the janitor, which works in turns of the queue.
   const janitor = new Janitor({ environment, forest, pager, wal, mini, guard, publisher, horizon });
   const onRowUndone = (tree: number, key: Uint8Array): void => janitor.noteUndone(tree, key);
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });

@@ -26,8 +26,8 @@ export interface StoreOptions {
    */
   readonly encryption?: EncryptionOptions;
   /**
-   * Gets every segment of the log that is full, and keeps it from being dropped until it was taken: for
-   * who keeps the history of a store elsewhere. A segment that is not taken stays, so the log grows:
+   * Gets every segment of the log that is full, and keeps it from being dropped until it was taken, to
+   * keep the history of a store elsewhere. A segment that is not taken stays, so the log grows:
    * watch `stats().wal.archiveError`. Closing waits for a segment that is being taken. Default: none.
    */
   readonly archive?: WalArchive;

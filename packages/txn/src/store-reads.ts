@@ -31,7 +31,7 @@ export interface ReadOptions {
   /** As of when; default: the newest published batch. */
   readonly snapshot?: Snapshot;
   /**
-   * As of the newest batch that is applied, durable or not: for who evaluates a write under locks, and answers
+   * As of the newest batch that is applied, durable or not: for a caller that evaluates a write under locks, and answers
    * nobody before what it has read is durable. Of single rows.
    */
   readonly isNewest?: boolean;
@@ -230,7 +230,7 @@ export interface VersionedValue {
  * The caller keeps a snapshot at the timestamp while it waits, so that neither the version nor the
  * pages of its value go away.
  */
-export class RowReader {
+class RowReader {
   readonly #pager: Pager;
   readonly #finder: RowFinder;
   readonly #probe = new Probe();
@@ -250,7 +250,7 @@ export class RowReader {
   /**
    * The row of `key` at `timestamp`, `undefined` if there is none, without waiting.
    *
-   * @param holdsLocks Whether others may wait for the reader, who then does not wait for memory that they may have.
+   * @param holdsLocks Whether others may wait for the reader. If so, it does not wait for memory that they may hold.
    * @throws {PageMiss} if a page is not resident. {MemoryMiss} if a long value has to wait for memory.
    */
   // oxlint-disable-next-line eslint/max-params -- an object for them would be most of the garbage

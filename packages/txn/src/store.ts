@@ -31,7 +31,7 @@ import { closedError, notEncrypted } from "./txn-error.ts";
  * 1. A batch is all or nothing, and durable when its promise resolves. Batches take effect in the
  *    order of the calls.
  * 2. A reader sees the batches that were published when it began, whole, and no others. It never
- *    waits for writers, nor they for it. Who has seen a batch answered sees it in later reads.
+ *    waits for writers, nor they for it. Once a batch is answered, all later reads see it.
  * 3. A crash at any moment, recovery included, loses no answered batch and leaves none half done.
  * 4. A batch that meets an error half way, a damaged page or a full disk, is taken back at once, and
  *    the store goes on. What leaves memory in doubt, or a sync that failed, ends all writing
@@ -263,7 +263,7 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Waits until every batch that was called for before is durable and visible, or has failed: for who
+   * Waits until every batch that was called for before is durable and visible, or has failed: for callers that
    * did not keep the promises.
    *
    * @throws {KvsError} `TXN_POISONED`, `WAL_DISK_FULL`, `WAL_SYNC_FAILED`: some are not durable, and

@@ -33,7 +33,7 @@ export interface LookupParts {
 /**
  * Reads single records, durable or not.
  *
- * The block that was opened last is kept, at most 64 KiB: who takes a batch back reads one of its records
+ * The block that was opened last is kept, at most 64 KiB: the undo of a batch reads one of its records
  * after the other, and would open every block once for each record in it.
  */
 export class RecordLookup {

@@ -20,5 +20,5 @@ export async function checkComesTrue(
 }
 
 const STEP_MS = 20;
-/** Far more than a sound implementation needs: who passes never waits for it. */
+/** Far more than a sound implementation needs: a check that passes never waits so long. */
 const WITHIN_MS = 50_000;

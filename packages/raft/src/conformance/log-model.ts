@@ -67,7 +67,7 @@ export class LogModel {
     return states;
   }
 
-  /** Whether an image is of this state. */
+  /** Whether a loaded log is of this state. */
   isImage(loaded: LoadedLog): boolean {
     return JSON.stringify(summarize(loaded)) === JSON.stringify(this.#summary());
   }
@@ -88,7 +88,7 @@ export class LogModel {
   }
 }
 
-/** What an image says, in a form that can be compared. A commit index may lag. */
+/** What a loaded log says, in a form that can be compared. A commit index may lag. */
 export function summarize(loaded: LoadedLog): unknown {
   const { hardState, base, lastIndex, runs, configurations } = loaded;
   const ordered = runs.map(({ firstIndex, term }) => ({ firstIndex, term }));

@@ -137,7 +137,7 @@ function apply<Id>(
   const incoming = ascending([...voters]);
   const isSame = incoming.join() === before.incoming.join();
   const outgoing = isSame ? [] : before.incoming;
-  // Who holds no data does not begin to while its vote still counts.
+  // A witness stays one as long as its vote counts.
   const leaving = before.witnesses.filter((id) => outgoing.includes(id));
   return {
     incoming,

@@ -140,7 +140,7 @@ export function stepPreVoteRequest(state: RaftState, request: VoteRequest): void
 
 /**
  * Two nodes that campaign in the same moment each vote for themselves, and nobody is elected until one of them
- * has waited for another timeout. So who promised its vote holds back:
+ * has waited for another timeout. So a node that promised its vote holds back:
  *
  * - a follower that has not asked yet, for as long as an election takes
  * - of two that have asked each other, the one with the worse log, or, if the logs are equal, the higher id. It
@@ -165,7 +165,7 @@ function giveWay(state: RaftState, request: VoteRequest): void {
 /** Whether the request is void because this node hears a leader. Asked before terms are compared. */
 export function isLeaderProtected(state: RaftState, request: VoteRequest): boolean {
   if (!state.settings.checkQuorum) return false;
-  // Who campaigns does not lead any more. A lease, though, was promised for a time.
+  // A node that campaigns does not lead any more. A lease, though, was promised for a time.
   if (request.from === state.leader && state.settings.lease === undefined) return false;
   return state.hearsLeader && !request.isTransfer;
 }

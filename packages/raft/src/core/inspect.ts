@@ -100,11 +100,9 @@ const CONTENTS: { readonly [T in Message["type"]]: Describe<T> } = {
 };
 
 /**
- * What must hold of one node at any time between two calls. Too costly for each call in production;
- * tests ask after every step. What must hold between nodes is checked by those who see them all.
+ * The first invariant of one node that is broken, stated as what should hold; `undefined` if all hold. Too costly for
+ * production: tests call it after every step.
  */
-
-/** The first rule that is broken, in the positive, or `undefined` if all hold. */
 export function findViolation(state: Readonly<RaftState>): string | undefined {
   for (const [rule, holds] of RULES) if (!holds(state)) return rule;
   return undefined;
@@ -121,11 +119,11 @@ const RULES: readonly Rule[] = [
   ["no entry has a later term than the node", ({ log, term }) => log.lastTerm <= term],
   ["the durable term is no later one", ({ durableTerm, term }) => durableTerm <= term],
   [
-    "who leads has a leadership",
+    "a leader has a leadership",
     ({ role, leading }) => (role === "leader") === (leading !== undefined),
   ],
   [
-    "who leads knows that it does",
+    "a leader knows that it leads",
     ({ role, leader, self }) => (role === "leader") === (leader === self),
   ],
   [
@@ -138,7 +136,7 @@ const RULES: readonly Rule[] = [
     (s) => !isCampaigning(s.role) || s.membership.isVoterSince(s.commitIndex, s.self),
   ],
   [
-    "who hibernates knows a leader",
+    "a hibernating node knows a leader",
     ({ isHibernating, leader }) => !isHibernating || leader !== NOBODY,
   ],
   ["the next entry to send follows the matching ones", haveOrderedProgress],

@@ -78,7 +78,7 @@ export class Leadership {
     return isEven && state.commitIndex === lastIndex ? { ownTermStart, round } : undefined;
   }
 
-  /** Follows the configuration: who is new starts from nothing, who left is forgotten. */
+  /** Follows the configuration: a new member starts from nothing, and one that left is forgotten. */
   updateMembers(state: RaftState): void {
     const configuration = state.membership.current;
     const members = new Set(membersOf(configuration));

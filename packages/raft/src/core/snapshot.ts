@@ -200,7 +200,7 @@ export function onSnapshotTaken(state: RaftState, taken: TakenSnapshot): void {
   }
 }
 
-/** A snapshot is of no use any more, or gone: who was sent it gets another one. */
+/** A snapshot is of no use any more, or gone: a peer that was receiving it gets another one. */
 export function onSnapshotLost(state: RaftState, index: LogIndex): void {
   if (state.snapshot?.index === index) state.snapshot = undefined;
   for (const progress of state.leading?.others ?? []) {

@@ -394,7 +394,7 @@ export type PreparedOutcome =
   | { readonly outcome: "barred" };
 
 /**
- * What became of the ids of prepared transactions. Each is remembered for a week. Who asks later is told
+ * What became of the ids of prepared transactions. Each is remembered for a week. A later caller is told
  * that nothing is known, never that it was rolled back: it may have been committed.
  */
 export class DecisionMemory {

@@ -408,7 +408,7 @@ function once(site: SingleWriteParts["site"]): SingleWriteParts["site"] {
   return () => (found ??= { place: site?.() }).place;
 }
 
-/** Counts calls that have begun and not ended, for who waits until they have. */
+/** Counts calls that have begun and not ended, so that their end can be awaited. */
 export class CallsUnderWay {
   /** None are counted once somebody waits: later ones must not keep them waiting. */
   #count = 0;

@@ -267,7 +267,7 @@ export class WriteMemory {
     assert(this.#heldBytes >= 0, "what is let go was held");
   }
 
-  /** Runs the commit of so many bytes once there is memory for it, or others wait for who commits. */
+  /** Runs the commit of so many bytes once there is memory for it, or others wait for the committer. */
   async commit<T>(
     owner: { readonly isAwaited: boolean },
     writeBytes: number,
