@@ -10,7 +10,7 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `CODEC_INVALID_UTF8`: a text is not well-formed UTF-8.
  * - `CODEC_DUPLICATE_NAME`: an object has the same name twice.
  * - `CODEC_OUT_OF_RANGE`: a number is well-formed, but too large for its type.
- * - `CODEC_UNSUPPORTED`: a value cannot be encoded: a function, a symbol, an instance of a class, a lone surrogate,
+ * - `CODEC_UNSUPPORTED`: a value cannot be encoded: a function, a symbol, a `Set`, a promise, a lone surrogate,
  *   NaN in a key.
  * - `CODEC_TOO_DEEP`: arrays and objects are nested deeper than the limit, perhaps in a cycle.
  * - `CODEC_TOO_LARGE`: the bytes are, or would be, longer than the limit.
@@ -48,4 +48,9 @@ export function truncated(
       "read the whole input, or treat it as damaged",
     { offset, neededBytes, end },
   );
+}
+
+/** `CODEC_MALFORMED` for what is wrong at an offset. */
+export function malformed(what: string, offset: number): Error {
+  return codecError("CODEC_MALFORMED", `${what}, at offset ${offset}`, { offset });
 }

@@ -5,10 +5,7 @@ import { type TestHooks } from "@kvs/env";
  * misread or ignore, and so lose, is a feature with a format of its own: it stays off until all who keep the
  * data know that format, and have noted it where an older program looks before it opens them.
  *
- * A new feature gets the next number here, and its code asks before it first writes what is new:
- *
- *   export const INDEXES: Feature = { name: "indexes", format: 2 };
- *   const FEATURES: readonly Feature[] = [INDEXES];
+ * A new feature gets the next number here, unless the last is not released yet. Its code asks before it first writes what is new:
  *
  *   await engine.enable(INDEXES);     // DatabaseEngine of @kvs/query: the same call in a store and in a cluster
  *
@@ -23,8 +20,13 @@ export interface Feature {
 /** That of commit 30e44e9. */
 export const FIRST_FORMAT = 1;
 
+/** The types of values that commit 30e44e9 lacks (see `usesNewTypes`), and `_id`s that are no texts. */
+export const NEW_VALUES: Feature = { name: "BSON's types of values and ids", format: 2 };
+export const INDEXES: Feature = { name: "indexes", format: 2 };
+export const SCHEMAS: Feature = { name: "schemas", format: 2 };
+
 /** All features since, in the order of their formats. */
-const FEATURES: readonly Feature[] = [];
+const FEATURES: readonly Feature[] = [NEW_VALUES, INDEXES, SCHEMAS];
 
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {

@@ -7,13 +7,29 @@ import {
   checkDocument,
   hasValuesAtMostInTurns,
 } from "./document-scan.ts";
-import { type DocumentLimits, type DocumentObject, type DocumentValue } from "./document-value.ts";
+import {
+  type AnyDocument,
+  type DocumentLimits,
+  type DocumentObject,
+  type DocumentValue,
+} from "./document-value.ts";
+import { copyOf, readExtension } from "./extension.ts";
 import { readFloat32, readFloat64 } from "./float64.ts";
 import { ListedObject } from "./listed-object.ts";
 import { readName } from "./member-name.ts";
-import { SHAPE_OF, Shape, Token, WIDTH_OF, readLength, readUnsigned } from "./msgpack.ts";
+import {
+  SHAPE_OF,
+  Shape,
+  TIMESTAMP_TYPE,
+  Token,
+  WIDTH_OF,
+  readLength,
+  readUnsigned,
+} from "./msgpack.ts";
 import { readTimestampMs } from "./timestamp.ts";
 import { decodeUtf8 } from "./utf8.ts";
+import { Double } from "./value-classes.ts";
+import { DocumentBuilder, defineMember, isInt, nameRank, setMember } from "./value-type.ts";
 
 /**
  * Decodes one document. All of the bytes are checked first ({@link checkDocument}); only then is
@@ -36,6 +52,19 @@ export function decodeDocument(bytes: Uint8Array, limits?: DocumentLimits): Docu
   return value;
 }
 
+/** As `decodeDocument`, to an exact value: it keeps the widths of numbers and the order of names. See `DocumentValue`. */
+export function decodeExact(bytes: Uint8Array, limits?: DocumentLimits): DocumentValue {
+  checkDocument(bytes, limits);
+  return decodeExactAt(bytes, 0);
+}
+
+/** The exact value that begins at an offset of bytes that `checkDocument` accepted. */
+export function decodeExactAt(bytes: Uint8Array, offset: number): DocumentValue {
+  return new CheckedDecoder(bytes, offset, true).value();
+}
+
+type CountedLimits = DocumentLimits & { readonly valuesMax: number };
+
 /**
  * As `decodeDocument`, over as many turns as it takes. The bytes stay unchanged meanwhile.
  *
@@ -43,13 +72,21 @@ export function decodeDocument(bytes: Uint8Array, limits?: DocumentLimits): Docu
  */
 export async function decodeDocumentInTurns(
   bytes: Uint8Array,
-  limits: DocumentLimits & { readonly valuesMax: number },
+  limits: CountedLimits,
   turns: Turns,
 ): Promise<DocumentValue | undefined> {
   if (!(await hasValuesAtMostInTurns(bytes, limits, turns))) return undefined;
-  const decoder = new SlicedDecoder(bytes, 0);
-  while (!decoder.run(SLICE_VALUES)) await turns.wait();
-  return decoder.result;
+  return new SlicedDecoder(bytes, 0).inTurns(turns);
+}
+
+/** As `decodeDocumentInTurns`, to an exact value. */
+export async function decodeExactInTurns(
+  bytes: Uint8Array,
+  limits: CountedLimits,
+  turns: Turns,
+): Promise<DocumentValue | undefined> {
+  if (!(await hasValuesAtMostInTurns(bytes, limits, turns))) return undefined;
+  return new SlicedDecoder(bytes, 0, undefined, true).inTurns(turns);
 }
 
 /**
@@ -65,13 +102,30 @@ export function decodeObjectInto(
   return new CheckedDecoder(bytes).objectInto(object);
 }
 
+/**
+ * As `decodeObjectInto`, to exact values.
+ *
+ * @param first Its names are no array indexes.
+ * @returns `first`, or a `Map` that begins with its members if a plain object would change the order.
+ */
+export function decodeExactInto(
+  bytes: Uint8Array,
+  first: Record<string, DocumentValue>,
+): AnyDocument {
+  checkDocument(bytes);
+  assert(SHAPE_OF[bytes[0]!] === Shape.MAP, "members are those of an object");
+  return new CheckedDecoder(bytes, 0, true).exactObject(new DocumentBuilder(first));
+}
+
 /** Decodes bytes that `checkDocument` accepted; it checks nothing itself. */
 export class CheckedDecoder {
   readonly #bytes: Uint8Array;
+  readonly #isExact: boolean;
   #position = 0;
 
-  constructor(bytes: Uint8Array, position = 0) {
+  constructor(bytes: Uint8Array, position = 0, isExact = false) {
     this.#bytes = bytes;
+    this.#isExact = isExact;
     this.#position = position;
   }
 
@@ -97,13 +151,15 @@ export class CheckedDecoder {
       case Shape.STRING:
         return this.#text();
       case Shape.MAP:
-        return this.objectInto({});
+        return this.#isExact ? this.exactObject(new DocumentBuilder()) : this.objectInto({});
       case Shape.ARRAY:
         return this.#array();
       case Shape.BYTES:
         return this.#binary();
       case Shape.TIMESTAMP:
         return this.#date(token);
+      case Shape.EXTENSION:
+        return this.#extension();
       default:
         return this.#scalar(token);
     }
@@ -119,6 +175,12 @@ export class CheckedDecoder {
       else object[name] = value;
     }
     return object;
+  }
+
+  /** Decodes the object at the position, and keeps the order of its names. */
+  exactObject(builder: DocumentBuilder): AnyDocument {
+    for (let left = this.length(); left > 0; left--) builder.add(this.name(), this.value());
+    return builder.document;
   }
 
   #array(): DocumentValue {
@@ -147,27 +209,36 @@ export class CheckedDecoder {
     const length = this.length();
     const from = this.#position;
     this.#position = from + length;
-    const copy = new Uint8Array(length);
-    // A view for each of many short ones would cost more memory than the bytes themselves.
-    if (length > 32) copy.set(this.#bytes.subarray(from, from + length));
-    else for (let at = 0; at < length; at++) copy[at] = this.#bytes[from + at]!;
-    return copy;
+    return copyOf(this.#bytes, from, from + length);
   }
 
   #date(token: number): Date {
     const width = WIDTH_OF[token]!;
-    const from = this.#position + (token === Token.EXTENSION_8 ? 3 : 2);
+    const from = this.#position + 2;
     this.#position = from + width;
     return toDate(readTimestampMs(this.#bytes, from, width));
+  }
+
+  #extension(): DocumentValue {
+    const length = this.length();
+    const from = this.#position + 1;
+    this.#position = from + length;
+    return this.#bytes[from - 1] === TIMESTAMP_TYPE
+      ? toDate(readTimestampMs(this.#bytes, from, length))
+      : readExtension(this.#bytes, from, from + length, this.#isExact);
+  }
+
+  #double(value: number): number | Double {
+    return this.#isExact && isInt(value) ? new Double(value) : value;
   }
 
   #scalar(token: number): DocumentValue {
     const from = this.#position + 1;
     this.#position = from + WIDTH_OF[token]!;
     if (token >= Token.NEGATIVE) return token - 0x100;
-    if (token === Token.FLOAT_64) return readFloat64(this.#bytes, from);
+    if (token === Token.FLOAT_64) return this.#double(readFloat64(this.#bytes, from));
     if (token >= Token.UNSIGNED_8) return this.#integer(token, from);
-    if (token === Token.FLOAT_32) return readFloat32(this.#bytes, from);
+    if (token === Token.FLOAT_32) return this.#double(readFloat32(this.#bytes, from));
     return token === Token.NULL ? null : token === Token.TRUE;
   }
 
@@ -185,7 +256,9 @@ export class CheckedDecoder {
     const high = isSigned ? unsignedHigh | 0 : unsignedHigh;
     const low = readUnsigned(this.#bytes, from + 4, 4);
     const value = high * 0x1_0000_0000 + low;
-    return Number.isSafeInteger(value) ? value : (BigInt(high) << 32n) + BigInt(low);
+    return Number.isSafeInteger(value) && !this.#isExact
+      ? value
+      : (BigInt(high) << 32n) + BigInt(low);
   }
 
   /** Reads the length or count at the position and moves to what it counts. */
@@ -201,7 +274,12 @@ const PLAIN_MEMBERS_MAX = 2048;
 
 /** An array or object that is being decoded. */
 interface Unfinished {
-  readonly value: DocumentValue[] | Record<string, DocumentValue> | ObjectLister | ArrayChunker;
+  readonly value:
+    | DocumentValue[]
+    | Record<string, DocumentValue>
+    | DocumentBuilder
+    | ObjectLister
+    | ArrayChunker;
   readonly isArray: boolean;
   /** Elements or members still to come. */
   left: number;
@@ -213,6 +291,7 @@ interface Unfinished {
 /** Decodes a checked value in slices, so that the caller can pause between them. */
 export class SlicedDecoder {
   readonly #bytes: Uint8Array;
+  readonly #isExact: boolean;
   #decoder: CheckedDecoder;
   #readNames: ReadonlySet<string> | undefined;
   /** The innermost last. */
@@ -224,20 +303,22 @@ export class SlicedDecoder {
    * @param readNames If given, an object with many members becomes a `ListedObject` with only these as properties,
    *   and a very long array is held in chunks.
    */
-  constructor(bytes: Uint8Array, offset: number, readNames?: ReadonlySet<string>) {
+  constructor(bytes: Uint8Array, offset: number, readNames?: ReadonlySet<string>, isExact = false) {
     this.#bytes = bytes;
-    this.#decoder = new CheckedDecoder(bytes, offset);
+    this.#isExact = isExact;
+    this.#decoder = new CheckedDecoder(bytes, offset, isExact);
     this.#readNames = readNames;
   }
 
-  /** The value, once `run` has returned true. */
-  get result(): DocumentValue {
+  /** Decodes the value, and pauses between slices when the turn has lasted long. */
+  async inTurns(turns: Turns): Promise<DocumentValue> {
+    while (!this.#run(SLICE_VALUES)) await turns.wait();
     assert(this.#result !== undefined, "the value is decoded to its end");
     return this.#result;
   }
 
   /** Decodes at most so many values; returns whether that was all. */
-  run(valuesMax: number): boolean {
+  #run(valuesMax: number): boolean {
     for (let left = valuesMax; this.#result === undefined; left--) {
       if (left <= 0) return false;
       const around = this.#open.at(-1);
@@ -267,7 +348,9 @@ export class SlicedDecoder {
 
   #newObject(count: number): Unfinished["value"] {
     const names = this.#readNames;
-    return names === undefined || count <= PLAIN_MEMBERS_MAX ? {} : new ObjectLister(names);
+    if (names !== undefined && count > PLAIN_MEMBERS_MAX)
+      return new ObjectLister(names, this.#isExact);
+    return this.#isExact ? new DocumentBuilder() : {};
   }
 
   #close(): void {
@@ -275,7 +358,7 @@ export class SlicedDecoder {
     if (value instanceof ObjectLister || value instanceof ArrayChunker) {
       this.#add(name, value.finish(this.#bytes.subarray(offset, this.#decoder.position)));
     } else {
-      this.#add(name, value);
+      this.#add(name, value instanceof DocumentBuilder ? value.document : value);
     }
   }
 
@@ -288,6 +371,7 @@ export class SlicedDecoder {
     around.left--;
     if (Array.isArray(around.value)) around.value.push(value);
     else if (around.value instanceof ArrayChunker) around.value.add(value);
+    else if (around.value instanceof DocumentBuilder) around.value.add(name, value);
     else if (!(around.value instanceof ObjectLister)) setMember(around.value, name, value);
     else if (!around.value.add(name, value)) this.#restartPlain();
   }
@@ -302,18 +386,20 @@ export class SlicedDecoder {
 /** Collects the members of a `ListedObject`. */
 class ObjectLister {
   readonly #readNames: ReadonlySet<string>;
+  readonly #isExact: boolean;
   readonly #names: string[] = [];
   readonly #values: DocumentValue[] = [];
   readonly #readPositions: number[] = [];
   #rank = 0;
 
-  constructor(readNames: ReadonlySet<string>) {
+  constructor(readNames: ReadonlySet<string>, isExact: boolean) {
+    this.#isExact = isExact;
     this.#readNames = readNames;
   }
 
-  /** Returns false if a plain object would list this member earlier. Only other encoders than ours write such an order. */
+  /** Returns false if the lists stand for a plain object, and that would list this member earlier. */
   add(name: string, value: DocumentValue): boolean {
-    const rank = rankOf(name);
+    const rank = this.#isExact ? 0 : nameRank(name);
     if (rank < this.#rank) return false;
     this.#rank = rank;
     if (this.#readNames.has(name)) this.#readPositions.push(this.#names.length);
@@ -327,30 +413,4 @@ class ObjectLister {
     for (const at of this.#readPositions) setMember(object, this.#names[at]!, this.#values[at]!);
     return object;
   }
-}
-
-/** JavaScript lists array indexes first, in ascending order. All other names share the last rank. */
-function rankOf(name: string): number {
-  const last = 2 ** 32 - 1;
-  return /^(?:0|[1-9]\d{0,9})$/u.test(name) ? Math.min(Number(name), last) : last;
-}
-
-/** Sets a member of a new object, whatever its name. */
-export function setMember(
-  object: Record<string, DocumentValue>,
-  name: string,
-  value: DocumentValue,
-): void {
-  if (name === "__proto__") defineMember(object, name, value);
-  else object[name] = value;
-}
-
-/** Assignment to `__proto__` would replace the object's prototype. */
-function defineMember(object: object, name: string, value: DocumentValue): void {
-  Object.defineProperty(object, name, {
-    value,
-    writable: true,
-    enumerable: true,
-    configurable: true,
-  });
 }

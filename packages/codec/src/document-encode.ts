@@ -2,6 +2,7 @@ import { assert, describeValue } from "@kvs/env";
 import { ByteSlabs } from "./byte-slabs.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { asChunked } from "./chunked-array.ts";
+import { adviceAgainst, fromBson } from "./class-instance.ts";
 import { codecError } from "./codec-error.ts";
 import { isDate } from "./date-value.ts";
 import {
@@ -11,17 +12,29 @@ import {
   type DocumentValue,
   type EncodeOptions,
   NESTING_MAX,
+  type ValueClass,
 } from "./document-value.ts";
+import { writeExtension } from "./extension.ts";
 import { writeFloat64 } from "./float64.ts";
 import { ListedObject } from "./listed-object.ts";
 import { TIMESTAMP_TYPE, Token } from "./msgpack.ts";
+import { TypedValue } from "./typed-value.ts";
 import { utf8Length } from "./utf8.ts";
+import {
+  type Binary,
+  type RegularExpression,
+  areStoredOptions,
+  fromRegExp,
+} from "./value-classes.ts";
 
 /**
  * Encodes a document into bytes of its own, whose `buffer` may be wider. Equal documents with members in the same order have
- * equal bytes: every value takes its shortest form, and nothing is remembered between calls.
+ * equal bytes: every value takes the shortest form of its type, and nothing is remembered between calls.
  *
- * @throws {KvsError} `CODEC_UNSUPPORTED` for a value that is none of `DocumentValue`, naming its
+ * Beside `DocumentValue` it takes the classes of the package `bson`, other instances as documents of their own enumerable
+ * properties, and `undefined` in an array as `null`.
+ *
+ * @throws {KvsError} `CODEC_UNSUPPORTED` for any other value, and for an instance whose state would be lost, naming its
  *   path; `CODEC_TOO_DEEP`, also for a cycle; `CODEC_TOO_LARGE`. Never is more than three times the
  *   limit allocated.
  */
@@ -37,12 +50,6 @@ export function encodeDocument(value: DocumentValue, limits: DocumentLimits = {}
     isEncoding = wasEncoding;
   }
 }
-
-/** What to do about a value that cannot be stored, where converting it is not the answer. */
-const ADVICE: ReadonlyMap<string, string> = new Map([
-  ["undefined", "write null in its place"],
-  ["a promise", "await it first"],
-]);
 
 /** Used again and again: what is encoded is copied out of it. */
 const kept = new ByteWriter({ initialBytes: 4096 });
@@ -102,6 +109,8 @@ class DocumentEncoder {
     else if (typeof value === "boolean") this.#writer.u8(value ? Token.TRUE : Token.FALSE);
     else if (typeof value === "object") this.#compound(value, depth);
     else if (typeof value === "bigint") this.#bigint(value, depth);
+    else if (value === undefined)
+      throw this.#unsupported("undefined", depth, "write null in its place");
     else throw this.#unsupported(describeValue(value), depth);
     if (this.#writer.position > this.#end) throw this.#tooLarge();
   }
@@ -115,9 +124,63 @@ class DocumentEncoder {
   }
 
   #instance(value: object, depth: number): void {
-    const encoded = ListedObject.listsOf(value)?.encoded;
-    if (encoded === undefined) throw this.#unsupported(describeValue(value), depth);
-    this.#writer.bytes(encoded);
+    if (value instanceof TypedValue) return this.#typed(value as ValueClass, depth);
+    if (value instanceof Map) return this.#map(value, depth);
+    if (value instanceof RegExp) return this.#expression(fromRegExp(value), depth);
+    if (value instanceof ListedObject) {
+      const { names, values, encoded } = ListedObject.listsOf(value)!;
+      if (encoded !== undefined) return this.#writer.bytes(encoded);
+      return this.#map(new Map(names.map((name, at) => [name, values[at]])), depth);
+    }
+    const converted = fromBson(value);
+    if (converted !== undefined) return this.value(converted, depth);
+    const advice = adviceAgainst(value);
+    if (advice !== undefined) throw this.#unsupported(describeValue(value), depth, advice);
+    this.#object(value as Record<string, DocumentValue>, depth);
+  }
+
+  #typed(value: ValueClass, depth: number): void {
+    if (value._bsontype === "Long") this.#bigint(value.value, depth);
+    else if (value._bsontype === "Double") this.#double(value.value);
+    else if (value._bsontype === "Binary") this.#binary(value);
+    else if (value._bsontype === "BSONRegExp") this.#expression(value, depth);
+    else writeExtension(this.#writer, value);
+  }
+
+  #binary(binary: Binary): void {
+    if (binary.bytes.length > this.#end - this.#writer.position) throw this.#tooLarge();
+    if (binary.subtype === 0) this.#bytes(binary.bytes);
+    else writeExtension(this.#writer, binary);
+  }
+
+  #expression(expression: RegularExpression, depth: number): void {
+    const { pattern, options } = expression;
+    if (!areStoredOptions(options)) {
+      const what = `a regular expression with the options ${describeValue(options)}`;
+      throw this.#unsupported(what, depth, "use i, l, m, s, u and x only");
+    }
+    if (!pattern.isWellFormed()) throw this.#unsupported("a text with a lone surrogate", depth);
+    if (utf8Length(pattern) > this.#end - this.#writer.position) throw this.#tooLarge();
+    writeExtension(this.#writer, expression);
+  }
+
+  #map(map: ReadonlyMap<unknown, unknown>, depth: number): void {
+    if (depth >= this.#depthMax) throw this.#tooDeep(depth);
+    const added = depth === 0 ? this.#added : undefined;
+    const members = [...map].filter(
+      ([name, value]) => value !== undefined && (added === undefined || name !== added.name),
+    );
+    if (added !== undefined) members.push([added.name, added.value]);
+    this.#header(Token.MAP, Token.MAP_16, members.length);
+    for (const [name, value] of members) {
+      if (typeof name !== "string") {
+        const what = `a Map with the key ${describeValue(name)}`;
+        throw this.#unsupported(what, depth, "use texts as keys, or write its entries as an array");
+      }
+      this.#path[depth] = name;
+      this.#text(name, depth + 1);
+      this.value(value as DocumentValue, depth + 1);
+    }
   }
 
   #array(array: readonly DocumentValue[], depth: number): void {
@@ -131,7 +194,7 @@ class DocumentEncoder {
     this.#header(Token.ARRAY, Token.ARRAY_16, array.length);
     for (let position = 0; position < array.length; position++) {
       this.#path[depth] = position;
-      this.value(array[position], depth + 1);
+      this.value(array[position] ?? null, depth + 1);
     }
   }
 
@@ -273,10 +336,7 @@ class DocumentEncoder {
   }
 
   #bigint(value: bigint, depth: number): void {
-    const asNumber = Number(value);
-    if (Number.isSafeInteger(asNumber)) {
-      this.#number(asNumber);
-    } else if (BigInt.asIntN(64, value) === value) {
+    if (BigInt.asIntN(64, value) === value) {
       this.#integer64(Token.SIGNED_64, value);
     } else if (BigInt.asUintN(64, value) === value) {
       this.#integer64(Token.UNSIGNED_64, value);
@@ -316,9 +376,12 @@ class DocumentEncoder {
     writer.u32be(seconds - high * 0x1_0000_0000);
   }
 
-  #unsupported(what: string, depth: number): Error {
+  #unsupported(
+    what: string,
+    depth: number,
+    advice = "convert it to JSON values, bytes or a date first",
+  ): Error {
     const path = this.#path.slice(0, depth).map((step) => `[${JSON.stringify(step)}]`);
-    const advice = ADVICE.get(what) ?? "convert it to JSON values, bytes or a date first";
     return codecError(
       "CODEC_UNSUPPORTED",
       `a document cannot hold ${what}, at document${path.join("")}; ${advice}`,

@@ -1,13 +1,14 @@
 import { assert } from "@kvs/env";
 import { ByteWriter } from "./byte-writer.ts";
-import { truncated } from "./codec-error.ts";
-import { CheckedDecoder, SlicedDecoder, setMember } from "./document-decode.ts";
+import { malformed, truncated } from "./codec-error.ts";
+import { CheckedDecoder, SlicedDecoder, decodeExactAt } from "./document-decode.ts";
 import { encodeDocumentInto } from "./document-encode.ts";
-import { SLICE_VALUES, type Turns, malformed } from "./document-scan.ts";
+import { SLICE_VALUES, type Turns } from "./document-scan.ts";
 import { type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readName } from "./member-name.ts";
-import { SHAPE_OF, Shape, Token, WIDTH_OF, readLength } from "./msgpack.ts";
+import { SHAPE_OF, Shape, Token, WIDTH_OF, readLength, tokenEnd } from "./msgpack.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
+import { setMember } from "./value-type.ts";
 
 /** A document of this many bytes is dealt with in one turn, whatever they are: some 2 ms at worst. */
 export const SHORT_DOCUMENT_BYTES: number = 32 << 10;
@@ -56,26 +57,65 @@ export function decodeMembers(
   names: MemberNames,
   found: Record<string, DocumentValue> = {},
 ): DocumentObject {
-  const decoder = new CheckedDecoder(bytes);
-  const walk = new MemberWalk(bytes, names);
-  for (let left = names.count; left > 0 && walk.find() === "found"; left--) {
+  return membersBy(new CheckedDecoder(bytes), new MemberWalk(bytes, names), names.count, found);
+}
+
+/** As `decodeMembers`, to exact values. `found` itself is a plain object, whatever the order of its names. */
+export function decodeExactMembers(
+  bytes: Uint8Array,
+  names: MemberNames,
+  found: Record<string, DocumentValue> = {},
+): DocumentObject {
+  return membersBy(
+    new CheckedDecoder(bytes, 0, true),
+    new MemberWalk(bytes, names),
+    names.count,
+    found,
+  );
+}
+
+function membersBy(
+  decoder: CheckedDecoder,
+  walk: MemberWalk,
+  count: number,
+  found: Record<string, DocumentValue>,
+): DocumentObject {
+  for (let left = count; left > 0 && walk.find() === "found"; left--) {
     setMember(found, walk.name(), decoder.valueAt(walk.from));
   }
   return found;
 }
 
 /** As `decodeMembers`, of a document of any length, over as many turns as it takes. */
-export async function decodeMembersInTurns(
+export function decodeMembersInTurns(
   bytes: Uint8Array,
   names: MemberNames,
   turns: Turns,
   found: Record<string, DocumentValue> = {},
 ): Promise<DocumentObject> {
+  return membersInTurns(bytes, names, turns, { found, isExact: false });
+}
+
+/** As `decodeMembersInTurns`, to exact values. */
+export function decodeExactMembersInTurns(
+  bytes: Uint8Array,
+  names: MemberNames,
+  turns: Turns,
+  found: Record<string, DocumentValue> = {},
+): Promise<DocumentObject> {
+  return membersInTurns(bytes, names, turns, { found, isExact: true });
+}
+
+async function membersInTurns(
+  bytes: Uint8Array,
+  names: MemberNames,
+  turns: Turns,
+  { found, isExact }: { found: Record<string, DocumentValue>; isExact: boolean },
+): Promise<DocumentObject> {
   const walk = new MemberWalk(bytes, names);
   for (let left = names.count; left > 0 && (await walk.findInTurns(turns)); left--) {
-    const decoder = new SlicedDecoder(bytes, walk.from, names.nested);
-    while (!decoder.run(SLICE_VALUES)) await turns.wait();
-    setMember(found, walk.name(), decoder.result);
+    const decoder = new SlicedDecoder(bytes, walk.from, names.nested, isExact);
+    setMember(found, walk.name(), await decoder.inTurns(turns));
   }
   return found;
 }
@@ -86,10 +126,26 @@ export async function decodeMembersInTurns(
  *
  * @param value Bytes that `checkDocument` accepts.
  */
-export async function decodeListedInTurns(value: Uint8Array, turns: Turns): Promise<DocumentValue> {
-  const decoder = new SlicedDecoder(value, 0, new Set());
-  while (!decoder.run(SLICE_VALUES)) await turns.wait();
-  return decoder.result;
+export function decodeListedInTurns(value: Uint8Array, turns: Turns): Promise<DocumentValue> {
+  return new SlicedDecoder(value, 0, new Set()).inTurns(turns);
+}
+
+/** As `decodeListedInTurns`, to an exact value. */
+export function decodeExactListedInTurns(value: Uint8Array, turns: Turns): Promise<DocumentValue> {
+  return new SlicedDecoder(value, 0, new Set(), true).inTurns(turns);
+}
+
+/** The offset behind the value that begins at `offset` of bytes that `checkDocument` accepted. */
+export function encodedValueEnd(bytes: Uint8Array, offset: number): number {
+  let at = offset;
+  for (let left = 1; left > 0; left--) {
+    if (!(at < bytes.length)) throw truncated(at, 1, bytes.length);
+    const shape = SHAPE_OF[bytes[at]!]!;
+    if (shape === Shape.MAP) left += 2 * readLength(bytes, at);
+    else if (shape === Shape.ARRAY) left += readLength(bytes, at);
+    at = tokenEnd(bytes, at);
+  }
+  return at;
 }
 
 /**
@@ -106,9 +162,7 @@ export async function decodedSizeInTurns(value: Uint8Array, turns: Turns): Promi
     const isFixed = shape === Shape.SCALAR || shape === Shape.TIMESTAMP;
     const length = isFixed ? 0 : readLength(value, at);
     size += heapBytes(shape, length);
-    at += 1 + WIDTH_OF[token]!;
-    if (shape === Shape.STRING || shape === Shape.BYTES) at += length;
-    else if (shape === Shape.TIMESTAMP) at += token === Token.EXTENSION_8 ? 2 : 1;
+    at = tokenEnd(value, at);
   }
   return size;
 }
@@ -124,6 +178,8 @@ function heapBytes(shape: number, length: number): number {
       return 32 + length;
     case Shape.BYTES:
       return 216 + length;
+    case Shape.EXTENSION:
+      return 256 + length;
     case Shape.TIMESTAMP:
       return 128;
     default:
@@ -191,6 +247,11 @@ export class MemberWalk {
     return new CheckedDecoder(this.#bytes, this.from).value();
   }
 
+  /** As `value`, exact. */
+  exactValue(): DocumentValue {
+    return decodeExactAt(this.#bytes, this.from);
+  }
+
   #begin(): void {
     const at = this.to;
     const token = this.#bytes[at];
@@ -219,7 +280,7 @@ export class MemberWalk {
       const next = at + 1 + WIDTH_OF[token]!;
       if (shape === Shape.SCALAR) at = next;
       else if (shape === Shape.STRING || shape === Shape.BYTES) at = next + readLength(bytes, at);
-      else if (shape === Shape.TIMESTAMP) at = next + (token === Token.EXTENSION_8 ? 2 : 1);
+      else if (shape >= Shape.TIMESTAMP) at = tokenEnd(bytes, at);
       else if (shape === Shape.REFUSED) throw malformed("no value begins so", at);
       else {
         left += readLength(bytes, at) * (shape === Shape.MAP ? 2 : 1);

@@ -1,11 +1,12 @@
 import { type TurnBudget, assert } from "@kvs/env";
-import { codecError, truncated } from "./codec-error.ts";
+import { codecError, malformed, truncated } from "./codec-error.ts";
 import {
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_MAX_BYTES,
   type DocumentLimits,
   NESTING_MAX,
 } from "./document-value.ts";
+import { checkExtension } from "./extension.ts";
 import { SHAPE_OF, Shape, TIMESTAMP_TYPE, Token, WIDTH_OF, readLength } from "./msgpack.ts";
 import { readTimestampMs } from "./timestamp.ts";
 import { decodeUtf8, invalidUtf8, isUtf8 } from "./utf8.ts";
@@ -155,6 +156,8 @@ class DocumentScan {
       this.#skipContent();
     } else if (shape === Shape.TIMESTAMP) {
       this.#timestamp(token);
+    } else if (shape === Shape.EXTENSION) {
+      this.#extension(token);
     } else {
       throw malformed(`a document has no type 0x${token.toString(16)}`, at);
     }
@@ -233,12 +236,20 @@ class DocumentScan {
   #timestamp(token: number): void {
     const at = this.#position;
     const width = WIDTH_OF[token]!;
-    const headerBytes = token === Token.EXTENSION_8 ? 3 : 2;
-    this.#skip(headerBytes + width);
-    const isTimestamp = this.#bytes[at + headerBytes - 1] === TIMESTAMP_TYPE;
-    const hasOtherLength = token === Token.EXTENSION_8 && this.#bytes[at + 1] !== width;
-    if (!isTimestamp || hasOtherLength) throw malformed("an extension is not a timestamp", at);
-    readTimestampMs(this.#bytes, at + headerBytes, width);
+    this.#skip(2 + width);
+    if (this.#bytes[at + 1] !== TIMESTAMP_TYPE) throw malformed("an extension is not a date", at);
+    readTimestampMs(this.#bytes, at + 2, width);
+  }
+
+  #extension(token: number): void {
+    const at = this.#position;
+    this.#skip(2 + WIDTH_OF[token]!);
+    const from = this.#position;
+    const length = readLength(this.#bytes, at);
+    this.#skip(length);
+    const isDate = this.#bytes[from - 1] === TIMESTAMP_TYPE && token === Token.EXTENSION_8;
+    if (isDate && length === 12) readTimestampMs(this.#bytes, from, length);
+    else checkExtension(this.#bytes, from, from + length);
   }
 
   /** Moves past a text or bytes and returns where their content begins. */
@@ -263,11 +274,6 @@ class DocumentScan {
       { depthMax: this.#depthMax, offset: this.#position },
     );
   }
-}
-
-/** `CODEC_MALFORMED` for what is wrong at an offset. */
-export function malformed(what: string, offset: number): Error {
-  return codecError("CODEC_MALFORMED", `${what}, at offset ${offset}`, { offset });
 }
 
 function duplicateName(offset: number): Error {

@@ -1,10 +1,26 @@
+import { type Decimal128 } from "./decimal128.ts";
+import {
+  type Binary,
+  type Double,
+  type Long,
+  type MaxKey,
+  type MinKey,
+  type ObjectId,
+  type RegularExpression,
+  type Timestamp,
+} from "./value-classes.ts";
+
 /**
- * What a document may hold: JSON, and 64-bit integers, bytes, dates, NaN and the infinities.
+ * What a document may hold: the values of BSON, without its code and its deprecated types. A member that is `undefined` is absent.
  *
- * - A `bigint` is an integer that does not fit a safe integer: one that does comes back as a number.
- * - A member that is `undefined` is absent.
- * - Objects are plain: their prototype is `Object.prototype` or null. They come back with
- *   `Object.prototype`.
+ * There are two ways to decode them:
+ *
+ *   stored               plain, for users                           exact, which encodes to the same again
+ *   int                  number                                     number
+ *   double               number                                     number, or `Double` if that would be an int
+ *   long                 number, or `bigint` if it is not safe      `bigint`
+ *   regular expression   `RegExp` if JavaScript can hold it         `RegularExpression`
+ *   object               plain object                               plain object, or `Map` if that would reorder names
  */
 export type DocumentValue =
   | null
@@ -14,8 +30,25 @@ export type DocumentValue =
   | string
   | Uint8Array
   | Date
+  | RegExp
+  | ValueClass
   | readonly DocumentValue[]
-  | DocumentObject;
+  | DocumentObject
+  | ReadonlyMap<string, DocumentValue>;
+
+export type ValueClass =
+  | ObjectId
+  | Decimal128
+  | Long
+  | Double
+  | Binary
+  | Timestamp
+  | MinKey
+  | MaxKey
+  | RegularExpression;
+
+/** A value with names and members. `entriesOf` and `memberOf` read both kinds. */
+export type AnyDocument = DocumentObject | ReadonlyMap<string, DocumentValue>;
 
 export interface DocumentObject {
   readonly [name: string]: DocumentValue | undefined;

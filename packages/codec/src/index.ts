@@ -7,9 +7,26 @@ export { compareBytes } from "./compare-bytes.ts";
 export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
 export { crc32, crc32Range } from "./crc32.ts";
-export { FIRST_FORMAT, type Feature, newestFormat } from "./data-format.ts";
+export {
+  FIRST_FORMAT,
+  type Feature,
+  INDEXES,
+  NEW_VALUES,
+  SCHEMAS,
+  newestFormat,
+} from "./data-format.ts";
 export { isDate } from "./date-value.ts";
-export { decodeDocument, decodeDocumentInTurns, decodeObjectInto } from "./document-decode.ts";
+export { Decimal128, type DecimalParts } from "./decimal128.ts";
+export { digestOf } from "./digest.ts";
+export {
+  decodeDocument,
+  decodeDocumentInTurns,
+  decodeExact,
+  decodeExactAt,
+  decodeExactInTurns,
+  decodeExactInto,
+  decodeObjectInto,
+} from "./document-decode.ts";
 export { encodeDocument, encodeDocumentInto } from "./document-encode.ts";
 export {
   appendMembers,
@@ -17,6 +34,10 @@ export {
   MemberWalk,
   SHORT_DOCUMENT_BYTES,
   type WithoutMember,
+  decodeExactListedInTurns,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
+  encodedValueEnd,
   decodeMembers,
   decodeMembersInTurns,
   decodeListedInTurns,
@@ -36,19 +57,38 @@ export {
   hasValuesAtMost,
 } from "./document-scan.ts";
 export {
+  type AnyDocument,
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_MAX_BYTES,
   type DocumentLimits,
   type DocumentObject,
   type DocumentValue,
   type EncodeOptions,
+  type ValueClass,
 } from "./document-value.ts";
+export { toExact, toPlain } from "./exact-value.ts";
 export { type HexdumpNote, type HexdumpOptions, hexdump } from "./hexdump.ts";
 export { type Key, type KeyPart, compareKeys } from "./key.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";
 export { ListedObject } from "./listed-object.ts";
+export { usesNewTypes, usesNewTypesInTurns } from "./new-types.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
+export { type BsonType } from "./typed-value.ts";
 export { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "./utf8.ts";
-export { compareValues } from "./value-order.ts";
+export {
+  Binary,
+  Double,
+  Long,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+} from "./value-classes.ts";
+export { EMPTY_ARRAY_KEY, encodeValueKey, typeKeyRange, writeValueKey } from "./value-key.ts";
+export { isReadableKey, readValueKey, valueKeyEnd } from "./value-key-decode.ts";
+export { compareValues, valueRank } from "./value-order.ts";
+export { bsonTypeOf, documentOf, entriesOf, isDocument, memberOf } from "./value-type.ts";
 export { VARINT_MAX_BYTES, readVarint, varintLength, writeVarint } from "./varint.ts";

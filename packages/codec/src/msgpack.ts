@@ -6,8 +6,9 @@
  *   90–9f  array of 0 to 15         c3  true           cc–cf     unsigned of 8, 16, 32, 64 bits
  *   a0–bf  text of 0 to 31 bytes    d6 d7 c7  date     d0–d3     signed of 8, 16, 32, 64 bits
  *   e0–ff  integer -32 to -1        d9 da db  text     dc dd  array    de df  object
+ *                                   c7 c9  the types of extension.ts
  *
- * Integers are big-endian. All others (c1, and extensions but the timestamp) are refused.
+ * Integers are big-endian. All others (c1, c8, d4, d5, d8) are refused.
  *
  * Source: the MessagePack specification, 2017, with its timestamp extension.
  */
@@ -22,6 +23,7 @@ export const Token = {
   BYTES_16: 0xc5,
   BYTES_32: 0xc6,
   EXTENSION_8: 0xc7,
+  EXTENSION_32: 0xc9,
   FLOAT_32: 0xca,
   FLOAT_64: 0xcb,
   UNSIGNED_8: 0xcc,
@@ -54,8 +56,10 @@ export const Shape = {
   STRING: 3,
   ARRAY: 4,
   MAP: 5,
-  /** A timestamp: the width is that of its payload, 4, 8 or 12. */
+  /** A short date: its type follows, then a payload of the width. */
   TIMESTAMP: 6,
+  /** A length of the width follows, then a type, then a payload of that length. */
+  EXTENSION: 7,
 } as const;
 
 /** The type of the timestamp extension, -1. */
@@ -69,7 +73,8 @@ const ROWS: readonly (readonly [token: number, shape: number, width: number])[] 
   [Token.BYTES_8, Shape.BYTES, 1],
   [Token.BYTES_16, Shape.BYTES, 2],
   [Token.BYTES_32, Shape.BYTES, 4],
-  [Token.EXTENSION_8, Shape.TIMESTAMP, 12],
+  [Token.EXTENSION_8, Shape.EXTENSION, 1],
+  [Token.EXTENSION_32, Shape.EXTENSION, 4],
   [Token.FLOAT_32, Shape.SCALAR, 4],
   [Token.FLOAT_64, Shape.SCALAR, 8],
   [Token.UNSIGNED_8, Shape.SCALAR, 1],
@@ -107,7 +112,17 @@ for (const [token, shape, width] of ROWS) {
   WIDTH_OF[token] = width;
 }
 
-/** The length or count of a text, bytes, array or object whose first byte is at `offset`. */
+/** The offset behind the value at `offset`; of an array or object, that of its first element or name. */
+export function tokenEnd(bytes: Uint8Array, offset: number): number {
+  const token = bytes[offset]!;
+  const shape = SHAPE_OF[token]!;
+  const next = offset + 1 + WIDTH_OF[token]!;
+  if (shape === Shape.STRING || shape === Shape.BYTES) return next + readLength(bytes, offset);
+  if (shape < Shape.TIMESTAMP) return next;
+  return next + 1 + (shape === Shape.EXTENSION ? readLength(bytes, offset) : 0);
+}
+
+/** The length or count of a text, bytes, extension, array or object whose first byte is at `offset`. */
 export function readLength(bytes: Uint8Array, offset: number): number {
   const token = bytes[offset]!;
   const width = WIDTH_OF[token]!;

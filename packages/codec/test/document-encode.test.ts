@@ -18,10 +18,6 @@ function encodeAny(value: unknown): Uint8Array {
   return encodeDocument(value as DocumentValue);
 }
 
-class Point {
-  readonly x = 1;
-}
-
 function zeros(count: number): DocumentValue {
   return Array.from({ length: count }, () => 0);
 }
@@ -111,7 +107,7 @@ test.each([
   [-0, "cb 80 00 00 00 00 00 00 00"],
   [1.5, "cb 3f f8 00 00 00 00 00 00"],
   [NaN, "cb 7f f8 00 00 00 00 00 00"],
-  [5n, "05"],
+  [5n, "d3 00 00 00 00 00 00 00 05"],
   [2n ** 53n, "d3 00 20 00 00 00 00 00 00"],
   [-(2n ** 63n), "d3 80 00 00 00 00 00 00 00"],
   [2n ** 64n - 1n, "cf ff ff ff ff ff ff ff ff"],
@@ -173,10 +169,6 @@ test.each([
   ["undefined", undefined, "document;"],
   ["a function", { a: [() => 1] }, 'document["a"][0];'],
   ["a symbol", { a: { b: Symbol.iterator } }, 'document["a"]["b"];'],
-  ["undefined in an array", { a: 1, b: [1, undefined] }, 'document["b"][1];'],
-  ["a hole in an array", Array.from({ length: 3 }).fill(1, 1), "document[0];"],
-  ["an instance of a class", [new Point()], "document[0];"],
-  ["a Map", new Map(), "document;"],
   ["a Set", new Set(), "document;"],
   ["a boxed number", Object(1), "document;"],
   ["bytes of another type", new Float64Array(1), "document;"],

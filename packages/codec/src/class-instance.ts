@@ -1,0 +1,88 @@
+import { Decimal128 } from "./decimal128.ts";
+import { type DocumentValue } from "./document-value.ts";
+import {
+  Binary,
+  Double,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+} from "./value-classes.ts";
+
+/** What the classes of the package `bson` (versions 4 to 7) have, each some of it, and those of another copy of this package. */
+interface Foreign {
+  readonly _bsontype?: unknown;
+  readonly value: number;
+  readonly bytes: Uint8Array;
+  readonly subtype?: number;
+  readonly buffer: Uint8Array;
+  readonly position: number;
+  readonly sub_type: number;
+  readonly t?: number;
+  readonly i?: number;
+  readonly high: number;
+  readonly low: number;
+  readonly pattern: string;
+  readonly options: string;
+  toHexString(): string;
+  toString(): string;
+  toJSON(): DocumentValue;
+}
+
+const CONVERSIONS = new Map<unknown, (value: Foreign) => DocumentValue>([
+  ["ObjectId", (id) => new ObjectId(id.toHexString())],
+  ["ObjectID", (id) => new ObjectId(id.toHexString())],
+  ["Decimal128", ({ bytes }) => new Decimal128(bytes)],
+  ["Int32", ({ value }) => value | 0],
+  ["Double", ({ value }) => new Double(value)],
+  ["Long", (long) => BigInt(long.toString())],
+  ["Binary", binaryOfForeign],
+  ["Timestamp", ({ t, i, high, low }) => new Timestamp(t ?? high >>> 0, i ?? low >>> 0)],
+  ["MinKey", () => new MinKey()],
+  ["MaxKey", () => new MaxKey()],
+  ["BSONRegExp", ({ pattern, options }) => new RegularExpression(pattern, options)],
+  // BSON has it as an ordinary document with $ref and $id.
+  ["DBRef", (reference) => reference.toJSON()],
+]);
+
+function binaryOfForeign(binary: Foreign): Binary {
+  if (binary.subtype !== undefined) return new Binary(binary.bytes, binary.subtype);
+  return new Binary(binary.buffer.subarray(0, binary.position), binary.sub_type);
+}
+
+/** The value that an instance of a class of `bson` stands for; `undefined` for any other instance. */
+export function fromBson(instance: object): DocumentValue | undefined {
+  return CONVERSIONS.get((instance as Foreign)._bsontype)?.(instance as Foreign);
+}
+
+/**
+ * Says what to do about an instance whose own enumerable properties are not all that it holds.
+ *
+ * @returns `undefined` if it can be stored as a document of those properties.
+ */
+export function adviceAgainst(instance: object): string | undefined {
+  if ("then" in instance && typeof instance.then === "function") return "await it first";
+  if ("_bsontype" in instance) return "BSON's code and symbols are not stored, so write its text";
+  if (instance instanceof Error) return "write its name and message as an object";
+  if (ArrayBuffer.isView(instance) || instance instanceof ArrayBuffer) {
+    return "write its bytes as a Uint8Array, or its numbers as an array";
+  }
+  // Built-in classes keep their state in internal slots, and all have a tag of their own.
+  const isBuiltIn = Object.prototype.toString.call(instance) !== "[object Object]";
+  if (Symbol.iterator in instance || Symbol.asyncIterator in instance) {
+    return "write its elements as an array, or its value as a text";
+  }
+  if (isBuiltIn) return "convert it to a text, a number or a plain object first";
+  if (Object.keys(instance).length > 0 && !inheritsData(instance)) return undefined;
+  return "its state is not in properties of its own, so copy that into a plain object";
+}
+
+function inheritsData(instance: object): boolean {
+  const prototype = Object.getPrototypeOf(instance) as Record<string, unknown>;
+  for (const name in prototype) {
+    const isData = typeof Reflect.get(prototype, name, instance) !== "function";
+    if (isData && !Object.hasOwn(instance, name)) return true;
+  }
+  return false;
+}

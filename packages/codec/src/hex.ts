@@ -1,0 +1,30 @@
+const DIGITS: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
+  byte.toString(16).padStart(2, "0"),
+);
+
+/** The bytes in [from, to) as lower-case hexadecimal digits, each byte first combined with `mask` by exclusive or. */
+export function readHex(bytes: Uint8Array, from: number, to: number, mask = 0): string {
+  const pairs: string[] = [];
+  for (let at = from; at < to; at++) pairs.push(DIGITS[bytes[at]! ^ mask]!);
+  // Adding the pairs one by one would leave a chain of strings, several times the size.
+  return pairs.join("");
+}
+
+/** Writes the bytes that an even number of hexadecimal digits stands for. */
+export function writeHex(hex: string, target: Uint8Array, offset: number): void {
+  for (let digit = 0, at = offset; digit < hex.length; digit += 2) {
+    target[at++] = (valueOf(hex.charCodeAt(digit)) << 4) | valueOf(hex.charCodeAt(digit + 1));
+  }
+}
+
+/** The bytes that an even number of hexadecimal digits stands for. */
+export function bytesOfHex(hex: string): Uint8Array {
+  const bytes = new Uint8Array(hex.length / 2);
+  writeHex(hex, bytes, 0);
+  return bytes;
+}
+
+/** Letters of both cases have bit 6 set, and count from 1 in their low four bits. */
+function valueOf(code: number): number {
+  return (code & 0xf) + 9 * (code >> 6);
+}
