@@ -6,7 +6,7 @@ import { encodeDocumentInto } from "./document-encode.ts";
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
 import { type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readName } from "./member-name.ts";
-import { SHAPE_OF, Shape, Token, WIDTH_OF, readLength, tokenEnd } from "./msgpack.ts";
+import { SHAPE_OF, Shape, Token, WIDTH_OF, isLongDateAt, readLength, tokenEnd } from "./msgpack.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 import { setMember } from "./value-type.ts";
 
@@ -157,8 +157,7 @@ export async function decodedSizeInTurns(value: Uint8Array, turns: Turns): Promi
   let size = 0;
   for (let at = 0, seen = 1; at < value.length; seen++) {
     if (seen % SLICE_VALUES === 0) await turns.wait();
-    const token = value[at]!;
-    const shape = SHAPE_OF[token]!;
+    const shape = isLongDateAt(value, at) ? Shape.TIMESTAMP : SHAPE_OF[value[at]!]!;
     const isFixed = shape === Shape.SCALAR || shape === Shape.TIMESTAMP;
     const length = isFixed ? 0 : readLength(value, at);
     size += heapBytes(shape, length);

@@ -7,7 +7,7 @@ import {
   NESTING_MAX,
 } from "./document-value.ts";
 import { checkExtension } from "./extension.ts";
-import { SHAPE_OF, Shape, TIMESTAMP_TYPE, Token, WIDTH_OF, readLength } from "./msgpack.ts";
+import { SHAPE_OF, Shape, TIMESTAMP_TYPE, WIDTH_OF, isLongDateAt, readLength } from "./msgpack.ts";
 import { readTimestampMs } from "./timestamp.ts";
 import { decodeUtf8, invalidUtf8, isUtf8 } from "./utf8.ts";
 
@@ -247,8 +247,7 @@ class DocumentScan {
     const from = this.#position;
     const length = readLength(this.#bytes, at);
     this.#skip(length);
-    const isDate = this.#bytes[from - 1] === TIMESTAMP_TYPE && token === Token.EXTENSION_8;
-    if (isDate && length === 12) readTimestampMs(this.#bytes, from, length);
+    if (isLongDateAt(this.#bytes, at) && length === 12) readTimestampMs(this.#bytes, from, length);
     else checkExtension(this.#bytes, from, from + length);
   }
 

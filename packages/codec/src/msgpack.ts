@@ -112,6 +112,11 @@ for (const [token, shape, width] of ROWS) {
   WIDTH_OF[token] = width;
 }
 
+/** Whether the value at `offset` is a date in its form of twelve bytes, which has the shape of the other extensions. */
+export function isLongDateAt(bytes: Uint8Array, offset: number): boolean {
+  return bytes[offset] === Token.EXTENSION_8 && bytes[offset + 2] === TIMESTAMP_TYPE;
+}
+
 /** The offset behind the value at `offset`; of an array or object, that of its first element or name. */
 export function tokenEnd(bytes: Uint8Array, offset: number): number {
   const token = bytes[offset]!;

@@ -1,5 +1,5 @@
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
-import { SHAPE_OF, Shape, TIMESTAMP_TYPE, Token, WIDTH_OF, tokenEnd } from "./msgpack.ts";
+import { SHAPE_OF, Shape, Token, isLongDateAt, tokenEnd } from "./msgpack.ts";
 
 /**
  * Whether a document holds a value that needs the feature `NEW_VALUES`: commit 30e44e9 would refuse its bytes.
@@ -30,9 +30,7 @@ const FOUND = -1;
 function search(bytes: Uint8Array, from: number, valuesMax: number): number {
   let at = from;
   for (let left = valuesMax; left > 0 && at < bytes.length; left--) {
-    const token = bytes[at]!;
-    const isExtension = SHAPE_OF[token] === Shape.EXTENSION;
-    if (isExtension && bytes[at + 1 + WIDTH_OF[token]!] !== TIMESTAMP_TYPE) return FOUND;
+    if (SHAPE_OF[bytes[at]!] === Shape.EXTENSION && !isLongDateAt(bytes, at)) return FOUND;
     at = tokenEnd(bytes, at);
   }
   return at;
