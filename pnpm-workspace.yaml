@@ -40,6 +40,7 @@ catalog:
   "@types/node": 24.19.2
   "@types/ws": 8.18.2
   "@vitest/coverage-v8": 5.1.1
+  bson: 7.4.0
   classic-level: 3.0.0
   commander: 15.1.0
   fast-check: 4.10.2
