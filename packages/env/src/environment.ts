@@ -6,6 +6,7 @@ import { type MemoryBudget } from "./memory-budget.ts";
 import { type Network } from "./network.ts";
 import { type Random } from "./random.ts";
 import { type TestHooks } from "./test-hooks.ts";
+import { type TimeZones } from "./time-zones.ts";
 import { type Trace } from "./trace.ts";
 
 /**
@@ -25,6 +26,8 @@ export interface Environment {
   readonly compressors: Compressors;
   readonly trace: Trace;
   readonly hooks: TestHooks;
+  /** Absent: expressions take offsets from UTC, and refuse names of zones. */
+  readonly timeZones?: TimeZones;
   /** The memory that all requests in this process share. Absent: they take what they need. */
   readonly memory?: MemoryBudget;
   /** What sorts may hold together where requests share no memory. Absent: each engine has a budget of its own. */

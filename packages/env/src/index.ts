@@ -65,5 +65,6 @@ export {
 export { NonceSequence } from "./nonce-sequence.ts";
 export { type Random, type Seed, createRandom, pick, shuffle } from "./random.ts";
 export { type TestHooks, noTestHooks } from "./test-hooks.ts";
+export { type TimeZones } from "./time-zones.ts";
 export { TURN_BUDGET_MS, TurnBudget } from "./turn-budget.ts";
 export { type Trace, type TraceFields, type TraceLevel, noTrace } from "./trace.ts";

@@ -11,6 +11,7 @@ import { NodeClock } from "./node-clock.ts";
 import { nodeCompressors } from "./node-compressors.ts";
 import { NodeDisk } from "./node-disk.ts";
 import { NodeRandom } from "./node-random.ts";
+import { NodeTimeZones } from "./node-time-zones.ts";
 import { WsNetwork } from "./ws-network.ts";
 
 export interface NodeEnvironmentOptions {
@@ -39,6 +40,7 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
     network: new WsNetwork(trace),
     ciphers: nodeCiphers,
     compressors: nodeCompressors,
+    timeZones: new NodeTimeZones(),
     trace,
     hooks: options.hooks ?? noTestHooks,
     ...(options.memory !== undefined && { memory: options.memory }),

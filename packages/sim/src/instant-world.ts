@@ -18,6 +18,7 @@ import { macrotask } from "./macrotask.ts";
 import { type SimErrorCode } from "./sim-error.ts";
 import { toyCiphers } from "./toy-ciphers.ts";
 import { toyCompressors } from "./toy-compressors.ts";
+import { toyTimeZones } from "./toy-time-zones.ts";
 
 /** How an instant world differs from an honest one. */
 export interface InstantWorldOptions {
@@ -86,6 +87,7 @@ export class InstantWorld {
       },
       ciphers: toyCiphers,
       compressors: toyCompressors,
+      timeZones: toyTimeZones,
       trace,
       hooks: {
         buggify: () => false,
