@@ -48,6 +48,9 @@ catalogs:
     commander:
       specifier: 15.1.0
       version: 15.1.0
+    decimal.js:
+      specifier: 10.6.0
+      version: 10.6.0
     fast-check:
       specifier: 4.10.2
       version: 4.10.2
@@ -142,6 +145,9 @@ importers:
       commander:
         specifier: 15.1.0
         version: 15.1.0
+      decimal.js:
+        specifier: 10.6.0
+        version: 10.6.0
       msgpackr:
         specifier: 2.1.4
         version: 2.1.4
@@ -521,6 +527,9 @@ importers:
       '@kvs/txn':
         specifier: workspace:*
         version: link:../txn
+      decimal.js:
+        specifier: 'catalog:'
+        version: 10.6.0
       re2js:
         specifier: 'catalog:'
         version: 2.10.0
@@ -2408,6 +2417,9 @@ packages:
     peerDependenciesMeta:
       supports-color:
         optional: true
+
+  decimal.js@10.6.0:
+    resolution: {integrity: sha512-YpgQiITW3JXGntzdUmyUR1V812Hn8T1YVXhCu+wO3OpS4eU9l4YdD3qjyiKdV6mvV29zapkMeD390UVEf2lkUg==}
 
   deep-equal@2.2.3:
     resolution: {integrity: sha512-ZIwpnevOurS8bpT4192sqAowWM76JDKSHYzMLty3BZGSswgq6pBaH3DhCSW5xVAZICZyKdOBPjwww5wfgT/6PA==}
@@ -4649,6 +4661,8 @@ snapshots:
   debug@4.4.3:
     dependencies:
       ms: 2.1.3
+
+  decimal.js@10.6.0: {}
 
   deep-equal@2.2.3:
     dependencies:

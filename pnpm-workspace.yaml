@@ -43,6 +43,7 @@ catalog:
   bson: 7.4.0
   classic-level: 3.0.0
   commander: 15.1.0
+  decimal.js: 10.6.0
   fast-check: 4.10.2
   hdr-histogram-js: 3.0.1
   ioredis: 6.0.0
