@@ -15,7 +15,7 @@ export {
   SCHEMAS,
   newestFormat,
 } from "./data-format.ts";
-export { isDate } from "./date-value.ts";
+export { isDate, toDate } from "./date-value.ts";
 export { Decimal128, type DecimalParts } from "./decimal128.ts";
 export { digestOf } from "./digest.ts";
 export {
@@ -74,6 +74,7 @@ export { ListedObject } from "./listed-object.ts";
 export { usesNewTypes, usesNewTypesInTurns } from "./new-types.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
+export { rewriteCount } from "./rewrite-count.ts";
 export { type BsonType } from "./typed-value.ts";
 export { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "./utf8.ts";
 export {
