@@ -105,9 +105,10 @@ export class Topology {
     const before = this.#leader;
     const isNews = term > this.#term || before === undefined;
     this.#term = term;
-    if (!isNews || (before !== undefined && isSame(before, leader))) return false;
+    if (!isNews) return false;
+    this.#ledTerm = leader; // also if a redirect has named it already
+    if (before !== undefined && isSame(before, leader)) return false;
     this.#leader = leader;
-    this.#ledTerm = leader;
     return true;
   }
 

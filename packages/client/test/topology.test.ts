@@ -67,3 +67,16 @@ test("addresses that are none are left out", () => {
   expect(topology.learn({ ...status, members }, at("n1:1"))).toBe(false);
   expect(topology.addresses).toEqual([at("n1:1")]);
 });
+
+test("a leader that a redirect has named deposes the one before once its term is reported", () => {
+  const topology = new Topology([at("n1:1")]);
+  topology.learn(statusOf("n1", "n1", 1), at("n1:1"));
+  topology.follow(at("n2:1"));
+  expect(topology.isDeposed(at("n1:1"))).toBe(false);
+
+  topology.learn(statusOf("n2", "n2", 2), at("n2:1"));
+
+  expect(topology.isDeposed(at("n1:1"))).toBe(true);
+  topology.follow(at("n1:1"));
+  expect(topology.isDeposed(at("n2:1"))).toBe(false);
+});
