@@ -242,6 +242,9 @@ importers:
       '@kvs/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../../packages/codec
       '@kvs/env':
         specifier: workspace:*
         version: link:../../packages/env
