@@ -3,7 +3,7 @@ import { decodeExactAt } from "./document-decode.ts";
 import { encodeDocument } from "./document-encode.ts";
 import { type DocumentLimits, type DocumentValue, type ValueClass } from "./document-value.ts";
 import { TypedValue } from "./typed-value.ts";
-import { binaryOf, toRegExp } from "./value-classes.ts";
+import { binaryOf, fromRegExp, toRegExp } from "./value-classes.ts";
 import { entriesOf, isDocument, setMember } from "./value-type.ts";
 
 /**
@@ -22,6 +22,7 @@ export function toPlain(value: DocumentValue): DocumentValue {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return chunksOf(value).flatMap((chunk) => chunk.map(toPlain));
   if (value instanceof TypedValue) return plainInstance(value);
+  if (value instanceof RegExp) return toRegExp(fromRegExp(value));
   if (!isDocument(value)) return value;
   const object: Record<string, DocumentValue> = {};
   for (const [name, member] of entriesOf(value)) setMember(object, name, toPlain(member));

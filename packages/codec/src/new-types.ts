@@ -6,11 +6,11 @@ import { SHAPE_OF, Shape, Token, isLongDateAt, tokenEnd } from "./msgpack.ts";
  *
  * @param bytes What `checkDocument` accepts. Of other bytes the answer means nothing, but there is one.
  *
- * Cost: it steps from value to value, over texts and bytes at once. Beyond 1,024 values it goes on only if the rest has one
- * of the two bytes that begin such a value.
+ * Cost: a search for the two bytes that begin such a value, a fifth of `checkDocument`. Only if one occurs does it step from
+ * value to value. A long document is first stepped through, since it mostly consists of a few texts.
  */
 export function usesNewTypes(bytes: Uint8Array): boolean {
-  const at = search(bytes, 0, SLICE_VALUES);
+  const at = bytes.length > SEARCHED_BYTES_MAX ? search(bytes, 0, SLICE_VALUES) : 0;
   return at === FOUND || (mayFollow(bytes, at) && search(bytes, at, bytes.length) === FOUND);
 }
 
@@ -25,6 +25,8 @@ export async function usesNewTypesInTurns(bytes: Uint8Array, turns: Turns): Prom
 }
 
 const FOUND = -1;
+/** Up to this length the search for two bytes costs less than the steps over ordinary values. */
+const SEARCHED_BYTES_MAX = 512;
 
 /** Looks at so many values from an offset on, whatever they are nested in. Returns `FOUND`, or the offset of the next. */
 function search(bytes: Uint8Array, from: number, valuesMax: number): number {

@@ -2,15 +2,17 @@ import { assert } from "@kvs/env";
 import { CHUNK_ELEMENTS, asChunked, chunkAt } from "./chunked-array.ts";
 import { compareBytes } from "./compare-bytes.ts";
 import { compareStrings } from "./compare-strings.ts";
+import { isDate } from "./date-value.ts";
 import { type DecimalParts, Decimal128, compareMagnitudes, exactPartsOf } from "./decimal128.ts";
 import {
   type AnyDocument,
   type DocumentObject,
   type DocumentValue,
   NESTING_MAX,
+  type ValueClass,
 } from "./document-value.ts";
 import { ListedObject } from "./listed-object.ts";
-import { type BsonType } from "./typed-value.ts";
+import { TypedValue } from "./typed-value.ts";
 import {
   type Binary,
   type Double,
@@ -20,7 +22,7 @@ import {
   type Timestamp,
   fromRegExp,
 } from "./value-classes.ts";
-import { entriesOf, isMap, typeOfObject } from "./value-type.ts";
+import { entriesOf, isMap } from "./value-type.ts";
 
 /**
  * A total order over everything a document may hold, across types as MongoDB orders BSON:
@@ -72,23 +74,16 @@ export const Rank = {
   MAX_KEY: 12,
 } as const;
 
-const RANK_OF: Readonly<Record<BsonType, number>> = {
-  minKey: Rank.MIN_KEY,
-  null: Rank.NULL,
-  int: Rank.NUMBER,
-  long: Rank.NUMBER,
-  double: Rank.NUMBER,
-  decimal: Rank.NUMBER,
-  string: Rank.STRING,
-  object: Rank.OBJECT,
-  array: Rank.ARRAY,
-  binData: Rank.BINARY,
-  objectId: Rank.OBJECT_ID,
-  bool: Rank.BOOLEAN,
-  date: Rank.DATE,
-  timestamp: Rank.TIMESTAMP,
-  regex: Rank.REGULAR_EXPRESSION,
-  maxKey: Rank.MAX_KEY,
+const RANK_OF_CLASS: Readonly<Record<ValueClass["_bsontype"], number>> = {
+  MinKey: Rank.MIN_KEY,
+  Long: Rank.NUMBER,
+  Double: Rank.NUMBER,
+  Decimal128: Rank.NUMBER,
+  Binary: Rank.BINARY,
+  ObjectId: Rank.OBJECT_ID,
+  Timestamp: Rank.TIMESTAMP,
+  BSONRegExp: Rank.REGULAR_EXPRESSION,
+  MaxKey: Rank.MAX_KEY,
 };
 
 /** The place of a value's type in the order of `compareValues`, 0 to 12. Values of different ranks are never equal. */
@@ -96,7 +91,15 @@ export function valueRank(value: DocumentValue | undefined): number {
   if (typeof value === "string") return Rank.STRING;
   if (typeof value === "number" || typeof value === "bigint") return Rank.NUMBER;
   if (value === null || value === undefined) return Rank.NULL;
-  return typeof value === "boolean" ? Rank.BOOLEAN : RANK_OF[typeOfObject(value)];
+  return typeof value === "boolean" ? Rank.BOOLEAN : objectRank(value);
+}
+
+function objectRank(value: object): number {
+  if (Array.isArray(value)) return Rank.ARRAY;
+  if (isDate(value)) return Rank.DATE;
+  if (value instanceof TypedValue) return RANK_OF_CLASS[(value as ValueClass)._bsontype];
+  if (value instanceof Uint8Array) return Rank.BINARY;
+  return value instanceof RegExp ? Rank.REGULAR_EXPRESSION : Rank.OBJECT;
 }
 
 /** Recursion ends: documents nest at most `NESTING_MAX` levels. */

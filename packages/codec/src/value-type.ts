@@ -29,13 +29,11 @@ export function bsonTypeOf(value: DocumentValue): BsonType {
   return value === null ? "null" : typeOfObject(value);
 }
 
-/** `bsonTypeOf` for a value whose `typeof` is `object`. */
-export function typeOfObject(value: object): BsonType {
+function typeOfObject(value: object): BsonType {
   if (Array.isArray(value)) return "array";
-  if (Object.getPrototypeOf(value) === Object.prototype) return "object";
+  if (isDate(value)) return "date";
   if (value instanceof TypedValue) return TYPE_OF_CLASS[(value as ValueClass)._bsontype];
   if (value instanceof Uint8Array) return "binData";
-  if (isDate(value)) return "date";
   return value instanceof RegExp ? "regex" : "object";
 }
 

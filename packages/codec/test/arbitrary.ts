@@ -1,4 +1,18 @@
-import { type DocumentValue, type Key, type KeyPart } from "../src/index.ts";
+import {
+  Binary,
+  Decimal128,
+  type DocumentValue,
+  Double,
+  type Key,
+  type KeyPart,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+  documentOf,
+} from "../src/index.ts";
 import * as fc from "fast-check";
 
 /** Texts with what is awkward: control characters, both ends of each UTF-8 length, a leading BOM. */
@@ -94,6 +108,65 @@ export { document };
 function objectOf(members: readonly (readonly [string, DocumentValue])[]): DocumentValue {
   return Object.fromEntries(members);
 }
+
+/** Decimals of every length and exponent. */
+export const decimal: fc.Arbitrary<Decimal128> = fc
+  .record({
+    kind: fc.constant("finite" as const),
+    isNegative: fc.boolean(),
+    coefficient: fc.nat(34).chain((digits) => fc.bigInt(0n, 10n ** BigInt(digits) - 1n)),
+    exponent: fc.oneof(fc.integer({ min: -40, max: 5 }), fc.integer({ min: -6176, max: 6111 })),
+  })
+  .map((parts) => Decimal128.fromParts(parts));
+
+const anyNumber = fc.oneof(
+  keyNumber,
+  fc.constant(NaN),
+  fc
+    .integer({ min: -3, max: 3 })
+    .chain((n) => fc.constantFrom(n, BigInt(n), new Double(n), new Decimal128(`${n}.0`))),
+  unsafeBigint,
+  decimal,
+  fc.constantFrom("NaN", "Infinity", "-Infinity", "-0").map((name) => new Decimal128(name)),
+);
+
+const counter = fc.constantFrom(0, 1, 255, 2 ** 31, 2 ** 32 - 1);
+
+/** Exact values that hold no others. */
+export const exactScalar: fc.Arbitrary<DocumentValue> = fc.oneof(
+  { arbitrary: anyNumber, weight: 3 },
+  fc.constantFrom(null, false, true, new MinKey(), new MaxKey()),
+  text,
+  bytes,
+  date,
+  fc.uint8Array({ minLength: 12, maxLength: 12 }).map((id) => new ObjectId(id)),
+  fc.uint8Array({ minLength: 16, maxLength: 16 }).map((id) => new UUID(id)),
+  fc
+    .tuple(
+      fc.oneof(bytes, fc.uint8Array({ minLength: 253, maxLength: 256 })),
+      fc.constantFrom(1, 4, 0xff),
+    )
+    .map(([content, subtype]) => new Binary(content, subtype)),
+  fc.tuple(counter, counter).map(([t, i]) => new Timestamp(t, i)),
+  fc
+    .tuple(text, fc.constantFrom("", "i", "im", "ilmsux"))
+    .map(([pattern, options]) => new RegularExpression(pattern, options)),
+);
+
+/** Every value that `decodeExact` gives. */
+export const exact: fc.Arbitrary<DocumentValue> = fc.letrec<{ value: DocumentValue }>((tie) => ({
+  value: fc.oneof(
+    { maxDepth: 3 },
+    exactScalar,
+    fc.array(tie("value"), { maxLength: 3 }),
+    fc
+      .array(
+        fc.tuple(fc.oneof(memberName, fc.constantFrom("0", "1", "10", "4294967295")), tie("value")),
+        { maxLength: 3 },
+      )
+      .map(documentOf),
+  ),
+})).value;
 
 /** The sign of a comparison. */
 export function sign(order: number): -1 | 0 | 1 {

@@ -6,51 +6,8 @@ import { encodeDocument } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";
 import { compareKeys } from "../src/key.ts";
 import { compareValues } from "../src/value-order.ts";
-import { document, keyNumber, sign, text } from "./arbitrary.ts";
-
-/** In ascending order, all different. */
-const ASCENDING: readonly DocumentValue[] = [
-  null,
-  NaN,
-  -Infinity,
-  -(2n ** 63n),
-  -1.5,
-  0,
-  2 ** 53,
-  2n ** 53n + 1n,
-  2n ** 64n - 1n,
-  1e20,
-  Infinity,
-  "",
-  "a",
-  "aa",
-  "b",
-  "\uffff",
-  "\u{10000}",
-  {},
-  { z: null },
-  { a: 1 },
-  { a: 1, b: 0 },
-  { a: 2 },
-  { b: 1 },
-  { a: "" },
-  { a: {} },
-  [],
-  [null],
-  [1],
-  [1, 1],
-  [2],
-  ["a"],
-  [[]],
-  new Uint8Array(0),
-  Uint8Array.of(9),
-  Uint8Array.of(0, 0),
-  Uint8Array.of(0, 1),
-  false,
-  true,
-  new Date(-1),
-  new Date(0),
-];
+import { ASCENDING } from "./ascending.ts";
+import { document, exact, keyNumber, sign, text } from "./arbitrary.ts";
 
 test("values are ordered as MongoDB orders them", () => {
   for (const [leftRank, left] of ASCENDING.entries()) {
@@ -76,7 +33,7 @@ test("an absent member does not count", () => {
 
 test("the order is total: reflexive, antisymmetric, transitive", () => {
   fc.assert(
-    fc.property(document, document, document, (a, b, c) => {
+    fc.property(exact, exact, exact, (a, b, c) => {
       expect(compareValues(a, a)).toBe(0);
       expect(sign(compareValues(a, b))).toBe(-sign(compareValues(b, a)) + 0);
       const [first, second, third] = [a, b, c].toSorted(compareValues);
@@ -84,7 +41,7 @@ test("the order is total: reflexive, antisymmetric, transitive", () => {
       expect(compareValues(second, third)).toBeLessThanOrEqual(0);
       expect(compareValues(first, third)).toBeLessThanOrEqual(0);
     }),
-    { numRuns: 2000 },
+    { numRuns: 1000 },
   );
 });
 

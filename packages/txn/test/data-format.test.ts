@@ -1,8 +1,11 @@
+import { newestFormat } from "@kvs/codec";
+import { noTestHooks } from "@kvs/env";
 import { expect, test } from "vitest";
 import { copyOf, restored } from "./copy-fixture.ts";
 import { bytes, codeIs, contentOf, newStorage, put, text, withStore } from "./fixture.ts";
 
-/** A program that knows format 2 of data. */
+/** A format of data that this program does not know, and a program that does. */
+const NEXT = newestFormat(noTestHooks) + 1;
 const NEWER = { world: { hooks: { furtherFormats: 1 } } };
 const nothing = (): Promise<void> => Promise.resolve();
 
@@ -14,10 +17,10 @@ test("once its format is raised, a store opens only for programs that know it, a
       await store.batch([put("old", "value")]);
       expect(store.format).toBe(1);
 
-      await store.raiseFormat(2);
+      await store.raiseFormat(NEXT);
       await store.batch([put("new", "value")]);
 
-      expect(store.format).toBe(2);
+      expect(store.format).toBe(NEXT);
     },
     NEWER,
   );
@@ -27,10 +30,10 @@ test("once its format is raised, a store opens only for programs that know it, a
   await withStore(
     left,
     async (store) => {
-      expect(store.format).toBe(2);
+      expect(store.format).toBe(NEXT);
       expect(await contentOf(store)).toEqual({ new: "value", old: "value" });
       await store.checkpoint();
-      expect(store.format).toBe(2);
+      expect(store.format).toBe(NEXT);
     },
     NEWER,
   );
@@ -44,7 +47,7 @@ test("a copy says which format it has: one that began before is given up", async
       await store.batch([put("key", "value")]);
       const begun = store.hotCopy()[Symbol.asyncIterator]();
       await begun.next();
-      await store.raiseFormat(2);
+      await store.raiseFormat(NEXT);
       const rest = { [Symbol.asyncIterator]: () => begun };
       await expect(copyOf(rest)).rejects.toEqual(codeIs("TXN_COPY_OUTDATED"));
       return copyOf(store.hotCopy());
