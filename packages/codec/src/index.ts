@@ -15,7 +15,7 @@ export {
   SCHEMAS,
   newestFormat,
 } from "./data-format.ts";
-export { isDate, toDate } from "./date-value.ts";
+export { DATE_MAX_MS, isDate, toDate } from "./date-value.ts";
 export { Decimal128, type DecimalParts } from "./decimal128.ts";
 export { digestOf } from "./digest.ts";
 export {
