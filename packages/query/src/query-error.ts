@@ -1,7 +1,7 @@
 import { type ErrorDetails, KvsError } from "@kvs/env";
 
 /**
- * What can be wrong with a query. All but the last four are found before a document is looked at.
+ * What can be wrong with a query. Most of it is found before a document is looked at.
  * Nothing has an effect, so the outcome is always `none`, and a repetition fails the same way.
  *
  * - `QUERY_UNKNOWN_OPERATOR`: there is no such operator; perhaps it is misspelt.
@@ -20,6 +20,9 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  *   be paired.
  * - `QUERY_SORT_TOO_LARGE`: a sort needs more space on disk than the limit, or the fields of one document are too long to
  *   sort by; set a limit, filter more, or sort by shorter fields.
+ * - `QUERY_EXPRESSION_FAILED`: an operator of an expression has no result for the values of a document: a wrong type,
+ *   a division by zero, a text that is no date.
+ * - `QUERY_EXPRESSION_LIMIT`: for one document an expression takes too many steps, or makes too large or deep a value.
  * - `QUERY_DAMAGED_ROW`: a stored row is invalid, though its checksum is right; restore the store from a copy.
  */
 export type QueryErrorCode =
@@ -34,6 +37,8 @@ export type QueryErrorCode =
   | "QUERY_TEXT_TOO_LONG"
   | "QUERY_SORT_PARALLEL_ARRAYS"
   | "QUERY_SORT_TOO_LARGE"
+  | "QUERY_EXPRESSION_FAILED"
+  | "QUERY_EXPRESSION_LIMIT"
   | "QUERY_DAMAGED_ROW";
 
 /** Makes the error; the caller throws it, so that the compiler sees where control ends. */

@@ -103,6 +103,17 @@ export class CompiledRegex {
     return this.#expression.test(text);
   }
 
+  /** The size of the compiled pattern. */
+  get instructions(): number {
+    return this.#expression.programSize();
+  }
+
+  /** Finds where the matches and their groups are; each search is linear in the rest of the text. */
+  matcher(text: string): ReturnType<RE2JS["matcher"]> {
+    this.#checkLength(text);
+    return this.#expression.matcher(text);
+  }
+
   /** As `test`, with pauses within the text. */
   async testInTurns(text: string, turns: Turns): Promise<boolean> {
     this.#checkLength(text);

@@ -1,0 +1,128 @@
+/**
+ * The Gregorian calendar and time zones. A *local* time is a number of milliseconds that, read as UTC, shows what the
+ * clocks of a zone show.
+ */
+import { DATE_MAX_MS, toDate } from "@kvs/codec";
+import { quote } from "@kvs/env";
+import { type Evaluation, type Value } from "./evaluation.ts";
+import { type Call, errorAt } from "./operator.ts";
+
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 86_400_000;
+export const WEEK_MS = 604_800_000;
+
+export const MONTH_NAMES: readonly string[] =
+  "January February March April May June July August September October November December".split(
+    " ",
+  );
+export const DAY_NAMES: readonly string[] =
+  "sunday monday tuesday wednesday thursday friday saturday".split(" ");
+
+export interface Zone {
+  readonly isUtc: boolean;
+  /** How far the zone's clocks are ahead of UTC at that moment. */
+  offsetMs(utcMs: number): number;
+}
+
+export const UTC: Zone = { isUtc: true, offsetMs: () => 0 };
+
+/** What the platform takes to look up an offset, in steps. */
+const LOOKUP_STEPS = 100;
+
+/** The zone that a name or an offset such as `+05:30` stands for. */
+export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
+  const name = call.text(value, 40_517);
+  if (name === "UTC" || name === "GMT" || name === "Z") return UTC;
+  const fixedMs = /^[+-]\d\d(?::?\d\d)?$/.test(name) ? parseOffset(name) : undefined;
+  if (fixedMs !== undefined) return { isUtc: fixedMs === 0, offsetMs: () => fixedMs };
+  const zones = run.scope.timeZones;
+  if (zones === undefined) {
+    throw errorAt(
+      "QUERY_UNSUPPORTED",
+      call.at,
+      'names of time zones are unknown here; give an offset such as "+01:00"',
+    );
+  }
+  const offsetMs = (utcMs: number): number => {
+    run.spend(LOOKUP_STEPS);
+    const isName = /^[A-Z][\w+/-]{0,63}$/.test(name);
+    const seconds = isName
+      ? zones.offsetSeconds(name, checkedDate(utcMs, call).getTime())
+      : undefined;
+    if (seconds === undefined) {
+      throw call.failed(
+        `${quote(name)} is no time zone; give a name such as "Europe/Berlin", or "+01:00"`,
+        40_485,
+      );
+    }
+    return seconds * 1000;
+  };
+  offsetMs(0);
+  return { isUtc: false, offsetMs };
+}
+
+/** The milliseconds of `+1`, `+01`, `+0130` or `+01:30`. */
+export function parseOffset(text: string): number | undefined {
+  const [, sign, hours, minutes = 0] = /^([+-])(\d\d?)(?::?(\d\d))?$/.exec(text) ?? [];
+  if (sign === undefined) return undefined;
+  return (sign === "-" ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS);
+}
+
+/** The moment at which the zone's clocks show a local time. A time that they skip is taken with the earlier offset. */
+export function fromLocal(localMs: number, zone: Zone): number {
+  const guess = zone.offsetMs(localMs);
+  const better = zone.offsetMs(localMs - guess);
+  const isSkipped = better > guess && zone.offsetMs(localMs - better) !== better;
+  return localMs - (isSkipped ? guess : better);
+}
+
+export function checkedDate(ms: number, call: Call): Date {
+  if (Math.abs(ms) <= DATE_MAX_MS) return toDate(ms);
+  throw call.failed("the date is more than 100,000,000 days from 1970; compute a nearer one", 15);
+}
+
+/** The beginning of a day; months and days beyond their range carry over. NaN beyond the range of dates. */
+export function dayStart(year: number, month: number, day: number): number {
+  return toDate(0).setUTCFullYear(year, month - 1, day);
+}
+
+export function daysInMonth(year: number, month: number): number {
+  return toDate(dayStart(year, month + 1, 0)).getUTCDate();
+}
+
+/** The beginning of a day of ISO 8601's calendar of weeks, in which the first week holds 4 January. */
+export function isoDayStart(year: number, week: number, day: number): number {
+  const fourth = toDate(dayStart(year, 1, 4));
+  return fourth.getTime() + (week - 1) * WEEK_MS + (day - isoDayOfWeek(fourth)) * DAY_MS;
+}
+
+/** The parts of a local time, by the names of their operators. */
+export const DATE_PARTS = {
+  year: (local: Date): number => local.getUTCFullYear(),
+  month: (local: Date): number => local.getUTCMonth() + 1,
+  dayOfMonth: (local: Date): number => local.getUTCDate(),
+  hour: (local: Date): number => local.getUTCHours(),
+  minute: (local: Date): number => local.getUTCMinutes(),
+  second: (local: Date): number => local.getUTCSeconds(),
+  millisecond: (local: Date): number => local.getUTCMilliseconds(),
+  dayOfWeek: (local: Date): number => local.getUTCDay() + 1,
+  dayOfYear: (local: Date): number => dayOfYear(local),
+  week: (local: Date): number => Math.floor((dayOfYear(local) + 6 - local.getUTCDay()) / 7),
+  isoDayOfWeek: (local: Date): number => isoDayOfWeek(local),
+  isoWeek: (local: Date): number => Math.ceil(dayOfYear(thursdayOf(local)) / 7),
+  isoWeekYear: (local: Date): number => thursdayOf(local).getUTCFullYear(),
+};
+
+function dayOfYear(local: Date): number {
+  return Math.floor((local.getTime() - dayStart(local.getUTCFullYear(), 1, 1)) / DAY_MS) + 1;
+}
+
+function isoDayOfWeek(local: Date): number {
+  return local.getUTCDay() || 7;
+}
+
+/** A week belongs to the year of its Thursday. */
+function thursdayOf(local: Date): Date {
+  return toDate(local.getTime() + (4 - isoDayOfWeek(local)) * DAY_MS);
+}

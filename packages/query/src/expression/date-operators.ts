@@ -1,0 +1,337 @@
+/** Operators on dates and timestamps. */
+import {
+  type DocumentValue,
+  ObjectId,
+  Timestamp,
+  entriesOf,
+  isDate,
+  isDocument,
+  toDate,
+} from "@kvs/codec";
+import { quote } from "@kvs/env";
+import { exactLong } from "./arithmetic.ts";
+import {
+  DATE_PARTS,
+  DAY_MS,
+  DAY_NAMES,
+  HOUR_MS,
+  MINUTE_MS,
+  UTC,
+  WEEK_MS,
+  type Zone,
+  checkedDate,
+  dayStart,
+  daysInMonth,
+  fromLocal,
+  isoDayStart,
+  zoneOf,
+} from "./calendar.ts";
+import { ISO_FORMAT, formatDate, parseDate, unknownSpecifier } from "./date-text.ts";
+import { type Evaluation, type Evaluator, type Value, isNullish } from "./evaluation.ts";
+import { type Call, type Operator, type Operators, unaryOrNull } from "./operator.ts";
+
+export const DATE_OPERATORS: Operators = {
+  ...Object.fromEntries(
+    Object.entries(DATE_PARTS).map(([name, read]) => [`$${name}`, datePart(name, read)]),
+  ),
+  $dateToParts: dated(["date"], ["iso8601"], toParts),
+  $dateFromParts: fromParts,
+  $dateToString: toText,
+  $dateFromString: fromText,
+  $dateAdd: shifting(1),
+  $dateSubtract: shifting(-1),
+  $dateDiff: dated(["startDate", "endDate", "unit"], ["startOfWeek"], difference, ["startOfWeek"]),
+  $dateTrunc: dated(["date", "unit"], ["binSize", "startOfWeek"], truncate, ["startOfWeek"]),
+  $currentDate: (call) => {
+    call.nothing();
+    return (run) => toDate(run.scope.nowMs);
+  },
+  $tsSecond: unaryOrNull((value, call) => BigInt(timestampOf(value, call).t)),
+  $tsIncrement: unaryOrNull((value, call) => BigInt(timestampOf(value, call).i)),
+};
+
+/** What an operator on dates costs, in steps, and one that reads or writes a text. */
+const DATE_STEPS = 16;
+const DATE_TEXT_STEPS = 64;
+
+/** The values of the arguments that a call has, by name. */
+type Given = ReadonlyMap<string, Value>;
+
+/**
+ * An operator with named arguments and a `timezone`, which gives `null` if one of them is `null` or missing.
+ *
+ * @param weekly Arguments that count only if the unit is the week.
+ */
+function dated(
+  required: readonly string[],
+  optional: readonly string[],
+  apply: (given: Given, zone: Zone, call: Call) => Value,
+  weekly: readonly string[] = [],
+): Operator {
+  return (call) => {
+    const named = Object.entries(call.named(required, [...optional, "timezone"])) as [
+      string,
+      Evaluator,
+    ][];
+    call.compiler.addSteps(DATE_STEPS);
+    return (run) => {
+      const given = new Map(named.map(([name, argument]) => [name, argument(run)]));
+      if (given.get("unit") !== "week") for (const name of weekly) given.delete(name);
+      if ([...given.values()].some(isNullish)) return null;
+      return apply(
+        given,
+        given.has("timezone") ? zoneOf(given.get("timezone"), call, run) : UTC,
+        call,
+      );
+    };
+  };
+}
+
+function msOf(value: Value, call: Call): number {
+  if (isDate(value)) return value.getTime();
+  if (value instanceof Timestamp) return value.t * 1000;
+  if (value instanceof ObjectId) return value.getTimestamp().getTime();
+  throw call.needs("a date, a timestamp or an ObjectId", value, 16_006);
+}
+
+function localOf(utcMs: number, zone: Zone, call: Call): Date {
+  return checkedDate(utcMs + zone.offsetMs(utcMs), call);
+}
+
+function timestampOf(value: DocumentValue, call: Call): Timestamp {
+  if (!(value instanceof Timestamp)) throw call.needs("a timestamp", value);
+  return value;
+}
+
+function datePart(name: string, read: (local: Date) => number): Operator {
+  const partOf = (local: Date, call: Call): Value => {
+    const part = read(local);
+    if (Number.isNaN(part))
+      throw call.failed("the year begins or ends beyond the range of dates; give a nearer date");
+    return name === "isoWeekYear" ? BigInt(part) : part;
+  };
+  const zoned = dated(["date"], [], (given, zone, call) =>
+    partOf(localOf(msOf(given.get("date"), call), zone, call), call),
+  );
+  const plain = unaryOrNull((value, call) => partOf(toDate(msOf(value, call)), call));
+  return (call) => {
+    const isNamed =
+      isDocument(call.operand) && entriesOf(call.operand)[0]?.[0].startsWith("$") !== true;
+    call.compiler.addSteps(4);
+    return isNamed ? zoned(call) : plain(call);
+  };
+}
+
+function toParts(given: Given, zone: Zone, call: Call): Value {
+  const isIso = given.get("iso8601") ?? false;
+  if (typeof isIso !== "boolean") throw call.needs("a boolean as iso8601", isIso, 40_521);
+  const local = localOf(msOf(given.get("date"), call), zone, call);
+  const day = isIso
+    ? (["isoWeekYear", "isoWeek", "isoDayOfWeek"] as const)
+    : (["year", "month", "dayOfMonth"] as const);
+  const names = [...day, "hour", "minute", "second", "millisecond"] as const;
+  return Object.fromEntries(
+    names.map((name) => [name === "dayOfMonth" ? "day" : name, DATE_PARTS[name](local)]),
+  );
+}
+
+const CALENDAR_NAMES = ["year", "month", "day"] as const;
+const ISO_NAMES = ["isoWeekYear", "isoWeek", "isoDayOfWeek"] as const;
+
+function fromParts(call: Call): Evaluator {
+  const times = ["hour", "minute", "second", "millisecond"];
+  const members = call.members([], [...CALENDAR_NAMES, ...ISO_NAMES, ...times, "timezone"]);
+  const isIso = members.has("isoWeekYear");
+  const [year, larger, smaller] = isIso ? ISO_NAMES : CALENDAR_NAMES;
+  const compose = (given: Given, zone: Zone): Value => {
+    const part = (name: string, usual: number, min = -32_768, max = 32_767): number => {
+      const value = Number(exactLong(given.get(name) ?? usual));
+      if (value >= min && value <= max) return value;
+      throw call.needs(`an integer from ${min} to ${max} as ${name}`, given.get(name), 40_515);
+    };
+    const day = (isIso ? isoDayStart : dayStart)(
+      part(year, 0, 1, 9999),
+      part(larger, 1),
+      part(smaller, 1),
+    );
+    const seconds =
+      part("hour", 0) * 3600 + part("minute", 0) * 60 + part("second", 0, -Infinity, Infinity);
+    const localMs = day + seconds * 1000 + part("millisecond", 0, -Infinity, Infinity);
+    return checkedDate(fromLocal(localMs, zone), call);
+  };
+  return dated([year], [larger, smaller, ...times], compose)(call);
+}
+
+/** The zone of an optional argument; `undefined` if it is `null`. */
+function zoneFrom(timezone: Evaluator | undefined, call: Call, run: Evaluation): Zone | undefined {
+  if (timezone === undefined) return UTC;
+  const value = timezone(run);
+  return isNullish(value) ? undefined : zoneOf(value, call, run);
+}
+
+/** The text of an optional format; `null` if it is `null` or missing. */
+function formatFrom(
+  format: Evaluator | undefined,
+  call: Call,
+  run: Evaluation,
+): string | null | undefined {
+  if (format === undefined) return undefined;
+  const value = format(run);
+  if (isNullish(value)) return null;
+  const text = call.text(value);
+  run.spend(text.length * 2);
+  const unknown = unknownSpecifier(text, call.name === "$dateToString" ? "write" : "read");
+  if (unknown !== undefined) {
+    throw call.failed(
+      `${quote(unknown)} is no specifier of this format; write %% for a percent sign`,
+      18_536,
+    );
+  }
+  return text;
+}
+
+function toText(call: Call): Evaluator {
+  const { date, format, timezone, onNull } = call.named(["date"], ["format", "timezone", "onNull"]);
+  call.compiler.addSteps(DATE_TEXT_STEPS);
+  return (run) => {
+    const [value, written, zone] = [
+      date(run),
+      formatFrom(format, call, run),
+      zoneFrom(timezone, call, run),
+    ];
+    if (isNullish(value)) return onNull === undefined ? null : onNull(run);
+    if (zone === undefined || written === null) return null;
+    const ms = msOf(value, call);
+    const offsetMs = localOf(ms, zone, call).getTime() - ms;
+    const text = formatDate(
+      ms,
+      written ?? (zone.isUtc ? ISO_FORMAT : ISO_FORMAT.slice(0, -1)),
+      offsetMs,
+    );
+    if (text === undefined) throw call.needs("a date of the years 0 to 9999", value, 18_537);
+    return text;
+  };
+}
+
+function fromText(call: Call): Evaluator {
+  const { dateString, format, timezone, onNull, onError } = call.named(
+    ["dateString"],
+    ["format", "timezone", "onNull", "onError"],
+  );
+  call.compiler.addSteps(DATE_TEXT_STEPS);
+  return (run) => {
+    const [value, written, zone] = [
+      dateString(run),
+      formatFrom(format, call, run),
+      zoneFrom(timezone, call, run),
+    ];
+    if (isNullish(value)) return onNull === undefined ? null : onNull(run);
+    if (typeof value === "string") {
+      if (zone === undefined || written === null) return null;
+      const ms = parseDate(value, written, zone);
+      if (ms !== undefined) return checkedDate(ms, call);
+    }
+    if (onError !== undefined) return onError(run);
+    throw call.needs("a text that is a date, with no zone in it if timezone is given", value, 241);
+  };
+}
+
+/** A unit of time: so many months, or so many milliseconds. From the day on, it follows the zone's clocks. */
+interface Unit {
+  readonly months: number;
+  readonly ms: number;
+}
+
+const UNITS: ReadonlyMap<string, Unit> = new Map([
+  ["year", { months: 12, ms: 0 }],
+  ["quarter", { months: 3, ms: 0 }],
+  ["month", { months: 1, ms: 0 }],
+  ["week", { months: 0, ms: WEEK_MS }],
+  ["day", { months: 0, ms: DAY_MS }],
+  ["hour", { months: 0, ms: HOUR_MS }],
+  ["minute", { months: 0, ms: MINUTE_MS }],
+  ["second", { months: 0, ms: 1000 }],
+  ["millisecond", { months: 0, ms: 1 }],
+]);
+
+function unitOf(given: Given, call: Call): Unit {
+  const name = call.text(given.get("unit"), 5_439_013);
+  const unit = UNITS.get(name);
+  if (unit === undefined)
+    throw call.failed(`${quote(name)} is no unit; known are ${[...UNITS.keys()].join(", ")}`, 9);
+  return unit;
+}
+
+function isOfClock({ months, ms }: Unit): boolean {
+  return months === 0 && ms < DAY_MS;
+}
+
+function shifting(sign: 1 | -1): Operator {
+  return dated(["startDate", "unit", "amount"], [], (given, zone, call) => {
+    const [start, unit] = [msOf(given.get("startDate"), call), unitOf(given, call)];
+    const amount = sign * Number(exactLong(given.get("amount")));
+    if (Number.isNaN(amount))
+      throw call.needs("an integer as amount", given.get("amount"), 5_166_405);
+    if (isOfClock(unit)) return checkedDate(start + amount * unit.ms, call);
+    const local = localOf(start, zone, call);
+    const shifted =
+      unit.months === 0
+        ? local.getTime() + amount * unit.ms
+        : addMonths(local, amount * unit.months);
+    const unadjusted = shifted - zone.offsetMs(start);
+    return checkedDate(shifted - zone.offsetMs(unadjusted), call);
+  });
+}
+
+/** The 31st becomes the last day of a shorter month. */
+function addMonths(local: Date, months: number): number {
+  const [year, month] = [local.getUTCFullYear(), local.getUTCMonth() + 1 + months];
+  const day = Math.min(local.getUTCDate(), daysInMonth(year, month));
+  return toDate(local.getTime()).setUTCFullYear(year, month - 1, day);
+}
+
+/** The local time from which units are counted: 1 January 2000, for weeks their first start from then on. */
+function originOf(given: Given, unit: Unit, call: Call): number {
+  const saturday = dayStart(2000, 1, 1);
+  if (unit.ms !== WEEK_MS) return saturday;
+  const name = call.text(given.get("startOfWeek") ?? "sunday", 5_439_015);
+  const wanted = name.slice(0, 10).toLowerCase();
+  const day = DAY_NAMES.findIndex((each) => each === wanted || each.slice(0, 3) === wanted);
+  if (day < 0)
+    throw call.failed(`${quote(name)} is no day of the week; give one such as "monday"`, 5_439_016);
+  return saturday + ((day + 1) % 7) * DAY_MS;
+}
+
+/** The number of the unit that holds a local time. */
+function unitsSince(origin: number, local: Date, unit: Unit): number {
+  if (unit.months === 0) return Math.floor((local.getTime() - origin) / unit.ms);
+  return Math.floor(((local.getUTCFullYear() - 2000) * 12 + local.getUTCMonth()) / unit.months);
+}
+
+/** Counts the boundaries of units between two moments. */
+function difference(given: Given, zone: Zone, call: Call): Value {
+  const [start, end] = [msOf(given.get("startDate"), call), msOf(given.get("endDate"), call)];
+  const unit = unitOf(given, call);
+  if (unit.ms === 1) return BigInt(end) - BigInt(start);
+  const origin = originOf(given, unit, call);
+  const [from, to] = [localOf(start, zone, call), localOf(end, zone, call)];
+  const shift = isOfClock(unit)
+    ? Math.trunc((zone.offsetMs(start) - zone.offsetMs(end)) / unit.ms)
+    : 0;
+  return BigInt(unitsSince(origin, to, unit) - unitsSince(origin, from, unit) + shift);
+}
+
+function truncate(given: Given, zone: Zone, call: Call): Value {
+  const [ms, unit] = [msOf(given.get("date"), call), unitOf(given, call)];
+  const size = Number(exactLong(given.get("binSize") ?? 1) ?? 0);
+  if (size < 1) throw call.needs("a positive integer as binSize", given.get("binSize"), 5_439_017);
+  const origin = originOf(given, unit, call);
+  if (isOfClock(unit)) {
+    const [from, binMs] = [fromLocal(origin, zone), size * unit.ms];
+    return checkedDate(from + Math.floor((ms - from) / binMs) * binMs, call);
+  }
+  const units = Math.floor(unitsSince(origin, localOf(ms, zone, call), unit) / size) * size;
+  const localMs =
+    unit.months === 0 ? origin + units * unit.ms : dayStart(2000, 1 + units * unit.months, 1);
+  return checkedDate(fromLocal(localMs, zone), call);
+}

@@ -1,0 +1,303 @@
+/** The syntax of expressions: literals, paths of fields, variables, arrays, objects and calls of operators. */
+import {
+  DOCUMENT_DEPTH_MAX,
+  type DocumentValue,
+  MinKey,
+  compareStrings,
+  compareValues,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+  toDate,
+  toExact,
+} from "@kvs/codec";
+import { closestName, isKvsError, quote } from "@kvs/env";
+import { type Collation, collate } from "../collation/collation.ts";
+import { parsePath } from "../document-path.ts";
+import { type Evaluation, type Evaluator, type Value, isArray } from "./evaluation.ts";
+import { operatorNamed } from "./operator-table.ts";
+import { type Binding, Call, type Compiler, errorAt } from "./operator.ts";
+
+export interface ExpressionOptions {
+  /** How texts compare. Default: by their bytes. */
+  readonly collation?: Collation | undefined;
+  /** Names of variables whose values each evaluation finds in its scope. */
+  readonly variables?: readonly string[] | undefined;
+}
+
+/** Values in an expression, those within literals included: compiling cannot pause. */
+export const EXPRESSION_VALUES_MAX = 20_000;
+
+/** Regular expressions that are compiled with the expression. Each may take milliseconds, so the others wait for their use. */
+const EAGER_REGEXES_MAX = 4;
+
+const SYSTEM_VARIABLES = ["ROOT", "CURRENT", "REMOVE", "NOW"];
+const UNSUPPORTED_VARIABLES = new Set(["CLUSTER_TIME", "USER_ROLES", "SEARCH_META"]);
+
+/** Compiles the expressions that are evaluated together for a document. */
+export class ExpressionCompiler implements Compiler {
+  readonly #collation: Collation | undefined;
+  readonly #outerVariables: readonly string[];
+  /** The variables that are bound here, innermost last. */
+  readonly #bindings: ReadonlyMap<string, number>[] = [];
+  readonly #constants = new Map<Evaluator, { readonly value: Value }>();
+  #fields: Set<string> | "all" = new Set();
+  #slots = 0;
+  #steps = 0;
+  #regexes = 0;
+
+  constructor({ collation, variables = [] }: ExpressionOptions) {
+    this.#collation = collation;
+    this.#outerVariables = variables;
+  }
+
+  /** The top-level members that the expressions so far read. */
+  get fields(): ReadonlySet<string> | "all" {
+    return this.#fields;
+  }
+
+  /** @param expression A part of what `readExpression` gave, which bounds the recursion. */
+  compile(expression: DocumentValue, at: string): Evaluator {
+    this.#steps++;
+    if (typeof expression === "string" && expression.startsWith("$"))
+      return this.#path(expression, at);
+    if (isArray(expression)) return this.#array(expression, at);
+    if (!isDocument(expression)) return this.#constant(expression);
+    const entries = entriesOf(expression);
+    if (entries[0]?.[0].startsWith("$") !== true) return this.#object(entries, at);
+    const [name, operand] = entries[0];
+    if (entries.length > 1) {
+      const problem = `${quote(name)} has other members beside it; give each operator an object of its own`;
+      throw errorAt("QUERY_BAD_OPERAND", at, problem, 15_983);
+    }
+    if (name === "$literal" || name === "$const") return this.#constant(operand);
+    return operatorNamed(name, at)(new Call(name, operand, `${at}.${name}`, this));
+  }
+
+  bind(names: readonly string[], expression: DocumentValue, at: string): Binding {
+    const [slot, stepsBefore] = [this.#slots, this.#steps];
+    this.#slots += names.length;
+    this.#bindings.push(new Map(names.map((name, position) => [name, slot + position])));
+    const evaluate = this.compile(expression, at);
+    this.#bindings.pop();
+    return { evaluate, slot, steps: this.#steps - stepsBefore };
+  }
+
+  constantOf(evaluator: Evaluator): { readonly value: Value } | undefined {
+    return this.#constants.get(evaluator);
+  }
+
+  compare(left: Value, right: Value, run: Evaluation): number {
+    if (typeof left === "number" && typeof right === "number" && left !== right) {
+      if (left < right) return -1;
+      if (left > right) return 1;
+    }
+    if (left === undefined || right === undefined)
+      return rankBesideMissing(left) - rankBesideMissing(right);
+    if (this.#collation !== undefined) {
+      return compareValues(this.#collated(left, run), this.#collated(right, run));
+    }
+    if (typeof left === "string" && typeof right === "string") {
+      run.spend(Math.min(left.length, right.length) / 8);
+      return compareStrings(left, right);
+    }
+    // The order of types decides at once unless both are objects.
+    if (typeof left !== "object" || typeof right !== "object") return compareValues(left, right);
+    return left === null || right === null
+      ? compareValues(left, right)
+      : compareValues(run.weigh(left), run.weigh(right));
+  }
+
+  #collated(value: DocumentValue, run: Evaluation): DocumentValue {
+    const collation = this.#collation!;
+    const key = (text: string): string => {
+      run.spend(8 + text.length);
+      return collation.key(text);
+    };
+    return collate(run.weigh(value), { options: collation.options, id: collation.id, key });
+  }
+
+  addSteps(steps: number): void {
+    this.#steps += steps;
+  }
+
+  mayCompileRegex(): boolean {
+    return this.#regexes++ < EAGER_REGEXES_MAX;
+  }
+
+  #constant(value: Value): Evaluator {
+    const evaluator = (): Value => value;
+    this.#constants.set(evaluator, { value });
+    return evaluator;
+  }
+
+  #array(expression: readonly DocumentValue[], at: string): Evaluator {
+    const stepsBefore = this.#steps;
+    const elements = expression.map((element, position) =>
+      this.compile(element, `${at}[${position}]`),
+    );
+    if (elements.every((element) => this.#constants.has(element))) {
+      this.#steps = stepsBefore;
+      return this.#constant(elements.map((element) => this.#constants.get(element)!.value ?? null));
+    }
+    return (run) => elements.map((element) => element(run) ?? null);
+  }
+
+  #object(entries: readonly [string, DocumentValue][], at: string): Evaluator {
+    const members = entries.map(([name, member]) => {
+      if (name.includes(".")) {
+        const problem = `the name ${quote(name)} has a dot; nest objects, or use $setField`;
+        throw errorAt("QUERY_BAD_PATH", at, problem, 16_412);
+      }
+      fieldNames(name, at);
+      return [name, this.compile(member, `${at}.${name}`)] as const;
+    });
+    this.#steps += 2 * members.length;
+    return (run) => {
+      const present: [string, DocumentValue][] = [];
+      for (const [name, member] of members) {
+        const value = member(run);
+        if (value !== undefined) present.push([name, value]);
+      }
+      return documentOf(present);
+    };
+  }
+
+  /** `$a.b` is short for `$$CURRENT.a.b`. */
+  #path(text: string, at: string): Evaluator {
+    const full = text.startsWith("$$") ? text.slice(2) : `CURRENT.${text.slice(1)}`;
+    const dot = full.indexOf(".");
+    const variable = dot < 0 ? full : full.slice(0, dot);
+    const names = dot < 0 ? [] : fieldNames(full.slice(dot + 1), at);
+    this.#steps += names.length / 2;
+    const slot = this.#bindings.findLast((binding) => binding.has(variable))?.get(variable);
+    if (slot !== undefined) return (run) => follow(run.slots[slot], names, 0, run);
+    if (variable !== "ROOT" && variable !== "CURRENT") {
+      const start = this.#outerVariable(variable, at);
+      return names.length === 0 ? start : (run) => follow(start(run), names, 0, run);
+    }
+    if (names.length === 0) this.#fields = "all";
+    else if (this.#fields !== "all") this.#fields.add(names[0]!);
+    return (run) => follow(run.root, names, 0, run);
+  }
+
+  #outerVariable(name: string, at: string): Evaluator {
+    if (this.#outerVariables.includes(name)) return (run) => run.scope.variables?.get(name);
+    if (name === "REMOVE") return this.#constant(undefined);
+    if (name === "NOW") return (run) => toDate(run.scope.nowMs);
+    if (UNSUPPORTED_VARIABLES.has(name)) {
+      throw errorAt(
+        "QUERY_UNSUPPORTED",
+        at,
+        `$$${name} is not supported; pass its value as a literal`,
+        238,
+      );
+    }
+    const bound = this.#bindings.flatMap((binding) => [...binding.keys()]);
+    const nearest = closestName(name.slice(0, 100), [
+      ...bound,
+      ...this.#outerVariables,
+      ...SYSTEM_VARIABLES,
+    ]);
+    const advice = nearest === undefined ? "bind it with $let" : `did you mean $$${nearest}?`;
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      `there is no variable ${quote(name)}; ${advice}`,
+      17_276,
+    );
+  }
+}
+
+/** Unlike the path of a filter, this one maps over arrays, and takes no name for an index. */
+function follow(start: Value, names: readonly string[], from: number, run: Evaluation): Value {
+  let value = start;
+  for (let at = from; at < names.length; at++) {
+    if (isArray(value)) return followInElements(value, names, at, run);
+    if (value === undefined || !isDocument(value)) return undefined;
+    value = memberOf(value, names[at]!);
+  }
+  return value;
+}
+
+function followInElements(
+  array: readonly DocumentValue[],
+  names: readonly string[],
+  from: number,
+  run: Evaluation,
+): Value {
+  run.spend(array.length * (names.length - from));
+  const found: DocumentValue[] = [];
+  for (const element of array) {
+    const value = isDocument(element) ? follow(element, names, from, run) : undefined;
+    if (value !== undefined) found.push(value);
+  }
+  return found;
+}
+
+function rankBesideMissing(value: Value): number {
+  if (value === undefined) return 0;
+  return value instanceof MinKey ? -1 : 1;
+}
+
+/** The members of a DBRef, the only names with `$` that a path may have. */
+const REFERENCE_NAMES = new Set(["$ref", "$id", "$db"]);
+
+/** The names of a dotted path in an expression or a stage. */
+export function fieldNames(path: string, at: string): readonly string[] {
+  const { names } = parsePath(path, at);
+  const bad = names.find(
+    (name) => name.includes("\0") || (name.startsWith("$") && !REFERENCE_NAMES.has(name)),
+  );
+  if (bad === undefined) return names;
+  const problem = `the name ${quote(bad)} begins with $ or holds U+0000; use $getField or $setField for such names`;
+  throw errorAt("QUERY_BAD_PATH", at, problem, 16_410);
+}
+
+/**
+ * An exact copy of what a user wrote, within the limits of size and depth. Storing would leave `undefined` out or
+ * take it for `null`; here that would compute something else than was meant, so it is refused.
+ */
+export function readExpression(expression: unknown, at: string): DocumentValue {
+  let values = 0;
+  const place: (string | number)[] = [];
+  const here = (): string =>
+    at + place.map((part) => (typeof part === "number" ? `[${part}]` : `.${part}`)).join("");
+  const check = (value: unknown): void => {
+    if (value === undefined) {
+      throw errorAt(
+        "QUERY_BAD_OPERAND",
+        here(),
+        'the value is undefined; write null or "$$REMOVE"',
+      );
+    }
+    if (++values > EXPRESSION_VALUES_MAX) {
+      const problem = `the expression has more than the ${EXPRESSION_VALUES_MAX} values allowed; split it`;
+      throw errorAt("QUERY_TOO_LARGE", at, problem);
+    }
+    const parts = partsOf(value);
+    if (parts !== undefined && place.length >= DOCUMENT_DEPTH_MAX) {
+      const problem = `the expression nests deeper than the ${DOCUMENT_DEPTH_MAX} levels allowed, or in a cycle`;
+      throw errorAt("QUERY_TOO_DEEP", here(), problem);
+    }
+    for (const [name, part] of parts ?? []) {
+      place.push(name);
+      check(part);
+      place.pop();
+    }
+  };
+  check(expression);
+  try {
+    return toExact(expression);
+  } catch (error) {
+    throw isKvsError(error) ? errorAt("QUERY_BAD_OPERAND", at, error.message) : error;
+  }
+}
+
+function partsOf(value: unknown): Iterable<readonly [string | number, unknown]> | undefined {
+  if (Array.isArray(value) || value instanceof Map) return value.entries();
+  const isObject = typeof value === "object" && value !== null;
+  if (!isObject || "_bsontype" in value || !isDocument(value as DocumentValue)) return undefined;
+  return Object.entries(value);
+}

@@ -1,0 +1,61 @@
+import { closestName, quote } from "@kvs/env";
+import { ARRAY_OPERATORS } from "./array-operators.ts";
+import { CONTROL_OPERATORS } from "./control-operators.ts";
+import { DATE_OPERATORS } from "./date-operators.ts";
+import { NUMBER_OPERATORS } from "./number-operators.ts";
+import { OBJECT_OPERATORS } from "./object-operators.ts";
+import { REGEX_OPERATORS } from "./regex-operators.ts";
+import { STATISTIC_OPERATORS } from "./statistic-operators.ts";
+import { TEXT_OPERATORS } from "./text-operators.ts";
+import { TYPE_OPERATORS } from "./type-operators.ts";
+import { type Operator, errorAt } from "./operator.ts";
+
+/** Every operator of expressions but `$literal`, which the compiler knows itself. */
+export const OPERATORS: ReadonlyMap<string, Operator> = new Map(
+  Object.entries({
+    ...ARRAY_OPERATORS,
+    ...CONTROL_OPERATORS,
+    ...DATE_OPERATORS,
+    ...NUMBER_OPERATORS,
+    ...OBJECT_OPERATORS,
+    ...REGEX_OPERATORS,
+    ...STATISTIC_OPERATORS,
+    ...TEXT_OPERATORS,
+    ...TYPE_OPERATORS,
+  }),
+);
+
+/** What MongoDB has and KVS refuses, with what to do instead. */
+export const UNSUPPORTED_OPERATORS: ReadonlyMap<string, string> = new Map(
+  (
+    [
+      ["$function $accumulator", "no JavaScript runs in the database; use other operators"],
+      [
+        "$meta $sigmoid $similarityCosine $similarityDotProduct $similarityEuclidean",
+        "there is no search",
+      ],
+      ["$toHashedIndexKey $hash $hexHash", "compute the hash in the program"],
+      ["$serializeEJSON $deserializeEJSON $toArray $toObject", "convert the value in the program"],
+      ["$createObjectId $createUUID", "make the id in the program"],
+      ["$top $topN $bottom $bottomN", "use $sortArray with $firstN or $lastN"],
+      [
+        "$encStrContains $encStrEndsWith $encStrNormalizedEq $encStrStartsWith",
+        "fields are not encrypted one by one",
+      ],
+    ] as const
+  ).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
+);
+
+/** @throws {KvsError} `QUERY_UNSUPPORTED`; `QUERY_UNKNOWN_OPERATOR`, with the nearest name. */
+export function operatorNamed(name: string, at: string): Operator {
+  const operator = OPERATORS.get(name);
+  if (operator !== undefined) return operator;
+  const instead = UNSUPPORTED_OPERATORS.get(name);
+  if (instead !== undefined) {
+    throw errorAt("QUERY_UNSUPPORTED", at, `${name} is not supported: ${instead}`, 238);
+  }
+  const nearest = closestName(name, ["$literal", ...OPERATORS.keys()]);
+  const advice = nearest === undefined ? "see docs/expressions.md" : `did you mean ${nearest}?`;
+  const problem = `${quote(name)} is no operator of expressions; ${advice}`;
+  throw errorAt("QUERY_UNKNOWN_OPERATOR", at, problem, 168);
+}

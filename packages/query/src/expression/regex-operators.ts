@@ -1,0 +1,120 @@
+/** Operators that search by regular expressions, with the engine of filters. */
+import { type DocumentValue, RegularExpression, toExact } from "@kvs/codec";
+import { CompiledRegex, fromPattern } from "../filter/regular-expression.ts";
+import { type Evaluation, type Value, isNullish } from "./evaluation.ts";
+import { type Call, type Operator, type Operators } from "./operator.ts";
+import { codePointsIn } from "./text-operators.ts";
+
+export const REGEX_OPERATORS: Operators = {
+  $regexMatch: searching(
+    () => false,
+    (regex, text, run) => {
+      spendOnSearch(regex, text.length, run);
+      return regex.test(text);
+    },
+  ),
+  $regexFind: searching(
+    () => null,
+    (regex, text, run) => matchesOf(regex, text, 1, run)[0] ?? null,
+  ),
+  $regexFindAll: searching(
+    () => [],
+    (regex, text, run) => matchesOf(regex, text, Infinity, run),
+  ),
+};
+
+/** What compiling costs, in steps: so much, and so much for each character of the pattern and each instruction. */
+const COMPILE_STEPS = 2000;
+const COMPILE_STEPS_EACH = 100;
+
+function searching(
+  withoutMatch: () => Value,
+  search: (regex: CompiledRegex, text: string, run: Evaluation) => Value,
+): Operator {
+  return (call) => {
+    const { input, regex, options = () => undefined } = call.named(["input", "regex"], ["options"]);
+    const compiled = new LastRegex(call);
+    const written = call.compiler.constantOf(regex);
+    if (written !== undefined && call.compiler.mayCompileRegex()) {
+      compiled.of(written.value, call.compiler.constantOf(options)?.value);
+    }
+    call.compiler.addSteps(16);
+    return (run) => {
+      const text = input(run);
+      const expression = compiled.of(regex(run), options(run), run);
+      if (isNullish(text)) return withoutMatch();
+      const subject = call.text(text, 51_104);
+      return expression === undefined ? withoutMatch() : search(expression, subject, run);
+    };
+  };
+}
+
+/** Keeps the expression that a call compiled last, for most calls have only one. */
+class LastRegex {
+  readonly #call: Call;
+  #last:
+    | { readonly pattern: string; readonly options: string; readonly regex: CompiledRegex }
+    | undefined;
+
+  constructor(call: Call) {
+    this.#call = call;
+  }
+
+  of(written: Value, writtenOptions: Value, run?: Evaluation): CompiledRegex | undefined {
+    const source = this.#sourceOf(written, writtenOptions);
+    if (source === undefined) return undefined;
+    const [pattern, options] = source;
+    run?.spendOnText(pattern.length + options.length);
+    if (this.#last?.pattern === pattern && this.#last.options === options) return this.#last.regex;
+    if (pattern.includes("\0"))
+      throw this.#call.failed("the pattern holds U+0000; write \\x00", 51_109);
+    const regex = new CompiledRegex(fromPattern(pattern, options, this.#call.at));
+    this.#last = { pattern, options, regex };
+    run?.spend(COMPILE_STEPS + COMPILE_STEPS_EACH * (pattern.length + regex.instructions));
+    return regex;
+  }
+
+  #sourceOf(written: Value, writtenOptions: Value): [pattern: string, options: string] | undefined {
+    const call = this.#call;
+    const options = isNullish(writtenOptions) ? undefined : call.text(writtenOptions, 51_106);
+    if (isNullish(written)) return undefined;
+    if (typeof written === "string") return [written, options ?? ""];
+    const regex = written instanceof RegExp ? toExact(written) : written;
+    if (!(regex instanceof RegularExpression))
+      throw call.needs("a text or a regular expression", regex, 51_105);
+    if (options !== undefined && regex.options !== "") {
+      throw call.failed("both regex and options have options; give them once", 51_107);
+    }
+    return [regex.pattern, options ?? regex.options];
+  }
+}
+
+/** A search may look at all of the text with every instruction, wherever its match ends. */
+function spendOnSearch(regex: CompiledRegex, characters: number, run: Evaluation): void {
+  run.spend(16 + (characters * regex.instructions) / 8);
+}
+
+function matchesOf(
+  regex: CompiledRegex,
+  text: string,
+  most: number,
+  run: Evaluation,
+): DocumentValue[] {
+  const matcher = regex.matcher(text);
+  const matches: DocumentValue[] = [];
+  let [from, counted, idx] = [0, 0, 0];
+  do {
+    spendOnSearch(regex, text.length - from, run);
+    if (!matcher.find(from)) break;
+    const [start, end] = [matcher.start(), matcher.end()];
+    idx += codePointsIn(text, counted, start);
+    counted = start;
+    run.spend(matcher.groupCount() * (1 + end - start));
+    const captures = Array.from({ length: matcher.groupCount() }, (_, group) =>
+      matcher.group(group + 1),
+    );
+    matches.push({ match: text.slice(start, end), idx, captures });
+    from = end > start ? end : end + ((text.codePointAt(end) ?? 0) > 0xffff ? 2 : 1);
+  } while (from < text.length && matches.length < most);
+  return matches;
+}

@@ -1,0 +1,230 @@
+/** The stages of a pipeline that turn one document into another. */
+import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec";
+import { closestName, quote } from "@kvs/env";
+import { isNumber } from "./arithmetic.ts";
+import {
+  Evaluation,
+  type Evaluator,
+  type ExpressionScope,
+  type Value,
+  isArray,
+  isTruthy,
+} from "./evaluation.ts";
+import {
+  ExpressionCompiler,
+  type ExpressionOptions,
+  fieldNames,
+  readExpression,
+} from "./expression-compiler.ts";
+import { Call, describe, errorAt } from "./operator.ts";
+
+/** Gives a new exact document, which may share parts with the old one. It throws what expressions throw. */
+export type Reshape = (document: DocumentValue, scope: ExpressionScope) => DocumentValue;
+
+/**
+ * Checks and compiles one stage: `$set`, `$addFields`, `$unset`, `$project`, `$replaceRoot` or `$replaceWith`.
+ * All expressions of a stage see the document as it was before the stage, and share one limit of work.
+ *
+ * @throws {KvsError} What `compileExpression` throws; `QUERY_BAD_PROJECTION`.
+ */
+export function compileReshape(
+  stage: unknown,
+  at: string,
+  options: ExpressionOptions = {},
+): Reshape {
+  const exact = readExpression(stage, at);
+  const entries = isDocument(exact) ? entriesOf(exact) : [];
+  if (entries.length !== 1) {
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      "a stage is an object with one member, such as { $set: … }",
+      40_323,
+    );
+  }
+  const [name, operand] = entries[0]!;
+  const compile = STAGES.get(name);
+  if (compile === undefined) {
+    const known = [...STAGES.keys()];
+    const nearest = closestName(name, known);
+    const advice =
+      nearest === undefined ? `known here are ${known.join(", ")}` : `did you mean ${nearest}?`;
+    throw errorAt(
+      "QUERY_UNKNOWN_OPERATOR",
+      at,
+      `${quote(name)} is no stage here; ${advice}`,
+      40_324,
+    );
+  }
+  const evaluate = compile(
+    new Call(name, operand, `${at}.${name}`, new ExpressionCompiler(options)),
+  );
+  return (document, scope) => evaluate(new Evaluation(document, scope))!;
+}
+
+const STAGES: ReadonlyMap<string, (call: Call) => Evaluator> = new Map([
+  ["$set", addFields],
+  ["$addFields", addFields],
+  ["$unset", unset],
+  ["$project", project],
+  ["$replaceRoot", (call) => replaceRoot(call, call.named(["newRoot"]).newRoot)],
+  ["$replaceWith", (call) => replaceRoot(call, call.compiler.compile(call.operand, call.at))],
+]);
+
+/** What a stage says about the members of one object, in the order in which it names them. */
+class Shape {
+  /** `true` and `false`: the member is included or excluded. */
+  readonly members = new Map<string, Shape | Evaluator | boolean>();
+  /** Whether an expression stands here or below. */
+  isComputed = false;
+  /** What the expressions here cost together, on small values. */
+  steps = 0;
+}
+
+/** What becomes of the members that a stage does not name. */
+type Others = "kept" | "dropped";
+
+function addFields(call: Call): Evaluator {
+  const shape = new Shape();
+  for (const { names, value, at } of leavesOf(call, call.operand, [])) {
+    add(shape, names, call.compiler.bind([], value, at), call);
+  }
+  return applying(shape, "kept");
+}
+
+function unset(call: Call): Evaluator {
+  const paths = isArray(call.operand) ? call.operand : [call.operand];
+  if (paths.length === 0 || !paths.every((path) => typeof path === "string")) {
+    throw call.malformed(
+      "the operand is no path; give a text, or an array of at least one",
+      31_002,
+    );
+  }
+  const shape = new Shape();
+  for (const path of paths) add(shape, fieldNames(path, call.at), false, call);
+  return applying(shape, "kept");
+}
+
+function project(call: Call): Evaluator {
+  const shape = new Shape();
+  const kinds = new Set<Others>();
+  for (const { names, value, at } of leavesOf(call, call.operand, [])) {
+    if (isDocument(value) && entriesOf(value).length === 0) {
+      throw errorAt(
+        "QUERY_BAD_PROJECTION",
+        at,
+        "the object is empty; name a field, or use $literal",
+        51_270,
+      );
+    }
+    const isFlag = typeof value === "boolean" || isNumber(value);
+    add(shape, names, isFlag ? isTruthy(value) : call.compiler.bind([], value, at), call);
+    // `_id` may be included or excluded whatever becomes of the others.
+    if (!isFlag || names.join(".") !== "_id")
+      kinds.add(isTruthy(value) || !isFlag ? "dropped" : "kept");
+  }
+  if (shape.members.size === 0 || kinds.size > 1) {
+    const problem =
+      kinds.size > 1
+        ? "fields are both excluded and included or computed; use two stages"
+        : "there is no field; name one";
+    throw errorAt("QUERY_BAD_PROJECTION", call.at, problem, kinds.size > 1 ? 31_254 : 51_272);
+  }
+  const [others = shape.members.get("_id") === true ? "dropped" : "kept"] = kinds;
+  if (!shape.members.has("_id")) shape.members.set("_id", true);
+  return applying(shape, others);
+}
+
+function replaceRoot(call: Call, root: Evaluator): Evaluator {
+  return (run) => {
+    const value = root(run);
+    if (value === undefined || !isDocument(value)) throw call.needs("an object", value, 40_228);
+    return run.weigh(value);
+  };
+}
+
+interface Leaf {
+  readonly names: readonly string[];
+  readonly value: DocumentValue;
+  readonly at: string;
+}
+
+/** The paths that an operand names, by dots or by nested objects, with what stands at their ends. */
+function leavesOf(call: Call, object: DocumentValue, above: readonly string[]): Leaf[] {
+  if (!isDocument(object))
+    throw call.malformed(`the operand is ${describe(object)}; give an object`);
+  return entriesOf(object).flatMap(([path, value]) => {
+    const names = fieldNames([...above, path].join("."), call.at);
+    const first = isDocument(value) ? entriesOf(value)[0] : undefined;
+    const isNested = first !== undefined && !first[0].startsWith("$");
+    return isNested
+      ? leavesOf(call, value, names)
+      : [{ names, value, at: `${call.at}.${names.join(".")}` }];
+  });
+}
+
+function add(
+  root: Shape,
+  names: readonly string[],
+  leaf: boolean | { readonly evaluate: Evaluator; readonly steps: number },
+  call: Call,
+): void {
+  let shape = root;
+  for (const [position, name] of names.entries()) {
+    const isLast = position === names.length - 1;
+    const existing = shape.members.get(name);
+    if (existing !== undefined && (isLast || !(existing instanceof Shape))) {
+      const problem = `${quote(names.join("."))} and another path overlap; name each field once`;
+      throw errorAt("QUERY_BAD_PROJECTION", call.at, problem, 31_250);
+    }
+    shape.isComputed ||= typeof leaf !== "boolean";
+    if (isLast) break;
+    const next = (existing as Shape | undefined) ?? new Shape();
+    shape.members.set(name, next);
+    shape = next;
+  }
+  shape.members.set(names.at(-1)!, typeof leaf === "boolean" ? leaf : leaf.evaluate);
+  if (typeof leaf !== "boolean") shape.steps += leaf.steps;
+}
+
+function applying(shape: Shape, others: Others): Evaluator {
+  return (run) => applyToValue(shape, others, run.root, run);
+}
+
+/** Recursion ends: the depth of documents is bounded, and so is that of the results of earlier stages. */
+function applyToValue(shape: Shape, others: Others, value: Value, run: Evaluation): Value {
+  if (isArray(value)) {
+    run.spend(value.length);
+    return value
+      .map((element) => applyToValue(shape, others, element, run))
+      .filter((element) => element !== undefined);
+  }
+  if (value !== undefined && isDocument(value))
+    return applyToMembers(shape, others, run.entries(value), run);
+  if (shape.isComputed) return applyToMembers(shape, others, [], run);
+  return others === "kept" ? value : undefined;
+}
+
+/** Members that stay keep their places; new ones follow in the order of the stage. */
+function applyToMembers(
+  shape: Shape,
+  others: Others,
+  entries: readonly [string, DocumentValue][],
+  run: Evaluation,
+): Value {
+  run.spend(shape.steps + shape.members.size + entries.length);
+  const members = new Map<string, Value>();
+  for (const [name, value] of entries) {
+    const rule = shape.members.get(name);
+    const stays = others === "kept" ? rule !== false : rule === true || rule instanceof Shape;
+    if (stays) members.set(name, value);
+  }
+  for (const [name, rule] of shape.members) {
+    if (rule instanceof Shape)
+      members.set(name, applyToValue(rule, others, members.get(name), run));
+    else if (typeof rule === "function") members.set(name, run.weigh(rule(run)));
+  }
+  return documentOf(
+    [...members].filter((entry): entry is [string, DocumentValue] => entry[1] !== undefined),
+  );
+}

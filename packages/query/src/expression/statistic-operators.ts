@@ -1,0 +1,182 @@
+/** Accumulators as expressions: they work on their arguments, or on the elements of their only one. */
+import { Decimal128, type DocumentValue } from "@kvs/codec";
+import {
+  type NumberType,
+  type NumberValue,
+  asDouble,
+  checkedLong,
+  intOrLong,
+  isNumber,
+  numberType,
+  toDecimal,
+  toDouble,
+} from "./arithmetic.ts";
+import { addDecimals, divideDecimals, doubleToDecimal } from "./decimal.ts";
+import {
+  DECIMAL_STEPS,
+  type Evaluation,
+  type Evaluator,
+  type Value,
+  isArray,
+  isNullish,
+} from "./evaluation.ts";
+import { type Call, type Operator, type Operators, variadic } from "./operator.ts";
+
+export const STATISTIC_OPERATORS: Operators = {
+  $sum: accumulator((values, _call, run) => sumOf(values, run).total()),
+  $avg: accumulator((values, _call, run) => sumOf(values, run).average()),
+  $min: extreme(-1),
+  $max: extreme(1),
+  $stdDevPop: deviation(0),
+  $stdDevSamp: deviation(1),
+  $median: (call) => percentiles(call, false),
+  $percentile: (call) => percentiles(call, true),
+};
+
+function accumulator(
+  apply: (values: readonly Value[], call: Call, run: Evaluation) => Value,
+): Operator {
+  return variadic(0, Infinity, (list, call, run) => {
+    const values = list.length === 1 && isArray(list[0]) ? list[0] : list;
+    run.spend(values.length);
+    return apply(values, call, run);
+  });
+}
+
+function sumOf(values: readonly Value[], run: Evaluation): Sum {
+  const sum = new Sum();
+  for (const value of values) {
+    if (value instanceof Decimal128) run.spend(DECIMAL_STEPS);
+    if (isNumber(value)) sum.add(value);
+  }
+  return sum;
+}
+
+/**
+ * A sum that loses nothing of integers, and carries the rounding errors of doubles along.
+ *
+ * Source: Knuth, "The Art of Computer Programming", volume 2, §4.2.2, the exact error of a sum of two.
+ */
+class Sum {
+  #count = 0;
+  #type: Exclude<NumberType, "decimal"> = "int";
+  #high = 0;
+  #low = 0;
+  /** The sum of the terms that are infinite or NaN, which would spoil the error. */
+  #special = 0;
+  #decimals: Decimal128 | undefined;
+
+  add(value: NumberValue): void {
+    this.#count++;
+    if (value instanceof Decimal128) {
+      this.#decimals = addDecimals(this.#decimals ?? toDecimal(0), value);
+    } else if (typeof value === "bigint") {
+      if (this.#type === "int") this.#type = "long";
+      const low = value % 0x1_0000_0000n;
+      this.#addDouble(Number(low));
+      this.#addDouble(Number(value - low));
+    } else {
+      if (numberType(value) === "double") this.#type = "double";
+      this.#addDouble(toDouble(value));
+    }
+  }
+
+  #addDouble(term: number): void {
+    if (!Number.isFinite(term)) {
+      this.#special += term;
+      return;
+    }
+    const sum = this.#high + term;
+    const taken = sum - this.#high;
+    if (Number.isFinite(sum)) this.#low += this.#high - (sum - taken) + (term - taken);
+    this.#high = sum;
+  }
+
+  total(): NumberValue {
+    if (this.#decimals !== undefined) return this.#asDecimal(this.#decimals);
+    if (this.#type === "double") return asDouble(this.#asDouble());
+    const exact = checkedLong(BigInt(this.#high) + BigInt(this.#low));
+    if (exact === undefined) return this.#asDouble();
+    return this.#type === "int" ? intOrLong(exact) : exact;
+  }
+
+  average(): DocumentValue {
+    if (this.#count === 0) return null;
+    if (this.#decimals === undefined) return asDouble(this.#asDouble() / this.#count);
+    return divideDecimals(this.#asDecimal(this.#decimals), toDecimal(this.#count));
+  }
+
+  #asDouble(): number {
+    return this.#special === 0 ? this.#high + this.#low : this.#special;
+  }
+
+  #asDecimal(decimals: Decimal128): Decimal128 {
+    const high = doubleToDecimal(this.#special === 0 ? this.#high : this.#special, 34);
+    return addDecimals(decimals, addDecimals(high, doubleToDecimal(this.#low, 34)));
+  }
+}
+
+function extreme(sign: 1 | -1): Operator {
+  return accumulator((values, call, run) => {
+    let best: Value = null;
+    for (const value of values) {
+      if (isNullish(value)) continue;
+      if (best === null || sign * call.compiler.compare(value, best, run) > 0) best = value;
+    }
+    return best;
+  });
+}
+
+/** Source: Welford, "Note on a Method for Calculating Corrected Sums of Squares and Products" (1962). */
+function deviation(lostDegrees: 0 | 1): Operator {
+  return accumulator((values, _call, run) => {
+    let [count, mean, squares] = [0, 0, 0];
+    for (const value of doublesOf(values, run)) {
+      const delta = value - mean;
+      count++;
+      if (delta === 0) continue;
+      mean += delta / count;
+      squares += delta * (value - mean);
+    }
+    return count > lostDegrees ? asDouble(Math.sqrt(squares / (count - lostDegrees))) : null;
+  });
+}
+
+function doublesOf(values: readonly Value[], run: Evaluation): number[] {
+  return values.filter(isNumber).map((value) => {
+    if (value instanceof Decimal128) run.spend(DECIMAL_STEPS);
+    return toDouble(value);
+  });
+}
+
+/** The method is called approximate; on one array MongoDB gives the exact element of that rank, and so does this. */
+function percentiles(call: Call, isList: boolean): Evaluator {
+  const { input, method, p } = call.named(isList ? ["input", "method", "p"] : ["input", "method"]);
+  if (call.compiler.constantOf(method)?.value !== "approximate") {
+    throw call.malformed('the method is unknown; give "approximate"', 2);
+  }
+  const written = isList ? call.compiler.constantOf(p)?.value : [0.5];
+  if (!isArray(written) || written.length === 0 || !written.every(isFraction)) {
+    throw call.malformed("p is no literal array of numbers from 0 to 1; give one", 7_750_301);
+  }
+  const fractions = written.map(toDouble);
+  call.compiler.addSteps(fractions.length);
+  return (run) => {
+    const value = input(run);
+    const values = isArray(value) ? value : [value];
+    run.spend(values.length * 4);
+    const sorted = Float64Array.from(
+      doublesOf(values, run).filter((each) => !Number.isNaN(each)),
+    ).toSorted();
+    const results = fractions.map((fraction) =>
+      sorted.length === 0
+        ? null
+        : asDouble(sorted[Math.max(0, Math.ceil(sorted.length * fraction) - 1)]!),
+    );
+    return isList ? results : results[0];
+  };
+}
+
+function isFraction(value: DocumentValue): value is NumberValue {
+  return isNumber(value) && toDouble(value) >= 0 && toDouble(value) <= 1;
+}
