@@ -50,6 +50,7 @@ catalog:
   knip: 6.44.2
   lmdb: 3.5.6
   mingo: 7.2.7
+  mongodb: 7.10.1
   msgpackr: 2.1.4
   node: 24.21.0
   oxfmt: 0.79.0
