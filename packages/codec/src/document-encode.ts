@@ -26,6 +26,7 @@ import {
   areStoredOptions,
   fromRegExp,
 } from "./value-classes.ts";
+import { isInt } from "./value-type.ts";
 
 /**
  * Encodes a document into bytes of its own, whose `buffer` may be wider. Equal documents with members in the same order have
@@ -141,10 +142,16 @@ class DocumentEncoder {
 
   #typed(value: ValueClass, depth: number): void {
     if (value._bsontype === "Long") this.#bigint(value.value, depth);
-    else if (value._bsontype === "Double") this.#double(value.value);
+    else if (value._bsontype === "Double") this.#markedDouble(value.value);
     else if (value._bsontype === "Binary") this.#binary(value);
     else if (value._bsontype === "BSONRegExp") this.#expression(value, depth);
     else writeExtension(this.#writer, value);
+  }
+
+  /** A double that no reader takes for an int has the bytes of its number, so that one value has one encoding. */
+  #markedDouble(value: number): void {
+    if (isInt(value)) this.#double(value);
+    else this.#number(value);
   }
 
   #binary(binary: Binary): void {

@@ -91,5 +91,12 @@ export {
 export { EMPTY_ARRAY_KEY, encodeValueKey, typeKeyRange, writeValueKey } from "./value-key.ts";
 export { isReadableKey, readValueKey, valueKeyEnd } from "./value-key-decode.ts";
 export { compareValues, valueRank } from "./value-order.ts";
-export { bsonTypeOf, documentOf, entriesOf, isDocument, memberOf } from "./value-type.ts";
+export {
+  DocumentBuilder,
+  bsonTypeOf,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "./value-type.ts";
 export { VARINT_MAX_BYTES, readVarint, varintLength, writeVarint } from "./varint.ts";

@@ -8,6 +8,7 @@ import { ByteWriter } from "../src/byte-writer.ts";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument, encodeDocumentInto } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";
+import { Double } from "../src/value-classes.ts";
 import { document } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";
 
@@ -107,6 +108,8 @@ test.each([
   [-0, "cb 80 00 00 00 00 00 00 00"],
   [1.5, "cb 3f f8 00 00 00 00 00 00"],
   [NaN, "cb 7f f8 00 00 00 00 00 00"],
+  [new Double(5), "cb 40 14 00 00 00 00 00 00"],
+  [new Double(2 ** 31), "ce 80 00 00 00"],
   [5n, "d3 00 00 00 00 00 00 00 05"],
   [2n ** 53n, "d3 00 20 00 00 00 00 00 00"],
   [-(2n ** 63n), "d3 80 00 00 00 00 00 00 00"],

@@ -1,9 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { compileFunction } from "node:vm";
 import { expect, test } from "vitest";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";
+import * as codec from "../src/index.ts";
 import { type Key } from "../src/key.ts";
 import { keyPrefixRange } from "../src/key-prefix.ts";
 import { encodeKey } from "../src/ordered-key.ts";
@@ -57,3 +59,23 @@ test("the examples of document.md are what the code writes and reads", async () 
     expect(decodeDocument(fromHex(example.get("bytes")!))).toEqual(document);
   }
 });
+
+test.each([
+  ["document", encodeDocument, 6],
+  ["value-key", codec.encodeValueKey, 10],
+])(
+  "the table of values in %s.md has the bytes that the code writes",
+  async (format, encode, count) => {
+    const path = join(import.meta.dirname, "../../../docs/formats", `${format}.md`);
+    const rows = [...(await readFile(path, "utf8")).matchAll(/^\| `(.*)` \| `([\da-f ]+)` \|$/gm)];
+    const valueOf = (source: string): DocumentValue =>
+      (
+        compileFunction(`return ${source}`, [], {
+          contextExtensions: [{ ...codec }],
+        }) as () => DocumentValue
+      )();
+
+    expect(rows).toHaveLength(count);
+    expect(rows.map((row) => toHex(encode(valueOf(row[1]!))))).toEqual(rows.map((row) => row[2]));
+  },
+);

@@ -12,6 +12,7 @@ test("the package exports these names", () => {
       "DOCUMENT_DEPTH_MAX",
       "DOCUMENT_MAX_BYTES",
       "Decimal128",
+      "DocumentBuilder",
       "Double",
       "EMPTY_ARRAY_KEY",
       "FIRST_FORMAT",

@@ -82,7 +82,8 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
 /** Libraries of apps and tools, by folder. They may import every package. */
 export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod", "zod/mini"],
-  "apps/kvsctl": ["cli-progress", "cli-table3", "commander", "node:*"],
+  // bson is for its tests.
+  "apps/kvsctl": ["bson", "cli-progress", "cli-table3", "commander", "node:*"],
   // Its tests hold programs of users.
   "apps/kvsdb": ["kvsdb", "kvsdb/keyv", "kvsdb/level", "node:*"],
   "tools/bench": [
