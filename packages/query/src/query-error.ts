@@ -23,6 +23,9 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `QUERY_EXPRESSION_FAILED`: an operator of an expression has no result for the values of a document: a wrong type,
  *   a division by zero, a text that is no date.
  * - `QUERY_EXPRESSION_LIMIT`: for one document an expression takes too many steps, or makes too large or deep a value.
+ * - `QUERY_SCHEMA_LIMIT`: for one document a schema takes too many steps, or nests its subschemas too deep.
+ * - `QUERY_BAD_HINT`: a hint names no index that is ready, or a sparse or partial one that lacks documents which may match.
+ * - `QUERY_TIME_LIMIT`: a query took longer than its `maxTimeMS`; add an index, or raise the limit.
  * - `QUERY_DAMAGED_ROW`: a stored row is invalid, though its checksum is right; restore the store from a copy.
  */
 export type QueryErrorCode =
@@ -39,6 +42,9 @@ export type QueryErrorCode =
   | "QUERY_SORT_TOO_LARGE"
   | "QUERY_EXPRESSION_FAILED"
   | "QUERY_EXPRESSION_LIMIT"
+  | "QUERY_SCHEMA_LIMIT"
+  | "QUERY_BAD_HINT"
+  | "QUERY_TIME_LIMIT"
   | "QUERY_DAMAGED_ROW";
 
 /** Makes the error; the caller throws it, so that the compiler sees where control ends. */

@@ -1,0 +1,153 @@
+import {
+  type DocumentValue,
+  type Turns,
+  decodeExact,
+  encodeDocument,
+  isDocument,
+  memberOf,
+} from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import { queryError } from "../query-error.ts";
+import { showValue } from "../show-value.ts";
+import {
+  readContains,
+  readDependencies,
+  readItems,
+  readProperties,
+  readSizes,
+  readUniqueItems,
+} from "./container-keywords.ts";
+import { readCombinations, readCondition, readReferences } from "./logic-keywords.ts";
+import { Compilation, type KeywordGroup, type SchemaReader, badSchema } from "./schema-reader.ts";
+import { type Failure, type SchemaNode, Validation, atOnce, withPauses } from "./validation.ts";
+import { readChoices, readNumberLimits, readTextLimits, readType } from "./value-keywords.ts";
+
+/** The first rule that a document breaks. */
+export interface SchemaViolation {
+  /** Dotted, as in a filter: `tags.2`. Empty for the document itself. */
+  readonly path: string;
+  /** The keyword. */
+  readonly rule: string;
+  /** `undefined` where a member is missing. */
+  readonly value: DocumentValue | undefined;
+  readonly message: string;
+  /** Where the keyword stands in the schema. Unlike `path`, it has nothing of the document. */
+  readonly schemaPath: string;
+}
+
+/** Checks exact documents. It throws `QUERY_SCHEMA_LIMIT` and `QUERY_TEXT_TOO_LONG` where it cannot decide. */
+export interface CompiledSchema {
+  (document: DocumentValue): SchemaViolation | undefined;
+  /** The same with pauses, and so with a higher bound. No promise unless it pauses. */
+  inTurns(
+    document: DocumentValue,
+    turns: Turns,
+  ): SchemaViolation | undefined | Promise<SchemaViolation | undefined>;
+}
+
+/** An encoded schema. Its longest `enum` is compiled in some 10 ms. */
+export const SCHEMA_MAX_BYTES: number = 128 << 10;
+
+/**
+ * Compiles MongoDB's `$jsonSchema`, or a JSON Schema of the drafts 4 to 2020-12. Decision 0084 says why no library does it.
+ *
+ * @param at Names the schema in messages.
+ * @param options `allowsId`: the `_id` of the document is no additional property.
+ * @throws {KvsError} `QUERY_BAD_OPERAND`, also for a keyword that would be ignored; `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`.
+ */
+export function compileSchema(
+  schema: unknown,
+  at: string,
+  options?: { readonly allowsId: boolean },
+): CompiledSchema {
+  const given = readSchema(schema, at);
+  const isStandard = isDocument(given) && memberOf(given, "$schema") !== undefined;
+  const compilation = new Compilation(KEYWORDS, isStandard ? "javascript" : "mongodb", at);
+  const root = compilation.compile(given, []);
+  for (const link of compilation.links) link();
+  refuseCycles([...compilation.nodes.values()], at);
+  const check = (document: DocumentValue, turns?: Turns) =>
+    new Validation(turns, options?.allowsId === true ? document : undefined).apply(root, document);
+  return Object.assign((document: DocumentValue) => violationOf(atOnce(check(document))), {
+    inTurns(document: DocumentValue, turns: Turns) {
+      const found = withPauses(check(document, turns));
+      return found instanceof Promise ? found.then(violationOf) : violationOf(found);
+    },
+  });
+}
+
+/** In the order in which their rules are tried. */
+const KEYWORDS: readonly KeywordGroup[] = [
+  readAnnotations,
+  readType,
+  readChoices,
+  readNumberLimits,
+  readTextLimits,
+  readSizes,
+  readProperties,
+  readDependencies,
+  readItems,
+  readUniqueItems,
+  readContains,
+  readCombinations,
+  readCondition,
+  readReferences,
+];
+
+/** These describe, and demand nothing by the standard. Below the root, `$id` would change what `$ref` means. */
+function readAnnotations(schema: SchemaReader): void {
+  for (const name of ["title", "description", "$comment", "contentEncoding", "contentMediaType"])
+    schema.text(name);
+  for (const name of ["default", "examples", "deprecated", "readOnly", "writeOnly"])
+    schema.take(name);
+  if (schema.path.length === 0) for (const name of ["$schema", "$id"]) schema.text(name);
+}
+
+function readSchema(schema: unknown, at: string): DocumentValue {
+  if (!isDocument(schema)) throw badSchema(at, "a schema is an object");
+  let bytes: Uint8Array;
+  try {
+    bytes = encodeDocument(schema);
+  } catch (error) {
+    throw error instanceof KvsError ? badSchema(at, error.message) : error;
+  }
+  if (bytes.length <= SCHEMA_MAX_BYTES) return decodeExact(bytes);
+  const message = `at ${at}: the schema takes ${bytes.length} bytes, and ${SCHEMA_MAX_BYTES} are allowed; share equal parts with $ref`;
+  throw queryError("QUERY_TOO_LARGE", message);
+}
+
+/** Takes away the nodes that no remaining one applies in place. Only a cycle leaves some. */
+function refuseCycles(nodes: readonly SchemaNode[], at: string): void {
+  const uses = new Map(nodes.map((node) => [node, 0]));
+  for (const node of nodes) for (const part of node.inPlace) uses.set(part, uses.get(part)! + 1);
+  const free = nodes.filter((node) => uses.get(node) === 0);
+  for (const node of free) {
+    for (const part of node.inPlace) {
+      uses.set(part, uses.get(part)! - 1);
+      if (uses.get(part) === 0) free.push(part);
+    }
+  }
+  if (free.length < nodes.length)
+    throw badSchema(at, "a $ref leads back to itself without entering a member or element");
+}
+
+/** A name in a document may be megabytes long. */
+const NAME_CHARACTERS_MAX = 100;
+
+function violationOf(found: Failure | undefined): SchemaViolation | undefined {
+  if (found === undefined) return undefined;
+  const { keyword, value } = found;
+  const names = found.names.map((name) =>
+    String(name).slice(0, NAME_CHARACTERS_MAX).toWellFormed(),
+  );
+  const path = names.toReversed().join(".");
+  const actual = value === undefined ? "is missing" : `is ${showValue(value)}`;
+  const message = `${names.length === 0 ? "the document" : path} ${actual}, and must ${keyword.demand} (${keyword.name})`;
+  return {
+    path,
+    rule: keyword.name,
+    value,
+    message: message.toWellFormed(),
+    schemaPath: keyword.at,
+  };
+}

@@ -1,0 +1,184 @@
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { exactLong } from "../expression/arithmetic.ts";
+import { queryError } from "../query-error.ts";
+import { showValue } from "../show-value.ts";
+import { type PatternSyntax, SchemaPattern } from "./schema-pattern.ts";
+import { type Keyword, SchemaNode } from "./validation.ts";
+
+/** Subschemas of one schema: compiling so many takes a few milliseconds. */
+export const SUBSCHEMAS_MAX = 4096;
+/** Instructions of all different patterns of one schema: ten of the largest, or fifty such as zod writes for a time. */
+export const SCHEMA_INSTRUCTIONS_MAX = 10_000;
+
+/** Reads some keywords of a subschema, and adds their rules to its node. */
+export type KeywordGroup = (schema: SchemaReader) => void;
+
+/** What the subschemas of one schema share while it is compiled. */
+export class Compilation {
+  /** By JSON pointer, as `$ref` names them. A node is there before it is filled, so a schema can refer to itself. */
+  readonly nodes: Map<string, SchemaNode> = new Map();
+  /** Runs when all subschemas are compiled. */
+  readonly links: (() => void)[] = [];
+  readonly #groups: readonly KeywordGroup[];
+  readonly #syntax: PatternSyntax;
+  readonly #at: string;
+  readonly #patterns = new Map<string, SchemaPattern>();
+  #instructions = 0;
+
+  constructor(groups: readonly KeywordGroup[], syntax: PatternSyntax, at: string) {
+    this.#groups = groups;
+    this.#syntax = syntax;
+    this.#at = at;
+  }
+
+  compile(schema: DocumentValue, path: readonly string[]): SchemaNode {
+    const at = [this.#at, ...path].join(".");
+    if (this.nodes.size === SUBSCHEMAS_MAX) throw this.#tooLarge(`${SUBSCHEMAS_MAX} subschemas`);
+    const node = new SchemaNode();
+    this.nodes.set(
+      ["#", ...path.map((name) => name.replaceAll("~", "~0").replaceAll("/", "~1"))].join("/"),
+      node,
+    );
+    if (typeof schema === "boolean") {
+      if (!schema) node.quick.push({ name: "false", at, demand: "be absent", holds: () => false });
+      return node;
+    }
+    if (!isDocument(schema)) throw badSchema(at, `a schema is an object, not ${showValue(schema)}`);
+    const reader = new SchemaReader(this, node, new Map(entriesOf(schema)), { at, path });
+    for (const group of this.#groups) group(reader);
+    reader.refuseUnread();
+    return node;
+  }
+
+  pattern(source: string, at: string, syntax: PatternSyntax = this.#syntax): SchemaPattern {
+    const key = `${syntax} ${source}`;
+    const pattern =
+      this.#patterns.get(key) ??
+      new SchemaPattern(source, syntax, at, (instructions) => {
+        this.#instructions += instructions;
+        if (this.#instructions <= SCHEMA_INSTRUCTIONS_MAX) return;
+        throw this.#tooLarge(`${SCHEMA_INSTRUCTIONS_MAX} instructions in its patterns`);
+      });
+    this.#patterns.set(key, pattern);
+    return pattern;
+  }
+
+  #tooLarge(what: string): Error {
+    return queryError(
+      "QUERY_TOO_LARGE",
+      `at ${this.#at}: a schema has at most ${what}; share equal parts with $ref`,
+    );
+  }
+}
+
+/** The keywords of one subschema. Each is taken once, and one that nobody takes is refused: it would be ignored. */
+export class SchemaReader {
+  readonly compilation: Compilation;
+  readonly node: SchemaNode;
+  readonly at: string;
+  readonly path: readonly string[];
+  readonly #keywords: ReadonlyMap<string, DocumentValue>;
+  readonly #unread: Set<string>;
+
+  constructor(
+    compilation: Compilation,
+    node: SchemaNode,
+    keywords: ReadonlyMap<string, DocumentValue>,
+    place: { readonly at: string; readonly path: readonly string[] },
+  ) {
+    this.compilation = compilation;
+    this.node = node;
+    this.at = place.at;
+    this.path = place.path;
+    this.#keywords = keywords;
+    this.#unread = new Set(keywords.keys());
+  }
+
+  peek(name: string): DocumentValue | undefined {
+    return this.#keywords.get(name);
+  }
+
+  take(name: string): DocumentValue | undefined {
+    this.#unread.delete(name);
+    return this.#keywords.get(name);
+  }
+
+  /** @param expected Names the values that `fits` accepts. */
+  takeIf<T extends DocumentValue>(
+    name: string,
+    expected: string,
+    fits: (value: DocumentValue) => value is T,
+  ): T | undefined {
+    const value = this.take(name);
+    if (value === undefined || fits(value)) return value;
+    throw this.wrong(name, expected);
+  }
+
+  text(name: string): string | undefined {
+    return this.takeIf(name, "a text", (value) => typeof value === "string");
+  }
+
+  count(name: string): number | undefined {
+    const value = this.take(name);
+    if (value === undefined) return undefined;
+    const count = exactLong(value);
+    if (count === undefined || count < 0n) throw this.wrong(name, "a whole number from 0");
+    return Number(count);
+  }
+
+  list(name: string): readonly DocumentValue[] | undefined {
+    return this.takeIf(name, "a list", (value): value is DocumentValue[] => Array.isArray(value));
+  }
+
+  /** @param value Of the keyword, or of one of its members. */
+  names(name: string, value: DocumentValue): readonly string[] {
+    const isList = Array.isArray(value) && value.every((each) => typeof each === "string");
+    if (isList && value.length > 0 && new Set(value).size === value.length) return value;
+    throw badSchema(
+      `${this.at}.${name}`,
+      `it takes one or more different names, not ${showValue(value)}`,
+    );
+  }
+
+  members(name: string): [string, DocumentValue][] {
+    const value = this.takeIf(name, "an object", isDocument);
+    return value === undefined ? [] : entriesOf(value);
+  }
+
+  subschema(name: string): SchemaNode | undefined {
+    const value = this.take(name);
+    return value === undefined ? undefined : this.compile(value, name);
+  }
+
+  compile(schema: DocumentValue, ...names: string[]): SchemaNode {
+    return this.compilation.compile(schema, [...this.path, ...names]);
+  }
+
+  keyword(name: string, demand: string): Keyword {
+    return { name, at: `${this.at}.${name}`, demand };
+  }
+
+  demand(name: string, demand: string, holds: (value: DocumentValue) => boolean): void {
+    this.node.quick.push({ ...this.keyword(name, demand), holds });
+  }
+
+  wrong(name: string, expected: string): Error {
+    return badSchema(
+      `${this.at}.${name}`,
+      `it takes ${expected}, not ${showValue(this.peek(name))}`,
+    );
+  }
+
+  refuseUnread(): void {
+    for (const name of this.#unread) {
+      const problem = `the keyword ${showValue(name)} is unknown, or has no effect beside the others`;
+      throw badSchema(this.at, problem);
+    }
+  }
+}
+
+export function badSchema(at: string, problem: string): Error {
+  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; see docs/schemas.md`, {
+    mongoCode: 9,
+  });
+}
