@@ -1,12 +1,18 @@
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { defineConfig } from "vitest/config";
+import type { ViteUserConfig } from "vitest/config";
+
+/** A number that follows from the commit, or `all`. Tests inherit it from the process that starts them. */
+const TURN = process.env["TEST_TURN"] ?? turnOfCommit();
+// Any other word would leave every case out.
+if (!/^(?:all|\d+)$/.test(TURN)) throw new Error(`TEST_TURN is "${TURN}": give a number, or "all"`);
 
 /**
  * The tests of one package: `vitest run --config ../../vitest.config.ts`, started in its folder.
  *
  * `test-report.json` is what `npm test` sums; turbo caches it with the task.
  */
-export default defineConfig({
+export default {
   test: {
     include: ["test/**/*.test.ts"],
     reporters: ["default", "json"],
@@ -18,10 +24,13 @@ export default defineConfig({
     // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
-    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile") },
+    env: {
+      NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile"),
+      TEST_TURN: TURN,
+    },
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
-    // Turbo runs three packages at a time.
+    // Turbo runs four packages at a time.
     maxWorkers: 2,
     allowOnly: false,
     // A missing snapshot is a failure; `-u` writes it.
@@ -33,4 +42,17 @@ export default defineConfig({
       reporter: ["text"],
     },
   },
-});
+} satisfies ViteUserConfig;
+
+/**
+ * Whether this run tries a case of a long row, such as every byte of a file: it tries one in `turns`, and the commit
+ * decides which. `TEST_TURN=all` tries every case, `TEST_TURN=3` those of one turn.
+ */
+export function hasTurn(at: number, turns: number): boolean {
+  return TURN === "all" || at % turns === Number(TURN) % turns;
+}
+
+function turnOfCommit(): string {
+  const git = spawnSync("git", ["rev-parse", "HEAD"], { cwd: import.meta.dirname });
+  return String(git.status === 0 ? Number.parseInt(String(git.stdout).slice(0, 6), 16) : 0);
+}

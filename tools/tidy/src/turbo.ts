@@ -2,8 +2,8 @@ import { type CommandResult, runCommand } from "./run-command.ts";
 
 const OPTIONS = [
   "--continue=dependencies-successful",
-  // Tests of real processes wait much of their time: two at a time leave one of two cores idle.
-  "--concurrency=3",
+  // Tests of real processes wait much of their time: with fewer at a time one of two cores is often idle.
+  "--concurrency=4",
   "--output-logs=errors-only",
   "--log-order=grouped",
   "--no-color",
