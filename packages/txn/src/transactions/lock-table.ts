@@ -237,8 +237,8 @@ export class LockTable {
 
   /**
    * From now on nobody else gets a lock on these keys, of which there may be any number, before this
-   * owner's locks are released. It must not wait, guards nothing else, and nobody else may hold any of
-   * them: ask `heldByOthers`.
+   * owner's locks are released. It must not be waiting, and guards nothing else. Whoever holds one of them
+   * keeps it: ask `heldByOthers`.
    */
   guard(owner: LockOwner, keys: GuardedKeys): void {
     assert(!this.#waits.has(owner), "who guards keys does not wait");
@@ -339,7 +339,7 @@ export class LockTable {
   }
 
   #growingSetOf(owner: LockOwner): Set<string> | undefined {
-    return this.#sets.find(({ request }) => request.owner === owner)?.growing;
+    return this.#sets.find(({ request, growing }) => request.owner === owner && growing)?.growing;
   }
 
   /** Takes the entry of a key, or waits at it. */
@@ -357,7 +357,7 @@ export class LockTable {
     const holder = isLock ? found.holder : found;
     if (holder === owner) return undefined;
     const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
-    if (isAlone && holder.isPlaced === true && owner.mayFollow === true) {
+    if (isAlone && holder.isPlaced === true && this.#mayFollow(owner, key)) {
       owner.follow!(key, holder);
       if (isLock) found.holder = owner;
       else this.#locks.set(key, owner);
@@ -466,9 +466,14 @@ export class LockTable {
 
   #passToFollower(lock: Lock): void {
     const next = lock.queue[0]?.owner;
-    if (next?.mayFollow !== true) return;
+    if (next === undefined || !this.#mayFollow(next, lock.key, lock.holder)) return;
     next.follow!(lock.key, lock.holder);
     this.#give(lock, next);
+  }
+
+  /** A guard ends a chain of followers, unless its own owner is the one that is placed. */
+  #mayFollow(owner: LockOwner, key: string, holder?: LockOwner): boolean {
+    return owner.mayFollow === true && (this.#guards.guardianOf(key, owner) ?? holder) === holder;
   }
 
   /** Gives a key that this one holds to the first that waits for it, unless another guards it. */
@@ -491,6 +496,10 @@ export class LockTable {
     const guardian = this.#guards.guardianOf(key, next.owner);
     if (guardian === undefined) {
       this.#give(next.lock, next.owner);
+      return;
+    }
+    if (next.lock.queue.some(({ owner }) => owner === guardian)) {
+      this.#give(next.lock, guardian);
       return;
     }
     next.lock.isGuarded = true;

@@ -5,7 +5,7 @@ import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { withoutEffect } from "../txn-error.ts";
 import { SEPARATE_NAMES_MAX, SLICE_NAMES, keyName } from "./key-name.ts";
-import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction.ts";
+import { LOCK_TIMEOUT_MS_DEFAULT, type WriteBasis } from "./transaction.ts";
 import { type WriteOrder, type WritePlace } from "./write-order.ts";
 
 /** A write of more keys takes several turns of the event loop: some milliseconds each. */
@@ -20,7 +20,24 @@ export interface TreeKey {
 }
 
 /** What a write comes to: reads what it needs first. */
-export type Evaluate = () => readonly Mutation[] | Promise<readonly Mutation[]>;
+export type Evaluate = () => Evaluated | Promise<Evaluated>;
+
+export type Evaluated = readonly Mutation[] | DerivedWrite;
+
+/** A write that follows from a basis. If the basis changes before the write is proposed, it is evaluated again. */
+export interface DerivedWrite {
+  readonly basis: WriteBasis;
+  readonly mutations: readonly Mutation[];
+  /** Rows that only evaluation could name, such as those of indexes. Not for `UNORDERED` writes. */
+  readonly further?: FurtherRows | undefined;
+}
+
+export interface FurtherRows {
+  /** In the main tree. */
+  readonly keys: readonly Uint8Array[];
+  /** Called when the keys are locked: reads them if it needs to, and returns their mutations. */
+  mutations(): readonly Mutation[] | Promise<readonly Mutation[]>;
+}
 
 /** A write from its call on, where something has to be found out before its keys are known. */
 export interface WriteCall {
@@ -63,6 +80,8 @@ interface Rest {
   readonly place: WritePlace | undefined;
   readonly waiting: Promise<void> | undefined;
   readonly evaluate: Evaluate;
+  /** What it has returned, if it was called. */
+  readonly first?: ReturnType<Evaluate> | undefined;
   readonly pipe: CommitPipe;
 }
 
@@ -121,20 +140,20 @@ export class SingleWrites {
     { evaluate, pipe }: Pick<Rest, "evaluate" | "pipe">,
   ): Promise<Timestamp | undefined> {
     const waiting = write.lock();
-    let evaluated: Evaluate = evaluate;
+    let first: Rest["first"];
     if (waiting === undefined && write.names.length <= TURN_KEYS_MAX) {
       try {
-        const mutations = evaluate();
-        const isNow = !(mutations instanceof Promise) && !isLong(mutations);
+        first = evaluate();
+        const mutations = first instanceof Promise ? undefined : completeMutations(first);
+        const isNow = mutations !== undefined && !isLong(mutations);
         if (isNow) return this.#commit(write, mutations, pipe);
-        evaluated = () => mutations;
       } catch (error) {
         return this.#endWithoutEffect(write, error);
       }
     }
     const place = order?.come();
     if (place !== undefined) order!.hasAsked(place);
-    return this.#runInTurns(write, { place, waiting, evaluate: evaluated, pipe });
+    return this.#runInTurns(write, { place, waiting, evaluate, first, pipe });
   }
 
   async #runAfterOthers(
@@ -154,20 +173,15 @@ export class SingleWrites {
   async #runInTurns(write: SingleWrite, rest: Rest): Promise<Timestamp | undefined> {
     const { submit, order } = this.#parts;
     const { place, waiting, evaluate, pipe } = rest;
-    const isLarge = write.names.length > TURN_KEYS_MAX;
     let batch: Uint8Array | undefined;
     try {
       if (waiting !== undefined) await this.#untilLocked(write, waiting, place);
-      if (isLarge) await this.#nextTurn();
-      const mutations = await evaluate();
-      if (mutations.length > 0) {
-        const encoding = this.#encode(mutations, isLarge || isLong(mutations));
-        batch = encoding instanceof Promise ? await encoding : encoding;
-        const isFirst = place === undefined ? undefined : order!.untilFirst(place, batch.length);
-        write.waitsForTurn = isFirst !== undefined;
-        if (isFirst !== undefined) await isFirst;
-        write.waitsForTurn = false;
+      if (write.names.length > TURN_KEYS_MAX) await this.#nextTurn();
+      let ready = await this.#makeReady(write, place, rest.first ?? evaluate());
+      while (ready === undefined || ready.basis?.isCurrent === false) {
+        ready = await this.#makeReady(write, place, evaluate());
       }
+      ({ batch } = ready);
     } catch (error) {
       if (place !== undefined) order!.leave(place);
       return this.#endWithoutEffect(write, error);
@@ -178,6 +192,72 @@ export class SingleWrites {
       if (place !== undefined) order!.leave(place);
     }
     return this.#endWithoutEffect(write);
+  }
+
+  /** Encodes a write, and waits for its turn. `undefined` if it has to be evaluated again. */
+  async #makeReady(
+    write: SingleWrite,
+    place: WritePlace | undefined,
+    evaluating: ReturnType<Evaluate>,
+  ): Promise<{ readonly batch?: Uint8Array; readonly basis?: WriteBasis } | undefined> {
+    const evaluated = evaluating instanceof Promise ? await evaluating : evaluating;
+    const mutations =
+      completeMutations(evaluated) ??
+      (await this.#withFurther(write, evaluated as DerivedWrite, place));
+    if (mutations === undefined) return undefined;
+    if (mutations.length === 0) return {};
+    const isLarge = write.written.names.length > TURN_KEYS_MAX || isLong(mutations);
+    const encoding = this.#encode(mutations, isLarge);
+    const batch = encoding instanceof Promise ? await encoding : encoding;
+    const isFirst = this.#untilFirst(write, place, batch.length);
+    if (isFirst !== undefined) await isFirst;
+    write.waitsForTurn = false;
+    return "basis" in evaluated ? { batch, basis: evaluated.basis } : { batch };
+  }
+
+  /**
+   * Locks the further keys of a write, once those before it are proposed: of two that want one key, the earlier gets it.
+   *
+   * @returns All its mutations; `undefined` if it has to be evaluated again.
+   */
+  async #withFurther(
+    write: SingleWrite,
+    { basis, mutations, further }: DerivedWrite,
+    place: WritePlace | undefined,
+  ): Promise<readonly Mutation[] | undefined> {
+    if (further === undefined || !basis.isCurrent) return undefined;
+    const isFirst = this.#untilFirst(write, place, 0);
+    if (isFirst !== undefined) await isFirst;
+    write.waitsForTurn = false;
+    const turns = TurnBudget.of(this.#parts.clock);
+    const names = [...write.names];
+    try {
+      for (const key of further.keys) {
+        const name = keyName(MAIN_TREE, key);
+        if (names.push(name) % SLICE_NAMES === 0) await turns.wait();
+        const waiting = write.lockFurther(name);
+        if (waiting !== undefined) await this.#untilLocked(write, waiting, place);
+      }
+    } catch (error) {
+      if (!write.mayTryAgain(error)) throw error;
+      await this.#untilLocked(write, write.lock() ?? Promise.resolve(), place);
+      return undefined;
+    }
+    const nameSet = names.length > SEPARATE_NAMES_MAX ? await setOf(names, turns) : undefined;
+    write.written = { names, nameSet };
+    const more = further.mutations();
+    return mutations.concat(more instanceof Promise ? await more : more);
+  }
+
+  /** The caller clears `waitsForTurn` afterwards. */
+  #untilFirst(
+    write: SingleWrite,
+    place: WritePlace | undefined,
+    batchBytes: number,
+  ): Promise<void> | undefined {
+    const isFirst = place && this.#parts.order!.untilFirst(place, batchBytes);
+    write.waitsForTurn = isFirst !== undefined;
+    return isFirst;
   }
 
   #encode(mutations: readonly Mutation[], isLarge: boolean): Uint8Array | Promise<Uint8Array> {
@@ -242,6 +322,22 @@ export class SingleWrites {
   }
 }
 
+/** `undefined` if further keys have to be locked first, or the basis has changed. */
+function completeMutations(evaluated: Evaluated): readonly Mutation[] | undefined {
+  if (!("basis" in evaluated)) return evaluated;
+  const { basis, mutations, further } = evaluated;
+  return further === undefined && basis.isCurrent ? mutations : undefined;
+}
+
+async function setOf(names: readonly string[], turns: TurnBudget): Promise<Set<string>> {
+  const set = new Set<string>();
+  for (const [at, name] of names.entries()) {
+    if (at % SLICE_NAMES === 0) await turns.wait();
+    set.add(name);
+  }
+  return set;
+}
+
 function isLong(mutations: readonly Mutation[]): boolean {
   let bytes = 0;
   for (const mutation of mutations) if (mutation.type === "put") bytes += mutation.value.length;
@@ -287,12 +383,16 @@ export class SingleWrite implements LockOwner {
   decided: Promise<unknown> | undefined = undefined;
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
+  /** The keys that its batch may write: with the further ones, if it has any. */
+  written: Pick<SingleWriteParts, "names" | "nameSet">;
   readonly #parts: SingleWriteParts;
+  #tries = 1;
   /** By key: from whom it has the lock, if that one is not decided. */
   #followed: Map<string, LockOwner> | undefined = undefined;
 
   constructor(parts: SingleWriteParts) {
     this.#parts = parts;
+    this.written = parts;
     // One that is in order may have to wait for its turn, and a set for keys that it has not looked at yet.
     this.endsByItself = !parts.isOrdered && parts.nameSet === undefined;
   }
@@ -368,6 +468,19 @@ export class SingleWrite implements LockOwner {
     return waits === undefined ? undefined : this.#wait(waits);
   }
 
+  /** Locks one more key. @returns As `LockTable.acquire`. */
+  lockFurther(key: string): Promise<void> | undefined {
+    const { locks, site } = this.#parts;
+    const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
+    return locks.acquire({ owner: this, key, timeoutMs, isPatient: true, site });
+  }
+
+  /** Gives up its locks after a wait has failed. The youngest of a deadlock tries again, a few times. */
+  mayTryAgain(error: unknown): boolean {
+    this.#parts.locks.releaseAll(this, isKvsError(error) ? () => error : undefined);
+    return isKvsError(error, "TXN_DEADLOCK") && this.#tries++ < TRIES_MAX;
+  }
+
   #acquire(): Promise<void>[] | undefined {
     const { locks, names, nameSet } = this.#parts;
     const site = names.length > 1 ? once(this.#parts.site) : this.#parts.site;
@@ -385,16 +498,14 @@ export class SingleWrite implements LockOwner {
     return waits;
   }
 
-  /** The youngest of a deadlock gives up its locks, and tries again. */
   async #wait(first: readonly Promise<void>[]): Promise<void> {
     let waits: readonly Promise<void>[] | undefined = first;
-    for (let tries = 1; waits !== undefined; tries++) {
+    while (waits !== undefined) {
       try {
         await Promise.all(waits);
         break;
       } catch (error) {
-        this.#parts.locks.releaseAll(this, isKvsError(error) ? () => error : undefined);
-        if (!isKvsError(error, "TXN_DEADLOCK") || tries === TRIES_MAX) throw error;
+        if (!this.mayTryAgain(error)) throw error;
       }
       waits = this.#acquire();
       this.onAsked?.();

@@ -1,5 +1,7 @@
 import { type Entry, type EntryBatch, type ScanRange, batchOf, isBatchFull } from "../scan.ts";
 import { MAIN_TREE } from "../batch-format.ts";
+import { type KeyInterval } from "../short-scan.ts";
+import { type Snapshot } from "../snapshots.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type NameRange, keyName, keyOfName } from "./key-name.ts";
 import { type OpenRange, type ReadSet } from "./read-set.ts";
@@ -8,6 +10,10 @@ import { type WriteSet } from "./write-set.ts";
 /** A scan of a transaction. */
 export interface TransactionScan extends ScanRange {
   readonly tree?: number;
+  /** For `read-committed`: the moment of a statement that reads several times. The other levels have their own. */
+  readonly snapshot?: Snapshot;
+  /** That of a savepoint: the scan does not see what the transaction wrote since. */
+  readonly mark?: number;
 }
 
 export interface ScanSource {
@@ -30,7 +36,7 @@ interface Row {
 
 /**
  * Merges what is committed in a range with a transaction's own writes. What the reader was told of the
- * range, and no more, is noted as read: who stops early can be in conflict only with what was seen.
+ * range, and no more, is noted as read: a scan that stops early can be in conflict only with what was seen.
  */
 export async function* scanTransaction(
   source: ScanSource,
@@ -73,6 +79,26 @@ export async function* scanTransactionBatches(
   } finally {
     await merge.close();
   }
+}
+
+/**
+ * As `Store.readFirst`; `undefined` also where the transaction has written.
+ *
+ * @param committed Reads the store.
+ */
+export function readFirstInTransaction(
+  { writes, reads }: ScanSource,
+  range: KeyInterval,
+  limit: number,
+  committed: () => Entry[] | undefined,
+): Entry[] | undefined {
+  if (reads === undefined && writes.size === 0) return committed();
+  const bounds = boundsOf(range, MAIN_TREE);
+  const entries = writes.size > 0 && writes.namesIn(bounds).length > 0 ? undefined : committed();
+  if (entries === undefined || reads === undefined) return entries;
+  const to = entries.length < limit ? bounds.to : behind(keyName(MAIN_TREE, entries.at(-1)!.key));
+  reads.closeRange(reads.openRange({ ...bounds, to }));
+  return entries;
 }
 
 class ScanMerge {
@@ -125,7 +151,7 @@ class ScanMerge {
     for (let own = this.#own.at(-1); own !== undefined; own = this.#own.at(-1)) {
       if (committed !== undefined && this.#isBefore(committed, own)) break;
       this.#own.pop();
-      const write = this.#source.writes.get(own);
+      const write = this.#source.writes.get(own, this.#range.mark);
       if (write === undefined) continue; // taken back since the scan began
       if (committed === own) this.#skipCommitted(); // the transaction's write stands for it
       return { name: own, key: keyOfName(own), value: write.value, version: 0 };

@@ -4,6 +4,7 @@ import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe } from "../commit-pipe.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
+import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
@@ -21,6 +22,7 @@ import {
 import {
   type ScanSource,
   type TransactionScan,
+  readFirstInTransaction,
   scanTransaction,
   scanTransactionBatches,
 } from "./transaction-scan.ts";
@@ -53,6 +55,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
   readonly #reads: ReadSet | undefined;
   /** The key that was locked last, and is compared with the snapshot. */
   #lockedLast: string | undefined;
+  #bases: Set<WriteBasis> | undefined;
   #snapshot: Snapshot | undefined;
   /** Whether anybody was told anything as of the snapshot. */
   #hasRead = false;
@@ -127,15 +130,26 @@ export class Transaction implements LockOwner, AsyncDisposable {
     return this.read(key, tree);
   }
 
-  /** As `getEntry`, at once if no page has to be loaded. */
-  read(key: Uint8Array, tree: number = MAIN_TREE): Found | Promise<Found> {
+  /**
+   * As `getEntry`, at once if no page has to be loaded.
+   *
+   * @param snapshot As `TransactionScan.snapshot`.
+   * @param mark As `TransactionScan.mark`.
+   */
+  read(
+    key: Uint8Array,
+    tree: number = MAIN_TREE,
+    snapshot?: Snapshot,
+    mark?: number,
+  ): Found | Promise<Found> {
     this.#use();
     if (this.#reads !== undefined || this.#writes.size > 0) {
       const name = keyName(tree, key);
-      if (this.#writes.has(name)) return this.#own(name);
+      const own = this.#writes.get(name, mark);
+      if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };
       this.#reads?.addPoint(name);
     }
-    return this.#readCommitted(key, tree);
+    return this.#readCommitted(key, tree, this.#takeSnapshot() ?? snapshot);
   }
 
   /**
@@ -166,11 +180,23 @@ export class Transaction implements LockOwner, AsyncDisposable {
   }
 
   /**
-   * As `scan`, up to 512 entries at once, none of them an object: for who wants most of a range, or knows
+   * As `scan`, up to 512 entries at once, none of them an object: for a caller that wants most of a range, or knows
    * its `limit`. All entries of a batch count as read.
    */
   scanBatches(range: TransactionScan = {}): AsyncGenerator<EntryBatch, void, undefined> {
     return scanTransactionBatches(this.#toScan(), range);
+  }
+
+  /**
+   * As `Store.readFirst`, in the main tree. The range counts as read up to the last entry, or whole if they are fewer.
+   *
+   * @param snapshot As `TransactionScan.snapshot`.
+   */
+  readFirst(range: KeyInterval, limit: number, snapshot?: Snapshot): Entry[] | undefined {
+    return readFirstInTransaction(this.#toScan(), range, limit, () => {
+      const moment = this.#takeSnapshot() ?? snapshot;
+      return this.#context.source.readFirst?.(range, limit, moment && { snapshot: moment });
+    });
   }
 
   /**
@@ -204,6 +230,33 @@ export class Transaction implements LockOwner, AsyncDisposable {
     if (waiting !== undefined)
       return this.#writeLater(waiting, name, value && new Uint8Array(value));
     this.#note(name, value);
+    return undefined;
+  }
+
+  /**
+   * Notes what its writes were derived from. At every isolation level, it commits only while that is current.
+   *
+   * @throws {KvsError} `TXN_CONFLICT` (retryable) if it is not, or is newer than what the transaction reads: it is
+   *   rolled back.
+   */
+  relyOn(basis: WriteBasis): void {
+    (this.#bases ??= new Set()).add(basis);
+    this.checkBases();
+  }
+
+  /** @throws {KvsError} as `relyOn`, for all that it was given. */
+  checkBases(): void {
+    const name = this.#outdatedBasis();
+    if (name !== undefined) this.giveUp(this.#context.conflict(this.id, name));
+    this.#use();
+  }
+
+  #outdatedBasis(): string | undefined {
+    if (this.#bases === undefined) return undefined;
+    const timestamp = this.#snapshot?.timestamp ?? Infinity;
+    for (const basis of this.#bases) {
+      if (!basis.isCurrent || basis.version > timestamp) return keyName(MAIN_TREE, basis.key);
+    }
     return undefined;
   }
 
@@ -371,13 +424,11 @@ export class Transaction implements LockOwner, AsyncDisposable {
     this.#context.ended(this, true);
   }
 
-  #own(name: string): VersionedValue | undefined {
-    const value = this.#writes.get(name)?.value;
-    return value === undefined ? undefined : { value: value.slice(), version: 0 };
-  }
-
-  #readCommitted(key: Uint8Array, tree: number): Found | Promise<Found> {
-    const snapshot = this.#takeSnapshot();
+  #readCommitted(
+    key: Uint8Array,
+    tree: number,
+    snapshot: Snapshot | undefined,
+  ): Found | Promise<Found> {
     const holdsLocks = this.heldKeys !== undefined;
     const found = this.#context.source.read(
       key,
@@ -513,6 +564,8 @@ export class Transaction implements LockOwner, AsyncDisposable {
   /** @throws {KvsError} `TXN_CONFLICT`. */
   #validate(): void {
     if (this.#state === "ended") this.#requireOpen(); // an overlapping call failed, and the locks are gone
+    const outdated = this.#outdatedBasis();
+    if (outdated !== undefined) throw this.#context.conflict(this.id, outdated);
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
     const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`
@@ -549,8 +602,21 @@ export class Transaction implements LockOwner, AsyncDisposable {
   }
 }
 
+/**
+ * A row from which writes are derived without locking it, such as the list of a collection's indexes. Whoever changes
+ * the row clears `isCurrent` before proposing the change, so each batch is either before the change or refused.
+ */
+export interface WriteBasis {
+  /** In the main tree. */
+  readonly key: Uint8Array;
+  /** The version of the row; 0 if it is absent. */
+  readonly version: Timestamp;
+  readonly isCurrent: boolean;
+}
+
 /** What transactions read: a store, or something that reads like one. */
 export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedTs"> & {
+  readonly readFirst?: Store["readFirst"];
   snapshot(): Snapshot;
 };
 

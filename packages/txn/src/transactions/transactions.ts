@@ -7,8 +7,9 @@ import {
   TurnBudget,
   isKvsError,
   scheduleUpkeep,
+  sleep,
 } from "@kvs/env";
-import { encodeBatch } from "../batch-format.ts";
+import { MAIN_TREE, encodeBatch } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
 import { LockTable } from "./lock-table.ts";
 import { type Timestamp } from "../timestamp.ts";
@@ -21,7 +22,14 @@ import {
   type WriteCall,
 } from "./single-writes.ts";
 import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
-import { type NameSet, keyOfName, treeOfName } from "./key-name.ts";
+import {
+  type NameRange,
+  type NameSet,
+  isInRange,
+  keyName,
+  keyOfName,
+  treeOfName,
+} from "./key-name.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import {
   type Isolation,
@@ -52,6 +60,18 @@ const SWEEP_MS = 1000;
 const SNAPSHOT_AGE_MS_MAX = 600_000;
 /** Ends of transactions after which the window is trimmed. */
 const ENDS_PER_TRIM = 32;
+/** How long a favoured transaction waits for the holders of locks: they may be waiting for it. */
+const FAVOUR_WAIT_MS = 200;
+
+/** Keys of the main tree. */
+interface KeyRange {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
+}
+
+function namesOf({ gte, lt }: KeyRange): NameRange {
+  return { tree: MAIN_TREE, from: keyName(MAIN_TREE, gte), to: keyName(MAIN_TREE, lt) };
+}
 
 /** A batch on its way into the pipe. */
 interface Proposal {
@@ -243,6 +263,31 @@ export class Transactions {
     this.underWay.end(isCounted);
   }
 
+  /**
+   * Keeps others from locking keys of a range until a transaction ends, and waits a short while for those who hold some.
+   * It is for a transaction that would otherwise conflict again and again; what it reads is validated as always. Call
+   * it before the transaction's first read, and for one transaction of a range at a time.
+   */
+  async favour(transaction: Transaction, range: KeyRange): Promise<void> {
+    const { clock } = this.#environment;
+    const names = namesOf(range);
+    const keys = { points: [], covers: (name: string) => isInRange(name, names) };
+    this.#locks.guard(transaction, keys);
+    const endMs = clock.monotonicMs() + FAVOUR_WAIT_MS;
+    while (
+      this.#locks.heldByOthers(transaction, keys) !== undefined &&
+      clock.monotonicMs() < endMs
+    ) {
+      await sleep(clock, 1);
+    }
+  }
+
+  /** A key of the range that a prepared transaction may write at any time, as people call it; else `undefined`. */
+  preparedIn(range: KeyRange): string | undefined {
+    const name = this.#window.writtenInRange(namesOf(range), Infinity);
+    return name && this.#describe(name);
+  }
+
   stats(): TransactionStats {
     const nowMs = this.#environment.clock.monotonicMs();
     let oldestMs = 0;
@@ -325,7 +370,7 @@ export class Transactions {
 
   #submitSingle(write: SingleWrite, batch: Uint8Array, pipe: CommitPipe): Promise<Timestamp> {
     write.endsByItself = true;
-    const { names, nameSet } = write;
+    const { names, nameSet } = write.written;
     const decided = this.#submit(names, batch, { pipe, nameSet, writer: write, write });
     write.decided = decided;
     return decided;

@@ -1,0 +1,255 @@
+import { type Environment, sleep } from "@kvs/env";
+import { expect, test } from "vitest";
+import { type Evaluated, type Store, type WriteBasis } from "../../src/index.ts";
+import { Transactions } from "../../src/transactions/transactions.ts";
+import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
+
+interface Parts {
+  readonly store: Store;
+  readonly transactions: Transactions;
+  readonly clock: Environment["clock"];
+}
+
+/** @param isOrdered As in a process of its own; else as on a server, whose pipe tells no places. */
+function withTransactions(
+  isOrdered: boolean,
+  body: (parts: Parts) => Promise<void>,
+): Promise<void> {
+  return withStore(
+    newStorage(),
+    async (store, environment) => {
+      const pipe = isOrdered ? store : { propose: (batch: Uint8Array) => store.propose(batch) };
+      const preparedTree = await store.openTree("prepared");
+      const transactions = await Transactions.open(environment, {
+        source: store,
+        pipe,
+        readsNewest: true,
+        preparedTree,
+      });
+      await body({ store, transactions, clock: environment.clock });
+      expect(transactions.stats()).toMatchObject({ open: 0, locks: 0, waits: 0 });
+    },
+    {
+      world: {
+        answers: "in-turn",
+        disk: {
+          onCall: ({ operation }) =>
+            operation === "writeDurableAt" ? { type: "delay", micros: 5000 } : undefined,
+        },
+      },
+    },
+  );
+}
+
+function newBasis(): WriteBasis & { isCurrent: boolean } {
+  return { key: bytes("basis"), version: 0, isCurrent: true };
+}
+
+/** Writes `name`, and takes the key `unique` for it unless another has it. */
+function claim(
+  { store, transactions }: Parts,
+  name: string,
+  before?: () => Promise<void>,
+): Promise<number | undefined> {
+  const key = bytes("unique");
+  return transactions.write([{ key: bytes(name) }], async (): Promise<Evaluated> => {
+    await before?.();
+    const mutations = async () => {
+      if ((await store.getEntry(key, { isNewest: true })) !== undefined) throw new Error("taken");
+      return [put("unique", name)];
+    };
+    return { basis: newBasis(), mutations: [put(name, "1")], further: { keys: [key], mutations } };
+  });
+}
+
+const BOTH = [true, false];
+const RANGE = { gte: bytes("a"), lt: bytes("b") };
+
+test.each(BOTH)(
+  "of writes that find the same further key, one gets it; in order: %s",
+  (isOrdered) =>
+    withTransactions(isOrdered, async (parts) => {
+      const results = await Promise.allSettled(
+        ["a", "b", "c", "d"].map((name) => claim(parts, name)),
+      );
+
+      expect(results.map(({ status }) => status)).toEqual([
+        "fulfilled",
+        "rejected",
+        "rejected",
+        "rejected",
+      ]);
+      expect(await parts.store.get(bytes("b"))).toBeUndefined();
+    }),
+);
+
+test("the earlier call gets a further key, though it is evaluated later", () =>
+  withTransactions(true, async (parts) => {
+    await Promise.allSettled([
+      claim(parts, "slow", () => sleep(parts.clock, 50)),
+      claim(parts, "quick"),
+    ]);
+
+    expect(text((await parts.store.get(bytes("unique")))!)).toBe("slow");
+  }));
+
+test.each(BOTH)(
+  "a transaction that has read a further key conflicts with its write; in order: %s",
+  (isOrdered) =>
+    withTransactions(isOrdered, async (parts) => {
+      const transaction = parts.transactions.begin();
+      await transaction.get(bytes("unique"));
+      await transaction.put(bytes("other"), bytes("1"));
+
+      await claim(parts, "a");
+
+      await expect(transaction.commit()).rejects.toMatchObject(codeIs("TXN_CONFLICT"));
+    }),
+);
+
+test.each(BOTH)(
+  "the victim of a deadlock at a further key is evaluated again; in order: %s",
+  (isOrdered) =>
+    withTransactions(isOrdered, async (parts) => {
+      const transaction = parts.transactions.begin("read-committed");
+      await transaction.lock(bytes("unique"));
+      let evaluations = 0;
+      const written = claim(parts, "a", async () => void evaluations++);
+      while (parts.transactions.stats().waits === 0) await sleep(parts.clock, 1);
+
+      await transaction.put(bytes("a"), bytes("of the transaction"));
+      await transaction.commit();
+      await written;
+
+      expect(evaluations).toBe(2);
+      expect(text((await parts.store.get(bytes("a")))!)).toBe("1");
+    }),
+);
+
+test("a write whose basis changes while it waits for its turn is evaluated again, and keeps its place", () =>
+  withTransactions(true, async ({ store, transactions, clock }) => {
+    let basis = newBasis();
+    const slow = transactions.write([{ key: bytes("slow") }], async () => {
+      await sleep(clock, 10);
+      basis.isCurrent = false;
+      basis = { ...newBasis(), version: 2 };
+      return [put("slow", "1")];
+    });
+    const derived = transactions.write([{ key: bytes("a") }], () => ({
+      basis,
+      mutations: [put("a", `basis ${basis.version}`)],
+    }));
+    const later = transactions.write([{ key: bytes("b") }], () => [put("b", "1")]);
+
+    const versions = await Promise.all([slow, derived, later]);
+
+    expect(text((await store.get(bytes("a")))!)).toBe("basis 2");
+    expect(versions).toEqual(versions.toSorted((a, b) => a! - b!));
+  }));
+
+test("a write with more further keys than are locked one by one has them all in the conflict window", () =>
+  withTransactions(true, async ({ transactions }) => {
+    const names = Array.from({ length: 6000 }, (_, at) => `further ${at}`);
+    const transaction = transactions.begin();
+    await transaction.get(bytes(names.at(-1)!));
+    await transaction.put(bytes("other"), bytes("1"));
+
+    const further = { keys: names.map(bytes), mutations: () => names.map((name) => put(name, "")) };
+    await transactions.write([{ key: bytes("a") }], () => ({
+      basis: newBasis(),
+      mutations: [put("a", "1")],
+      further,
+    }));
+
+    await expect(transaction.commit()).rejects.toMatchObject(codeIs("TXN_CONFLICT"));
+  }));
+
+test.each(["read-committed", "snapshot", "serializable"] as const)(
+  "a transaction whose basis has changed neither commits nor prepares: %s",
+  (isolation) =>
+    withTransactions(true, async ({ store, transactions }) => {
+      const basis = newBasis();
+      const [one, other] = [transactions.begin(isolation), transactions.begin(isolation)];
+      for (const transaction of [one, other]) {
+        transaction.relyOn(basis);
+        await transaction.put(bytes(transaction.id), bytes("1"));
+      }
+
+      basis.isCurrent = false;
+
+      await expect(one.commit()).rejects.toMatchObject(codeIs("TXN_CONFLICT"));
+      await expect(transactions.prepared.prepare(other, "g", "")).rejects.toMatchObject(
+        codeIs("TXN_CONFLICT"),
+      );
+      expect(await store.get(bytes(one.id))).toBeUndefined();
+    }),
+);
+
+test("a transaction cannot rely on a basis that is newer than what it reads", () =>
+  withTransactions(true, async ({ transactions }) => {
+    const transaction = transactions.begin("snapshot");
+    await transaction.get(bytes("a"));
+    const version = await transactions.write([{ key: bytes("basis") }], () => [put("basis", "1")]);
+
+    expect(() => transaction.relyOn({ ...newBasis(), version: version! })).toThrow("TXN_CONFLICT");
+    expect(transaction.isOpen).toBe(false);
+  }));
+
+test("the keys of a prepared transaction are found by their range, until it is decided", () =>
+  withTransactions(true, async ({ transactions }) => {
+    const transaction = transactions.begin();
+    await transaction.put(bytes("ab"), bytes("1"));
+    expect(transactions.preparedIn(RANGE)).toBeUndefined();
+
+    await transactions.prepared.prepare(transaction, "g", "");
+    expect(transactions.preparedIn(RANGE)).toContain("ab");
+    expect(transactions.preparedIn({ gte: bytes("b"), lt: bytes("c") })).toBeUndefined();
+
+    await transactions.prepared.commit("g");
+    expect(transactions.preparedIn(RANGE)).toBeUndefined();
+  }));
+
+test.each(BOTH)(
+  "a favoured transaction commits while writers of its range never pause; in order: %s",
+  (isOrdered) =>
+    withTransactions(isOrdered, async ({ transactions, clock }) => {
+      const state = { isDone: false, count: 0 };
+      const writeOn = async (nameOf: () => string): Promise<void> => {
+        while (!state.isDone) {
+          const name = nameOf();
+          await transactions.write([{ key: bytes(name) }], () => [put(name, "1")]);
+        }
+      };
+      const writers = [() => "a hot", () => "a hot", () => "a hot", () => `a ${state.count++}`].map(
+        writeOn,
+      );
+      await sleep(clock, 20);
+      const transaction = transactions.begin();
+
+      await transactions.favour(transaction, RANGE);
+      for await (const { key } of transaction.scan(RANGE)) {
+        await sleep(clock, 10);
+        await transaction.put(key, bytes("2"));
+      }
+
+      await expect(transaction.commit()).resolves.toBeDefined();
+      state.isDone = true;
+      await Promise.all(writers);
+    }),
+);
+
+test("a favoured transaction gets a key that it waits for, though others asked before it", () =>
+  withTransactions(true, async ({ store, transactions }) => {
+    const [holder, favoured] = [transactions.begin(), transactions.begin()];
+    await holder.lock(bytes("a"));
+    const single = transactions.write([{ key: bytes("a") }], () => [put("a", "single")]);
+    await transactions.favour(favoured, RANGE);
+
+    const written = favoured.put(bytes("a"), bytes("favoured"));
+    await holder.rollback();
+    await written;
+    await favoured.commit();
+    await single;
+
+    expect(text((await store.get(bytes("a")))!)).toBe("single");
+  }));
