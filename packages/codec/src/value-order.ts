@@ -148,6 +148,11 @@ function compareAnyNumbers(
   right: number | bigint | Decimal128,
 ): number {
   if (typeof left !== "object" && typeof right !== "object") return compareNumbers(left, right);
+  if (typeof left === "number" || typeof right === "number") {
+    // Rounding to doubles keeps the order, and spares most comparisons the up to 767 digits of a double.
+    const rough = Number(String(left)) - Number(String(right));
+    if (Math.abs(rough) > 0) return Math.sign(rough);
+  }
   const [leftParts, rightParts] = [exactPartsOf(left), exactPartsOf(right)];
   const region = regionOf(leftParts);
   const difference = region - regionOf(rightParts);
