@@ -19,6 +19,7 @@ export { type RecoveryProgress, type RecoveryReport } from "./recovery.ts";
 export { type ReplicatedWrites } from "./replicated-writes.ts";
 export { type RestoredCopy, restoreCopy } from "./restore-copy.ts";
 export { type Entry, type EntryBatch, type ScanRange } from "./scan.ts";
+export { type KeyInterval } from "./short-scan.ts";
 export { type Snapshot } from "./snapshots.ts";
 export { Store, type StoreStats } from "./store.ts";
 export { makeDirectory, replaceFile, storePaths } from "./store-files.ts";
@@ -36,7 +37,15 @@ export {
   type PreparedOutcome,
   type PreparedTransactions,
 } from "./transactions/prepared-transactions.ts";
-export { type TreeKey, UNORDERED, type WriteCall } from "./transactions/single-writes.ts";
+export {
+  type DerivedWrite,
+  type Evaluate,
+  type Evaluated,
+  type FurtherRows,
+  type TreeKey,
+  UNORDERED,
+  type WriteCall,
+} from "./transactions/single-writes.ts";
 export {
   type Isolation,
   type Savepoint,
@@ -44,6 +53,7 @@ export {
   type TransactionMode,
   type TransactionOptions,
   type TransactionSource,
+  type WriteBasis,
 } from "./transactions/transaction.ts";
 export { type TransactionErrorCode } from "./transactions/transaction-error.ts";
 export { type TransactionScan } from "./transactions/transaction-scan.ts";

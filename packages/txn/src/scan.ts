@@ -35,7 +35,17 @@ export interface ScanRange {
   readonly reverse?: boolean;
   /** Entries at most. Default: all. */
   readonly limit?: number;
+  /** Entries of the first batch at most. Each later batch may have twice as many, up to the default: 512. */
+  readonly firstBatch?: number;
+  /**
+   * Tests each value in its page, so that what is not wanted is never copied. Entries that fail are left out, and do not
+   * count for `limit`. A transaction does not test its own writes.
+   */
+  readonly keeps?: ValueTest | undefined;
 }
+
+/** Looks at the value in [from, to) and keeps no reference to it. For a value in pages of its own, `from` equals `to`. */
+export type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean;
 
 /** What to scan. */
 export interface ScanSource {
@@ -60,6 +70,8 @@ export interface KeySpan {
 
 /** Rows that one step looks at at most: old versions and tombstones give no entry. */
 const STEP_ROWS = 4096;
+/** A step with a test ends after so many bytes of values, too. */
+const STEP_TESTED_BYTES: number = 128 << 10;
 /** A scan is wasteful from so many rows on, a few leaves, if it needs more than so many for each entry. */
 const WASTEFUL_ROWS_MIN = 256;
 const ROWS_PER_ENTRY_MAX = 4;
@@ -82,9 +94,13 @@ export class Scan {
   readonly #range: ScanRange;
   readonly #timestamp: Timestamp;
   readonly #found: EntryGatherer;
+  readonly #keeps: ValueTest | undefined;
   #left: number;
+  #batchEntries: number;
+  /** Bytes of values tested in this step. */
+  #testedBytes = 0;
   #isDone = false;
-  /** Rows looked at, and entries returned. */
+  /** Rows looked at, and entries returned or left out by the test. */
   #rowCount = 0;
   #entryCount = 0;
   /** Forward: the last key that was decided. Reverse: the key whose versions are being seen. */
@@ -109,6 +125,8 @@ export class Scan {
     this.#range = range;
     this.#timestamp = timestamp;
     this.#left = range.limit ?? Number.POSITIVE_INFINITY;
+    this.#batchEntries = range.firstBatch ?? BATCH_ENTRIES_MAX;
+    this.#keeps = range.keeps;
     this.#cursor = new Cursor(tree, pager);
     this.#cursor.place(startOf(range));
   }
@@ -121,6 +139,7 @@ export class Scan {
       if (found.count === 0 && !this.#isDone) await this.#budget.wait();
     }
     this.#entryCount += found.count;
+    this.#batchEntries = Math.min(2 * this.#batchEntries, BATCH_ENTRIES_MAX);
     return found.take(found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong());
   }
 
@@ -157,12 +176,23 @@ export class Scan {
 
   /** Adds to `#found` until it is enough; may be left by a page miss, and goes on. */
   #gather(): void {
+    this.#testedBytes = 0;
     if (this.#range.reverse === true) this.#gatherReverse();
     else this.#gatherForward();
   }
 
   #isEnough(): boolean {
-    return this.#left <= 0 || this.#found.isFull;
+    const found = this.#found;
+    if (this.#left <= 0 || this.#testedBytes > STEP_TESTED_BYTES) return true;
+    return found.count >= this.#batchEntries || found.isFull;
+  }
+
+  #isKept(bytes: Uint8Array, from: number, length: number): boolean {
+    if (this.#keeps === undefined) return true;
+    this.#testedBytes += length;
+    if (this.#keeps(bytes, from, from + length)) return true;
+    this.#entryCount++;
+    return false;
   }
 
   #gatherForward(): void {
@@ -201,12 +231,13 @@ export class Scan {
     const count = entryCount(view);
     const { lt, lte } = this.#range;
     if ((lt ?? lte) === undefined) return count;
-    let end = count;
-    while (end > this.#cursor.slot + 1) {
-      if (!this.#isBeyond(this.#edge, copyKey(view, end - 1, this.#edge))) break;
-      end--;
+    let within = this.#cursor.slot + 1;
+    // Most leaves of a long scan lie wholly within it, so the last row is tried first.
+    for (let end = count, slot = count - 1; within < end; slot = (within + end) >>> 1) {
+      if (this.#isBeyond(this.#edge, copyKey(view, slot, this.#edge))) end = slot;
+      else within = slot + 1;
     }
-    return end;
+    return within;
   }
 
   #add(view: PageView, slot: number): void {
@@ -214,6 +245,7 @@ export class Scan {
     const isLong = (entryInfo(view, slot) & INFO_OVERFLOW) !== 0;
     const from = cellValueAt(view, slot);
     const length = cellValueLength(view, slot);
+    if (!this.#isKept(view.u8, from, isLong ? 0 : length)) return;
     const at = found.reserve(length);
     const keyBytes = copyKey(view, slot, found.bytes, at);
     if (!isLong) copyBytes(found.bytes, at + keyBytes, view.u8, from, length);
@@ -259,6 +291,7 @@ export class Scan {
     this.#hasCandidate = false;
     const found = this.#found;
     const length = this.#candidateBytes;
+    if (!this.#isKept(this.#candidateValue, 0, this.#candidateIsLong ? 0 : length)) return;
     const at = found.reserve(length);
     copyBytes(found.bytes, at, this.#key, 0, this.#keyBytes);
     if (!this.#candidateIsLong) {
@@ -285,16 +318,23 @@ export class Scan {
   /** Whether a key is outside the range, on the side that the scan goes to. */
   #isBeyond(bytes: Uint8Array, keyBytes: number): boolean {
     const { gt, gte, lt, lte, reverse } = this.#range;
-    const isOpen = reverse === true ? (gt ?? gte) === undefined : (lt ?? lte) === undefined;
-    if (isOpen) return false;
-    const key = bytes.subarray(0, keyBytes);
     if (reverse === true) {
-      if (gt !== undefined && compareBytes(key, gt) <= 0) return true;
-      return gte !== undefined && compareBytes(key, gte) < 0;
+      if (gt !== undefined && compareKey(bytes, keyBytes, gt) <= 0) return true;
+      return gte !== undefined && compareKey(bytes, keyBytes, gte) < 0;
     }
-    if (lt !== undefined && compareBytes(key, lt) >= 0) return true;
-    return lte !== undefined && compareBytes(key, lte) > 0;
+    if (lt !== undefined && compareKey(bytes, keyBytes, lt) >= 0) return true;
+    return lte !== undefined && compareKey(bytes, keyBytes, lte) > 0;
   }
+}
+
+/** As `compareBytes`, of the first `length` of `bytes`: a view of them would cost more than the comparison. */
+export function compareKey(bytes: Uint8Array, length: number, other: Uint8Array): number {
+  const common = Math.min(length, other.length);
+  for (let at = 0; at < common; at++) {
+    const difference = bytes[at]! - other[at]!;
+    if (difference !== 0) return difference;
+  }
+  return length - other.length;
 }
 
 /** Where the scan begins: before the first row that may count, or behind the last. */

@@ -19,7 +19,15 @@ import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type Publisher } from "./publisher.ts";
-import { type EntryBatch, GathererPool, type KeySpan, Scan, type ScanRange } from "./scan.ts";
+import {
+  type Entry,
+  type EntryBatch,
+  GathererPool,
+  type KeySpan,
+  Scan,
+  type ScanRange,
+} from "./scan.ts";
+import { type KeyInterval, ShortScan } from "./short-scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
@@ -62,6 +70,7 @@ export class StoreReads {
   readonly #packing: ValuePacking;
   readonly #requireOpen: () => void;
   readonly #reader: RowReader;
+  readonly #short: ShortScan;
   readonly #memory: ValueMemory | undefined;
   readonly #budget: TurnBudget;
   readonly #gatherers = new GathererPool();
@@ -77,6 +86,7 @@ export class StoreReads {
     this.#memory = parts.memory;
     this.#budget = parts.budget;
     this.#reader = new RowReader(parts.pager, parts.packing, parts.memory);
+    this.#short = new ShortScan(parts.pager);
   }
 
   /** Has the listener told of each scan that passed mostly rows that gave no entry. */
@@ -135,6 +145,19 @@ export class StoreReads {
       if (!(error instanceof PageMiss)) throw error;
     }
     return this.#reader.readSync(tree, key, timestamp)?.value;
+  }
+
+  /** See `Store.readFirst`. */
+  readFirst(range: KeyInterval, limit: number, options: ReadOptions): Entry[] | undefined {
+    const tree = this.#treeToRead(range.gte, options);
+    return this.#short.read(tree, range, limit, this.#timestampOf(options));
+  }
+
+  /** See `Store.estimateRows`. */
+  estimateRows(range: KeyInterval, options: ReadOptions): number | Promise<number> {
+    checkKeySize(range.lt.length);
+    const rows = this.#short.estimate(this.#treeToRead(range.gte, options), range);
+    return typeof rows === "number" ? rows : rows.catch(tellClosed);
   }
 
   /** See `Store.scanBatches`. */

@@ -17,6 +17,7 @@ import { openEngine, requireStore } from "./open-store.ts";
 import { type RecoveryReport } from "./recovery.ts";
 import { type ReplicatedWrites } from "./replicated-writes.ts";
 import { type ReadOptions, type ScanOptions, type VersionedValue } from "./store-reads.ts";
+import { type KeyInterval } from "./short-scan.ts";
 import { type Snapshot } from "./snapshots.ts";
 import { type StoreOptions, resolveStoreOptions } from "./store-options.ts";
 import { type StoreParts, assembleStore, beginStore, endStore } from "./store-lifecycle.ts";
@@ -243,6 +244,27 @@ export class Store implements CommitPipe, AsyncDisposable {
   /** As `scan`, up to 512 entries at once, none of them an object. A batch's memory is the caller's. */
   scanBatches(options: ScanOptions = {}): AsyncGenerator<EntryBatch, void, undefined> {
     return this.#reads.scanBatches(options);
+  }
+
+  /**
+   * The first `limit` entries of a range, or all that it has, at once: for a caller that expects few.
+   *
+   * @returns `undefined` where that would take waiting; scan the range then.
+   */
+  readFirst(range: KeyInterval, limit: number, options: ReadOptions = {}): Entry[] | undefined {
+    return this.#reads.readFirst(range, limit, options);
+  }
+
+  /**
+   * About how many rows a range has now, each version and tombstone included: exact up to 64, else mostly within a fifth.
+   *
+   * Cost: at most nine descents.
+   */
+  estimateRows(
+    range: KeyInterval,
+    options: Pick<ReadOptions, "tree"> = {},
+  ): number | Promise<number> {
+    return this.#reads.estimateRows(range, options);
   }
 
   /** Opens a view of the store as it is now. Versions that it sees are kept until it is closed. */

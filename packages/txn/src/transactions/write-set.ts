@@ -81,11 +81,15 @@ export class WriteSet {
     return this.#places.has(name);
   }
 
-  /** The latest write of a key; its value is a view, valid until the next write. */
-  get(name: string): OwnWrite | undefined {
-    const place = this.#places.get(name);
-    if (place === undefined) return undefined;
-    return { value: this.#valueAt(place) };
+  /**
+   * The latest write of a key; its value is a view, valid until the next write.
+   *
+   * @param mark Writes since `mark` told this do not count.
+   */
+  get(name: string, mark: number = Infinity): OwnWrite | undefined {
+    let place = this.#places.get(name) ?? -1;
+    while (place >= mark) place = this.#number(place, BEFORE);
+    return place < 0 ? undefined : { value: this.#valueAt(place) };
   }
 
   put(name: string, value: Uint8Array): void {
@@ -130,7 +134,16 @@ export class WriteSet {
       this.#sorted = (this.#sorted ?? [...this.#places.keys()]).toSorted(compareNames);
       this.#hasNewNames = false;
     }
-    return this.#sorted.filter((name) => isInRange(name, range));
+    const sorted = this.#sorted;
+    let first = 0;
+    for (let high = sorted.length; first < high;) {
+      const middle = (first + high) >>> 1;
+      if (sorted[middle]! < range.from) first = middle + 1;
+      else high = middle;
+    }
+    let end = first;
+    while (end < sorted.length && isInRange(sorted[end]!, range)) end++;
+    return sorted.slice(first, end);
   }
 
   /** Encodes all of it as a batch. */

@@ -189,7 +189,7 @@ export const mutants = [
     id: "txn.forget-own-writes",
     breaks: "a transaction does not read what it wrote",
     file: "packages/txn/src/transactions/transaction.ts",
-    find: "if (this.#writes.has(name)) return this.#own(name);",
+    find: "if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };",
     replace: "",
     tests: { "packages/txn/test/transactions/transaction.test.ts": "it sees its own writes" },
     seeds: { transactions: 1 },
