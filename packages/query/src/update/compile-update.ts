@@ -1,0 +1,120 @@
+import { withId } from "./document-id.ts";
+import { Effort, type Steps, type UpdateContext, finish } from "./effort.ts";
+import { isSame } from "./field-operators.ts";
+import { describeGiven, membersOf } from "./operation.ts";
+import { OperatorUpdate, type UpdateOptions } from "./operator-update.ts";
+import { PipelineUpdate } from "./pipeline-update.ts";
+import { Mongo, malformed } from "./update-error.ts";
+import { upsertSeed } from "./upsert-seed.ts";
+
+export { type UpdateOptions } from "./operator-update.ts";
+export { type UpdateContext } from "./effort.ts";
+
+/**
+ * An update that is ready for any number of documents, also at the same time. Both methods return a promise only if they
+ * have to wait for a turn, and fail by throwing or by rejecting it. The `buffer` of a result may be wider than the result.
+ */
+export interface CompiledUpdate {
+  /**
+   * The updated document, or `undefined` if the update counts as no modification.
+   *
+   * @param document Encoded, with `_id` as its first member; so is the result. It stays unchanged.
+   * @throws {KvsError} `UPDATE_…`, `QUERY_TOO_DEEP`; the errors of expressions.
+   */
+  apply(
+    document: Uint8Array,
+    context: UpdateContext,
+  ): Uint8Array | undefined | Promise<Uint8Array | undefined>;
+  /**
+   * The encoded document that an upsert inserts: the equalities of the filter, updated. It has `_id` first if they give
+   * one, else none. Whether that value may be an id is for the caller to check.
+   */
+  upsert(context: UpdateContext): Uint8Array | Promise<Uint8Array>;
+}
+
+/**
+ * Checks and compiles an update in MongoDB's language: an object of operators, or a pipeline. See docs/updates.md.
+ * The result shares nothing with `update`.
+ *
+ * @throws {KvsError} `QUERY_…`, `UPDATE_PATH_CONFLICT`, `UPDATE_TOO_LARGE`; each says where in the update.
+ */
+export function compileUpdate(update: unknown, options: UpdateOptions): CompiledUpdate {
+  if (Array.isArray(update)) {
+    const pipeline = new PipelineUpdate(update, options);
+    return replacing((document, context) => pipeline.apply(document, context), options, "all");
+  }
+  const members = membersOf(update);
+  if (members === undefined || members.length === 0) {
+    const found = members === undefined ? describeGiven(update) : "an empty object";
+    const problem = `${found} is no update; write operators, such as {$set: {…}}, or an array of stages`;
+    throw malformed("update", problem, Mongo.FAILED_TO_PARSE);
+  }
+  const operators = new OperatorUpdate(members, options);
+  return {
+    apply: (document, context) => finish(operators.apply(document, context, false)),
+    upsert: (context) => finish(upsertByOperators(operators, options, context)),
+  };
+}
+
+function* upsertByOperators(
+  operators: OperatorUpdate,
+  { filter }: UpdateOptions,
+  context: UpdateContext,
+): Steps<Uint8Array> {
+  const seed = yield* upsertSeed(filter, "all", context);
+  const made = yield* operators.apply(seed, context, true);
+  return yield* withId(new Effort(context), made ?? seed, seed);
+}
+
+/**
+ * Compiles a replacement: a whole document, which gets the old `_id` if it has none.
+ *
+ * @param replacement An encoded object that the caller has checked. It stays unchanged while the result is used.
+ */
+export function compileEncodedReplacement(
+  replacement: Uint8Array,
+  options: Pick<UpdateOptions, "filter">,
+): CompiledUpdate {
+  return replacing(replacement, options, "id");
+}
+
+/** A whole new document, or a way to make one from the old. */
+type Replacement =
+  | Uint8Array
+  | ((document: Uint8Array, context: UpdateContext) => Steps<Uint8Array>);
+
+function replacing(
+  replacement: Replacement,
+  { filter }: UpdateOptions,
+  seedScope: "all" | "id",
+): CompiledUpdate {
+  return {
+    apply: (document, context) => finish(replace(replacement, document, context)),
+    upsert: (context) =>
+      finish(upsertByReplacing(replacement, upsertSeed(filter, seedScope, context), context)),
+  };
+}
+
+function* replace(
+  replacement: Replacement,
+  document: Uint8Array,
+  context: UpdateContext,
+): Steps<Uint8Array | undefined> {
+  const made =
+    typeof replacement === "function" ? yield* replacement(document, context) : replacement;
+  const effort = new Effort(context);
+  // MongoDB compares before it adds or moves `_id`: a replacement without one always counts as a modification.
+  return (yield* isSame(effort, made, document))
+    ? undefined
+    : yield* withId(effort, made, document);
+}
+
+function* upsertByReplacing(
+  replacement: Replacement,
+  seeding: Steps<Uint8Array>,
+  context: UpdateContext,
+): Steps<Uint8Array> {
+  const fields = yield* seeding;
+  const seed = yield* withId(new Effort(context), fields, fields);
+  return (yield* replace(replacement, seed, context)) ?? seed;
+}

@@ -1,0 +1,197 @@
+/** The conditions within an update, on elements of arrays: those of `$pull`, and array filters. */
+import {
+  DOCUMENT_DEPTH_MAX,
+  type DocumentObject,
+  bsonTypeOf,
+  isDocument,
+  isEncodedObject,
+} from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
+import { type Collation } from "../collation/collation.ts";
+import { type DocumentQuestion } from "../document-path.ts";
+import { compileUnindexed } from "../filter/compile-filter.ts";
+import { FILTER_TESTS_MAX, FILTER_VALUES_MAX, type FilterNode } from "../filter/filter-node.ts";
+import { FIELD_OPERATORS, LOGICAL_OPERATORS } from "../filter/operator-names.ts";
+import { parseFilter } from "../filter/parse-filter.ts";
+import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
+import { STEP_WORK, type Steps, awaited } from "./effort.ts";
+import { type Operand, describeGiven, membersOf, tooDeep } from "./operation.ts";
+import { type Rewrite } from "./rewrite.ts";
+import { Mongo, malformed, updateError } from "./update-error.ts";
+
+/** A question about an encoded element of an array. */
+export type ElementTest = (rewrite: Rewrite, element: Uint8Array) => Steps<boolean>;
+
+/** Array filters of one update: each is tried on every element of the arrays that name it. */
+export const ARRAY_FILTERS_MAX: number = FILTER_TESTS_MAX / 10;
+
+/** The field under which a condition on a value sees it. */
+const ELEMENT = "element";
+
+/**
+ * The condition of a `$pull`; `undefined` if its operand is a value to equal.
+ *
+ * `{$gt: 1}` and a regular expression ask about the element as a filter does about a field, so they look into an element
+ * that is an array. Any other object is a filter on the elements that are objects.
+ */
+export function parsePullCondition(operand: Operand): ElementTest | undefined {
+  const { value, at, scope } = operand;
+  const members = membersOf(value);
+  if (members === undefined) {
+    const isExpression =
+      typeof value === "object" &&
+      !Array.isArray(value) &&
+      bsonTypeOf(operand.exact(value)) === "regex";
+    if (!isExpression) return undefined;
+  } else if (!isFieldOperator(members[0]?.[0])) {
+    const condition = new Condition(parseCondition(value, at), scope.collation);
+    fieldsAtTop(value, at);
+    return (rewrite, element) => condition.holds(rewrite, element);
+  }
+  return asField(
+    ELEMENT,
+    new Condition(parseCondition({ [ELEMENT]: value }, at, `.${ELEMENT}`), scope.collation),
+  );
+}
+
+/** MongoDB takes a `$not` in this place for a misplaced logical operator. Here it works as beside a field. */
+function isFieldOperator(name: string | undefined): boolean {
+  return name !== undefined && FIELD_OPERATORS.includes(name);
+}
+
+/** The array filters of an update, by the name that paths give them. */
+export function parseArrayFilters(
+  filters: unknown,
+  collation: Collation | undefined,
+): ReadonlyMap<string, ElementTest> {
+  if (!Array.isArray(filters)) {
+    const problem = `${describeGiven(filters)} is no array of filters; write [{…}]`;
+    throw malformed("arrayFilters", problem, Mongo.TYPE_MISMATCH);
+  }
+  if (filters.length > ARRAY_FILTERS_MAX) throw tooLarge(`${ARRAY_FILTERS_MAX} array filters`);
+  refuseUndefined(filters, "arrayFilters");
+  const tests = new Map<string, ElementTest>();
+  for (const [position, filter] of (filters as readonly unknown[]).entries()) {
+    const at = `arrayFilters[${position}]`;
+    const node = parseCondition(filter, at);
+    const name = identifierIn(filter, at);
+    if (tests.has(name)) {
+      const problem = `another filter is for "${name}" too; join them with $and`;
+      throw malformed(at, problem, Mongo.FAILED_TO_PARSE);
+    }
+    tests.set(name, asField(name, new Condition(node, collation)));
+  }
+  return tests;
+}
+
+function identifierIn(filter: unknown, at: string): string {
+  const [name, other] = new Set(fieldsAtTop(filter, at));
+  if (name === undefined || other !== undefined) {
+    const problem =
+      'all paths of an array filter begin with one name, that of $[name]; write for example {"item.price": {$gt: 5}}';
+    throw malformed(at, problem, Mongo.FAILED_TO_PARSE);
+  }
+  if (!/^[a-z][a-zA-Z0-9]*$/u.test(name)) {
+    const problem = `${JSON.stringify(name.slice(0, 40))} cannot name elements; use a small letter, then letters and digits`;
+    throw malformed(at, problem);
+  }
+  return name;
+}
+
+/** The first name of each path of a filter that `parseFilter` has accepted. Refuses what asks about a whole document. */
+function fieldsAtTop(filter: unknown, at: string): readonly string[] {
+  return membersOf(filter)!.flatMap(([name, operand]) => {
+    if (name === "$expr" || name === "$jsonSchema") {
+      const message = `at ${at}: ${name} cannot stand in a condition on elements; use a pipeline with $filter or $map`;
+      throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
+    }
+    if (!name.startsWith("$")) return name.split(".", 1);
+    return LOGICAL_OPERATORS.includes(name)
+      ? (operand as unknown[]).flatMap((each) => fieldsAtTop(each, at))
+      : [];
+  });
+}
+
+/** As `parseFilter`, whose messages name the place `at` instead of the filter, or of its member `wrapper`. */
+function parseCondition(filter: unknown, at: string, wrapper = ""): FilterNode {
+  try {
+    return parseFilter(filter);
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    const message = error.message
+      .slice(error.code.length + 2)
+      .replace(`at filter${wrapper}`, () => `at ${at}`);
+    throw new KvsError(error.code, message, { outcome: "none", details: error.details });
+  }
+}
+
+function asField(name: string, condition: Condition): ElementTest {
+  return (rewrite, element) => condition.holds(rewrite, element, name);
+}
+
+/** A filter that is compiled when an element first needs it, and pauses on long elements. */
+class Condition {
+  readonly #node: FilterNode;
+  readonly #collation: Collation | undefined;
+  #compiled: { readonly matches: DocumentQuestion; readonly cost: number } | undefined;
+
+  constructor(node: FilterNode, collation: Collation | undefined) {
+    this.#node = node;
+    this.#collation = collation;
+  }
+
+  /** @param name The field under which the filter sees the element. Without one the element has to be a document. */
+  *holds(rewrite: Rewrite, element: Uint8Array, name?: string): Steps<boolean> {
+    if (name === undefined && !isEncodedObject(element)) return false;
+    const value = yield* rewrite.decode(element);
+    const document = (name === undefined ? value : { [name]: value }) as DocumentObject;
+    const bytes = element.length;
+    const { turns } = rewrite.context;
+    if (this.#compiled === undefined) {
+      const { matches, lists } = compileUnindexed(this.#node, this.#collation);
+      for (const list of lists) yield list.indexInTurns(turns);
+      this.#compiled = { matches, cost: costOf(this.#node, lists) };
+    }
+    const { matches, cost } = this.#compiled;
+    if (rewrite.isDue(STEP_WORK + cost * (bytes + 8))) yield rewrite.pause();
+    if (cost * bytes <= AT_ONCE_WORK_MAX) return matches(document);
+    return yield* awaited(
+      new SlicedFilter(turns, this.#collation).matches(this.#node, document, bytes),
+    );
+  }
+}
+
+/**
+ * Refuses `undefined` anywhere in a condition. The encoder would leave it out or make it null, and the condition would
+ * select other elements than were meant.
+ */
+export function refuseUndefined(condition: unknown, at: string): void {
+  let left = FILTER_VALUES_MAX;
+  const steps: (string | number)[] = [];
+  const visit = (value: unknown): void => {
+    if (value === undefined) {
+      const path = steps.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`));
+      throw malformed(
+        at + path.join(""),
+        "undefined cannot stand in a condition; write null or {$exists: false}",
+      );
+    }
+    if (left-- === 0) throw tooLarge(`${FILTER_VALUES_MAX} values in a condition`);
+    if (!Array.isArray(value) && !isDocument(value)) return;
+    if (steps.length > 2 * DOCUMENT_DEPTH_MAX) throw tooDeep(at);
+    const members: Iterable<readonly [string | number, unknown]> = Array.isArray(value)
+      ? value.entries()
+      : (membersOf(value) ?? []);
+    for (const [step, member] of members) {
+      steps.push(step);
+      visit(member);
+      steps.pop();
+    }
+  };
+  visit(condition);
+}
+
+function tooLarge(limit: string): Error {
+  const message = `an update has more than the ${limit} allowed; split it into several updates`;
+  return updateError("QUERY_TOO_LARGE", Mongo.BAD_VALUE, message);
+}

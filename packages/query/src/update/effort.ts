@@ -1,0 +1,164 @@
+import {
+  type DocumentValue,
+  type MemberWalk,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  decodeExactAt,
+  decodeExactInTurns,
+  decodedSizeInTurns,
+} from "@kvs/codec";
+import { type Random } from "@kvs/env";
+import { PAUSE_WORK } from "../element-stack.ts";
+import { type ExpressionScope } from "../expression/compile-expression.ts";
+import { Mongo, updateError } from "./update-error.ts";
+
+/** What an update may read besides its document. */
+export interface UpdateContext extends ExpressionScope {
+  readonly turns: Turns;
+  readonly random: Random;
+}
+
+/**
+ * Work that may pause. It yields what it waits for, and `finish` drives it. Async functions would cost every small
+ * update a promise at each level of its paths; with generators the same code ends synchronously unless it must wait.
+ *
+ * Declare generators at the top level or as methods. Each closure of one gets a prototype of its own, which takes 15 µs.
+ */
+export type Steps<T = void> = Generator<Promise<unknown> | undefined, T, unknown>;
+
+/** Steps that have ended, for a function that has done its work at once. */
+export const DONE: Steps = (function* () {})();
+
+/** Runs steps to their end: at once, unless one of them waits. */
+export function finish<T>(steps: Steps<T>): T | Promise<T> {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    if (step.value !== undefined) return finishInTurns(steps, step.value);
+  }
+}
+
+async function finishInTurns<T>(steps: Steps<T>, first: Promise<unknown>): Promise<T> {
+  let step = steps.next(await first);
+  while (step.done !== true) step = steps.next(await step.value);
+  return step.value;
+}
+
+/** `await` among steps. A rejection ends all of them, and runs none of their `catch` or `finally` blocks. */
+export function* awaited<T>(promise: Promise<T>): Steps<T> {
+  return (yield promise) as T;
+}
+
+/** The work for one document, in visited bytes times the cost of each: some ten seconds. */
+export const UPDATE_WORK_MAX: number = 2 ** 32;
+/** The heap that decoded values of one document may take: a byte of a document can decode to over a hundred. */
+export const UPDATE_DECODED_BYTES_MAX: number = 256 << 20;
+/** What a visit to one member or element counts as, besides its bytes. */
+export const STEP_WORK = 64;
+
+/** Values passed over between two looks at the clock. */
+const SLICE_VALUES = 1024;
+
+/** Counts the work of an update on one document, says when to pause, and ends it at its bounds. */
+export class Effort {
+  readonly context: UpdateContext;
+  #work = 0;
+  #pauseAt: number = PAUSE_WORK;
+
+  constructor(context: UpdateContext) {
+    this.context = context;
+  }
+
+  /**
+   * Counts work that is about to be done, and returns whether to yield `pause()` first.
+   *
+   * @throws {KvsError} `UPDATE_TOO_LARGE`.
+   */
+  isDue(work: number): boolean {
+    this.#work += work;
+    if (this.#work < this.#pauseAt) return false;
+    if (this.#work > UPDATE_WORK_MAX) throw tooMuchWork();
+    this.#pauseAt = this.#work + PAUSE_WORK;
+    return true;
+  }
+
+  /** Counts work in code that cannot pause. The next `isDue` takes it into account. */
+  count(work: number): void {
+    this.#work += work;
+  }
+
+  pause(): Promise<void> | undefined {
+    return this.context.turns.wait();
+  }
+
+  /**
+   * Moves a walk to its next member, and returns whether there is one. Where that is long work it returns `undefined`,
+   * and `advanceInTurns` does the rest: `effort.advance(walk) ?? (yield* effort.advanceInTurns(walk))`.
+   */
+  advance(walk: MemberWalk): boolean | undefined {
+    const from = walk.to;
+    if (this.isDue(STEP_WORK)) return undefined;
+    const found = walk.find(SLICE_VALUES);
+    this.#work += Math.min(walk.to - from, 4 * SLICE_VALUES);
+    return found === "more" ? undefined : found === "found";
+  }
+
+  *advanceInTurns(walk: MemberWalk): Steps<boolean> {
+    for (;;) {
+      yield this.pause();
+      const found = this.advance(walk);
+      if (found !== undefined) return found;
+    }
+  }
+
+  /**
+   * The exact value that is encoded in [from, to). Offsets cost less than a view: the first view of a short array moves
+   * its bytes out of the engine's heap.
+   *
+   * @throws {KvsError} `UPDATE_TOO_LARGE`.
+   */
+  *decode(bytes: Uint8Array, from = 0, to: number = bytes.length): Steps<DocumentValue> {
+    if (this.isDue(STEP_WORK + 4 * (to - from))) yield this.pause();
+    if (to - from <= SHORT_DOCUMENT_BYTES) return decodeExactAt(bytes, from);
+    const value = bytes.subarray(from, to);
+    yield* this.checkDecodedSize([value]);
+    const limits = { valuesMax: value.length };
+    return (yield* awaited(decodeExactInTurns(value, limits, this.context.turns)))!;
+  }
+
+  /** As `decode`, for members that are held in memory together. */
+  *decodeAll(
+    members: readonly (readonly [string, Uint8Array])[],
+  ): Steps<[string, DocumentValue][]> {
+    yield* this.checkDecodedSize(members.map(([, bytes]) => bytes));
+    const decoded: [string, DocumentValue][] = [];
+    for (const [name, bytes] of members) decoded.push([name, yield* this.decode(bytes)]);
+    return decoded;
+  }
+
+  /** @throws {KvsError} `UPDATE_TOO_LARGE` if these values, decoded together, would take too much memory. */
+  *checkDecodedSize(values: readonly Uint8Array[]): Steps {
+    if (values.reduce((sum, { length }) => sum + length, 0) <= SHORT_DOCUMENT_BYTES) return;
+    let size = 0;
+    for (const value of values) {
+      if (this.isDue(STEP_WORK + value.length)) yield this.pause();
+      size += yield* awaited(decodedSizeInTurns(value, this.context.turns));
+    }
+    if (size <= UPDATE_DECODED_BYTES_MAX) return;
+    throw updateError(
+      "UPDATE_TOO_LARGE",
+      Mongo.EXCEEDED_MEMORY_LIMIT,
+      `the values that the update looks into take ${size} bytes of memory in one document, and ` +
+        `${UPDATE_DECODED_BYTES_MAX} are allowed; name narrower fields, or split the document`,
+    );
+  }
+}
+
+function tooMuchWork(): Error {
+  return updateError(
+    "UPDATE_TOO_LARGE",
+    Mongo.BAD_VALUE,
+    "the update would take too long on one document, because it applies many paths or conditions to a long " +
+      "array; split it into several updates",
+  );
+}

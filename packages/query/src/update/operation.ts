@@ -1,0 +1,189 @@
+import {
+  DOCUMENT_DEPTH_MAX,
+  DOCUMENT_MAX_BYTES,
+  type DocumentValue,
+  ListedObject,
+  SHORT_DOCUMENT_BYTES,
+  decodeExactAt,
+  encodeDocument,
+  entriesOf,
+  isDocument,
+  isEncodedArray,
+  isEncodedObject,
+  toExact,
+} from "@kvs/codec";
+import { type KvsError, describeValue, isKvsError } from "@kvs/env";
+import { type Collation } from "../collation/collation.ts";
+import { isPlainObject } from "../filter/value-kind.ts";
+import { type Steps } from "./effort.ts";
+import { type Rewrite } from "./rewrite.ts";
+import { Mongo, describeType, malformed, updateError } from "./update-error.ts";
+
+/** What one operator does at one path. */
+export interface Operation {
+  readonly operator: string;
+  /** As written in the update. */
+  readonly path: string;
+  /**
+   * - `write`: it writes a value, and creates the path if that is missing.
+   * - `edit`: it writes a value only in place of an old one. A path that cannot exist, such as one through a number, is
+   *   an error.
+   * - `remove`: it removes the member, if there is one.
+   */
+  readonly effect: "write" | "edit" | "remove";
+  /** Whether it does anything in this document. Default: always. */
+  readonly applies?: (rewrite: Rewrite) => boolean;
+  /** Appends the new value, which may be the old one, and sets `rewrite.isModified` if it counts as a change. */
+  write(rewrite: Rewrite, old: Uint8Array | undefined, place: Place): Steps;
+}
+
+/** Where a value lies in a document. The document itself has no place. */
+export interface Place {
+  readonly parent: Place | undefined;
+  /** A number is a position in an array. */
+  readonly name: string | number;
+}
+
+/** A place as a dotted path. */
+export function pathOf({ parent, name }: Place): string {
+  return parent === undefined ? String(name) : `${pathOf(parent)}.${name}`;
+}
+
+/** The type of an encoded value, as messages name it. */
+export function describeEncoded(value: Uint8Array): string {
+  if (isEncodedObject(value)) return "an object";
+  if (isEncodedArray(value)) return "an array";
+  return value.length > SHORT_DOCUMENT_BYTES
+    ? "a long text or binary data"
+    : describeType(decodeExactAt(value, 0));
+}
+
+/** `UPDATE_WRONG_TYPE` for an operator that finds another type than it needs. */
+export function wrongType(
+  { operator }: Pick<Operation, "operator">,
+  found: { readonly place: Place; readonly value: Uint8Array },
+  needed: string,
+  mongoCode: number,
+): Error {
+  return updateError(
+    "UPDATE_WRONG_TYPE",
+    mongoCode,
+    `${operator} needs ${needed} at ${JSON.stringify(pathOf(found.place))}, and the document has ` +
+      `${describeEncoded(found.value)} there; give the field a value with $set, or filter by its $type`,
+  );
+}
+
+/** What all operands of one update share. */
+export interface OperandScope {
+  readonly collation: Collation | undefined;
+  /** Encoded so far. One long value may stand at many paths. */
+  bytes: number;
+}
+
+/** One member of an operator's object, such as `n: 1` in `{$inc: {n: 1}}`, with ways to read it. */
+export class Operand {
+  readonly operator: string;
+  readonly path: string;
+  readonly names: readonly string[];
+  readonly value: unknown;
+  readonly scope: OperandScope;
+
+  constructor(parts: Pick<Operand, "operator" | "path" | "names" | "value" | "scope">) {
+    this.operator = parts.operator;
+    this.path = parts.path;
+    this.names = parts.names;
+    this.value = parts.value;
+    this.scope = parts.scope;
+    if (parts.value === undefined) {
+      throw this.malformed(
+        "undefined is no operand; write null, use $unset, or leave the path out",
+      );
+    }
+  }
+
+  /** Where it stands in the update. */
+  get at(): string {
+    return `update.${this.operator}.${this.path}`;
+  }
+
+  /** `QUERY_BAD_OPERAND`. `problem` ends with what to do. */
+  malformed(problem: string, mongoCode?: number): Error {
+    return malformed(this.at, problem, mongoCode);
+  }
+
+  /** Encodes a value that will be stored at the path. */
+  encode(value: unknown): Uint8Array {
+    const limits = {
+      depthMax: DOCUMENT_DEPTH_MAX - this.names.length,
+      maxBytes: DOCUMENT_MAX_BYTES - this.scope.bytes,
+    };
+    try {
+      const bytes = encodeDocument(value as DocumentValue, limits);
+      this.scope.bytes += bytes.length;
+      return bytes;
+    } catch (error) {
+      throw isKvsError(error) ? unstorable(error, this.at) : error;
+    }
+  }
+
+  /** A copy of a value as the engine sees it. */
+  exact(value: unknown): DocumentValue {
+    if (typeof value === "number" || typeof value === "boolean") return value;
+    try {
+      return toExact(value);
+    } catch (error) {
+      throw isKvsError(error) ? unstorable(error, this.at) : error;
+    }
+  }
+
+  /** The members of the operand if it is an object, none of them `undefined`. */
+  clauses(value: unknown = this.value): readonly Member[] | undefined {
+    const members = membersOf(value);
+    const unset = members?.find(([, clause]) => clause === undefined);
+    if (unset === undefined) return members;
+    throw malformed(`${this.at}.${unset[0]}`, "undefined is no operand; leave the name out");
+  }
+}
+
+/** An error of the encoder, with the place of the value. */
+function unstorable(error: KvsError, at: string): Error {
+  if (error.code === "CODEC_TOO_LARGE") {
+    const message = `at ${at}: the values of the update exceed the ${DOCUMENT_MAX_BYTES} bytes of a document; split the document into several`;
+    return updateError("UPDATE_TOO_LARGE", Mongo.BSON_OBJECT_TOO_LARGE, message);
+  }
+  if (error.code === "CODEC_TOO_DEEP") return tooDeep(at);
+  return malformed(at, error.message.slice(error.code.length + 2));
+}
+
+/** `QUERY_TOO_DEEP` for an update whose result would nest too deeply. */
+export function tooDeep(at: string): Error {
+  const message = `at ${at}: the document would nest deeper than the ${DOCUMENT_DEPTH_MAX} levels allowed, or in a cycle; flatten it`;
+  return updateError("QUERY_TOO_DEEP", Mongo.OVERFLOW, message);
+}
+
+/** A name and its value, unchecked. */
+export type Member = readonly [name: string, value: unknown];
+
+/** The members of anything that is stored as an object, those that are `undefined` included; else `undefined`. */
+export function membersOf(value: unknown): readonly Member[] | undefined {
+  if (isPlainObject(value)) return Object.entries(value);
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
+  if (value instanceof ListedObject) return entriesOf(value);
+  if (value instanceof Map) return Array.from(value, ([name, member]) => [nameOf(name), member]);
+  // Only the encoder tells the values of the package `bson` from other instances.
+  return isDocument(value) && isEncodedObject(encodeDocument(value))
+    ? Object.entries(value)
+    : undefined;
+}
+
+function nameOf(name: unknown): string {
+  if (typeof name === "string") return name;
+  throw malformed("update", `a Map has the key ${describeValue(name)}; use texts as keys`);
+}
+
+/** What a caller gave, as messages name it; never the value itself. */
+export function describeGiven(value: unknown): string {
+  if (typeof value === "string") return "a text";
+  if (typeof value === "number" || typeof value === "bigint") return "a number";
+  return typeof value === "boolean" ? "a boolean" : describeValue(value);
+}

@@ -1,0 +1,130 @@
+import {
+  ByteSlabs,
+  ByteWriter,
+  DOCUMENT_MAX_BYTES,
+  type DocumentValue,
+  SHORT_DOCUMENT_BYTES,
+  encodeDocumentInto,
+  rewriteCount,
+} from "@kvs/codec";
+import { DONE, Effort, type Steps, type UpdateContext } from "./effort.ts";
+import { Mongo, updateError } from "./update-error.ts";
+
+/** Bytes copied between two looks at the clock. */
+const SLICE_BYTES: number = 256 << 10;
+/** A shorter run is copied without the cost of a generator. */
+const SHORT_COPY_BYTES = 1024;
+/** A shorter run is copied byte by byte, which costs less than a view of it. */
+const LOOP_BYTES_MAX = 64;
+
+/**
+ * Storage for rewriting short documents, used again and again: allocating it costs as much as the rest of a small
+ * update. A rewrite owns the writer until it ends; one that fails or is still under way leaves the next to make its own.
+ */
+let spareWriter: ByteWriter | undefined;
+const results = new ByteSlabs();
+
+/** One new document in the making: its bytes so far, and the work that it has taken. */
+export class Rewrite extends Effort {
+  /** Whether an operator has changed something, by MongoDB's rules. The bytes may be the same nevertheless. */
+  isModified = false;
+  /** Whether the document is the one that an upsert inserts. */
+  isInsert = false;
+  /** The values that `$rename` moves, by their old paths. */
+  moved: ReadonlyMap<string, Uint8Array> | undefined;
+  readonly #writer: ByteWriter;
+  readonly #isShort: boolean;
+  readonly #maxBytes: number;
+
+  /** @param sourceBytes Of the old document, which may exceed the limit by its generated `_id`. */
+  constructor(context: UpdateContext, sourceBytes: number) {
+    super(context);
+    this.#maxBytes = Math.max(DOCUMENT_MAX_BYTES, sourceBytes);
+    this.#isShort = sourceBytes <= SHORT_DOCUMENT_BYTES;
+    if (this.#isShort) {
+      this.#writer = spareWriter ?? new ByteWriter();
+      spareWriter = undefined;
+    } else {
+      // Room to grow: a writer that is full copies all of its bytes in one turn.
+      this.#writer = new ByteWriter({ initialBytes: sourceBytes + (sourceBytes >> 2) });
+    }
+  }
+
+  /** How many bytes are written. */
+  get position(): number {
+    return this.#writer.position;
+  }
+
+  /** Ends the rewrite, and returns the new document. */
+  take(): Uint8Array {
+    const writer = this.#writer;
+    if (!this.#isShort || writer.position > SLICE_BYTES) return writer.view();
+    const bytes = results.copy(writer.buffer, 0, writer.position);
+    this.discard();
+    return bytes;
+  }
+
+  /** Ends the rewrite without a result. */
+  discard(): undefined {
+    if (!this.#isShort) return;
+    this.#writer.reset();
+    spareWriter = this.#writer;
+  }
+
+  /** Appends the bytes [from, to) of `source`, in slices if they are many. */
+  copy(source: Uint8Array, from = 0, to: number = source.length): Steps {
+    if (to - from > SHORT_COPY_BYTES) return this.#copyInSlices(source, from, to);
+    this.count((to - from) >> 2);
+    this.write(source, from, to);
+    return DONE;
+  }
+
+  *#copyInSlices(source: Uint8Array, from: number, to: number): Steps {
+    for (let at = from; at < to; at += SLICE_BYTES) {
+      const end = Math.min(to, at + SLICE_BYTES);
+      if (this.isDue((end - at) >> 2)) yield this.pause();
+      this.write(source, at, end);
+    }
+  }
+
+  /** Appends a name or another short value. */
+  encode(value: DocumentValue): Steps {
+    encodeDocumentInto(value, this.#writer);
+    if (this.#writer.position > this.#maxBytes) throw tooLarge();
+    return DONE;
+  }
+
+  /** Appends a few bytes. */
+  write(source: Uint8Array, from = 0, to: number = source.length): void {
+    const offset = this.#claim(to - from) - from;
+    const { buffer } = this.#writer;
+    if (to - from > LOOP_BYTES_MAX) buffer.set(source.subarray(from, to), offset + from);
+    else for (let at = from; at < to; at++) buffer[offset + at] = source[at]!;
+  }
+
+  /** Appends one byte so many times. */
+  fill(byte: number, count: number): void {
+    const at = this.#claim(count);
+    this.#writer.buffer.fill(byte, at, at + count);
+  }
+
+  /** Changes the count of the array or object that was written at a position. */
+  recount(position: number, count: number): void {
+    rewriteCount(this.#writer, position, count);
+    if (this.#writer.position > this.#maxBytes) throw tooLarge();
+  }
+
+  #claim(count: number): number {
+    if (this.#writer.position + count > this.#maxBytes) throw tooLarge();
+    return this.#writer.claim(count);
+  }
+}
+
+/** `UPDATE_TOO_LARGE` for a result that exceeds the size of a document. */
+export function tooLarge(): Error {
+  return updateError(
+    "UPDATE_TOO_LARGE",
+    Mongo.BSON_OBJECT_TOO_LARGE,
+    `the updated document would exceed the ${DOCUMENT_MAX_BYTES} bytes allowed; split it into several`,
+  );
+}

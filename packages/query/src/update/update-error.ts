@@ -1,0 +1,87 @@
+import { type BsonType, type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import { type QueryErrorCode } from "../query-error.ts";
+
+/**
+ * Why an update cannot be applied. The document stays as it is, and a repetition fails the same way until the document
+ * changes. An update that is malformed fails with a `QUERY_…` code.
+ *
+ * - `UPDATE_PATH_CONFLICT`: two paths of an update, or two equalities in the filter of an upsert, name the same field,
+ *   or one lies within the other.
+ * - `UPDATE_WRONG_TYPE`: a field has a type that the operator cannot work on, or a path leads through a value that has
+ *   no fields.
+ * - `UPDATE_NO_POSITION`: a path has the positional `$`, and the filter matched no element of an array.
+ * - `UPDATE_OVERFLOW`: the result of `$inc` or `$mul` does not fit a 64-bit integer.
+ * - `UPDATE_CHANGES_ID`: the update would change or remove `_id`; insert a new document and delete the old one.
+ * - `UPDATE_TOO_LARGE`: the updated document, the padding of an array, or the work or memory for one document would
+ *   exceed its limit.
+ */
+export type UpdateErrorCode =
+  | "UPDATE_PATH_CONFLICT"
+  | "UPDATE_WRONG_TYPE"
+  | "UPDATE_NO_POSITION"
+  | "UPDATE_OVERFLOW"
+  | "UPDATE_CHANGES_ID"
+  | "UPDATE_TOO_LARGE";
+
+/** MongoDB's numbers for the same failures, under its names. */
+export const Mongo = {
+  BAD_VALUE: 2,
+  FAILED_TO_PARSE: 9,
+  TYPE_MISMATCH: 14,
+  OVERFLOW: 15,
+  PATH_NOT_VIABLE: 28,
+  CANNOT_BACKFILL_ARRAY: 34,
+  CONFLICTING_UPDATE_OPERATORS: 40,
+
+  NOT_SINGLE_VALUE_FIELD: 54,
+  EMPTY_FIELD_NAME: 56,
+  IMMUTABLE_FIELD: 66,
+
+  NOT_EXACT_VALUE_FIELD: 111,
+  EXCEEDED_MEMORY_LIMIT: 146,
+  QUERY_FEATURE_NOT_ALLOWED: 224,
+  BSON_OBJECT_TOO_LARGE: 10_334,
+} as const;
+
+/** Makes the error; the caller throws it, so that the compiler sees where control ends. */
+export function updateError(
+  code: UpdateErrorCode | QueryErrorCode,
+  mongoCode: number,
+  message: string,
+): KvsError {
+  return new KvsError(code, message, { outcome: "none", details: { mongoCode } });
+}
+
+/** `QUERY_BAD_OPERAND` with the place in the update. `problem` ends with what to do. */
+export function malformed(
+  at: string,
+  problem: string,
+  mongoCode: number = Mongo.BAD_VALUE,
+): KvsError {
+  return updateError("QUERY_BAD_OPERAND", mongoCode, `at ${at}: ${problem}`);
+}
+
+/** The type of an exact value, as messages name it; never the value itself. */
+export function describeType(value: DocumentValue): string {
+  return TYPE_WORDS[bsonTypeOf(value)];
+}
+
+const TYPE_WORDS: Readonly<Record<BsonType, string>> = {
+  array: "an array",
+  binData: "binary data",
+  bool: "a boolean",
+  date: "a date",
+  decimal: "a decimal",
+  double: "a double",
+  int: "an integer",
+  long: "a 64-bit integer",
+  maxKey: "MaxKey",
+  minKey: "MinKey",
+  null: "null",
+  object: "an object",
+  objectId: "an ObjectId",
+  regex: "a regular expression",
+  string: "a text",
+  timestamp: "a timestamp",
+};
