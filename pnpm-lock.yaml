@@ -546,6 +546,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
+      bson:
+        specifier: 'catalog:'
+        version: 7.4.0
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
@@ -836,6 +839,9 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   tools/mutants:
     dependencies:

@@ -51,7 +51,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
   query: pure(["env", "codec", "txn", "protocol"], {
-    externals: ["zod", "ajv", "decimal.js", "re2js"],
+    externals: ["zod", "decimal.js", "re2js"],
     areas: [wiring("env", "codec", "txn", "protocol")],
   }),
   server: pure(["env", "codec", "txn", "raft", "query", "protocol"], {
@@ -76,7 +76,7 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
   codec: ["bson", "msgpackr"],
   node: ["ws"],
   level: ["@keyv/test-suite", "abstract-level", "keyv", "keyv-5", "tape"],
-  query: ["mingo"],
+  query: ["bson", "mingo"],
 };
 
 /** Libraries of apps and tools, by folder. They may import every package. */
@@ -98,7 +98,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "ws",
   ],
   "tools/chaos": ["commander", "node:*"],
-  "tools/conformance": ["commander", "kvsdb", "node:*"],
+  "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
   "tools/released": ["msgpackr", "node:*"],
