@@ -139,6 +139,7 @@ export function roundDouble(value: number, rounding: Rounding): number {
   return rounding === "even" && isOddTie ? Math.trunc(value) : away;
 }
 
-function toBigInt(value: NumberValue): bigint {
+/** @param value An int or a long. */
+export function toBigInt(value: NumberValue): bigint {
   return BigInt(value as number | bigint);
 }

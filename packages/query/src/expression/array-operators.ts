@@ -29,7 +29,7 @@ export const ARRAY_OPERATORS: Operators = {
   $arrayElemAt: binary((array, index, call) =>
     isNullish(array) || isNullish(index)
       ? null
-      : call.array(array, 28_689).at(call.int(index, 28_691)),
+      : call.array(array, 28_689).at(call.int(index, [28_690, 28_691])),
   ),
   $concatArrays: (call) => joining(call, 28_664, (elements) => elements),
   $reverseArray: unaryOrNull((value, call, run) =>
@@ -110,21 +110,24 @@ function joining(
 
 function slice(values: readonly Value[], call: Call, run: Evaluation): Value {
   if (isNullish(values[0]) || isNullish(values[1])) return null;
-  const [array, first] = [call.array(values[0], 28_724), call.int(values[1], 28_726)];
+  const [array, first] = [call.array(values[0], 28_724), call.int(values[1], [28_725, 28_726])];
   if (values.length === 2)
     return first < 0
       ? partOf(array, Math.max(0, array.length + first), Infinity, run)
       : partOf(array, 0, first, run);
   if (isNullish(values[2])) return null;
-  const count = call.int(values[2], 28_728);
+  const count = call.int(values[2], [28_727, 28_728]);
   if (count <= 0) throw call.needs("a positive number of elements", count, 28_729);
   const start = first < 0 ? Math.max(0, array.length + first) : first;
   return partOf(array, start, start + count, run);
 }
 
 function range(values: readonly Value[], call: Call, run: Evaluation): Value {
-  const [start, end] = [call.int(values[0], 34_444), call.int(values[1], 34_446)];
-  const step = values.length === 3 ? call.int(values[2], 34_448) : 1;
+  const [start, end] = [
+    call.int(values[0], [34_443, 34_444]),
+    call.int(values[1], [34_445, 34_446]),
+  ];
+  const step = values.length === 3 ? call.int(values[2], [34_447, 34_448]) : 1;
   if (step === 0) throw call.needs("a step other than zero", step, 34_449);
   const length = Math.max(0, Math.ceil((end - start) / step));
   run.spend(length);
@@ -143,8 +146,9 @@ function indexOf(array: List, value: Value, call: Call, run: Evaluation): number
 function indexOfArray(values: readonly Value[], call: Call, run: Evaluation): Value {
   if (isNullish(values[0])) return null;
   const array = call.array(values[0], 40_090);
-  const start = values.length > 2 ? call.index(values[2], 40_096) : 0;
-  const end = values.length > 3 ? call.index(values[3], 40_096) : array.length;
+  const start = values.length > 2 ? call.index(values[2], [9_711_600, 9_711_600, 9_711_601]) : 0;
+  const end =
+    values.length > 3 ? call.index(values[3], [9_711_600, 9_711_600, 9_711_601]) : array.length;
   const found = indexOf(partOf(array, start, end, run), values[1], call, run);
   return found < 0 ? -1 : start + found;
 }
@@ -191,7 +195,12 @@ function some(take: (array: List, count: number, call: Call, run: Evaluation) =>
     return (run) => {
       const given = n(run);
       const count = exactLong(given) ?? 0n;
-      if (count < 1n) throw call.needs("a positive integer as n", given, 5_787_908);
+      if (count < 1n)
+        throw call.needs(
+          "a positive integer as n",
+          given,
+          exactLong(given) === undefined ? 5_787_902 : 5_787_908,
+        );
       return take(copied(call.array(input(run), 5_788_200), run), Number(count), call, run);
     };
   };

@@ -69,8 +69,14 @@ export function parseOffset(text: string): number | undefined {
   return (sign === "-" ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS);
 }
 
-/** The moment at which the zone's clocks show a local time. A time that they skip is taken with the earlier offset. */
-export function fromLocal(localMs: number, zone: Zone): number {
+/**
+ * The moment at which the zone's clocks show a local time. A time that they skip is taken with the earlier offset.
+ *
+ * @param nearMs A moment whose offset is preferred for a time that the clocks show twice.
+ */
+export function fromLocal(localMs: number, zone: Zone, nearMs: number = localMs): number {
+  const preferred = zone.offsetMs(nearMs);
+  if (zone.offsetMs(localMs - preferred) === preferred) return localMs - preferred;
   const guess = zone.offsetMs(localMs);
   const better = zone.offsetMs(localMs - guess);
   const isSkipped = better > guess && zone.offsetMs(localMs - better) !== better;

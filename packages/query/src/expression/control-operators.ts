@@ -130,7 +130,7 @@ function filter(call: Call): Evaluator {
     const array = call.array(value, 28_651);
     if (array.length === 0) return array;
     const given = limit?.(run);
-    const most = isNullish(given) ? Infinity : call.int(given, 327_391);
+    const most = isNullish(given) ? Infinity : call.int(given, [327_391, 327_391]);
     if (most < 1) throw call.needs("a limit of at least 1", given, 327_392);
     const kept: DocumentValue[] = [];
     for (let index = 0; index < array.length && kept.length < most; index++) {

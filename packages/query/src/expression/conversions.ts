@@ -44,8 +44,13 @@ export function longOf(value: DocumentValue, base = 10): bigint | undefined {
   if (typeof value === "boolean") return BigInt(value);
   if (isDate(value)) return BigInt(value.getTime());
   if (isNumber(value)) return roundedLong(value, "zero");
-  if (typeof value !== "string" || value.length > NUMBER_TEXT_MAX) return undefined;
-  const [, sign, digits = ""] = /^([+-]?)([\da-f]+)$/i.exec(value) ?? [];
+  return typeof value === "string" && value.length <= NUMBER_TEXT_MAX
+    ? parseLong(value, base)
+    : undefined;
+}
+
+function parseLong(text: string, base: number): bigint | undefined {
+  const [, sign, digits = ""] = /^([+-]?)([\da-f]+)$/i.exec(text) ?? [];
   let magnitude = 0n;
   for (const digit of digits) {
     const worth = Number.parseInt(digit, base);
@@ -136,16 +141,18 @@ function doubleText(value: number, digits: number | undefined): string {
   if (!Number.isFinite(value))
     return digits === undefined ? String(value) : String(value).toLowerCase().replace("inity", "");
   if (value === 0) return Object.is(value, -0) ? "-0" : "0";
-  const rounded = digits === undefined ? value : toDigits(value, digits);
-  const [mantissa, power] = rounded.toExponential().split("e") as [string, string];
-  if (Number(power) >= -4 && Number(power) < (digits ?? 16)) return String(rounded);
+  const [mantissa, power] = exponential(value, digits).split("e") as [string, string];
+  if (Number(power) >= -4 && Number(power) < (digits ?? 16))
+    return String(Number(`${mantissa}e${power}`));
   return `${mantissa}e${power[0]}${power.slice(1).padStart(2, "0")}`;
 }
 
-/** `toPrecision` rounds a tie up, C to the even digit. */
-function toDigits(value: number, digits: number): number {
+function exponential(value: number, digits: number | undefined): string {
+  if (digits === undefined) return value.toExponential();
+  // `toExponential` rounds a tie up, C to the even digit.
   const power = Number(value.toExponential().split("e")[1]);
-  return toDouble(quantize(doubleToDecimal(value, 34), power + 1 - digits, "even")!);
+  const rounded = toDouble(quantize(doubleToDecimal(value, 34), power + 1 - digits, "even")!);
+  return rounded.toExponential(digits - 1).replace(/\.?0*e/, "e");
 }
 
 function jsonOf(value: DocumentValue): string | undefined {

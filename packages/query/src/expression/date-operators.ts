@@ -51,7 +51,7 @@ export const DATE_OPERATORS: Operators = {
 };
 
 /** What an operator on dates costs, in steps, and one that reads or writes a text. */
-const DATE_STEPS = 16;
+const DATE_STEPS = 32;
 const DATE_TEXT_STEPS = 64;
 
 /** The values of the arguments that a call has, by name. */
@@ -69,10 +69,9 @@ function dated(
   weekly: readonly string[] = [],
 ): Operator {
   return (call) => {
-    const named = Object.entries(call.named(required, [...optional, "timezone"])) as [
-      string,
-      Evaluator,
-    ][];
+    const named = [...call.members(required, [...optional, "timezone"])].map(
+      ([name, argument]) => [name, call.compile(argument, name)] as const,
+    );
     call.compiler.addSteps(DATE_STEPS);
     return (run) => {
       const given = new Map(named.map(([name, argument]) => [name, argument(run)]));
@@ -87,11 +86,18 @@ function dated(
   };
 }
 
+const NO_DATE_CODES: Readonly<Record<string, number>> = {
+  $dateAdd: 5_166_403,
+  $dateSubtract: 5_166_403,
+  $dateDiff: 5_166_307,
+  $dateTrunc: 5_166_307,
+};
+
 function msOf(value: Value, call: Call): number {
   if (isDate(value)) return value.getTime();
   if (value instanceof Timestamp) return value.t * 1000;
   if (value instanceof ObjectId) return value.getTimestamp().getTime();
-  throw call.needs("a date, a timestamp or an ObjectId", value, 16_006);
+  throw call.needs("a date, a timestamp or an ObjectId", value, NO_DATE_CODES[call.name] ?? 16_006);
 }
 
 function localOf(utcMs: number, zone: Zone, call: Call): Date {
@@ -147,7 +153,11 @@ function fromParts(call: Call): Evaluator {
     const part = (name: string, usual: number, min = -32_768, max = 32_767): number => {
       const value = Number(exactLong(given.get(name) ?? usual));
       if (value >= min && value <= max) return value;
-      throw call.needs(`an integer from ${min} to ${max} as ${name}`, given.get(name), 40_515);
+      throw call.needs(
+        `an integer from ${min} to ${max} as ${name}`,
+        given.get(name),
+        Number.isNaN(value) ? 40_515 : undefined,
+      );
     };
     const day = (isIso ? isoDayStart : dayStart)(
       part(year, 0, 1, 9999),
@@ -157,7 +167,7 @@ function fromParts(call: Call): Evaluator {
     const seconds =
       part("hour", 0) * 3600 + part("minute", 0) * 60 + part("second", 0, -Infinity, Infinity);
     const localMs = day + seconds * 1000 + part("millisecond", 0, -Infinity, Infinity);
-    return checkedDate(fromLocal(localMs, zone), call);
+    return checkedDate(fromLocal(localMs, zone, localMs + DAY_MS), call);
   };
   return dated([year], [larger, smaller, ...times], compose)(call);
 }
@@ -184,7 +194,7 @@ function formatFrom(
   if (unknown !== undefined) {
     throw call.failed(
       `${quote(unknown)} is no specifier of this format; write %% for a percent sign`,
-      18_536,
+      unknown === "%" ? 18_535 : 18_536,
     );
   }
   return text;
@@ -278,8 +288,7 @@ function shifting(sign: 1 | -1): Operator {
       unit.months === 0
         ? local.getTime() + amount * unit.ms
         : addMonths(local, amount * unit.months);
-    const unadjusted = shifted - zone.offsetMs(start);
-    return checkedDate(shifted - zone.offsetMs(unadjusted), call);
+    return checkedDate(fromLocal(shifted, zone, start), call);
   });
 }
 
@@ -324,7 +333,7 @@ function difference(given: Given, zone: Zone, call: Call): Value {
 function truncate(given: Given, zone: Zone, call: Call): Value {
   const [ms, unit] = [msOf(given.get("date"), call), unitOf(given, call)];
   const size = Number(exactLong(given.get("binSize") ?? 1) ?? 0);
-  if (size < 1) throw call.needs("a positive integer as binSize", given.get("binSize"), 5_439_017);
+  if (size < 1) throw call.needs("a positive integer as binSize", given.get("binSize"));
   const origin = originOf(given, unit, call);
   if (isOfClock(unit)) {
     const [from, binMs] = [fromLocal(origin, zone), size * unit.ms];

@@ -18,7 +18,7 @@ import {
 export const ISO_FORMAT = "%Y-%m-%dT%H:%M:%S.%LZ";
 
 /** Characters of a date, and of a format that dates are read by: regular expressions that backtrack look at them. */
-const DATE_TEXT_MAX = 256;
+const DATE_TEXT_MAX = 100;
 
 type Writer = (local: Date, offsetMs: number) => string | undefined;
 

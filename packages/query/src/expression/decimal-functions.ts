@@ -46,7 +46,8 @@ export function decimalFunction(name: DecimalFunction, value: Decimal128): Decim
   if (ODD_NEAR_ZERO.has(name) && x.isZero()) return value;
   if (ODD_NEAR_ZERO.has(name) && x.e < TINY_EXPONENT) return narrowed(x);
   const isPeriodic = name === "sin" || name === "cos" || name === "tan";
-  return isPeriodic && x.e > ANGLE_EXPONENT_MAX ? undefined : narrowed(FUNCTIONS[name](x));
+  if (isPeriodic && x.e > ANGLE_EXPONENT_MAX) return undefined;
+  return narrowed(FUNCTIONS[name](x), name === "log10");
 }
 
 const FUNCTIONS: Readonly<Record<DecimalFunction, (x: Decimal) => Decimal>> = {
@@ -94,19 +95,23 @@ export function decimalPower(base: Decimal128, exponent: Decimal128): Decimal128
   const [x, y] = [new Narrow(base.toString()), new Narrow(exponent.toString())];
   if (isZero(exponent.toParts()) || x.eq(1)) return decimalOf(false, 1n, 0);
   if (x.isNaN() || y.isNaN()) return decimalNaN();
-  if (x.isNegative() && x.isFinite() && !x.isZero() && y.isFinite() && !y.isInteger())
-    return decimalNaN();
+  if (isImaginary(x, y)) return decimalNaN();
   const isOdd = y.isInteger() && y.e < DECIMAL_DIGITS && !y.mod(2).isZero();
   const magnitude = x.abs().eq(1) ? x.abs() : exp(new Wide(x).abs().ln().times(y));
   return narrowed(x.isNegative() && isOdd ? magnitude.neg() : magnitude);
 }
 
+function isImaginary(base: Decimal, exponent: Decimal): boolean {
+  return base.lt(0) && base.isFinite() && exponent.isFinite() && !exponent.isInteger();
+}
+
 /** Inexact results have all 34 digits; 0 and ±1 are exact. */
-function narrowed(value: Decimal): Decimal128 {
+function narrowed(value: Decimal, areIntegersExact = false): Decimal128 {
   if (value.isNaN()) return decimalNaN();
   if (!value.isFinite()) return decimalInfinity(value.isNegative());
-  if (value.isZero() || value.abs().eq(1))
-    return decimalOf(value.isNegative(), value.isZero() ? 0n : 1n, 0);
+  if (value.isInteger() && (areIntegersExact || value.abs().lte(1))) {
+    return decimalOf(value.isNegative(), BigInt(value.abs().toFixed()), 0);
+  }
   const decimals = DECIMAL_DIGITS + 5;
   const [digits, exponent] = value.abs().toExponential(decimals).replace(".", "").split("e");
   return decimalOf(value.isNegative(), BigInt(digits!), Number(exponent) - decimals);

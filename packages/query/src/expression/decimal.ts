@@ -126,6 +126,12 @@ export function decimalToInteger(value: Decimal128, rounding: Rounding): bigint 
   return parts?.kind === "finite" ? signed(parts.isNegative, parts.coefficient) : undefined;
 }
 
+/** The same finite value with as many zeros at its end as fit. */
+export function withAllDigits(value: Decimal128): Decimal128 {
+  const { isNegative, coefficient, exponent } = value.toParts();
+  return decimalOf(isNegative, coefficient * tenTo(DECIMAL_DIGITS), exponent - DECIMAL_DIGITS);
+}
+
 export function withSign(value: Decimal128, isNegative: boolean): Decimal128 {
   return Decimal128.fromParts({ ...value.toParts(), isNegative });
 }
@@ -143,15 +149,25 @@ export function doubleToDecimal(value: number, digits: 15 | 34): Decimal128 {
   const isNegative = value < 0 || Object.is(value, -0);
   if (!Number.isFinite(value)) return decimalInfinity(isNegative);
   if (value === 0) return decimalOf(isNegative, 0n, 0);
-  let [scaled, halvings] = [Math.abs(value), 0];
-  for (; !Number.isInteger(scaled); halvings++) scaled *= 2;
-  const exact = decimalOf(isNegative, BigInt(scaled) * 5n ** BigInt(halvings), -halvings);
+  const exact = decimalOf(isNegative, ...digitsOfDouble(Math.abs(value)));
   if (digits === DECIMAL_DIGITS) return exact;
   const { coefficient, exponent } = exact.toParts();
   const wanted = exponent + digitsOf(coefficient) - digits;
   const rounded = quantize(exact, wanted, "even")!;
   const hasCarried = digitsOf(rounded.toParts().coefficient) > digits;
   return hasCarried ? quantize(exact, wanted + 1, "even")! : rounded;
+}
+
+function digitsOfDouble(magnitude: number): [coefficient: bigint, exponent: number] {
+  if (magnitude < 1e-15 || magnitude > 1e35) {
+    // It has more than 34 digits, and up to 767. The first 50 decide how it is rounded.
+    const decimals = 49;
+    const [digits, power] = magnitude.toExponential(decimals).replace(".", "").split("e");
+    return [BigInt(digits!), Number(power) - decimals];
+  }
+  let [scaled, halvings] = [magnitude, 0];
+  for (; !Number.isInteger(scaled); halvings++) scaled *= 2;
+  return [BigInt(scaled) * 5n ** BigInt(halvings), 0 - halvings];
 }
 
 /** The decimal nearest to ±coefficient × 10^exponent: an infinity or a zero beyond the range. */

@@ -39,14 +39,14 @@ export interface ExpressionScope {
 }
 
 /** Steps of one evaluation. A step is about one operator on small values; an evaluation cannot pause. */
-export const EXPRESSION_STEPS_MAX: number = 2 << 20;
+const EXPRESSION_STEPS_MAX = 2 << 20;
 
 /** Characters that are copied or searched in one step, and elements that are copied in one. */
 const STEP_CHARACTERS = 32;
 const STEP_ELEMENTS = 4;
 
 /** An operation on decimals, which takes them apart into `bigint`s. */
-export const DECIMAL_STEPS = 64;
+export const DECIMAL_STEPS = 128;
 
 export class Evaluation {
   readonly root: DocumentValue;
@@ -118,7 +118,7 @@ export class Evaluation {
   entries(document: Value): [string, DocumentValue][] {
     const entries = entriesOf(document as Parameters<typeof entriesOf>[0]);
     // An object of many members is a hash table, which is listed ten times more slowly.
-    this.spend(2 + entries.length * (entries.length > 100 ? 8 : 1));
+    this.spend(2 + entries.length * (entries.length > 100 ? 16 : 2));
     return entries;
   }
 }
@@ -127,7 +127,7 @@ function leafSteps(value: object): number {
   if (value instanceof Uint8Array) return value.length / STEP_CHARACTERS;
   if (value instanceof Binary) return value.bytes.length / STEP_CHARACTERS;
   if (value instanceof RegularExpression) return value.pattern.length / STEP_CHARACTERS;
-  return value instanceof Decimal128 ? DECIMAL_STEPS / 4 : 0;
+  return value instanceof Decimal128 ? DECIMAL_STEPS / 8 : 0;
 }
 
 function beyondLimit(what: string, max: number): Error {

@@ -1,6 +1,7 @@
 /** The syntax of expressions: literals, paths of fields, variables, arrays, objects and calls of operators. */
 import {
   DOCUMENT_DEPTH_MAX,
+  Decimal128,
   type DocumentValue,
   MinKey,
   compareStrings,
@@ -11,11 +12,18 @@ import {
   memberOf,
   toDate,
   toExact,
+  valueRank,
 } from "@kvs/codec";
 import { closestName, isKvsError, quote } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
 import { parsePath } from "../document-path.ts";
-import { type Evaluation, type Evaluator, type Value, isArray } from "./evaluation.ts";
+import {
+  DECIMAL_STEPS,
+  type Evaluation,
+  type Evaluator,
+  type Value,
+  isArray,
+} from "./evaluation.ts";
 import { operatorNamed } from "./operator-table.ts";
 import { type Binding, Call, type Compiler, errorAt } from "./operator.ts";
 
@@ -95,18 +103,8 @@ export class ExpressionCompiler implements Compiler {
     }
     if (left === undefined || right === undefined)
       return rankBesideMissing(left) - rankBesideMissing(right);
-    if (this.#collation !== undefined) {
-      return compareValues(this.#collated(left, run), this.#collated(right, run));
-    }
-    if (typeof left === "string" && typeof right === "string") {
-      run.spend(Math.min(left.length, right.length) / 8);
-      return compareStrings(left, right);
-    }
-    // The order of types decides at once unless both are objects.
-    if (typeof left !== "object" || typeof right !== "object") return compareValues(left, right);
-    return left === null || right === null
-      ? compareValues(left, right)
-      : compareValues(run.weigh(left), run.weigh(right));
+    if (this.#collation === undefined) return compareByBytes(left, right, run);
+    return compareValues(this.#collated(left, run), this.#collated(right, run));
   }
 
   #collated(value: DocumentValue, run: Evaluation): DocumentValue {
@@ -227,13 +225,27 @@ function followInElements(
   from: number,
   run: Evaluation,
 ): Value {
-  run.spend(array.length * (names.length - from));
+  run.spend(2 * array.length * (names.length - from));
   const found: DocumentValue[] = [];
   for (const element of array) {
     const value = isDocument(element) ? follow(element, names, from, run) : undefined;
     if (value !== undefined) found.push(value);
   }
   return found;
+}
+
+function compareByBytes(left: DocumentValue, right: DocumentValue, run: Evaluation): number {
+  if (typeof left === "string" && typeof right === "string") {
+    run.spend(Math.min(left.length, right.length) / 8);
+    return compareStrings(left, right);
+  }
+  if (left instanceof Decimal128 || right instanceof Decimal128) run.spend(DECIMAL_STEPS / 4);
+  // Values of different ranks are not looked into.
+  if (typeof left === "object" && valueRank(left) === valueRank(right)) {
+    run.weigh(left);
+    run.weigh(right);
+  }
+  return compareValues(left, right);
 }
 
 function rankBesideMissing(value: Value): number {
@@ -298,6 +310,6 @@ export function readExpression(expression: unknown, at: string): DocumentValue {
 function partsOf(value: unknown): Iterable<readonly [string | number, unknown]> | undefined {
   if (Array.isArray(value) || value instanceof Map) return value.entries();
   const isObject = typeof value === "object" && value !== null;
-  if (!isObject || "_bsontype" in value || !isDocument(value as DocumentValue)) return undefined;
+  if (!isObject || "_bsontype" in value || !isDocument(value)) return undefined;
   return Object.entries(value);
 }

@@ -5,7 +5,6 @@ import {
   addNumbers,
   asDouble,
   checkedLong,
-  exactInt,
   intOrLong,
   isInt,
   isNumber,
@@ -14,6 +13,7 @@ import {
   roundDouble,
   roundedLong,
   subtractNumbers,
+  toBigInt,
   toDecimal,
   toDouble,
   widerType,
@@ -35,6 +35,7 @@ import {
   doubleToDecimal,
   multiplyDecimals,
   quantize,
+  withAllDigits,
   withSign,
 } from "./decimal.ts";
 import {
@@ -86,11 +87,11 @@ export const NUMBER_OPERATORS: Operators = {
   $add: add,
   $subtract: binary(subtract),
   $multiply: multiply,
-  $divide: ofTwoNumbers(divide),
-  $mod: ofTwoNumbers(remainder),
-  $pow: ofTwoNumbers(power),
-  $log: ofTwoNumbers(logarithm),
-  $atan2: ofTwoNumbers(atan2),
+  $divide: ofTwoNumbers(divide, [14, 14]),
+  $mod: ofTwoNumbers(remainder, [16_611, 16_611]),
+  $pow: ofTwoNumbers(power, [28_762, 28_763]),
+  $log: ofTwoNumbers(logarithm, [28_756, 28_757]),
+  $atan2: ofTwoNumbers(atan2, [51_044, 51_045]),
   $abs: ofNumber(absolute),
   $ceil: ofNumber((value) => toWhole(value, "ceiling")),
   $floor: ofNumber((value) => toWhole(value, "floor")),
@@ -122,27 +123,32 @@ export const NUMBER_OPERATORS: Operators = {
 };
 
 /** The value, which must be a number; a decimal is paid for. */
-export function numberOf(value: Value, call: Call, run: Evaluation): NumberValue {
+export function numberOf(value: Value, call: Call, run: Evaluation, mongoCode = 14): NumberValue {
   if (typeof value === "number") return value;
-  if (!isNumber(value)) throw call.needs("a number", value, 14);
+  if (!isNumber(value)) throw call.needs("a number", value, mongoCode);
   if (value instanceof Decimal128) run.spend(DECIMAL_STEPS);
   return value;
 }
 
 function ofNumber(apply: (value: NumberValue, call: Call, run: Evaluation) => Value): Operator {
   return unaryOrNull((value, call, run) => {
-    if (!isNumber(value)) throw call.needs("a number", value, 28_765);
-    return apply(numberOf(value, call, run), call, run);
+    return apply(numberOf(value, call, run, 28_765), call, run);
   });
 }
 
 function ofTwoNumbers(
   apply: (left: NumberValue, right: NumberValue, call: Call, run: Evaluation) => Value,
+  [leftCode, rightCode]: readonly [number, number],
 ): Operator {
   return binary((left, right, call, run) =>
     isNullish(left) || isNullish(right)
       ? null
-      : apply(numberOf(left, call, run), numberOf(right, call, run), call, run),
+      : apply(
+          numberOf(left, call, run, leftCode),
+          numberOf(right, call, run, rightCode),
+          call,
+          run,
+        ),
   );
 }
 
@@ -160,7 +166,7 @@ function add(call: Call): Evaluator {
         dateMs = wholeMs(sum, call) + BigInt(value.getTime());
       } else if (dateMs === undefined) {
         const number = numberOf(value, call, run);
-        if (typeof sum === "object") numberOf(sum, call, run);
+        if (sum instanceof Decimal128) run.spend(DECIMAL_STEPS);
         sum = addNumbers(sum, number) ?? asDouble(toDouble(sum) + toDouble(number));
       } else {
         dateMs += wholeMs(numberOf(value, call, run), call);
@@ -190,12 +196,16 @@ function multiply(call: Call): Evaluator {
   const factors = call.list();
   return (run) => {
     let product: NumberValue = 1;
+    // Integers have no -0, which MongoDB gives for -1 × 0 × 0.5.
+    let double = 1;
     for (const factor of factors) {
       const value = factor(run);
       if (isNullish(value)) return null;
       const number = numberOf(value, call, run);
-      if (typeof product === "object") numberOf(product, call, run);
-      product = multiplyNumbers(product, number) ?? asDouble(toDouble(product) * toDouble(number));
+      if (product instanceof Decimal128) run.spend(DECIMAL_STEPS);
+      double *= toDouble(number);
+      const isDouble: boolean = widerType(product, number) === "double";
+      product = (isDouble ? undefined : multiplyNumbers(product, number)) ?? asDouble(double);
     }
     return product;
   };
@@ -212,7 +222,7 @@ function remainder(left: NumberValue, right: NumberValue, call: Call): Value {
   if (!isTruthy(right)) throw call.failed("the divisor is zero; rule that out with $cond", 16_610);
   const type = widerType(left, right);
   if (type === "decimal") return decimalRemainder(toDecimal(left), toDecimal(right));
-  if (type === "long") return BigInt(left as bigint) % BigInt(right as bigint);
+  if (type === "long") return toBigInt(left) % toBigInt(right);
   const rest = toDouble(left) % toDouble(right);
   return type === "int" ? rest | 0 : asDouble(rest);
 }
@@ -226,10 +236,7 @@ function power(base: NumberValue, exponent: NumberValue, call: Call, run: Evalua
     run.spend(DECIMAL_FUNCTION_STEPS);
     return decimalPower(toDecimal(base), toDecimal(exponent));
   }
-  const exact =
-    type === "double"
-      ? undefined
-      : integerPower(BigInt(base as bigint), BigInt(exponent as bigint));
+  const exact = type === "double" ? undefined : integerPower(toBigInt(base), toBigInt(exponent));
   if (exact !== undefined) return type === "int" ? intOrLong(exact) : exact;
   const [x, y] = [toDouble(base), toDouble(exponent)];
   // C, unlike JavaScript, gives 1 for these.
@@ -273,7 +280,11 @@ function absolute(value: NumberValue, call: Call): Value {
 }
 
 function toWhole(value: NumberValue, rounding: Rounding): Value {
-  if (value instanceof Decimal128) return quantize(value, 0, rounding) ?? decimalNaN();
+  if (value instanceof Decimal128) {
+    // As MongoDB, which gives NaN for what has more than 34 digits before the point.
+    const isFinite = value.toParts().kind === "finite";
+    return (isFinite ? quantize(value, 0, rounding) : undefined) ?? decimalNaN();
+  }
   return numberType(value) === "double" ? asDouble(roundDouble(toDouble(value), rounding)) : value;
 }
 
@@ -281,14 +292,13 @@ function toWhole(value: NumberValue, rounding: Rounding): Value {
 function toPlace(rounding: Rounding): Operator {
   return variadic(1, 2, (values, call, run) => {
     if (isNullish(values[0])) return null;
-    const value = numberOf(values[0], call, run);
+    const value = numberOf(values[0], call, run, 51_081);
     const given = values.length === 1 ? 0 : values[1];
     if (isNullish(given)) return null;
-    const place = exactInt(given);
-    if (place === undefined || place < -20 || place > 100) {
-      throw call.needs("a place that is an integer from -20 to 100", given, 51_083);
-    }
-    if (value instanceof Decimal128) return quantize(value, 0 - place, rounding) ?? value;
+    const place = call.int(given);
+    if (place < -20 || place > 100) throw call.needs("a place from -20 to 100", given, 51_083);
+    if (value instanceof Decimal128)
+      return quantize(value, 0 - place, rounding) ?? withAllDigits(value);
     if (place === 0) return toWhole(value, rounding);
     run.spend(DECIMAL_STEPS);
     if (numberType(value) !== "double")

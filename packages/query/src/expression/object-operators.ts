@@ -25,7 +25,11 @@ const MEMBER_STEPS = 4;
 
 function entries(value: DocumentValue, call: Call, run: Evaluation): [string, DocumentValue][] {
   if (!isDocument(value))
-    throw call.needs("an object", value, call.name === "$mergeObjects" ? 40_400 : 40_390);
+    throw call.needs(
+      "an object",
+      value,
+      { $mergeObjects: 40_400, $objectToArray: 40_390 }[call.name] ?? 4_161_105,
+    );
   const members = run.entries(value);
   run.spend(members.length * MEMBER_STEPS);
   return members;

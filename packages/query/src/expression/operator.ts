@@ -33,6 +33,9 @@ export interface Binding {
   readonly steps: number;
 }
 
+/** MongoDB's numbers for the ways in which an integer can be wrong. */
+type IntCodes = readonly [noNumber?: number, noInt?: number, negative?: number];
+
 /** One use of an operator. */
 export class Call {
   readonly name: string;
@@ -143,16 +146,17 @@ export class Call {
   }
 
   /** A number of any type that is an integer of 32 bits. */
-  int(value: Value, mongoCode?: number): number {
+  int(value: Value, mongoCodes: IntCodes = []): number {
     const int = exactInt(value);
-    if (int === undefined) throw this.needs("an integer of 32 bits", value, mongoCode);
+    if (int === undefined)
+      throw this.needs("an integer of 32 bits", value, mongoCodes[isNumber(value) ? 1 : 0]);
     return int;
   }
 
   /** As `int`, and not negative. */
-  index(value: Value, mongoCode?: number): number {
-    const int = this.int(value, mongoCode);
-    if (int < 0) throw this.needs("an integer that is not negative", value, mongoCode);
+  index(value: Value, mongoCodes: IntCodes = []): number {
+    const int = this.int(value, mongoCodes);
+    if (int < 0) throw this.needs("an integer that is not negative", value, mongoCodes[2]);
     return int;
   }
 }

@@ -1,6 +1,6 @@
 /** Operators that search by regular expressions, with the engine of filters. */
 import { type DocumentValue, RegularExpression, toExact } from "@kvs/codec";
-import { CompiledRegex, fromPattern } from "../filter/regular-expression.ts";
+import { CompiledRegex, REGEX_PATTERN_MAX, fromPattern } from "../filter/regular-expression.ts";
 import { type Evaluation, type Value, isNullish } from "./evaluation.ts";
 import { type Call, type Operator, type Operators } from "./operator.ts";
 import { codePointsIn } from "./text-operators.ts";
@@ -60,6 +60,7 @@ class LastRegex {
     this.#call = call;
   }
 
+  /** @param run Absent while the expression is compiled: a costly pattern then waits for its first use. */
   of(written: Value, writtenOptions: Value, run?: Evaluation): CompiledRegex | undefined {
     const source = this.#sourceOf(written, writtenOptions);
     if (source === undefined) return undefined;
@@ -68,6 +69,9 @@ class LastRegex {
     if (this.#last?.pattern === pattern && this.#last.options === options) return this.#last.regex;
     if (pattern.includes("\0"))
       throw this.#call.failed("the pattern holds U+0000; write \\x00", 51_109);
+    const classSteps = stepsOfClasses(pattern, options);
+    if (run === undefined && classSteps > WIDE_RANGE_STEPS) return undefined;
+    run?.spend(classSteps);
     const regex = new CompiledRegex(fromPattern(pattern, options, this.#call.at));
     this.#last = { pattern, options, regex };
     run?.spend(COMPILE_STEPS + COMPILE_STEPS_EACH * (pattern.length + regex.instructions));
@@ -87,6 +91,19 @@ class LastRegex {
     }
     return [regex.pattern, options ?? regex.options];
   }
+}
+
+/** The library folds the case of a range character by character: 5 ms for the widest, and a pattern may have hundreds. */
+const WIDE_RANGE_STEPS = 100_000;
+const UNICODE_CLASS_STEPS = 5000;
+
+function stepsOfClasses(pattern: string, options: string): number {
+  const start = pattern.slice(0, REGEX_PATTERN_MAX);
+  const isFolded = options.includes("i") || /\(\?[a-zU]{0,4}i/.test(start);
+  const ranges = isFolded
+    ? (start.match(/-(?:\\?[\u1000-\uFFFF]|\\u|\\x\{\w{4})/g)?.length ?? 0)
+    : 0;
+  return ranges * WIDE_RANGE_STEPS + (start.match(/\\p/gi)?.length ?? 0) * UNICODE_CLASS_STEPS;
 }
 
 /** A search may look at all of the text with every instruction, wherever its match ends. */

@@ -123,16 +123,24 @@ function project(call: Call): Evaluator {
     if (!isFlag || names.join(".") !== "_id")
       kinds.add(isTruthy(value) || !isFlag ? "dropped" : "kept");
   }
-  if (shape.members.size === 0 || kinds.size > 1) {
-    const problem =
-      kinds.size > 1
-        ? "fields are both excluded and included or computed; use two stages"
-        : "there is no field; name one";
-    throw errorAt("QUERY_BAD_PROJECTION", call.at, problem, kinds.size > 1 ? 31_254 : 51_272);
-  }
-  const [others = shape.members.get("_id") === true ? "dropped" : "kept"] = kinds;
+  const others = othersOf(shape, kinds, call);
   if (!shape.members.has("_id")) shape.members.set("_id", true);
   return applying(shape, others);
+}
+
+/** @param kinds What the fields beside `_id` ask for. */
+function othersOf(shape: Shape, kinds: ReadonlySet<Others>, { at }: Call): Others {
+  if (shape.members.size === 0)
+    throw errorAt("QUERY_BAD_PROJECTION", at, "there is no field; name one", 51_272);
+  if (kinds.size > 1) {
+    throw errorAt(
+      "QUERY_BAD_PROJECTION",
+      at,
+      "fields are both excluded and included or computed; use two stages",
+    );
+  }
+  const [others = shape.members.get("_id") === true ? "dropped" : "kept"] = kinds;
+  return others;
 }
 
 function replaceRoot(call: Call, root: Evaluator): Evaluator {
@@ -154,6 +162,14 @@ function leavesOf(call: Call, object: DocumentValue, above: readonly string[]): 
   if (!isDocument(object))
     throw call.malformed(`the operand is ${describe(object)}; give an object`);
   return entriesOf(object).flatMap(([path, value]) => {
+    if (above.length > 0 && path.includes(".") && call.name !== "$project") {
+      throw errorAt(
+        "QUERY_BAD_PATH",
+        call.at,
+        `${quote(path)} has a dot within an object; write the whole path with dots`,
+        40_183,
+      );
+    }
     const names = fieldNames([...above, path].join("."), call.at);
     const first = isDocument(value) ? entriesOf(value)[0] : undefined;
     const isNested = first !== undefined && !first[0].startsWith("$");
@@ -175,11 +191,11 @@ function add(
     const existing = shape.members.get(name);
     if (existing !== undefined && (isLast || !(existing instanceof Shape))) {
       const problem = `${quote(names.join("."))} and another path overlap; name each field once`;
-      throw errorAt("QUERY_BAD_PROJECTION", call.at, problem, 31_250);
+      throw errorAt("QUERY_BAD_PROJECTION", call.at, problem);
     }
     shape.isComputed ||= typeof leaf !== "boolean";
     if (isLast) break;
-    const next = (existing as Shape | undefined) ?? new Shape();
+    const next = existing ?? new Shape();
     shape.members.set(name, next);
     shape = next;
   }

@@ -157,7 +157,7 @@ function percentiles(call: Call, isList: boolean): Evaluator {
   }
   const written = isList ? call.compiler.constantOf(p)?.value : [0.5];
   if (!isArray(written) || written.length === 0 || !written.every(isFraction)) {
-    throw call.malformed("p is no literal array of numbers from 0 to 1; give one", 7_750_301);
+    throw call.malformed("p is no literal array of numbers from 0 to 1; give one");
   }
   const fractions = written.map(toDouble);
   call.compiler.addSteps(fractions.length);
@@ -165,9 +165,10 @@ function percentiles(call: Call, isList: boolean): Evaluator {
     const value = input(run);
     const values = isArray(value) ? value : [value];
     run.spend(values.length * 4);
-    const sorted = Float64Array.from(
-      doublesOf(values, run).filter((each) => !Number.isNaN(each)),
-    ).toSorted();
+    const doubles = Float64Array.from(doublesOf(values, run));
+    const sorted = isArray(value)
+      ? doubles.filter((each) => !Number.isNaN(each)).toSorted()
+      : doubles;
     const results = fractions.map((fraction) =>
       sorted.length === 0
         ? null

@@ -1,29 +1,36 @@
 /** Operators on texts. Positions count code points or bytes of UTF-8, never JavaScript's units. */
 import {
   type DocumentValue,
-  Timestamp,
   compareStrings,
   decodeUtf8,
   encodeUtf8,
   isDate,
   utf8Length,
 } from "@kvs/codec";
-import { type NumberValue, isNumber, roundedLong } from "./arithmetic.ts";
+import { isNumber, roundedLong } from "./arithmetic.ts";
 import { textOf } from "./conversions.ts";
-import { type Evaluation, type Evaluator, type Value, isNullish } from "./evaluation.ts";
+import {
+  DECIMAL_STEPS,
+  type Evaluation,
+  type Evaluator,
+  type Value,
+  isNullish,
+} from "./evaluation.ts";
 import { numberOf } from "./number-operators.ts";
 import { type Call, type Operator, type Operators, binary, unary, variadic } from "./operator.ts";
 
 export const TEXT_OPERATORS: Operators = {
   $concat: concat,
-  $toLower: unary((value, call, run) =>
-    coerced(value, call, run).replaceAll(/[A-Z]+/g, (part) => part.toLowerCase()),
-  ),
-  $toUpper: unary((value, call, run) => upper(coerced(value, call, run))),
+  $toLower: unary((value, call, run) => inCase("toLowerCase", value, call, run)),
+  $toUpper: unary((value, call, run) => inCase("toUpperCase", value, call, run)),
   $strcasecmp: binary(
     (left, right, call, run) =>
-      Math.sign(compareStrings(upper(coerced(left, call, run)), upper(coerced(right, call, run)))) |
-      0,
+      Math.sign(
+        compareStrings(
+          inCase("toUpperCase", left, call, run),
+          inCase("toUpperCase", right, call, run),
+        ),
+      ) | 0,
   ),
   $strLenBytes: unary((value, call, run) => utf8Length(scanned(call.text(value, 34_473), run))),
   $strLenCP: unary((value, call, run) => codePointsIn(scanned(call.text(value, 34_471), run))),
@@ -31,8 +38,8 @@ export const TEXT_OPERATORS: Operators = {
   $substrBytes: variadic(3, 3, substringOfBytes),
   $substrCP: variadic(3, 3, (values, call, run) => {
     const text = coerced(values[0], call, run);
-    const start = advance(text, 0, call.index(values[1], 34_451));
-    return text.slice(start, advance(text, start, call.index(values[2], 34_453)));
+    const start = advance(text, 0, call.index(values[1], [34_450, 34_451, 34_455]));
+    return text.slice(start, advance(text, start, call.index(values[2], [34_452, 34_453, 34_454])));
   }),
   $indexOfBytes: variadic(2, 4, indexOfBytes),
   $indexOfCP: variadic(2, 4, indexOfCodePoints),
@@ -50,21 +57,33 @@ function scanned(text: string, run: Evaluation): string {
   return text;
 }
 
+function bytesOf(text: string, run: Evaluation): Uint8Array {
+  run.spend(16);
+  return encodeUtf8(text);
+}
+
 /** The older operators take numbers and dates for texts, and `null` for the empty text. */
 function coerced(value: Value, call: Call, run: Evaluation): string {
   if (typeof value === "string") return scanned(value, run);
   if (isNullish(value)) return "";
-  if (value instanceof Timestamp) return `Timestamp(${value.t}, ${value.i})`;
   if (!isNumber(value) && !isDate(value)) throw call.needs("a text", value, 16_007);
-  run.spend(16);
+  run.spend(DECIMAL_STEPS);
   const text = textOf(value, { doubleDigits: 6 });
   if (text === undefined) throw call.needs("a date of the years 0 to 9999", value, 18_537);
   return text;
 }
 
 /** MongoDB changes the case of ASCII letters only. */
-function upper(text: string): string {
-  return text.replaceAll(/[a-z]+/g, (part) => part.toUpperCase());
+function inCase(
+  change: "toLowerCase" | "toUpperCase",
+  value: Value,
+  call: Call,
+  run: Evaluation,
+): string {
+  return coerced(value, call, run).replaceAll(/\p{ASCII}+/gu, (part) => {
+    run.spend(2);
+    return part[change]();
+  });
 }
 
 function concat(call: Call): Evaluator {
@@ -98,16 +117,13 @@ function advance(text: string, from: number, count: number): number {
 }
 
 function substringOfBytes(values: readonly Value[], call: Call, run: Evaluation): Value {
-  const bytes = encodeUtf8(coerced(values[0], call, run));
-  const whole = (value: NumberValue): number => {
-    const long = roundedLong(value, "zero");
+  const bytes = bytesOf(coerced(values[0], call, run), run);
+  const whole = (value: Value, mongoCode: number): number => {
+    const long = roundedLong(numberOf(value, call, run, mongoCode), "zero");
     if (long === undefined) throw call.needs("a number that fits a long", value, 31_109);
     return Number(long);
   };
-  const [start, length] = [
-    whole(numberOf(values[1], call, run)),
-    whole(numberOf(values[2], call, run)),
-  ];
+  const [start, length] = [whole(values[1], 16_034), whole(values[2], 16_035)];
   if (start < 0) throw call.needs("a start that is not negative", values[1], 50_752);
   const end = length < 0 ? bytes.length : start + length;
   if ([start, end].some((at) => ((bytes[at] ?? 0) & 0xc0) === 0x80)) {
@@ -123,11 +139,12 @@ function searchOf(
   run: Evaluation,
 ): [string, string, number, number] | undefined {
   if (isNullish(values[0])) return undefined;
+  const isOfBytes = call.name === "$indexOfBytes";
   return [
-    scanned(call.text(values[0], 40_091), run),
-    scanned(call.text(values[1], 40_092), run),
-    values.length > 2 ? call.index(values[2], 40_096) : 0,
-    values.length > 3 ? call.index(values[3], 40_096) : Infinity,
+    scanned(call.text(values[0], isOfBytes ? 40_091 : 40_093), run),
+    scanned(call.text(values[1], isOfBytes ? 40_092 : 40_094), run),
+    values.length > 2 ? call.index(values[2], [40_096, 40_096, 40_097]) : 0,
+    values.length > 3 ? call.index(values[3], [40_096, 40_096, 40_097]) : Infinity,
   ];
 }
 
@@ -135,7 +152,7 @@ function indexOfBytes(values: readonly Value[], call: Call, run: Evaluation): Va
   const search = searchOf(values, call, run);
   if (search === undefined) return null;
   const [text, part, start, end] = search;
-  const bytes = encodeUtf8(text);
+  const bytes = bytesOf(text, run);
   const last = Math.min(end, bytes.length);
   if (part === "" || start > last) return start > last ? -1 : start;
   let from = start;
@@ -200,7 +217,7 @@ function replacing(count: number): Operator {
         named.input(run),
         named.find(run),
         named.replacement(run),
-      ].map((value) => (isNullish(value) ? undefined : call.text(value, 51_746)));
+      ].map((value) => (isNullish(value) ? undefined : call.text(value)));
       if (text === undefined || part === undefined || replacement === undefined) return null;
       const pieces = piecesOf(scanned(text, run), part, count, run);
       run.spendOnText(text.length + (pieces.length - 1) * (replacement.length - part.length));

@@ -24,6 +24,7 @@ import {
 } from "./binary-text.ts";
 import { binaryFrom, dateOf, decimalFrom, doubleOf, longOf, textOf } from "./conversions.ts";
 import {
+  DECIMAL_STEPS,
   type Evaluation,
   type Evaluator,
   type Value,
@@ -146,6 +147,7 @@ function convert(call: Call): Evaluator {
     ["input", "to"],
     ["onError", "onNull", "format", "byteOrder", "base"],
   );
+  call.compiler.addSteps(CONVERSION_STEPS);
   return (run) => {
     const [wanted, value] = [to(run), input(run)];
     const target = targetOf(wanted, call);
@@ -183,13 +185,13 @@ function targetOf(to: Value, call: Call): Target | undefined {
 }
 
 function subtypeOf(value: DocumentValue, call: Call): number {
-  const subtype = call.index(value, 4_341_107);
+  const subtype = call.index(value);
   if (subtype > 255 || (subtype > 9 && subtype < 128))
     throw call.needs("a subtype of binary data", value, 4_341_107);
   return subtype;
 }
 
-/** What a conversion costs, in steps, and each value of an array or object that becomes JSON. */
+/** What a conversion costs, in steps, unless it is one of texts, dates or decimals. */
 const CONVERSION_STEPS = 16;
 
 function converted(value: DocumentValue, target: Target, call: Call, run: Evaluation): Value {
@@ -199,12 +201,22 @@ function converted(value: DocumentValue, target: Target, call: Call, run: Evalua
   const from = bsonTypeOf(value);
   checkPossible(from, target, call);
   if (from === "string" && type === "string") return value;
-  const isSlow = from === "string" || from === "decimal" || from === "date" || type === "decimal";
-  run.spend(CONVERSION_STEPS * (isSlow ? 4 : 1));
+  const isSlow = ["string", "decimal", "date"].includes(from) || type === "decimal";
+  run.spend(isSlow ? DECIMAL_STEPS : CONVERSION_STEPS);
   run.spend((typeof value === "string" ? value : (binary?.bytes ?? "")).length);
   if (binary !== undefined) return fromBinary(binary, target);
   return type === "string" ? asText(value, target, run) : CONVERSIONS.get(type)?.(value, target);
 }
+
+/** MongoDB 8.3 reads JSON, BSON and vectors in these. */
+const UNSUPPORTED_CONVERSIONS = new Set([
+  "string to array",
+  "string to object",
+  "binData to array",
+  "array to binData",
+  "object to binData",
+  "binData to object",
+]);
 
 /** What `onError` does not catch. */
 function checkPossible(from: BsonType, { type, format }: Target, call: Call): void {
@@ -215,16 +227,7 @@ function checkPossible(from: BsonType, { type, format }: Target, call: Call): vo
       4_341_115,
     );
   }
-  if (
-    [
-      "string to array",
-      "string to object",
-      "binData to array",
-      "array to binData",
-      "object to binData",
-      "binData to object",
-    ].includes(pair)
-  ) {
+  if (UNSUPPORTED_CONVERSIONS.has(pair)) {
     throw errorAt(
       "QUERY_UNSUPPORTED",
       call.at,
