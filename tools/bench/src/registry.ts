@@ -1,5 +1,6 @@
 import { type Suite } from "./suite.ts";
 import { clusterSuite } from "./suites/cluster.ts";
+import { documentsSuite } from "./suites/documents.ts";
 import { embeddedSuite } from "./suites/embedded.ts";
 import { failoverSuite } from "./suites/failover.ts";
 import { nodeSuite } from "./suites/node.ts";
@@ -16,6 +17,7 @@ export const suites: readonly Suite[] = [
   recoverySuite,
   raftSuite,
   serverSuite,
+  documentsSuite,
   clusterSuite,
   failoverSuite,
 ];

@@ -11,6 +11,8 @@ interface City {
   readonly _id: string;
   readonly name: string;
   readonly country: string;
+  readonly lat: string;
+  readonly lng: string;
 }
 
 /** The name of the collection. */

@@ -1,0 +1,186 @@
+/** Databases of documents behind one interface. Each has its default settings, and syncs a write before it answers. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { connect } from "@kvs/client";
+import { Mongod } from "@kvs/oracle-tool/mongod";
+import { type Database } from "@kvs/protocol";
+import { open } from "@kvs/query";
+import { KvsServer } from "../servers/kvs-server.ts";
+import { CACHE_BYTES } from "../stores/embedded-store.ts";
+import { type Subject } from "../subjects.ts";
+import { type RunContext } from "../suite.ts";
+import { type Place } from "./places.ts";
+
+export interface DocumentStore extends Subject {
+  /** Whose processor time counts; default: this process's. */
+  readonly pid?: number;
+  /** What a row says of it. */
+  readonly note?: string;
+  /** A new, empty collection. */
+  create(): Places;
+}
+
+export type Field = keyof Place;
+
+export interface Places {
+  insert(place: Place): Promise<unknown>;
+  insertMany(places: readonly Place[]): Promise<unknown>;
+  get(id: string): Promise<Place | null | undefined>;
+  /** Adds 1 to the field `visits`, and returns how many documents were modified. */
+  visit(id: string): Promise<number>;
+  all(): Promise<Place[]>;
+  equalTo(field: Field, value: string | number): Promise<Place[]>;
+  /** The first places of a zone from a latitude on, in the order of latitudes. */
+  northOf(zone: number, lat: number, limit: number): Promise<Place[]>;
+  /** Of one zone, or of all. */
+  count(zone?: number): Promise<number>;
+  /** Returns its name when it is built. */
+  createIndex(fields: readonly Field[]): Promise<string>;
+  dropIndex(name: string): Promise<unknown>;
+}
+
+/** Starts an empty one, or tells why it cannot be had. */
+export type OpenDocuments = (context: RunContext) => Promise<DocumentStore | string>;
+
+/** Gives each store a folder of its own, which is removed with it. */
+function inNewFolder(start: (folder: string) => Promise<DocumentStore | string>): OpenDocuments {
+  return async (context) => {
+    const folder = mkdtempSync(join(context.folder, "documents-"));
+    const store = await start(folder);
+    if (typeof store === "string") return store;
+    return { ...store, close: () => store.close().then(() => rmSync(folder, { recursive: true })) };
+  };
+}
+
+function withNewNames(create: (name: string) => Places): () => Places {
+  let made = 0;
+  return () => create(`places${made++}`);
+}
+
+function ascending(fields: readonly Field[]): Record<string, 1> {
+  return Object.fromEntries(fields.map((field) => [field, 1]));
+}
+
+export const openKvsServer: OpenDocuments = inNewFolder(async (folder) => {
+  const server = await KvsServer.start(folder);
+  const database = await connect(server.url("app"));
+  return {
+    pid: server.pid,
+    create: withNewNames((name) => kvsPlaces(database, name)),
+    close: () => database.close().then(() => server.stop()),
+  };
+});
+
+export const openKvsEmbedded: OpenDocuments = inNewFolder(async (folder) => {
+  const database = await open(folder, { memoryBytes: CACHE_BYTES });
+  return {
+    create: withNewNames((name) => kvsPlaces(database, name)),
+    close: () => database.close(),
+  };
+});
+
+function kvsPlaces(database: Database, name: string): Places {
+  const places = database.collection<Place & { visits?: number }>(name);
+  return {
+    insert: (place) => places.insert(place),
+    insertMany: (batch) => places.insertMany(batch),
+    get: (id) => places.get(id),
+    visit: async (_id) => (await places.updateOne({ _id }, { $inc: { visits: 1 } })).modifiedCount,
+    all: () => places.find().toArray(),
+    equalTo: (field, value) => places.find({ filter: { [field]: value } }).toArray(),
+    northOf: (zone, lat, limit) =>
+      places.find({ filter: { zone, lat: { $gte: lat } }, sort: { lat: 1 }, limit }).toArray(),
+    count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
+    createIndex: (fields) => places.createIndex(ascending(fields)),
+    dropIndex: (index) => places.dropIndex(index),
+  };
+}
+
+/** One server, and the official driver with its pool of up to 100 connections. */
+export const openMongodb: OpenDocuments = inNewFolder(async (folder) => {
+  const server = await Mongod.start(folder);
+  if (typeof server === "string") return server;
+  // The driver takes long to load, and the other suites do without it.
+  const { MongoClient } = await import("mongodb");
+  const client = await MongoClient.connect(server.url, { writeConcern: { w: 1, j: true } });
+  const create = (name: string): Places => {
+    const places = client.db("app").collection<Place & { visits?: number }>(name);
+    return {
+      insert: (place) => places.insertOne(place),
+      insertMany: (batch) => places.insertMany(batch),
+      get: (_id) => places.findOne({ _id }),
+      visit: async (_id) =>
+        (await places.updateOne({ _id }, { $inc: { visits: 1 } })).modifiedCount,
+      all: () => places.find().toArray(),
+      equalTo: (field, value) => places.find({ [field]: value }).toArray(),
+      northOf: (zone, lat, limit) =>
+        places.find({ zone, lat: { $gte: lat } }, { sort: { lat: 1 }, limit }).toArray(),
+      count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
+      createIndex: (fields) => places.createIndex(ascending(fields)),
+      dropIndex: (index) => places.dropIndex(index),
+    };
+  };
+  return {
+    pid: server.pid,
+    note: `MongoDB ${server.version}, j: true`,
+    create: withNewNames(create),
+    close: () => client.close().then(() => server.stop()),
+  };
+});
+
+/** Documents as JSON text in a column, indexes on expressions, prepared statements, a write-ahead log. */
+export const openSqliteDocuments: OpenDocuments = inNewFolder(async (folder) => {
+  const database = new DatabaseSync(join(folder, "sqlite.db"));
+  database.exec(
+    `pragma journal_mode = wal; pragma synchronous = full; pragma cache_size = -${CACHE_BYTES / 1024}`,
+  );
+  return {
+    note: "SQLite serves its callers one after the other, and syncs each commit by itself",
+    create: withNewNames((name) => sqlitePlaces(database, name)),
+    close: async () => database.close(),
+  };
+});
+
+function sqlitePlaces(database: DatabaseSync, table: string): Places {
+  database.exec(`create table ${table} (id text primary key, body text) without rowid`);
+  const member = (field: string): string => `body ->> '$.${field}'`;
+  const finder = (rest: string): ((...values: (string | number)[]) => Promise<Place[]>) => {
+    const select = database.prepare(`select body from ${table} ${rest}`);
+    return async (...values) =>
+      select.all(...values).map(({ body }) => JSON.parse(body as string) as Place);
+  };
+  const insert = database.prepare(`insert into ${table} values (?, ?)`);
+  const visit = database.prepare(
+    `update ${table} set body = json_set(body, '$.visits', coalesce(${member("visits")}, 0) + 1) where id = ?`,
+  );
+  const countAll = database.prepare(`select count(*) as n from ${table}`);
+  const countZone = database.prepare(
+    `select count(*) as n from ${table} where ${member("zone")} = ?`,
+  );
+  const byId = finder("where id = ?");
+  const byField: Partial<Record<Field, typeof byId>> = {};
+  return {
+    insert: async (place) => insert.run(place._id, JSON.stringify(place)),
+    insertMany: async (batch) => {
+      database.exec("begin");
+      for (const place of batch) insert.run(place._id, JSON.stringify(place));
+      database.exec("commit");
+    },
+    get: async (id) => (await byId(id))[0],
+    visit: async (id) => Number(visit.run(id).changes),
+    all: finder(""),
+    equalTo: (field, value) => (byField[field] ??= finder(`where ${member(field)} = ?`))(value),
+    northOf: finder(
+      `where ${member("zone")} = ? and ${member("lat")} >= ? order by ${member("lat")} limit ?`,
+    ),
+    count: async (zone) =>
+      Number((zone === undefined ? countAll.get() : countZone.get(zone))!["n"]),
+    createIndex: async (fields) => {
+      const name = [table, ...fields].join("_");
+      database.exec(`create index ${name} on ${table} (${fields.map(member).join(", ")})`);
+      return name;
+    },
+    dropIndex: async (name) => database.exec(`drop index ${name}`),
+  };
+}

@@ -1,0 +1,76 @@
+import {
+  type OpenDocuments,
+  openKvsEmbedded,
+  openKvsServer,
+  openMongodb,
+  openSqliteDocuments,
+} from "../documents/document-stores.ts";
+import { readPlaces } from "../documents/places.ts";
+import * as workloads from "../documents/workloads.ts";
+import { type Workload } from "../documents/workloads.ts";
+import { type Contender, type Measure, type Suite } from "../suite.ts";
+
+/** The rows that both the server and the embedded database have. Those with 64 in their name have as many callers, the others one. */
+const ROWS: readonly (readonly [name: string, unit: string, Workload])[] = [
+  ["get.64", "1/s", workloads.gets],
+  ["equality.64", "1/s", workloads.equalities],
+  ["insert.64", "1/s", workloads.inserts],
+  ["update.64", "1/s", workloads.updates],
+  ["scan", "docs/s", workloads.scans],
+  ["read-all", "docs/s", workloads.readsOfAll],
+  ["import", "docs/s", workloads.imports],
+  ["range-sort", "1/s", workloads.rangeSorts],
+  ["count", "1/s", workloads.counts],
+  ["index-build", "docs/s", workloads.indexBuilds],
+];
+
+/** The cities as a collection: a server beside MongoDB, and the embedded database beside SQLite. */
+export const documentsSuite: Suite = {
+  name: "documents",
+  description: "collections and their indexes: a server beside MongoDB, embedded beside SQLite",
+  measures: [
+    ...ROWS.map(([name, unit, workload]): Measure => ({
+      id: `documents.${name}`,
+      unit,
+      ...contender(openKvsServer, workload),
+      peers: [{ name: "mongodb", ...contender(openMongodb, workload) }],
+    })),
+    {
+      id: "documents.import-indexed",
+      unit: "×",
+      samples: 3,
+      ...contender(openKvsServer, workloads.indexedImports),
+    },
+    {
+      id: "documents.find-10x",
+      unit: "×",
+      better: "less",
+      ...contender(openKvsServer, workloads.tenTimes),
+    },
+    ...ROWS.map(([name, unit, workload]): Measure => ({
+      id: `documents.embedded-${name}`,
+      unit,
+      ...contender(openKvsEmbedded, workload),
+      peers: [{ name: "sqlite", ...contender(openSqliteDocuments, workload) }],
+    })),
+  ],
+};
+
+function contender(open: OpenDocuments, workload: Workload): Contender {
+  let sample: Awaited<ReturnType<Workload>>;
+  return {
+    prepare: async (context) => {
+      const store = await context.subjects.open(open, context);
+      if (typeof store === "string") return { type: "unavailable", reason: store };
+      const dispose = (): Promise<void> => context.subjects.release(store);
+      try {
+        sample = await workload(store, readPlaces(context.isQuick));
+      } catch (error) {
+        await dispose();
+        throw error;
+      }
+      return { type: "ready", dispose, ...(store.note !== undefined && { note: store.note }) };
+    },
+    run: (context) => sample(context),
+  };
+}
