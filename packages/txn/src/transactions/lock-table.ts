@@ -227,7 +227,7 @@ export class LockTable {
   /** Whether one of its waits depends on what others do, and may take any time. */
   isStuck(owner: LockOwner): boolean {
     for (const wait of this.#waits.get(owner) ?? []) {
-      if (wait.lock.isGuarded) return true;
+      if (this.#guards.guardianOf(wait.lock.key, owner) !== undefined) return true;
       for (const before of blockersOf(wait)) {
         if (before.endsByItself !== true || this.isStuck(before)) return true;
       }

@@ -273,6 +273,7 @@ export class Transactions {
     const names = namesOf(range);
     const keys = { points: [], covers: (name: string) => isInRange(name, names) };
     this.#locks.guard(transaction, keys);
+    this.#order?.lookAgain(); // its commit must not wait for a write that now waits for it
     const endMs = clock.monotonicMs() + FAVOUR_WAIT_MS;
     while (
       this.#locks.heldByOthers(transaction, keys) !== undefined &&

@@ -123,6 +123,11 @@ export class WriteOrder {
     if (this.#proposing.isFirst(proposing)) this.#proposing.callFirst();
   }
 
+  /** Has the first of all look again whether it is stuck: something has changed for the locks that it waits for. */
+  lookAgain(): void {
+    this.#proposing.callFirst();
+  }
+
   /** It has its locks. */
   comeBack(place: WritePlace): void {
     place.proposing ??= this.#proposing.come();

@@ -253,3 +253,22 @@ test("a favoured transaction gets a key that it waits for, though others asked b
 
     expect(text((await store.get(bytes("a")))!)).toBe("single");
   }));
+
+test("a write that waited for another lets a favoured transaction go first", () =>
+  withTransactions(true, async ({ store, transactions }) => {
+    const [key, favoured] = [bytes("a"), transactions.begin()];
+    const first = transactions.write([{ key }], () => [put("a", "first")]);
+    const commit = async () => {
+      const transaction = transactions.begin({ mode: "optimistic" });
+      await transaction.put(key, bytes("waited"));
+      return transaction.commit();
+    };
+    const waiting = commit();
+    while (transactions.stats().waits === 0) await Promise.resolve();
+
+    await transactions.favour(favoured, RANGE);
+    await favoured.put(key, bytes("favoured"));
+    await Promise.all([favoured.commit(), first, waiting]);
+
+    expect(text((await store.get(key))!)).toBe("waited");
+  }));
