@@ -57,6 +57,18 @@ export function fileKeyProvider(path: string): KeyProvider {
   };
 }
 
+export {
+  Binary,
+  Decimal128,
+  Double,
+  Long,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+} from "@kvs/codec";
 export { type ErrorDetails, KvsError, type Outcome, isKvsError } from "@kvs/env";
 export { type KeyProvider, type WrappedKey } from "@kvs/env";
 export {
@@ -68,6 +80,23 @@ export {
 } from "@kvs/client";
 export { type OpenOptions } from "@kvs/query";
 export {
+  type BulkOperation,
+  type BulkOptions,
+  type BulkResult,
+  type BulkWriteError,
+  type DeleteManyOptions,
+  type DeleteOneOptions,
+  type DeleteResult,
+  type DocumentReadOptions,
+  type FindOneOptions,
+  type IndexDescription,
+  type IndexFields,
+  type IndexOptions,
+  type ReplaceOneOptions,
+  type ReturnOptions,
+  type UpdateManyOptions,
+  type UpdateOneOptions,
+  type UpdateResult,
   type ClusterMember,
   type ClusterStatus,
   type Collection,
@@ -78,7 +107,11 @@ export {
   type DatabaseStats,
   type DocumentCondition,
   type DocumentEnvelope,
+  type Explanation,
   type FindQuery,
+  type Hint,
+  type IndexRead,
+  type PlanDescription,
   type Isolation,
   type KeyEntry,
   type KeyOperation,

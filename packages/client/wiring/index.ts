@@ -1,3 +1,15 @@
+export {
+  Binary,
+  Decimal128,
+  Double,
+  Long,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+} from "@kvs/codec";
 export { connect } from "./connect.ts";
 export { type ClientErrorCode } from "../src/client-error.ts";
 export { type ClientOptions } from "../src/client-options.ts";

@@ -5,6 +5,16 @@ import * as wired from "../wiring/index.ts";
 test("the package exports these names", () => {
   expect(Object.keys(wired).toSorted()).toMatchInlineSnapshot(`
     [
+      "Binary",
+      "Decimal128",
+      "Double",
+      "Long",
+      "MaxKey",
+      "MinKey",
+      "ObjectId",
+      "RegularExpression",
+      "Timestamp",
+      "UUID",
       "fileKeyProvider",
       "open",
       "openEngine",

@@ -1,3 +1,15 @@
+export {
+  Binary,
+  Decimal128,
+  Double,
+  Long,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+} from "@kvs/codec";
 export { fileKeyProvider } from "@kvs/node";
 export { open } from "./open.ts";
 export { type OpenOptions, type OpenedStore, openEngine } from "../src/database/open-database.ts";
