@@ -39,7 +39,8 @@ export async function runServer(
 ): Promise<RunningServer> {
   const compiling = compileCode(environment); // while the data's disk works
   compiling.catch(() => undefined);
-  const node = await openData(environment, config);
+  const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
+  const node = await openData({ ...environment, slowQueryMs }, config);
   try {
     await compiling;
     const server = await Server.start(environment, {

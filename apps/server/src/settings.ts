@@ -80,6 +80,8 @@ export interface ServerConfig {
   readonly logFormat: "auto" | "json" | "text";
   /** Folder for files of the log; "" for none. */
   readonly logDir: string;
+  /** In milliseconds; 0: no query is logged. */
+  readonly slowQuery: number;
 }
 
 export type SettingName = keyof ServerConfig;
@@ -356,5 +358,13 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     description: "folder where the log is kept, too",
     schema: place(0),
     fallback: "",
+  },
+  slowQuery: {
+    path: "log.slow_query",
+    variable: "KVS_LOG_SLOW_QUERY",
+    flag: "--log-slow-query <time>",
+    description: "a query that takes this long is logged with its plan; 0: none is",
+    schema: duration(0, 86_400_000),
+    fallback: 100,
   },
 };

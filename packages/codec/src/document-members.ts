@@ -21,12 +21,12 @@ export class MemberNames {
   /** All names that are read within the members, if they are known. `decodeMembersInTurns` then works as `decodeListedInTurns`. */
   readonly nested: ReadonlySet<string> | undefined;
   readonly #names: ReadonlySet<string>;
-  readonly #encoded: readonly Uint8Array[];
+  /** Made on first use: a query that an index decides never looks for them. */
+  #encoded: readonly Uint8Array[] | undefined;
 
   constructor(names: ReadonlySet<string>, nested?: ReadonlySet<string>) {
     this.nested = nested;
     this.#names = names;
-    this.#encoded = names.size > FEW_NAMES ? [] : Array.from(names, (name) => encodeUtf8(name));
   }
 
   get count(): number {
@@ -36,6 +36,7 @@ export class MemberNames {
   /** Whether the text in [from, to) is one of them. */
   has(bytes: Uint8Array, from: number, to: number): boolean {
     if (this.#names.size > FEW_NAMES) return this.#names.has(decodeUtf8(bytes, from, to));
+    this.#encoded ??= Array.from(this.#names, (name) => encodeUtf8(name));
     for (const name of this.#encoded) {
       if (name.length === to - from && isAt(bytes, from, name)) return true;
     }

@@ -32,6 +32,8 @@ export interface Environment {
   readonly memory?: MemoryBudget;
   /** What sorts may hold together where requests share no memory. Absent: each engine has a budget of its own. */
   readonly sortMemory?: MemoryBudget;
+  /** A query that takes at least this long is noted in `trace`. Absent: none is. */
+  readonly slowQueryMs?: number | undefined;
   /**
    * Calls `release` some time after the program has lost `owner`, which `release` must not refer to. Absent in simulations,
    * for garbage collection is not deterministic.

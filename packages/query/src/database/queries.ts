@@ -6,9 +6,10 @@ import {
   SHORT_DOCUMENT_BYTES,
   appendMembers,
   compareValues,
-  decodeListedInTurns,
-  decodeMembers,
-  decodeMembersInTurns,
+  decodeExact,
+  decodeExactListedInTurns,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
   decodeObjectInto,
   encodeDocument,
 } from "@kvs/codec";
@@ -23,14 +24,17 @@ import {
   type RequestContext,
   type RequestOf,
 } from "@kvs/protocol";
+import { collate } from "../collation/collation.ts";
 import { type DocumentPath, indexOfName, parsePath, readMember } from "../document-path.ts";
 import { isArray, isObject } from "../filter/value-kind.ts";
 import { applyProjection } from "../projection/apply-projection.ts";
-import { projectInTurns } from "../projection/project-in-turns.ts";
+import { projectStored } from "../projection/project-in-turns.ts";
 import { queryError } from "../query-error.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
-import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { type DocumentSource, QueryExecution } from "./query-execution.ts";
+import { type StoredDocument, headOf } from "../sort/sorted-runs.ts";
+import { type DocumentSource } from "./collection-view.ts";
+import { describeIdOf } from "./document-id.ts";
+import { QueryExecution } from "./query-execution.ts";
 
 type Queries = {
   readonly [T in Extract<DataRequest, QueryFields>["type"]]: (
@@ -44,14 +48,17 @@ type Queries = {
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
     const execution = new QueryExecution(query, source, decodes);
-    return new FoundDocuments(execution, execution.found(), decodes);
+    return new FoundDocuments(execution, execution.found("projected"), decodes);
   },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");
     const execution = new QueryExecution(query, source, false);
     return new FoundDocuments(execution, distinctValues(execution, path, source.sortSpace), false);
   },
-  count: ({ query }, source, { signal }) => countFound(query, source, signal),
+  count: ({ query }, source, { signal }) =>
+    whileAwaited(new QueryExecution(query, source, false), signal, (execution) => execution.count()),
+  explain: ({ query }, source, { signal }) =>
+    whileAwaited(new QueryExecution(query, source, false), signal, (execution) => execution.explain()),
 };
 
 type Steps = AsyncGenerator<readonly StoredDocument[], void, undefined>;
@@ -105,32 +112,28 @@ class FoundDocuments implements Batches<FoundDocument> {
   #project(document: StoredDocument): FoundDocument | Promise<FoundDocument> {
     const { projection } = this.#execution.plan;
     if (projection === undefined) return document;
-    const { id, data } = document;
-    if (!this.#decodes && data.length > SHORT_DOCUMENT_BYTES) {
-      return projectInTurns(projection, document, this.#execution).then((bytes) => ({
-        data: bytes,
-      }));
+    const { data } = document;
+    if (this.#decodes && projection.computed === undefined) {
+      return { data, whole: applyProjection(projection, document.whole ?? decodeObjectInto(data, headOf(document))) };
     }
-    const whole = applyProjection(
-      projection,
-      document.whole ?? decodeObjectInto(data, { _id: id }),
-    );
-    return this.#decodes ? { data, whole } : { data: encodeDocument(whole) };
+    const project = (): Uint8Array | Promise<Uint8Array> => projectStored(projection, document, this.#execution);
+    const decodesMuch = projection.computed !== undefined && data.length > SHORT_DOCUMENT_BYTES;
+    const bytes = decodesMuch ? this.#execution.withDecoded([data], async () => project()) : project();
+    return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
   }
 }
 
-/** How many documents a query finds. It ends soon after the signal says that nobody waits. */
-async function countFound(
-  query: QueryFields["query"],
-  source: DocumentSource,
+/** Runs a query to its end, which comes soon after the signal says that nobody waits. */
+async function whileAwaited<T>(
+  execution: QueryExecution,
   signal: CancelSignal | undefined,
-): Promise<number> {
-  const execution = new QueryExecution(query, source, false);
+  run: (execution: QueryExecution) => Promise<T>,
+): Promise<T> {
   const cancel = (): void => execution.cancel();
   if (signal?.aborted === true) cancel();
   signal?.addEventListener("abort", cancel);
   try {
-    return await execution.count();
+    return await run(execution);
   } finally {
     signal?.removeEventListener("abort", cancel);
   }
@@ -151,23 +154,24 @@ async function* distinctValues(
   const names = new MemberNames(new Set(path.names.slice(0, 1)), new Set(path.names));
   const seen = new Set<DocumentValue>();
   let added = 0;
-  const add = async (id: string, members: DocumentObject): Promise<void> => {
+  const add = async (members: DocumentObject): Promise<void> => {
     for (const v of elementsAt(members, path.names, 0)) {
       if (seen.has(v)) continue;
       if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
-      await sorter.add({ id, data: encodeDocument({ v }) }, [v]);
+      await sorter.add({ id: undefined, data: encodeDocument({ v }) }, [collate(v, execution.plan.collation)]);
       if (++added % PAUSE_VALUES === 0) await execution.wait();
     }
   };
   try {
-    for await (const documents of execution.found()) {
-      for (const { id, data } of documents) {
+    for await (const documents of execution.found({ distinct: path.text })) {
+      for (const document of documents) {
+        const { data } = document;
         if (data.length <= SHORT_DOCUMENT_BYTES) {
-          await add(id, decodeMembers(data, names, { _id: id }));
+          await add(decodeExactMembers(data, names, headOf(document)));
         } else {
-          const field = await fieldOf({ id, data }, names, execution);
+          const field = await fieldOf(document, names, execution);
           await execution.withDecoded([field], async () =>
-            add(id, await decodeMembersInTurns(field, names, execution, { _id: id })),
+            add(await decodeExactMembersInTurns(field, names, execution, headOf(document))),
           );
         }
         await execution.wait();
@@ -180,10 +184,11 @@ async function* distinctValues(
         const { data } = document;
         const { v } =
           data.length <= SHORT_DOCUMENT_BYTES
-            ? decodeObjectInto(data, {})
-            : ((await decodeListedInTurns(data, execution)) as DocumentObject);
-        if (last === undefined || compareValues(last, v) !== 0) kept.push(document);
-        last = v;
+            ? (decodeExact(data) as DocumentObject)
+            : ((await decodeExactListedInTurns(data, execution)) as DocumentObject);
+        const key = collate(v!, execution.plan.collation);
+        if (last === undefined || compareValues(last, key) !== 0) kept.push(document);
+        last = key;
         await execution.wait();
       }
       yield kept;
@@ -206,17 +211,18 @@ function isSmall(value: DocumentValue): boolean {
 
 /** A long document with only the member that a path begins with. @throws {KvsError} `QUERY_TOO_LARGE`. */
 async function fieldOf(
-  { id, data }: StoredDocument,
+  document: StoredDocument,
   names: MemberNames,
   execution: QueryExecution,
 ): Promise<Uint8Array> {
+  const { data } = document;
   const walk = new MemberWalk(data, names);
   const empty = encodeDocument({});
   if (!(await walk.findInTurns(execution))) return empty;
   const field = appendMembers(empty, 1, [data.subarray(walk.memberFrom, walk.to)]);
   if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return field;
   const message =
-    `${JSON.stringify(walk.name())} of document ${JSON.stringify(id)} holds more than the ${FIELD_VALUES_MAX} ` +
+    `${JSON.stringify(walk.name())} of document ${describeIdOf(document)} holds more than the ${FIELD_VALUES_MAX} ` +
     "values that distinct compares; exclude the document with a filter";
   throw queryError("QUERY_TOO_LARGE", message, { valuesMax: FIELD_VALUES_MAX });
 }

@@ -1,49 +1,36 @@
 import {
+  type AnyDocument,
   type DocumentObject,
-  type DocumentValue,
-  MemberNames,
   MemberWalk,
+  type MemberNames,
   SHORT_DOCUMENT_BYTES,
   type Turns,
+  decodeExactInto,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
   decodeMembers,
-  decodeMembersInTurns,
   decodeObjectInto,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { KvsError, type TurnBudget, assert } from "@kvs/env";
-import {
-  Encoded,
-  FIND_QUERY,
-  type FindQuery,
-  checkInteger,
-  decodeQueryInTurns,
-} from "@kvs/protocol";
-import { parsePath } from "../document-path.ts";
+import { KvsError, assert } from "@kvs/env";
+import { Encoded, type Explanation, type FindQuery, decodeQueryInTurns } from "@kvs/protocol";
 import { PAUSE_WORK } from "../element-stack.ts";
-import { type UnindexedFilter, compileUnindexed } from "../filter/compile-filter.ts";
-import { type FilterNode, type ValueTest } from "../filter/filter-node.ts";
-import { parseFilterDeferring } from "../filter/parse-filter.ts";
+import { isChangedByPlain } from "../filter/filter-node.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
-import { type Projection, parseProjection } from "../projection/parse-projection.ts";
-import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
+import { NO_COLLECTION } from "../plan/describe-plan.ts";
+import { DocumentSearch, type Need } from "../plan/document-search.ts";
+import { QueryMeter } from "../plan/query-meter.ts";
+import { ExternalSorter } from "../sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../sort/sort-key.ts";
-import { type SortSpec, parseSort } from "../sort/sort-spec.ts";
-import { type StoredDocument } from "../sort/sorted-runs.ts";
-
-/** Where a query finds its documents. */
-export interface DocumentSource {
-  readonly turns: TurnBudget;
-  readonly sortSpace: SortSpace;
-  byId(id: string): Promise<StoredDocument | undefined>;
-  /** All of them, in the order of their ids, as of one moment, some at a time. */
-  walk(): AsyncGenerator<readonly StoredDocument[], void, undefined>;
-}
+import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
+import { type DocumentSource } from "./collection-view.ts";
+import { type QueryPlan, isPlan, planOf } from "./query-plan.ts";
 
 /** A document that matches, with what was decoded of it on the way. */
 export interface Match {
   readonly document: StoredDocument;
   /** The members that the filter and the sort ask for, or all of them. */
-  readonly members: DocumentObject;
+  readonly members: AnyDocument;
   readonly isWhole: boolean;
   /** Of a long document in a sort: its key. Its members are not kept. */
   readonly key?: SortKey | undefined;
@@ -61,6 +48,9 @@ export class QueryExecution implements Turns {
   #plan: QueryPlan | Encoded;
   readonly #source: DocumentSource;
   readonly #decodesMatches: boolean;
+  readonly #meter: QueryMeter;
+  #search: DocumentSearch | undefined;
+  #explains = false;
   #sliced: SlicedFilter | undefined;
   #isCanceled = false;
   #isSorting = false;
@@ -76,10 +66,16 @@ export class QueryExecution implements Turns {
    *   then decoded as a whole at once.
    * @throws {KvsError} `QUERY_…`, `BAD_OPTION`.
    */
-  constructor(query: FindQuery | Encoded, source: DocumentSource, decodesMatches: boolean) {
-    this.#plan = query instanceof Encoded ? query : planOf(query);
+  constructor(
+    query: FindQuery | Encoded | QueryPlan,
+    source: DocumentSource,
+    decodesMatches: boolean,
+  ) {
+    this.#plan = query instanceof Encoded || isPlan(query) ? query : planOf(query);
     this.#source = source;
+    this.#meter = new QueryMeter(source.clock);
     this.#decodesMatches = decodesMatches;
+    if (!(this.#plan instanceof Encoded)) this.#fillScope();
   }
 
   get plan(): QueryPlan {
@@ -92,61 +88,145 @@ export class QueryExecution implements Turns {
     this.#isCanceled = true;
   }
 
-  /** Lets others have their turn. @throws {KvsError} `CANCELED`. */
+  /** Lets others have their turn. @throws {KvsError} `CANCELED`, `QUERY_TIME_LIMIT`. */
   wait(): Promise<void> | undefined {
-    if (this.#isCanceled) throw canceled();
+    this.#check();
     this.#unpaused = 0;
     return this.#source.turns.wait();
   }
 
-  /** What the query finds, some at a time. */
-  async *found(): AsyncGenerator<readonly StoredDocument[], void, undefined> {
-    if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
-    if (this.plan.limit <= 0) {
-      await this.#index();
-      return;
-    }
-    if (this.plan.sort.length > 0) {
-      yield* this.#sorted();
-      return;
-    }
-    for await (const matches of this.#cut()) {
-      yield matches.map(({ document, members, isWhole }) =>
-        isWhole ? { ...document, whole: members } : document,
-      );
+  #check(): void {
+    if (this.#isCanceled) throw canceled();
+    if (!(this.#plan instanceof Encoded)) this.#meter.check(this.#plan.maxTimeMS);
+  }
+
+  /**
+   * What the query finds, some at a time.
+   *
+   * @param need What the caller reads of each document. One that an index covers has no other members.
+   */
+  async *found(need: Need = "whole"): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+    const meter = this.#meter;
+    try {
+      const search = await this.#begin(need);
+      if (search === undefined) return;
+      const steps = search.isSorted ? undefined : this.#sorted(search);
+      for await (const documents of steps ?? this.#cut(search)) {
+        meter.documentsReturned += documents.length;
+        if (typeof need === "string") meter.stop();
+        yield documents;
+        meter.start();
+      }
+    } finally {
+      const ending = this.#end();
+      if (ending !== undefined) await ending;
     }
   }
 
   async count(): Promise<number> {
-    if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
-    let count = 0;
-    for await (const matches of this.#cut()) count += matches.length;
-    return count;
+    try {
+      const search = await this.#begin("count");
+      if (search === undefined) return 0;
+      const { skip, limit } = this.plan;
+      let found = 0;
+      while (found + search.counted < skip + limit) {
+        const step = await search.next();
+        if (step === undefined) break;
+        found += (step.isDecided ? step.documents : await this.#test(step.documents)).length;
+      }
+      const count = Math.min(Math.max(0, found + search.counted - skip), limit);
+      this.#meter.documentsReturned = count;
+      return count;
+    } finally {
+      await this.#end();
+    }
+  }
+
+  /** Runs the query, and tells how. */
+  async explain(): Promise<Explanation> {
+    this.#explains = true;
+    for await (const _ of this.found("projected")) await this.wait();
+    const { keysExamined, documentsExamined, documentsReturned, timeMs } = this.#meter;
+    const {
+      plan = NO_COLLECTION,
+      rejectedPlans = [],
+      isCached = false,
+    } = this.#search?.explained ?? {};
+    return {
+      plan,
+      rejectedPlans,
+      isCached,
+      keysExamined,
+      documentsExamined,
+      documentsReturned,
+      timeMs,
+    };
+  }
+
+  /** Whether the filter holds for a document, whatever sort, skip and limit say. The query must have a plan. */
+  async matches(document: StoredDocument): Promise<boolean> {
+    return (await this.#test([document])).length > 0;
   }
 
   async #planInTurns({ bytes }: Encoded): Promise<void> {
     const query = await decodeQueryInTurns(bytes, this);
     await this.wait();
     this.#plan = planOf(query);
+    this.#fillScope();
   }
 
-  async *#cut(): AsyncGenerator<readonly Match[], void, undefined> {
+  #fillScope(): void {
+    const { scope, decoding, projection } = this.plan;
+    const mayNeedIt = decoding !== "plain" || projection?.computed !== undefined;
+    if (mayNeedIt && Number.isNaN(scope.nowMs))
+      Object.assign(scope, this.#source.expressionScope());
+  }
+
+  /** Takes the moment of the query, and chooses its plan. `undefined` if its limit leaves nothing to find. */
+  async #begin(need: Need): Promise<DocumentSearch | undefined> {
+    this.#meter.start();
+    if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
+    const search = new DocumentSearch(this.plan, need, {
+      source: this.#source,
+      meter: this.#meter,
+      turns: this,
+    });
+    this.#search = search;
+    if (this.plan.limit > 0) await search.open();
+    // Not before: a query sees the moment of its start.
+    if (this.plan.lists.length > 0) await this.#index();
+    if (this.plan.limit <= 0) return undefined;
+    await search.choose(this.#explains);
+    this.#check();
+    return search;
+  }
+
+  #end(): Promise<unknown> | undefined {
+    this.#meter.stop();
+    this.#search?.logIfSlow();
+    return this.#search?.close();
+  }
+
+  async *#cut(search: DocumentSearch): AsyncGenerator<readonly StoredDocument[], void, undefined> {
     let toSkip = this.plan.skip;
-    let left = this.plan.limit;
-    if (left <= 0) {
-      await this.#index();
-      return;
-    }
-    for await (const matches of this.#matching()) {
-      const kept = matches.slice(toSkip, toSkip + left);
-      toSkip = Math.max(0, toSkip - matches.length);
+    for (let left = this.plan.limit; left > 0;) {
+      const stepping = search.next();
+      const step = stepping && (await stepping);
+      if (step === undefined) return;
+      const found = step.isDecided
+        ? step.documents
+        : (await this.#test(step.documents)).map(documentOf);
+      const kept =
+        toSkip === 0 && found.length <= left ? found : found.slice(toSkip, toSkip + left);
+      toSkip = Math.max(0, toSkip - found.length);
       left -= kept.length;
       if (kept.length > 0) yield kept;
-      if (left <= 0) return;
     }
   }
 
-  async *#sorted(): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+  async *#sorted(
+    search: DocumentSearch,
+  ): AsyncGenerator<readonly StoredDocument[], void, undefined> {
     const { sort, skip, limit } = this.plan;
     const space = this.#source.sortSpace;
     this.#isSorting = true;
@@ -162,28 +242,27 @@ export class QueryExecution implements Turns {
     const owner = { sorter };
     space.whenLost?.(owner, () => void sorter.close().catch(() => undefined));
     try {
-      for await (const matches of this.#matching()) {
-        for (const { document, members, isWhole, key } of matches) {
-          const held = isWhole ? { ...document, whole: members } : document;
-          const spilled = sorter.add(held, key ?? sortKeyOf(members, sort));
+      for (let step = await search.next(); step !== undefined; step = await search.next()) {
+        for (const match of await this.#test(step.documents)) {
+          const spilled = sorter.add(documentOf(match), match.key ?? this.#keyOf(match));
           if (spilled !== undefined) await spilled;
         }
       }
+      await search.close();
       yield* sorter.sorted();
     } finally {
       await owner.sorter.close();
     }
   }
 
-  async *#matching(): AsyncGenerator<readonly Match[], void, undefined> {
-    const { id } = this.plan;
-    if (id !== undefined) {
-      const document = await this.#source.byId(id);
-      if (document !== undefined) yield await this.#test([document]);
-    } else {
-      for await (const documents of this.#source.walk()) yield await this.#test(documents);
-    }
-    if (this.plan.lists.length > 0) await this.#index();
+  /** Plain decoding may have changed the order of names in an object, or the text of a regular expression. */
+  #keyOf({ document, members }: Match): SortKey {
+    const { sort, names, decoding } = this.plan;
+    const key = sortKeyOf(members, sort);
+    const isSure = decoding !== "plain" || !key.some((value) => isChangedByPlain(value ?? null));
+    return isSure
+      ? key
+      : sortKeyOf(decodeExactMembers(document.data, names, headOf(document)), sort);
   }
 
   /** Also where no document is tested: an invalid regular expression is an error whatever the collection holds. */
@@ -191,19 +270,19 @@ export class QueryExecution implements Turns {
     const { plan } = this;
     if (plan.lists.length === 0) return;
     for (const list of plan.lists) await list.indexInTurns(this);
-    this.#plan = { ...plan, lists: [], testCost: costOf(plan.filter, plan.lists) };
+    this.#plan = { ...plan, lists: [], testCost: costOf(plan.filter, plan.lists, plan.collation) };
   }
 
   async #test(documents: readonly StoredDocument[]): Promise<Match[]> {
-    // Not before the walk has begun: a query sees the moment of its start.
     if (this.plan.lists.length > 0) await this.#index();
-    const { names, testCost } = this.plan;
+    const { names, testCost, decoding } = this.plan;
     const found: Match[] = [];
     for (const document of documents) {
       const { data } = document;
       const isShort = data.length <= SHORT_DOCUMENT_BYTES;
       let work = bytesOf(document) * testCost;
-      if (isShort && work > AT_ONCE_WORK_MAX) work = testedBytesOf(document, names) * testCost;
+      if (isShort && work > AT_ONCE_WORK_MAX && decoding !== "whole")
+        work = testedBytesOf(document, names) * testCost;
       const match =
         isShort && work <= AT_ONCE_WORK_MAX
           ? this.#testShort(document)
@@ -217,10 +296,17 @@ export class QueryExecution implements Turns {
   }
 
   #testShort(document: StoredDocument): Match | undefined {
-    const { matches, names } = this.plan;
-    const { id, data } = document;
+    const { matches, names, decoding } = this.plan;
+    const { data } = document;
+    if (decoding !== "plain") {
+      const members =
+        decoding === "whole"
+          ? decodeExactInto(data, headOf(document))
+          : decodeExactMembers(data, names, headOf(document));
+      return matches(members) ? { document, members, isWhole: false } : undefined;
+    }
     const isWhole = this.#decodesMatches && this.#isWorthWhole(data.length);
-    const head: Record<string, DocumentValue> = { _id: id };
+    const head = headOf(document);
     const members = isWhole ? decodeObjectInto(data, head) : decodeMembers(data, names, head);
     return matches(members) ? { document, members, isWhole } : undefined;
   }
@@ -238,8 +324,8 @@ export class QueryExecution implements Turns {
   }
 
   async #testInTurns(document: StoredDocument): Promise<Match | undefined> {
-    const { names, sort } = this.plan;
-    const { id, data } = document;
+    const { names, sort, decoding } = this.plan;
+    const { data } = document;
     const values: Uint8Array[] = [];
     const walk = new MemberWalk(data, names);
     const isBounded = this.#source.sortSpace.decoding !== undefined;
@@ -250,18 +336,21 @@ export class QueryExecution implements Turns {
     ) {
       values.push(data.subarray(walk.from, walk.to));
     }
-    return this.withDecoded(values, async () => {
-      const members = await decodeMembersInTurns(data, names, this, { _id: id });
+    return this.withDecoded(decoding === "whole" ? [data] : values, async () => {
+      const members =
+        decoding === "whole"
+          ? await exactInTurns(document, this)
+          : await decodeExactMembersInTurns(data, names, this, headOf(document));
       if (!(await this.#matches(members, bytesOf(document)))) return undefined;
       const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
       return { document, members: {}, isWhole: false, key };
     });
   }
 
-  #matches(members: DocumentObject, bytes: number): boolean | Promise<boolean> {
-    const { filter, matches, testCost } = this.plan;
+  #matches(members: AnyDocument, bytes: number): boolean | Promise<boolean> {
+    const { filter, matches, testCost, collation, scope } = this.plan;
     if (bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
-    this.#sliced ??= new SlicedFilter(this);
+    this.#sliced ??= new SlicedFilter(this, collation, scope);
     return this.#sliced.matches(filter, members, bytes);
   }
 
@@ -300,82 +389,22 @@ const DOCUMENT_COPIES = 4;
 /** Encoded bytes of documents that a sort holds decoded: some 40 MB of memory. */
 const WHOLE_BYTES_MAX: number = 4 << 20;
 
-export interface QueryPlan extends UnindexedFilter {
-  /** Members that filter and sort look at, without `_id`. */
-  readonly names: MemberNames;
-  readonly filter: FilterNode;
-  readonly testCost: number;
-  /** The only `_id` that can match, if the filter names one. */
-  readonly id: string | undefined;
-  /** Empty if the documents come in that order. */
-  readonly sort: SortSpec;
-  readonly skip: number;
-  readonly limit: number;
-  readonly projection: Projection | undefined;
-}
-
-function planOf(query: FindQuery): QueryPlan {
-  const { filter, sort, skip, limit, projection } = FIND_QUERY.read(query);
-  const parsed = parseFilterDeferring(filter ?? {});
-  const order = parseSort(sort ?? {});
-  const names = new Set(order.map(({ path }) => path.names[0]!));
-  const nested = new Set(order.flatMap(({ path }) => path.names.slice(1)));
-  addNames(parsed, names, nested);
-  names.delete("_id");
-  const { matches, lists } = compileUnindexed(parsed);
-  return {
-    matches,
-    lists,
-    names: new MemberNames(names, nested),
-    filter: parsed,
-    testCost: costOf(parsed, lists),
-    id: idIn(filter ?? {}),
-    sort: isStoredOrder(order) ? [] : order,
-    skip: countOf("skip", skip, 0),
-    limit: countOf("limit", limit, Number.POSITIVE_INFINITY),
-    projection: projection === undefined ? undefined : parseProjection(projection),
-  };
-}
-
-/** Adds the names of the members that a filter looks at, and the names that it reads within them. */
-function addNames(part: FilterNode | ValueTest, names: Set<string>, nested: Set<string>): void {
-  if (part.type === "field") {
-    for (const [at, name] of parsePath(part.path).names.entries())
-      (at === 0 ? names : nested).add(name);
-  }
-  if ("test" in part) addNames(part.test, nested, nested);
-  else if ("filter" in part) addNames(part.filter, names, nested);
-  else if ("filters" in part) for (const filter of part.filters) addNames(filter, names, nested);
+function documentOf({ document, members, isWhole }: Match): StoredDocument {
+  return isWhole ? { ...document, whole: members as DocumentObject } : document;
 }
 
 function bytesOf({ id, data }: StoredDocument): number {
-  return id.length + data.length;
+  return (id?.length ?? 0) + data.length;
 }
 
 /** As `bytesOf`, of only the members with these names. It takes a walk through the document. */
 function testedBytesOf({ id, data }: StoredDocument, names: MemberNames): number {
   const walk = new MemberWalk(data, names);
-  let bytes = id.length;
+  let bytes = id?.length ?? 0;
   for (let left = names.count; left > 0 && walk.find() === "found"; left--) {
     bytes += walk.to - walk.from;
   }
   return bytes;
-}
-
-/** Ids are different, and documents are walked in their order: whatever follows decides nothing. */
-function isStoredOrder([first]: SortSpec): boolean {
-  return first?.path.text === "_id" && first.direction === 1;
-}
-
-function idIn(filter: object): string | undefined {
-  if (!Object.hasOwn(filter, "_id")) return undefined;
-  const { _id } = filter as { readonly _id?: unknown };
-  return typeof _id === "string" ? _id : undefined;
-}
-
-function countOf(name: string, value: number | undefined, absent: number): number {
-  checkInteger(name, value, 0);
-  return value ?? absent;
 }
 
 function canceled(): KvsError<"CANCELED"> {

@@ -1,4 +1,4 @@
-import { type DocumentObject, encodeDocument } from "@kvs/codec";
+import { type DocumentObject, encodeDocument, encodeKey } from "@kvs/codec";
 import { TurnBudget, createRandom } from "@kvs/env";
 import {
   type AnswerTo,
@@ -10,8 +10,11 @@ import {
 } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { CollectionView, type DocumentSource } from "../../src/database/collection-view.ts";
 import { QUERIES } from "../../src/database/queries.ts";
-import { type DocumentSource } from "../../src/database/query-execution.ts";
+import { type RowView } from "../../src/database/row-access.ts";
+import { FIRST_SPACE, rowKey } from "../../src/database/rows.ts";
+import { Catalogs } from "../../src/indexes/catalog.ts";
 import { type StoredDocument } from "../../src/sort/sorted-runs.ts";
 import { collect, sortSpace } from "./fixture.ts";
 
@@ -27,23 +30,32 @@ function source(count: number, chunk = 7): Source {
   let walked = 0;
   let isReleased = false;
   const stored = documents.map(({ _id: id, n }) => ({ id, data: encodeDocument({ n }) }));
-  async function* walk(): AsyncGenerator<StoredDocument[], void, undefined> {
+  async function* scan(): AsyncGenerator<unknown, void, undefined> {
     try {
-      for (let at = 0; at < count; at += chunk) {
+      for (let from = 0; from < count; from += chunk) {
         walked += chunk;
-        yield stored.slice(at, at + chunk);
+        const some = stored.slice(from, from + chunk);
+        const key = (at: number): Uint8Array => rowKey(FIRST_SPACE, encodeKey(some[at]!.id));
+        yield {
+          count: some.length,
+          key,
+          value: (at: number) => Uint8Array.of(0, 1, ...some[at]!.data),
+        };
       }
     } finally {
       isReleased = true;
     }
   }
-  const byId = async (asked: string): Promise<StoredDocument | undefined> =>
+  const read = (): undefined => undefined;
+  const rows = { scan, read, close: read } as unknown as RowView;
+  const open = async (): Promise<CollectionView> =>
+    new CollectionView(FIRST_SPACE, rows, new Catalogs(undefined as never));
+  const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
     stored.find(({ id }) => id === asked);
-  const turns = new TurnBudget(
-    new InstantWorld(new SimStorage({ random: createRandom(1) })).environment.clock,
-  );
+  const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
+  const names = { database: "test", collection: "things", slowQueries: undefined };
   const collection = new ExecutorCollection<DocumentObject>(
-    executorOf({ byId, walk, turns, sortSpace }),
+    executorOf({ ...names, byId, open, clock, turns: new TurnBudget(clock), sortSpace }),
     "things",
   );
   return {
@@ -99,7 +111,7 @@ test("a filter with an _id asks for that document alone", async () => {
   expect(await cursor({ filter: { _id: "none" } }).first()).toBeUndefined();
   expect(await cursor({ filter: { _id: "id-5" }, skip: 1 }).count()).toBe(0);
   expect(walked()).toBe(0);
-  expect(await cursor({ filter: { _id: { $in: ["id-5"] } } }).count()).toBe(1);
+  expect(await cursor({ filter: { n: 5 } }).count()).toBe(1);
   expect(walked()).toBeGreaterThan(0);
 });
 

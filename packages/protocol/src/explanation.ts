@@ -1,0 +1,37 @@
+/** How a query was answered: docs/plans.md. */
+export interface Explanation {
+  readonly plan: PlanDescription;
+  /** The other ways that the query had. */
+  readonly rejectedPlans: readonly PlanDescription[];
+  /** Whether the choice was that of an earlier query of the same shape. */
+  readonly isCached: boolean;
+  /** Entries of indexes. */
+  readonly keysExamined: number;
+  readonly documentsExamined: number;
+  readonly documentsReturned: number;
+  /** In the database, without the network. */
+  readonly timeMs: number;
+}
+
+export interface PlanDescription {
+  /** `scan` reads every document, `id` some by their `_id`, `index` one index, `union` one for each branch of an `$or`. */
+  readonly type: "scan" | "id" | "index" | "union";
+  /** Empty for a scan. */
+  readonly reads: readonly IndexRead[];
+  /** Whether the entries of the index have all that the query needs. */
+  readonly isCovered: boolean;
+  /** Whether the filter is tested on what is read, because the bounds do not decide it. */
+  readonly filtersDocuments: boolean;
+  /** Whether documents are sorted after they are read. */
+  readonly sortsDocuments: boolean;
+  /** Entries or documents within the bounds, whatever the limit. */
+  readonly estimatedRows: number;
+}
+
+export interface IndexRead {
+  /** Its name. */
+  readonly index: string;
+  /** By field: `all`, or a count such as `1 value` and `2 ranges`. */
+  readonly bounds: Readonly<Record<string, string>>;
+  readonly isReverse: boolean;
+}

@@ -1,0 +1,175 @@
+import { type DocumentValue, type Turns } from "@kvs/codec";
+import { type Explanation, type PlanDescription } from "@kvs/protocol";
+import { type CollectionView, type DocumentSource } from "../database/collection-view.ts";
+import { type QueryPlan } from "../database/query-plan.ts";
+import { type Projection, type ProjectionTree } from "../projection/parse-projection.ts";
+import { showValue } from "../show-value.ts";
+import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
+import { type Plans } from "./index-plan.ts";
+import { PlanReader, type Step } from "./plan-reader.ts";
+import { type PlannedQuery } from "./plan-search.ts";
+import { Planner } from "./planner.ts";
+import { type QueryMeter } from "./query-meter.ts";
+import { shapeOf } from "./query-shape.ts";
+
+/** What the caller of a query reads of each document: all, what the projection leaves, nothing, or the values at a path. */
+export type Need = "whole" | "projected" | "count" | { readonly distinct: string };
+
+export interface DocumentSearchParts {
+  readonly source: DocumentSource;
+  readonly meter: QueryMeter;
+  readonly turns: Turns;
+}
+
+/** Of a comment in the log. */
+const COMMENT_CHARACTERS_MAX = 200;
+
+/** The documents that may match one query, from the best plan. Call `open`, `choose`, `next` until the end, and `close`. */
+export class DocumentSearch {
+  /** Whether they come in the order of the query. */
+  isSorted = true;
+  /** Set by `choose` if it is asked to explain. */
+  explained: Pick<Explanation, "plan" | "rejectedPlans" | "isCached"> | undefined;
+  readonly #query: QueryPlan;
+  readonly #need: Need;
+  readonly #parts: DocumentSearchParts;
+  #view: CollectionView | undefined;
+  #plans: Plans | undefined;
+  #reader: PlanReader | undefined;
+  /** Of a query that names one `_id`, until it is given out. */
+  #only: StoredDocument | undefined;
+  #steps = 0;
+
+  constructor(query: QueryPlan, need: Need, parts: DocumentSearchParts) {
+    this.#query = query;
+    this.#need = need;
+    this.#parts = parts;
+  }
+
+  /** As `PlanReader.counted`. */
+  get counted(): number {
+    return this.#reader?.counted ?? 0;
+  }
+
+  get #isById(): boolean {
+    return this.#query.id !== undefined && this.#query.hint === undefined;
+  }
+
+  /** Takes the moment that the query sees. */
+  async open(): Promise<void> {
+    const { source, meter } = this.#parts;
+    if (!this.#isById) {
+      this.#view = await source.open();
+      return;
+    }
+    this.#only = await source.byId(this.#query.id!);
+    meter.documentsExamined += Number(this.#only !== undefined);
+    // The sort finds what is wrong with the document, such as parallel arrays.
+    this.isSorted = this.#query.sort.length === 0;
+  }
+
+  /** @throws {KvsError} `QUERY_BAD_HINT`. */
+  async choose(explains: boolean): Promise<void> {
+    const view = this.#view;
+    if (view === undefined) {
+      if (explains)
+        this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
+      return;
+    }
+    const { source, meter, turns } = this.#parts;
+    const query = plannedQuery(this.#query, this.#need);
+    const planner = new Planner(view, query, turns);
+    const choice = await planner.choose(this.#query.hint);
+    const { plans, isCached } = choice;
+    this.#plans = plans;
+    this.isSorted = plans[0]!.isSorted;
+    this.#reader = new PlanReader(choice, {
+      view,
+      query,
+      examined: meter,
+      memory: source.sortSpace.memory,
+    });
+    if (!explains) return;
+    meter.stop();
+    const plan = describePlan(await planner.estimate(plans));
+    const all =
+      this.#query.hint === undefined ? (await planner.alternatives()).map(describePlan) : [];
+    this.explained = {
+      plan,
+      rejectedPlans: all.filter((other) => summaryOf(other) !== summaryOf(plan)),
+      isCached,
+    };
+    meter.start();
+  }
+
+  /** Lets others have their turns between two steps. @returns `undefined` at the end. */
+  next(): Step | undefined | Promise<Step | undefined> {
+    const reader = this.#reader;
+    if (reader !== undefined) {
+      if (reader.isAtEnd) return undefined;
+      const waiting = this.#steps++ > 0 ? this.#parts.turns.wait() : undefined;
+      return waiting === undefined ? reader.next() : waiting.then(() => reader.next());
+    }
+    const only = this.#only;
+    this.#only = undefined;
+    return only && { documents: [only], isDecided: false };
+  }
+
+  /** A second call does nothing. */
+  close(): Promise<unknown> | undefined {
+    const view = this.#view;
+    this.#view = undefined;
+    if (view === undefined) return undefined;
+    const closing = this.#reader?.close();
+    view.close();
+    return closing;
+  }
+
+  logIfSlow(): void {
+    const { source, meter } = this.#parts;
+    const { database, collection, slowQueries } = source;
+    if (slowQueries === undefined) return;
+    meter.logIfSlow(slowQueries, () => {
+      const { filter, sort, comment } = this.#query;
+      const text =
+        typeof comment === "string" || comment === undefined
+          ? comment
+          : showValue(comment as DocumentValue);
+      const [plan, shape] = [summaryOf(this.#described()), shapeOf(filter, sort)];
+      return { database, collection, plan, shape, comment: text?.slice(0, COMMENT_CHARACTERS_MAX) };
+    });
+  }
+
+  #described(): PlanDescription {
+    if (this.#plans !== undefined) return describePlan({ plans: this.#plans, rows: 0 });
+    return this.#isById ? BY_ID : NO_COLLECTION;
+  }
+}
+
+function plannedQuery(
+  { filter, sort, collation, skip, limit, projection }: QueryPlan,
+  need: Need,
+): PlannedQuery {
+  const wanted = skip + limit;
+  if (need === "count")
+    return { filter, sort: [], collation, wanted, paths: [], isDistinct: false, isCount: true };
+  let paths: string[] | undefined;
+  if (need === "projected") paths = projection && pathsOf(projection);
+  else if (need !== "whole") paths = [need.distinct];
+  const isDistinct =
+    typeof need === "object" && skip === 0 && wanted === Infinity && sort.length === 0;
+  return { filter, sort, collation, wanted, paths, isDistinct, isCount: false };
+}
+
+/** The paths of a projection that does nothing but keep some. */
+function pathsOf({ type, includesId, members, computed }: Projection): string[] | undefined {
+  if (type !== "include" || computed !== undefined) return undefined;
+  return [...(includesId ? ["_id"] : []), ...pathsIn(members, "")];
+}
+
+function pathsIn(tree: ProjectionTree, above: string): string[] {
+  return [...tree].flatMap(([name, branch]) =>
+    branch === "all" ? above + name : pathsIn(branch, `${above}${name}.`),
+  );
+}

@@ -1,0 +1,227 @@
+import { valueKeyEnd } from "@kvs/codec";
+import { type MemoryBudget } from "@kvs/env";
+import { type Entry, type ScanRange } from "@kvs/txn";
+import { type CollectionView } from "../database/collection-view.ts";
+import { SPACE_BYTES, documentStart, keyOfRow, storedDocument } from "../database/rows.ts";
+import { idKeyOfEntry } from "../indexes/index-rows.ts";
+import { queryError } from "../query-error.ts";
+import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
+import { coveredDocument } from "./covered-document.ts";
+import { type IndexPlan, type Plans, idIndex, isIdIndex } from "./index-plan.ts";
+import { ALL, holds, stringOf } from "./intervals.ts";
+import { type PlannedQuery } from "./plan-search.ts";
+import { type Choice, scanOf } from "./planner.ts";
+import { type RowReader, readerOf } from "./range-reader.ts";
+
+/** Some of the documents that may match, perhaps none. */
+export interface Step {
+  readonly documents: StoredDocument[];
+  /** Whether all of them are known to match. */
+  isDecided: boolean;
+}
+
+/** What a query has looked at. */
+export interface Examined {
+  keysExamined: number;
+  documentsExamined: number;
+}
+
+export interface PlanReaderParts {
+  readonly view: CollectionView;
+  readonly query: PlannedQuery;
+  readonly examined: Examined;
+  readonly memory: MemoryBudget;
+}
+
+/** Rows of the first step: more than most equalities find, and soon read. */
+const FIRST_ROWS = 16;
+const FIRST_ROWS_MAX = 512;
+/** A step ends with the document that reaches this. */
+const STEP_BYTES: number = 256 << 10;
+/** A longer document lies in pages of its own, and is tested in a way that can pause. */
+const BYTE_TEST_BYTES_MAX = 1024;
+/** A test in the page lets one row in so many through, so that the query notices if it is given up. */
+const RETURN_ROWS = 2048;
+/** What the ids take that a query remembers, so that it finds each document once: about 500,000 generated ones. */
+const SEEN_BYTES_MAX: number = 48 << 20;
+const SEEN_ID_BYTES = 60;
+
+const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
+
+/** Reads the documents that plans lead to, each once, and drops those whose bytes show that they do not match. */
+export class PlanReader {
+  /** Matches that were counted and not given out. Only a count has any. */
+  counted = 0;
+  readonly #parts: PlanReaderParts;
+  #left: Plans;
+  #plan!: IndexPlan;
+  #reader!: RowReader;
+  #test: ByteTest | undefined;
+  /** Entries whose documents are still to be read. */
+  #entries: readonly Entry[] = [];
+  #at = 0;
+  readonly #seen: Set<string> | undefined;
+  #seenBytes = 0;
+  /** False only for the scan that ends a query which has remembered too many ids. */
+  #isRemembering = true;
+
+  constructor({ plans, entries }: Choice, parts: PlanReaderParts) {
+    this.#parts = parts;
+    this.#left = plans;
+    this.#seen = plans.length > 1 || plans[0]!.hasRepeats ? new Set() : undefined;
+    this.#beginNext();
+    if (entries === undefined) return;
+    this.#entries = entries;
+    this.#reader = NO_ROWS;
+  }
+
+  /** Whether `next` is known to have nothing to do. */
+  get isAtEnd(): boolean {
+    return (
+      this.#at === this.#entries.length && this.#left.length === 0 && this.#reader.isAtEnd === true
+    );
+  }
+
+  /** @returns `undefined` at the end. @throws {KvsError} `QUERY_TOO_LARGE`. */
+  async next(): Promise<Step | undefined> {
+    const step: Step = { documents: [], isDecided: true };
+    if (this.#at === this.#entries.length) {
+      if (this.#seenBytes > SEEN_BYTES_MAX && this.#isRemembering) await this.#scanInstead();
+      const reading = this.#reader.next();
+      const entries = reading instanceof Promise ? await reading : reading;
+      if (entries === undefined) return this.#beginNext() ? step : undefined;
+      this.#entries = entries;
+      this.#at = 0;
+    }
+    for (let bytes = 0; this.#at < this.#entries.length && bytes < STEP_BYTES;) {
+      const finding = this.#documentOf(this.#entries[this.#at++]!);
+      const document = finding instanceof Promise ? await finding : finding;
+      if (document === undefined) continue;
+      bytes += document.data.length;
+      this.#add(step, document);
+    }
+    return step;
+  }
+
+  close(): Promise<unknown> | undefined {
+    if (this.#seenBytes > 0) this.#parts.memory.give(this.#seenBytes);
+    return this.#reader.close();
+  }
+
+  #beginNext(): boolean {
+    const plan = this.#left[0];
+    if (plan === undefined) return false;
+    const { view, query } = this.#parts;
+    this.#left = this.#left.slice(1);
+    this.#plan = plan;
+    this.#test = plan.isExact
+      ? undefined
+      : compileByteFilter(query.filter, query.collation !== undefined);
+    const isLimited = plan.isSorted && query.wanted < Infinity;
+    const firstRows = isLimited ? Math.min(query.wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
+    this.#reader = readerOf(view.rows, plan, { firstRows, keeps: this.#testInPage() });
+    return true;
+  }
+
+  /** The documents that were not seen are found without remembering more. A sort would lose its order by that. */
+  async #scanInstead(): Promise<void> {
+    const { view, query } = this.#parts;
+    if (this.#plan.isSorted && query.sort.length > 0) {
+      const message =
+        `the index ${JSON.stringify(this.#plan.index.name)} has several entries for a document, and a sorted query cannot ` +
+        `tell more than ${this.#seen!.size} documents apart; set a limit, or the hint {$natural: 1}`;
+      throw queryError("QUERY_TOO_LARGE", message);
+    }
+    await this.#reader.close();
+    this.#isRemembering = false;
+    this.#left = [scanOf(idIndex(view.space))];
+    this.#beginNext();
+  }
+
+  /** Drops and counts rows where they lie, so that they are never copied. */
+  #testInPage(): ScanRange["keeps"] {
+    const { view, query, examined } = this.#parts;
+    const { isExact, index, testsKeys } = this.#plan;
+    // A row of the store may stand for a write of the transaction. With a limit, rows behind it would count as unread.
+    const counts =
+      query.isCount && query.wanted === Infinity && !view.rows.hasWrites && !this.#seen;
+    const isDocument = isIdIndex(index);
+    const test = this.#test;
+    let rows = 0;
+    if (isExact && counts && !testsKeys) {
+      return () => {
+        if (++rows % (8 * RETURN_ROWS) === 0) return true;
+        this.counted++;
+        if (isDocument) examined.documentsExamined++;
+        else examined.keysExamined++;
+        return false;
+      };
+    }
+    if (!isDocument || test === undefined) return undefined;
+    return (bytes, from, to) => {
+      const start = from === to || ++rows % RETURN_ROWS === 0 ? -1 : documentStart(bytes, from);
+      const answer = start < 0 ? MAYBE : test(bytes, start);
+      if (answer === MAYBE || (answer === YES && !counts)) return true;
+      if (answer === YES) this.counted++;
+      examined.documentsExamined++;
+      return false;
+    };
+  }
+
+  /** `undefined` if the entry is passed over, or only counted. */
+  #documentOf(entry: Entry): StoredDocument | undefined | Promise<StoredDocument | undefined> {
+    const { view, query, examined } = this.#parts;
+    const plan = this.#plan;
+    if (isIdIndex(plan.index)) {
+      examined.documentsExamined++;
+      const isNew = this.#seen === undefined || this.#isNew(keyOfRow(entry.key));
+      return isNew ? storedDocument(entry.key, entry.value) : undefined;
+    }
+    examined.keysExamined++;
+    if (plan.testsKeys && !isWithin(entry.key, plan)) return undefined;
+    const idKey = idKeyOfEntry(entry);
+    if (this.#seen !== undefined && !this.#isNew(idKey)) return undefined;
+    if (query.isCount && plan.isExact) {
+      this.counted++;
+      return undefined;
+    }
+    const covered = plan.isCovered ? coveredDocument(plan, entry, idKey) : undefined;
+    if (covered !== undefined) return covered;
+    examined.documentsExamined++;
+    return view.documentAt(idKey);
+  }
+
+  #isNew(idKey: Uint8Array): boolean {
+    const id = stringOf(idKey);
+    if (this.#seen!.has(id)) return false;
+    if (!this.#isRemembering) return true;
+    this.#seen!.add(id);
+    this.#seenBytes += SEEN_ID_BYTES + id.length;
+    this.#parts.memory.charge(SEEN_ID_BYTES + id.length);
+    return true;
+  }
+
+  #add(step: Step, document: StoredDocument): void {
+    const { data } = document;
+    const open = this.#plan.isExact ? YES : MAYBE;
+    const answer =
+      this.#test === undefined || data.length > BYTE_TEST_BYTES_MAX ? open : this.#test(data, 0);
+    if (answer === NO) return;
+    step.isDecided &&= answer === YES;
+    step.documents.push(document);
+  }
+}
+
+/** Whether the fields behind those of the ranges are within their bounds. */
+function isWithin(key: Uint8Array, { index, bounds, rangeFields }: IndexPlan): boolean {
+  for (let field = 0, at = SPACE_BYTES; field < bounds.length; field++) {
+    const descends = index.fields[field]!.order === -1;
+    const end = valueKeyEnd(key, at, descends);
+    const isTested = field >= rangeFields && bounds[field] !== ALL;
+    if (isTested && !holds(bounds[field]!, stringOf(key, at, end, descends ? 0xff : 0)))
+      return false;
+    at = end;
+  }
+  return true;
+}

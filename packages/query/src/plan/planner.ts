@@ -1,0 +1,325 @@
+import { type Turns } from "@kvs/codec";
+import { type Entry } from "@kvs/txn";
+import { type CollectionView } from "../database/collection-view.ts";
+import { type Index } from "../indexes/index-definition.ts";
+import { arrayMarker, cutMarker } from "../indexes/index-rows.ts";
+import { type ChoiceCache, type IndexMarkers, NO_MARKERS } from "./choice-cache.ts";
+import { type Hint, badHint, hintedIndex } from "./hint.ts";
+import {
+  type IndexPlan,
+  type PlannedIndex,
+  type Plans,
+  idIndex,
+  isBounded,
+  isIdIndex,
+  isScan,
+  rangeAt,
+} from "./index-plan.ts";
+import { ALL } from "./intervals.ts";
+import { PlanSearch, type PlannedQuery } from "./plan-search.ts";
+import { shapeOf } from "./query-shape.ts";
+
+/** What a query will read. */
+export interface Choice {
+  readonly plans: Plans;
+  readonly isCached: boolean;
+  /** All entries within the bounds, if they were read on the way. */
+  readonly entries?: readonly Entry[];
+}
+
+/** A way to answer a query, and how many rows lie within its bounds. */
+export interface Estimate {
+  readonly plans: Plans;
+  readonly rows: number;
+}
+
+/** Microseconds, as measured on documents of 130 bytes in the cache. Only their ratios matter. */
+const Cost = { SEEK: 1, KEY: 0.15, FETCH: 1.2, SCANNED: 0.15, SORTED: 2.5 } as const;
+/** The share of documents that a condition is taken to let through where no index tells. */
+const GUESSED_SHARE = 0.25;
+/**
+ * Up to this cost an index is preferred to a scan, which would make a serializable transaction conflict with every write.
+ * And only such a choice is cached: a dearer query hardly notices the estimates.
+ */
+const CHEAP_COST = 2000;
+/** A plan that reads only what it returns, and at most this much, is taken without an estimate. */
+const FEW_ROWS = 1024;
+/** Ranges of a plan that are estimated; the others are taken to be alike. */
+const SAMPLED_RANGES = 8;
+const SHORT_ROWS = 8;
+
+/**
+ * Chooses how one query reads its collection.
+ *
+ * 1. Plans are made from the catalog and the markers as of the query's moment. A transaction has read those.
+ * 2. Among several, the one with the least estimated cost wins. Estimates come from the newest tree, and are no reads.
+ * 3. The winner is cached for the shape of the query. Each use estimates that one plan with its own values, and chooses
+ *    again if it has grown: so changed data and a frequent value both end a cached choice before it costs time.
+ */
+export class Planner {
+  readonly #view: CollectionView;
+  readonly #query: PlannedQuery;
+  readonly #turns: Turns;
+  readonly #search: PlanSearch;
+  readonly #id: PlannedIndex;
+  #cache!: ChoiceCache;
+  #indexes: readonly PlannedIndex[] = [];
+  #plans: readonly IndexPlan[] = [];
+  #branches: readonly (readonly IndexPlan[])[] | undefined;
+
+  constructor(view: CollectionView, query: PlannedQuery, turns: Turns) {
+    this.#view = view;
+    this.#query = query;
+    this.#turns = turns;
+    this.#search = new PlanSearch(query);
+    this.#id = idIndex(view.space);
+  }
+
+  /** @throws {KvsError} `QUERY_BAD_HINT`. */
+  async choose(hint: Hint | undefined): Promise<Choice> {
+    const seeing = this.#view.catalog();
+    const catalog = seeing instanceof Promise ? await seeing : seeing;
+    this.#cache = catalog.choices;
+    this.#indexes = [this.#id, ...catalog.ready];
+    if (hint !== undefined) return { plans: [await this.#hinted(hint)], isCached: false };
+    for (let learning = this.#find(); learning !== undefined; learning = this.#find())
+      await learning;
+    const plans = this.#plans;
+    const evident = this.#evident();
+    if (evident !== undefined) return { plans: [evident], isCached: false };
+    return plans.length > 1 || this.#branches !== undefined
+      ? this.#among()
+      : this.#orScan(plans[0]!);
+  }
+
+  /** The only plan, unless a scan is better. Reading a short range costs as little as estimating it. */
+  #orScan(plan: IndexPlan): Choice | Promise<Choice> {
+    const isPlain =
+      plan.rangeCount === 1 &&
+      plan.isSorted &&
+      !isIdIndex(plan.index) &&
+      this.#query.wanted > SHORT_ROWS;
+    const first = isPlain ? this.#view.rows.readFirst(rangeAt(plan, 0), SHORT_ROWS) : undefined;
+    if (first === undefined || first.length === SHORT_ROWS)
+      return this.#best().then(({ plans }) => ({ plans, isCached: false }));
+    return { plans: [plan], isCached: false, entries: plan.isReverse ? first.toReversed() : first };
+  }
+
+  /** All ways that `choose` had, the scan among them. */
+  async alternatives(): Promise<Estimate[]> {
+    const all = await this.#estimates();
+    return all.some(({ plans }) => isIdIndex(plans[0]!.index) && plans.length === 1)
+      ? all
+      : [...all, await this.#scan()];
+  }
+
+  async estimate(plans: Plans): Promise<Estimate> {
+    let rows = 0;
+    for (const plan of plans) rows += await this.#rowsOf(plan);
+    return { plans, rows };
+  }
+
+  /** Finds the plans. @returns What to wait for before asking again, if they rest on something that was not known. */
+  #find(): Promise<unknown> | undefined {
+    this.#plans = this.#search.plans(this.#indexes);
+    const isOpen =
+      this.#indexes.length > 1 && !this.#plans.some((plan) => plan.isExact && isBounded(plan));
+    this.#branches = isOpen ? this.#search.branches(this.#indexes) : undefined;
+    return this.#learn(
+      this.#branches === undefined ? this.#plans : this.#plans.concat(...this.#branches),
+    );
+  }
+
+  #learn(plans: Plans): Promise<unknown> | undefined {
+    const { markers, values } = this.#search;
+    const reading: Promise<unknown>[] = [];
+    for (const { index } of plans) {
+      if (isIdIndex(index) || markers.has(index)) continue;
+      const read = this.#readMarkers(index as Index);
+      if (read !== undefined) reading.push(read);
+    }
+    if (reading.length === 0 && !values.lacksLists) return undefined;
+    return Promise.all(reading).then(() => values.prepareLists(this.#turns));
+  }
+
+  /** @returns `undefined` if the index has none. */
+  #readMarkers(index: Index): Promise<unknown> | undefined {
+    const { rows } = this.#view;
+    const { timestamp } = rows;
+    const note = (markers: IndexMarkers): Promise<void> | undefined => {
+      this.#search.markers.set(index, markers);
+      if (timestamp !== undefined) this.#cache.markers.set(index.space, { timestamp, markers });
+      return markers === NO_MARKERS ? undefined : Promise.resolve();
+    };
+    const known = this.#cache.markers.get(index.space);
+    if (known !== undefined && known.timestamp === timestamp) return note(known.markers);
+    const found = index.fields.map((_, field) => rows.read(arrayMarker(index, field)));
+    found.push(rows.read(cutMarker(index)));
+    if (found.every((row) => row === undefined)) return note(NO_MARKERS);
+    this.#search.markers.set(index, NO_MARKERS); // so that other plans on it do not read them, too
+    return Promise.all(found.map(async (row) => (await row) !== undefined)).then((are) =>
+      note({ hasArrays: are.slice(0, -1), hasCutKeys: are.at(-1)! }),
+    );
+  }
+
+  async #hinted(hint: Hint): Promise<IndexPlan> {
+    if (hint.type === "natural") return this.#natural(hint.direction);
+    const index = hintedIndex(hint, this.#indexes);
+    for (;;) {
+      const plan = this.#search.planOn(index);
+      const learning = this.#learn(plan === undefined ? [] : [plan]);
+      if (learning !== undefined) await learning;
+      else if (plan !== undefined) return plan;
+      else
+        throw badHint(
+          `the index ${JSON.stringify(index.name)} leaves out documents that the filter may match`,
+        );
+    }
+  }
+
+  #natural(direction: number): IndexPlan {
+    const { filter, sort } = this.#query;
+    const isExact = filter.type === "and" && filter.filters.length === 0;
+    return { ...scanOf(this.#id), isExact, isSorted: sort.length === 0, isReverse: direction < 0 };
+  }
+
+  /** The plan that needs no estimate: the scan if there is no other, or one that reads little whatever the data are. */
+  #evident(): IndexPlan | undefined {
+    const plans = this.#plans;
+    if (plans.length === 0 && this.#branches === undefined) return this.#natural(1);
+    if (this.#indexes.length === 1) return plans[0];
+    const only = plans.find(
+      ({ rangeCount, isLookup }) => rangeCount === 0 || (isLookup && rangeCount === 1),
+    );
+    if (only !== undefined) return only;
+    const tight = plans.filter((plan) => this.#isTight(plan));
+    return tight.find(({ isCovered }) => isCovered) ?? tight[0];
+  }
+
+  #isTight({ skippedField, isExact, isSorted, testsKeys, rangeCount }: IndexPlan): boolean {
+    if (skippedField !== undefined) return true;
+    return isExact && isSorted && !testsKeys && this.#query.wanted * rangeCount <= FEW_ROWS;
+  }
+
+  async #among(): Promise<Choice> {
+    const choices = this.#cache;
+    const { filter, sort, wanted, paths } = this.#query;
+    const shape = `${Number(wanted < Infinity)}${paths?.length ?? ""} ${shapeOf(filter, sort)}`;
+    const cached = choices.get(shape);
+    const plan = cached && this.#plans.find(({ index }) => index.name === cached.index);
+    if (cached !== undefined && plan !== undefined) {
+      const rows = await this.#rowsOf(plan);
+      if (rows <= 2 * cached.rows + SHORT_ROWS) return { plans: [plan], isCached: true };
+    }
+    const { plans, rows } = await this.#best();
+    const isKept = plans.length === 1 && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
+    if (isKept) choices.set(shape, plans[0]!.index.name, rows);
+    else choices.delete(shape);
+    return { plans, isCached: false };
+  }
+
+  async #best(): Promise<Estimate> {
+    const all = await this.#estimates();
+    const isKnown = all.some(({ plans }) =>
+      plans.every(({ isExact, testsKeys }) => isExact && !testsKeys),
+    );
+    const matches = Math.max(
+      1,
+      Math.min(...all.map(({ rows }) => rows)) * (isKnown ? 1 : GUESSED_SHARE),
+    );
+    const costOf = (estimate: Estimate): number => this.#cost(estimate, matches);
+    const best = least(all, costOf);
+    const hasScan = all.some(({ plans }) => isIdIndex(plans[0]!.index) && plans.length === 1);
+    return hasScan || costOf(best) <= CHEAP_COST ? best : least([best, await this.#scan()], costOf);
+  }
+
+  async #estimates(): Promise<Estimate[]> {
+    const all: Estimate[] = [];
+    for (const plan of this.#plans) all.push(await this.estimate([plan]));
+    if (this.#branches === undefined) return all;
+    const chosen: Estimate[] = [];
+    for (const plans of this.#branches) {
+      const own: Estimate[] = [];
+      for (const plan of plans) own.push(await this.estimate([plan]));
+      chosen.push(least(own, ({ plans: [plan], rows }) => readingCost(plan!, rows)));
+    }
+    const rows = chosen.reduce((sum, each) => sum + each.rows, 0);
+    return [...all, { plans: chosen.flatMap(({ plans }) => plans), rows }];
+  }
+
+  #scan(): Promise<Estimate> {
+    return this.estimate([this.#natural(1)]);
+  }
+
+  /** @param matches How many documents the filter is taken to match. */
+  #cost({ plans, rows }: Estimate, matches: number): number {
+    const { wanted, sort } = this.#query;
+    const reading = plans.reduce((sum, plan) => sum + readingCost(plan, rows / plans.length), 0);
+    if (!plans[0]!.isSorted) return reading + matches * Cost.SORTED;
+    // What matches may lie at the end, so a limit does not speak for a scan.
+    const endsEarly = sort.length > 0 || !isScan(plans[0]!);
+    return endsEarly ? reading * Math.min(1, wanted / matches) : reading;
+  }
+
+  #worstCost(plan: IndexPlan, rows: number): number {
+    return readingCost(plan, rows) + (plan.isSorted ? 0 : rows * Cost.SORTED);
+  }
+
+  #rowsOf(plan: IndexPlan): number | Promise<number> {
+    if (plan.isLookup || plan.rangeCount === 0) return plan.rangeCount;
+    return plan.rangeCount === 1
+      ? this.#view.rows.estimate(rangeAt(plan, 0))
+      : this.#sampledRows(plan);
+  }
+
+  async #sampledRows(plan: IndexPlan): Promise<number> {
+    const samples = Math.min(plan.rangeCount, SAMPLED_RANGES);
+    let rows = 0;
+    for (let sample = 0; sample < samples; sample++) {
+      rows += await this.#view.rows.estimate(
+        rangeAt(plan, Math.floor((sample * plan.rangeCount) / samples)),
+      );
+    }
+    await this.#turns.wait();
+    return Math.round((rows * plan.rangeCount) / samples);
+  }
+}
+
+/** The plan that reads every document and decides nothing. */
+export function scanOf(index: PlannedIndex): IndexPlan {
+  return {
+    index,
+    bounds: [ALL],
+    rangeFields: 1,
+    rangeCount: 1,
+    testsKeys: false,
+    isLookup: false,
+    isReverse: false,
+    isSorted: false,
+    mergedFields: 0,
+    isExact: false,
+    hasRepeats: false,
+    isCovered: false,
+    needsId: false,
+    skippedField: undefined,
+  };
+}
+
+function readingCost(plan: IndexPlan, rows: number): number {
+  const seeks = plan.rangeCount * Cost.SEEK;
+  if (isIdIndex(plan.index)) return seeks + rows * Cost.SCANNED * (plan.isExact ? 0.9 : 1);
+  const fetch = plan.isCovered ? (plan.isExact ? 0 : Cost.FETCH / 2) : Cost.FETCH;
+  return seeks + rows * (Cost.KEY / 2 + fetch * (plan.testsKeys ? GUESSED_SHARE : 1));
+}
+
+/** Of equal costs, the index with fewer fields wins, and then the name decides: never the order of creation. */
+function least(estimates: readonly Estimate[], costOf: (estimate: Estimate) => number): Estimate {
+  return estimates.reduce((best, next) => {
+    const [a, b] = [best.plans[0]!, next.plans[0]!];
+    const order =
+      costOf(next) - costOf(best) ||
+      Number(a.isExact) - Number(b.isExact) ||
+      b.index.fields.length - a.index.fields.length;
+    return order < 0 || (order === 0 && b.index.name < a.index.name) ? next : best;
+  });
+}
