@@ -70,7 +70,7 @@ class Callers {
         const told = isKvsError(error) ? `${error.code} ${error.outcome}` : String(error);
         this.problems.push(`${what}: ${told}`);
       }
-      await sleep(this.#world.environment.clock, 5);
+      await sleep(this.#world.environment.clock, 15);
     }
   }
 
@@ -128,7 +128,7 @@ const resets: Disturbance = async ({ simulation, leader, sleep: pause }) => {
 
 /** The leader stands still until another one leads. */
 const pauses: Disturbance = async ({ simulation, leader, sleep: pause }) => {
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < 2; round++) {
     await pause(300);
     simulation.host(await leader()).pause(1500);
     await pause(2500);

@@ -1,6 +1,7 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import {
   PAGE_BITMAP,
   PAGE_BYTES,
@@ -58,6 +59,9 @@ test("every flipped bit of a page at rest is an error with its place, never an a
   expect(readPageSync(pager, toPageId(4))).toBe(4);
 });
 
+/** The start of a page has its fields: each run flips all of these bytes. */
+const FIELDS_BYTES = 128;
+
 test("every byte of a small page file flipped, header, bitmap, pages and free pages: right values or typed errors", async () => {
   const world = makeWorld();
   const made = await openPager(world);
@@ -74,19 +78,16 @@ test("every byte of a small page file flipped, header, bitmap, pages and free pa
   await made.writeHeader({ ...HEADER, regionCount: 1 });
   await made.writeHeader({ ...HEADER, regionCount: 1 });
   await made.close();
-  const outcomes = new Map<string, number>();
   for (let byte = 0; byte < 8 * PAGE_BYTES; byte += byte < 6 * PAGE_BYTES ? 1 : 64) {
+    const page = Math.floor(byte / PAGE_BYTES);
+    if (byte % PAGE_BYTES >= FIELDS_BYTES && !hasTurn(byte, 11)) continue;
     const bit = 8 * byte + (byte % 8);
     world.storage.flipBit(PATH, bit);
     const outcome = await readEverything(world).catch((error: KvsError) => error.code);
-    outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     world.storage.flipBit(PATH, bit);
+    // One copy of the header is enough, and free pages hold anything; all other bytes are noticed.
+    expect(outcome, `byte ${byte}`).toBe(page < 2 || page >= 6 ? "right" : "PAGER_CORRUPT_PAGE");
   }
-  // One copy of the header is enough, and free pages hold anything; all other bytes are noticed.
-  expect(Object.fromEntries(outcomes)).toEqual({
-    right: 2 * PAGE_BYTES + 128,
-    PAGER_CORRUPT_PAGE: 4 * PAGE_BYTES,
-  });
 });
 
 async function readEverything(world: World): Promise<string> {

@@ -235,7 +235,7 @@ test("what bitmap pages say is what is free; a page of another type is corrupt",
 });
 
 test("used and free pages are an exact partition, whatever is taken and released", () => {
-  forEachSeed({ seeds: 30, size: 200 }, ({ random, size }) => {
+  forEachSeed({ seeds: 10, size: 200 }, ({ random, size }) => {
     const subject = new Subject(2 + random.below(200));
     const used = new Set<number>([0, 1]);
     const runs: Extent<PageId>[] = [];

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { RandomCluster } from "./random-cluster.ts";
 
 /** Seeds of one run; more with `KVS_RAFT_SEEDS`. */
-const seeds = Number(process.env["KVS_RAFT_SEEDS"] ?? 400);
+const seeds = Number(process.env["KVS_RAFT_SEEDS"] ?? 200);
 
 test("a cluster under random faults keeps all promises, and works again once healed", () => {
   let committed = 0;

@@ -34,6 +34,7 @@ function ask(port: number, first: string, headers: readonly string[]): Promise<s
     socket.on("data", (piece: string) => {
       answer += piece;
       if (answer.startsWith("HTTP/1.1 101 ")) socket.destroy();
+      else socket.end(); // a server that keeps the connection would hang up only after seconds
     });
   });
 }

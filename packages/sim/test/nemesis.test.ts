@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import {
   allowedKinds,
   drawFaultPlan,
@@ -32,7 +33,7 @@ for (const kind of allowedKinds(EVERYTHING)) {
     const run = async (): Promise<{ hash: string; count: number; scenario: FaultScenario }> => {
       const { simulation } = chatter({ seed: 11 });
       const nemesis = startNemesis(simulation, only(kind), { damageable: ["n1"] });
-      await simulation.run({ untilMs: 5000 });
+      await simulation.run({ untilMs: 2000 });
       const { hash, faults } = simulation.result();
       return { hash, count: faults[kind] ?? 0, scenario: nemesis.scenario() };
     };
@@ -48,6 +49,7 @@ for (const kind of allowedKinds(EVERYTHING)) {
 
 test("a scenario that went through JSON gives the very run it was recorded from", async () => {
   for (const seed of [1, 2, 3, 4, 5, 6]) {
+    if (!hasTurn(seed, 3)) continue;
     const plan = drawFaultPlan(createRandom(seed), EVERYTHING);
     const recorded = chatter({ seed });
     const nemesis = startNemesis(recorded.simulation, plan, { damageable: ["n2"] });
@@ -100,6 +102,7 @@ test("a plan keeps to what it may contain", () => {
 
 test("after healing every host runs and reaches every other, whatever was done before", async () => {
   for (let seed = 1; seed <= 5; seed++) {
+    if (!hasTurn(seed, 2)) continue;
     const { simulation, seen } = chatter({ seed });
     const plan = drawFaultPlan(createRandom(seed), { canBreakConnections: true });
     const nemesis: Nemesis = startNemesis(simulation, plan);

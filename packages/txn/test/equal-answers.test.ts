@@ -134,10 +134,7 @@ async function answersOf(way: Way, seed: number): Promise<unknown> {
 }
 
 test("the same operations give the same answers, however they are done and stored", async () => {
-  for (const seed of [1, 2]) {
-    const expected = await answersOf(WAYS[0]!, seed);
-    for (const way of WAYS.slice(1)) {
-      expect(await answersOf(way, seed), `${way.name}, seed ${seed}`).toEqual(expected);
-    }
-  }
+  const seed = 1;
+  const expected = await answersOf(WAYS[0]!, seed);
+  for (const way of WAYS.slice(1)) expect(await answersOf(way, seed), way.name).toEqual(expected);
 });

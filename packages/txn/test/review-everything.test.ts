@@ -2,6 +2,7 @@ import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env"
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { copyOf, restoreInto } from "./copy-fixture.ts";
 import { bytes, contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
@@ -162,6 +163,7 @@ class Life {
 
 test("copies, checkpoints, compactions, loads, rotations, scans and writers at once, a full disk now and then", async () => {
   for (const seed of SEEDS) {
+    if (!hasTurn(seed, 2)) continue;
     const storage = newStorage(seed);
     const random = createRandom(seed + 1000);
     const images: { readonly image: SimStorage; readonly atLeast: number }[] = [];

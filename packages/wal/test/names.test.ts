@@ -2,6 +2,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { type Wal, type WalOptions, checkWal } from "../src/index.ts";
 import { PATH, environmentOn, newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { LogModel, checkImage, checkLog } from "./log-model.ts";
@@ -63,6 +64,7 @@ async function goOn(wal: Wal, model: LogModel, index: number): Promise<void> {
 
 test("whatever sync of the directory fails, and a restart and a power cut follow, nothing acknowledged is lost", async () => {
   for (let seed = 0; seed < SEEDS; seed++) {
+    if (!hasTurn(seed, 4)) continue;
     let syncs = 0;
     while (await restartAfterFailedNameSync(syncs, seed)) syncs++;
     expect(syncs).toBeGreaterThan(15);

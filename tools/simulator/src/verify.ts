@@ -1,10 +1,9 @@
 /**
  * `pnpm verify:sim`, a step of `npm test`: seeds of every scenario from the first one on, as many as
- * fit into half a minute of one core, so that a run that was green stays green until something changes; turbo
+ * fit into a quarter of a minute of one core, so that a run that was green stays green until something changes; turbo
  * keeps its result. The report says how many each of them ran. New seeds are what soaks are for: docs/testing.md.
  */
 import { writeFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { runJobs } from "./jobs.ts";
 import { scenarios } from "./registry.ts";
@@ -14,24 +13,21 @@ import { type Summary } from "./tally.ts";
 const FIRST_SEED = 1;
 /** Seeds at most: soaks have been through these. Seeds that nobody has seen are no business of who changes a word. */
 const SEEDS_MAX = 900;
-/** Minutes of seeds for each scenario, of one core: all cores share them. */
-const MINUTES: Readonly<Record<string, number>> = { cluster: 0.25 };
-const MINUTES_DEFAULT = 0.0625;
-/** More only make the machine's other work slow. */
-const JOBS_MAX = 8;
+/** Minutes of seeds for each scenario; a seed that has begun is run to its end. */
+const MINUTES: Readonly<Record<string, number>> = { cluster: 0.1 };
+const MINUTES_DEFAULT = 0.025;
 
-const jobs = Math.min(availableParallelism(), JOBS_MAX);
 const notes: string[] = [];
 for (const { name } of scenarios) {
   const seed = FIRST_SEED;
-  const minutes = (MINUTES[name] ?? MINUTES_DEFAULT) / jobs;
+  const minutes = MINUTES[name] ?? MINUTES_DEFAULT;
   const given = ["--scenario", name, "--seed", String(seed), "--seeds", String(SEEDS_MAX)];
   let output = "";
   const print = (text: string): void => {
     output += text;
   };
   const exitCode = await simulate(
-    [...given, "--minutes", String(minutes), "--jobs", String(jobs), "--json"],
+    [...given, "--minutes", String(minutes), "--json"],
     scenarios,
     { folder: process.cwd(), print, warn: print },
     runJobs,

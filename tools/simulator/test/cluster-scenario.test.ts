@@ -1,5 +1,6 @@
 import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";
 import { MISSING_DISK_FAULT } from "../src/scenarios/cluster/missing-disk.ts";
 import { ROLLING_FAULT } from "../src/scenarios/cluster/rolling-restart.ts";
@@ -11,7 +12,7 @@ test(
   "seeds are without violations, and each gives the same trace twice",
   { timeout: TIMEOUT_MS },
   async () => {
-    for (let seed = 1; seed <= 2; seed++) {
+    for (const seed of [1, 2].filter((each) => hasTurn(each, 2))) {
       const first = await clusterScenario.run(seed, {});
 
       expect(first.violations).toEqual([]);

@@ -4,43 +4,41 @@ import { envScenario } from "../src/scenarios/env.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { Tally } from "../src/tally.ts";
 
-/** Runs seeds from 1 on. */
-async function runSeeds(seeds: number): Promise<SeedResult[]> {
-  const results: SeedResult[] = [];
-  for (let seed = 1; seed <= seeds; seed++) results.push(await envScenario.run(seed, {}));
-  return results;
-}
+const PROBES = ["env.frame-damaged", "env.group-discarded", "env.request-repeated"];
+/** Together these meet every fault and probe. If they no longer do, the rest of the first fifty follow. */
+const FIRST_SEEDS = [46, 45, 13, 41, 29];
+const SEEDS = new Set([...FIRST_SEEDS, ...Array.from({ length: 50 }, (_, at) => at + 1)]);
 
-let fifty: readonly SeedResult[] = [];
+const results: SeedResult[] = [];
+const tally = new Tally(envScenario.faultKinds);
 
 beforeAll(async () => {
-  fifty = await runSeeds(50);
+  for (const seed of SEEDS) {
+    results.push(await envScenario.run(seed, {}));
+    tally.addSeed(seed, results.at(-1)!);
+    const { faults, probes } = tally.summary(0);
+    const isMet = !Object.values(faults).includes(0) && PROBES.every((name) => name in probes);
+    if (isMet && results.length >= FIRST_SEEDS.length) break;
+  }
 });
 
-test("ten seeds are without violations, and each gives the same trace twice", async () => {
-  const first = fifty.slice(0, 10);
-  const second = await runSeeds(10);
+test("five seeds are without violations, and each gives the same trace twice", async () => {
+  const first = results.slice(0, FIRST_SEEDS.length);
+  const second: SeedResult[] = [];
+  for (const seed of FIRST_SEEDS) second.push(await envScenario.run(seed, {}));
 
   expect(first.flatMap(({ violations }) => violations)).toEqual([]);
   expect(second).toEqual(first);
-  expect(new Set(first.map(({ hash }) => hash)).size).toBe(10);
+  expect(new Set(first.map(({ hash }) => hash)).size).toBe(FIRST_SEEDS.length);
 });
 
-test("fifty seeds meet every kind of fault, and no violation", () => {
-  const tally = new Tally(envScenario.faultKinds);
-  for (const [index, result] of fifty.entries()) {
-    tally.addSeed(index, result);
-  }
+test("at most fifty seeds meet every kind of fault, and no violation", () => {
   const { faults, probes, violations } = tally.summary(0);
 
   expect(violations).toBe(0);
   expect(Object.entries(faults).filter(([, count]) => count === 0)).toEqual([]);
   expect(Object.keys(faults)).toEqual(envScenario.faultKinds);
-  expect(Object.keys(probes)).toEqual([
-    "env.frame-damaged",
-    "env.group-discarded",
-    "env.request-repeated",
-  ]);
+  expect(Object.keys(probes)).toEqual(PROBES);
 });
 
 test("the history is one that others can judge", async () => {

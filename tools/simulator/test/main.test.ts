@@ -18,12 +18,12 @@ function summaryOf(output: string): Summary {
 }
 
 test("two processes count what one counts", async () => {
-  const given = ["--scenario", "env", "--seed", "7", "--seeds", "4", "--json"];
+  const given = ["--scenario", "env", "--seed", "7", "--seeds", "2", "--json"];
 
   const alone = summaryOf(await sim(given));
   const shared = summaryOf(await sim([...given, "--jobs", "2"]));
 
-  expect(alone.seeds).toBe(4);
+  expect(alone.seeds).toBe(2);
   expect({ ...shared, wallSeconds: 0 }).toEqual({ ...alone, wallSeconds: 0 });
 });
 

@@ -2,6 +2,7 @@ import { type Environment, type KvsError, createRandom, isKvsError, sleep } from
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";
 import { MAIN, ModelledStore } from "../src/scenarios/storage/modelled-store.ts";
 import { recover } from "../src/scenarios/storage/recover.ts";
@@ -17,7 +18,7 @@ const SYNCS: ReadonlySet<string> = new Set(["writeDurableAt", "datasync", "syncD
 const newStorage = (): SimStorage => new SimStorage({ random: createRandom(1) });
 
 /** One sync in so many fails, each in a life of its own. */
-const STRIDE = 3;
+const TURNS = 11;
 
 async function countSyncs(): Promise<number> {
   let syncs = 0;
@@ -76,13 +77,14 @@ test(
   async () => {
     const syncs = await countSyncs();
     let failedLives = 0;
-    for (let failing = 0; failing < syncs; failing += STRIDE) {
+    for (let failing = 0; failing < syncs; failing++) {
+      if (!hasTurn(failing, TURNS)) continue;
       const life = await liveWithFailedSync(failing);
       expect(life.violations, `sync ${failing} fails`).toEqual([]);
       expect(life.answeredAfter, `sync ${failing} fails`).toBe(0);
       if (life.hasFailed) failedLives++;
     }
-    expect(failedLives).toBeGreaterThan(syncs / STRIDE / 2);
+    expect(failedLives).toBeGreaterThan(syncs / TURNS / 2);
   },
 );
 

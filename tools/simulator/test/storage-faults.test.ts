@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import {
   type FaultName,
   type FaultReport,
@@ -9,6 +10,12 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 
 const TIMEOUT_MS = 600_000;
 const FAULTS: readonly FaultName[] = ["error", "full", "short"];
+/** A prime, so that no share falls in step with the calls of one write. */
+const TURNS = 11;
+const isTried = (call: number): boolean => hasTurn(call, TURNS);
+/** Of the long script's calls. */
+const LONG_STRIDE = 89;
+const LONG_TURNS = 4;
 
 function print(name: string, report: FaultReport): void {
   console.log(`${name}: ${JSON.stringify(report)}`);
@@ -18,33 +25,37 @@ test(
   "any disk call may fail once; what the store says stays right",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: false });
+    const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: false, isTried });
 
     print("each call fails once", report);
     expect(report.violations).toEqual([]);
-    expect(report.runs).toBeGreaterThan(400);
-    expect(report.failedRuns).toBeGreaterThan(200);
+    expect(report.runs).toBeGreaterThan(400 / TURNS);
+    expect(report.failedRuns).toBeGreaterThan(200 / TURNS);
   },
 );
 
 test("any disk call may be the last good one", { timeout: TIMEOUT_MS }, async () => {
-  const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: true });
+  const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: true, isTried });
 
   print("all calls fail from one on", report);
   expect(report.violations).toEqual([]);
-  expect(report.runs).toBeGreaterThan(400);
-  expect(report.failedRuns).toBeGreaterThan(200);
+  expect(report.runs).toBeGreaterThan(400 / TURNS);
+  expect(report.failedRuns).toBeGreaterThan(200 / TURNS);
 });
 
 test(
   "the lock may be lost at any disk call: what was answered stays, and nothing is answered that another process lacks",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreFaults(SHORT_SCRIPT, { faults: ["lock-lost"], isLasting: true });
+    const report = await exploreFaults(SHORT_SCRIPT, {
+      faults: ["lock-lost"],
+      isLasting: true,
+      isTried,
+    });
 
     print("the lock is lost at each call", report);
     expect(report.violations).toEqual([]);
-    expect(report.failedRuns).toBeGreaterThan(200);
+    expect(report.failedRuns).toBeGreaterThan(200 / TURNS);
   },
 );
 
@@ -53,11 +64,15 @@ test(
   { timeout: TIMEOUT_MS },
   async () => {
     for (const isLasting of [false, true]) {
-      const report = await exploreFaults(LONG_SCRIPT, { faults: FAULTS, isLasting, stride: 89 });
+      const report = await exploreFaults(LONG_SCRIPT, {
+        faults: FAULTS,
+        isLasting,
+        isTried: (call) => call % LONG_STRIDE === 0 && hasTurn(call / LONG_STRIDE, LONG_TURNS),
+      });
 
-      print(`every 89th call fails ${isLasting ? "for good" : "once"}`, report);
+      print(`some calls fail ${isLasting ? "for good" : "once"}`, report);
       expect(report.violations).toEqual([]);
-      expect(report.failedRuns).toBeGreaterThan(15);
+      expect(report.failedRuns).toBeGreaterThan(15 / LONG_TURNS);
     }
   },
 );

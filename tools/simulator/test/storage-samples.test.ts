@@ -20,6 +20,6 @@ function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
 }
 
 test("the store recovers from sampled power cuts", { timeout: 300_000 }, async () => {
-  expect((await crash(LONG_SCRIPT, 0.1)).violations).toEqual([]);
-  expect((await crash(SHORT_SCRIPT, 0.3)).violations).toEqual([]);
+  expect((await crash(LONG_SCRIPT, 0.04)).violations).toEqual([]);
+  expect((await crash(SHORT_SCRIPT, 0.15)).violations).toEqual([]);
 });

@@ -2,6 +2,7 @@ import { type Key, compareKeys } from "@kvs/codec";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type HostedDatabase, type KeyOperation } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../../vitest.config.ts";
 import { collect, newStorage, withDatabase } from "./fixture.ts";
 
 const SEEDS = 10;
@@ -35,6 +36,7 @@ class Model {
 
 test("a database is what a plain model is, over restarts and crashes of the process", async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
+    if (!hasTurn(seed, 3)) continue;
     const random = createRandom(seed);
     const storage = newStorage(seed);
     const model = new Model();

@@ -13,8 +13,8 @@ export interface FaultOptions {
   readonly faults: readonly FaultName[];
   /** Whether every later call fails as well, as far as it can in this way. */
   readonly isLasting: boolean;
-  /** Every so many-th call; default: each. */
-  readonly stride?: number;
+  /** Whether the call of this number is made to fail; default: each. */
+  readonly isTried?: (call: number) => boolean;
 }
 
 /** What an exploration did. */
@@ -47,7 +47,8 @@ export async function exploreFaults(
   const report: FaultReport = { diskCalls: 0, runs: 0, faults: 0, failedRuns: 0, violations: [] };
   const calls = await listCalls(subject);
   report.diskCalls = calls.length;
-  for (let at = 0; at < calls.length; at += options.stride ?? 1) {
+  for (let at = 0; at < calls.length; at++) {
+    if (options.isTried?.(at) === false) continue;
     for (const fault of options.faults) {
       if (verdictOf(fault, calls[at]!) === undefined) continue;
       report.runs++;
