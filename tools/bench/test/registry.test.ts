@@ -1,5 +1,6 @@
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { bench } from "../src/bench.ts";
 import { suites } from "../src/registry.ts";
 import { rowIdsOf } from "../src/runner.ts";
@@ -98,9 +99,13 @@ test("the rows that others ask for by name are there", () => {
   );
 });
 
-test.each(suites.map(({ name }) => name))(
-  "suite %s runs from end to end",
-  async (name) => {
+/** The suites that start servers or fill stores, in groups that take about as long. One group runs, and all other suites. */
+const GROUPS = [["embedded", "recovery"], ["server"], ["cluster", "failover"]];
+const leftOut = GROUPS.filter((_, at) => !hasTurn(at, GROUPS.length)).flat();
+
+test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
+  "suite $name runs from end to end",
+  async ({ name, measures }) => {
     let output = "";
     const exitCode = await bench([name, "--quick", "--peers", "none"], suites, {
       folder: tmpdir(),
@@ -110,7 +115,6 @@ test.each(suites.map(({ name }) => name))(
       warn: () => undefined,
     });
 
-    const { measures } = suites.find((suite) => suite.name === name)!;
     expect(exitCode).toBe(0);
     for (const { id } of measures) expect(output).toContain(id);
   },

@@ -3,10 +3,11 @@ import { join } from "node:path";
 import { createRandom } from "@kvs/env";
 import { parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { FAULTS } from "../src/cluster/faults.ts";
+import { hasTurn } from "../../../vitest.config.ts";
+import { FAULTS, type Fault } from "../src/cluster/faults.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioResult } from "../src/scenario.ts";
-import { cluster } from "../src/scenarios/cluster.ts";
+import { clusterWith } from "../src/scenarios/cluster.ts";
 
 /** Whatever hangs ends by then; a busy machine needs a few minutes. */
 const TIMEOUT_MS = 900_000;
@@ -15,14 +16,14 @@ async function run(
   sandbox: Sandbox,
   seed: number,
   mutants: readonly string[],
-  faults: number = FAULTS.length,
+  faults: readonly Fault[],
 ): Promise<ScenarioResult> {
-  return cluster.run({
+  return clusterWith(faults).run({
     random: createRandom(seed),
     sandbox,
     mutants,
     historyFile: join(sandbox.folder, "history.jsonl"),
-    wantsMore: (done) => done < faults,
+    wantsMore: (done) => done < faults.length,
     progress: () => undefined,
   });
 }
@@ -30,12 +31,13 @@ async function run(
 test(
   "a cluster of real processes keeps its promises through every fault",
   async () => {
+    const faults = FAULTS.filter((_, at) => hasTurn(at, 4));
     const sandbox = Sandbox.create();
     try {
-      const { violations, counts, acknowledged } = await run(sandbox, 1, []);
+      const { violations, counts, acknowledged } = await run(sandbox, 1, [], faults);
 
       expect(violations).toEqual([]);
-      expect(FAULTS.filter(({ name }) => counts[name] !== 1)).toEqual([]);
+      expect(faults.filter(({ name }) => counts[name] !== 1)).toEqual([]);
       expect(acknowledged).toBeGreaterThan(0);
       validateHistory(parseHistory(readFileSync(join(sandbox.folder, "history.jsonl"), "utf8")));
     } finally {
@@ -45,8 +47,8 @@ test(
   TIMEOUT_MS,
 );
 
-// Its first fault cuts the leader off from the other nodes, not from its clients.
-const SEED_OF_LONE_LEADER = 52;
+/** It cuts the leader off from the other nodes, not from its clients. */
+const LONE_LEADER = FAULTS.find(({ name }) => name === "leader alone")!;
 
 test(
   "a leader that answers before a majority has a write is found out",
@@ -55,9 +57,9 @@ test(
     try {
       const { violations } = await run(
         sandbox,
-        SEED_OF_LONE_LEADER,
+        52,
         ["server.ack-before-quorum"],
-        3,
+        [LONE_LEADER, LONE_LEADER, LONE_LEADER],
       );
 
       expect(violations).not.toEqual([]);

@@ -1,8 +1,9 @@
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type Database } from "@kvs/protocol";
+import { hasTurn } from "../../../vitest.config.ts";
 import { CITIES_FILE, kvsctl } from "../src/programs.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { collect } from "../src/walks.ts";
@@ -20,6 +21,9 @@ interface City {
 const PATIENCE_MS = 300_000;
 vi.setConfig({ testTimeout: PATIENCE_MS, hookTimeout: PATIENCE_MS });
 
+/** Of so many places one is imported: 4 MB of JSON. */
+const TURNS = 4;
+
 let folder = "";
 let server: ServerProcess;
 let database: Database;
@@ -27,7 +31,10 @@ let source: readonly City[] = [];
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvs-cities-"));
-  source = JSON.parse(await readFile(CITIES_FILE, "utf8")) as City[];
+  const all = JSON.parse(await readFile(CITIES_FILE, "utf8")) as City[];
+  source = all.filter((_, at) => hasTurn(at, TURNS));
+  const file = join(folder, "cities.json");
+  await writeFile(file, JSON.stringify(source));
   server = await ServerProcess.start(join(folder, "data"));
   database = await server.connect("world");
   await kvsctl(
@@ -37,7 +44,7 @@ beforeAll(async () => {
     String(PATIENCE_MS),
     "import",
     "cities",
-    CITIES_FILE,
+    file,
   );
 });
 
@@ -47,8 +54,8 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-test("all places of the world are imported", async () => {
-  expect(source.length).toBeGreaterThan(100_000);
+test("places of all the world are imported", async () => {
+  expect(source.length).toBeGreaterThan(100_000 / TURNS);
   expect(await database.collection("cities").count()).toBe(source.length);
 });
 

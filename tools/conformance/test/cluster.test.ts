@@ -14,6 +14,7 @@ let cluster: ServerCluster;
 let isLeaderDead = false;
 
 testSubject({
+  turns: 2, // server.test.ts runs all
   mayDoubt: true,
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
@@ -24,7 +25,7 @@ testSubject({
     await rm(folder, { recursive: true });
   },
   newStore: async (caseNumber) => {
-    if (caseNumber === KILL_BEFORE && !isLeaderDead) {
+    if (caseNumber >= KILL_BEFORE && !isLeaderDead) {
       isLeaderDead = true;
       await cluster.killLeader();
     }

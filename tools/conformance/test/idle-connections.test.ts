@@ -28,7 +28,7 @@ const DESCRIPTORS = CONNECTIONS_MAX + 2048;
 /** What the server may have opened besides: segments of its log, connections of HTTP. */
 const DESCRIPTORS_SLACK = 16;
 /** Between rounds of work. Without it, client and server take a core for as long as the test waits for time-outs. */
-const PAUSE_MS = 20;
+const PAUSE_MS = 250;
 
 const missing = whatIsMissing();
 if (missing !== undefined) console.log(`skipped: ten thousand idle connections: ${missing}`);

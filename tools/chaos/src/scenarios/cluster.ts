@@ -8,30 +8,41 @@ import { type Scenario, type ScenarioContext } from "../scenario.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
 
 /** Three servers in processes of their own, clients, and a network that parts them. */
-export const cluster: Scenario = {
-  name: "cluster",
-  description: "three servers, their clients, and faults of processes and network; a round is one",
-  rounds: 2 * FAULTS.length,
-  run: async (context) => {
-    const tally = emptyTally();
-    const { sandbox, mutants, random } = context;
-    const fleet = await Fleet.found(sandbox, { mutants, hasLeases: random.chance(0.5) });
-    try {
-      await playRounds(fleet, context, tally);
-    } finally {
-      fleet.close();
-    }
-    return tally;
-  },
-};
+export const cluster: Scenario = clusterWith(FAULTS);
 
-async function playRounds(fleet: Fleet, context: ScenarioContext, tally: Tally): Promise<void> {
+/** The same with some of the faults. */
+export function clusterWith(faults: readonly Fault[]): Scenario {
+  return {
+    name: "cluster",
+    description:
+      "three servers, their clients, and faults of processes and network; a round is one",
+    rounds: 2 * faults.length,
+    run: async (context) => {
+      const tally = emptyTally();
+      const { sandbox, mutants, random } = context;
+      const fleet = await Fleet.found(sandbox, { mutants, hasLeases: random.chance(0.5) });
+      try {
+        await playRounds(fleet, faults, context, tally);
+      } finally {
+        fleet.close();
+      }
+      return tally;
+    },
+  };
+}
+
+async function playRounds(
+  fleet: Fleet,
+  faults: readonly Fault[],
+  context: ScenarioContext,
+  tally: Tally,
+): Promise<void> {
   const kept = new KeptData(fleet);
   const file = context.historyFile === undefined ? undefined : new HistoryFile(context.historyFile);
-  let faults: Fault[] = [];
+  let due: Fault[] = [];
   while (tally.violations.length === 0 && context.wantsMore(tally.rounds)) {
-    if (faults.length === 0) faults = shuffle(context.random, [...FAULTS]);
-    const fault = faults.pop()!;
+    if (due.length === 0) due = shuffle(context.random, [...faults]);
+    const fault = due.pop()!;
     const database = `round-${tally.rounds + 1}`;
     const round = new Round({
       fleet,
