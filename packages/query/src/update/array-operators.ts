@@ -12,21 +12,14 @@ import {
   isEncodedArray,
   memberOf,
 } from "@kvs/codec";
+import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { RUN_ITEMS, sortInTurns } from "../sort/sort-in-turns.ts";
 import { type ElementTest, parsePullCondition, refuseUndefined } from "./conditions.ts";
 import { STEP_WORK, type Steps, awaited } from "./effort.ts";
-import {
-  type Member,
-  type Operand,
-  type Operation,
-  type Place,
-  describeGiven,
-  membersOf,
-  wrongType,
-} from "./operation.ts";
+import { type Operand, type Operation, type Place, describeGiven, wrongType } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, updateError } from "./update-error.ts";
 
@@ -116,7 +109,7 @@ function integerOf(value: DocumentValue): number | undefined {
 
 /** `$push`: inserts at `$position`, then sorts, then slices, in whatever order these are written. */
 export function parsePush(operand: Operand): Operation {
-  const hasEach = membersOf(operand.value)?.some(([name]) => name === "$each") === true;
+  const hasEach = givenMembers(operand.value)?.some(([name]) => name === "$each") === true;
   const clauses = new Map<string, unknown>(
     hasEach ? operand.clauses() : [["$each", [operand.value]]],
   );
@@ -195,7 +188,7 @@ function parseOrder(operand: Operand, given: unknown): Order {
 
 function parseSortField(
   operand: Operand,
-  [path, given]: Member,
+  [path, given]: GivenMember,
 ): { readonly names: readonly string[]; readonly direction: number } {
   if (path.split(".").includes("")) {
     throw operand.malformed("a path of $sort has an empty name; write names joined by single dots");
@@ -350,8 +343,10 @@ class ValueList {
 
 /** `$addToSet`: appends the values that the array lacks, each once, in the order given. */
 export function parseAddToSet(operand: Operand): Operation {
-  const hasEach = membersOf(operand.value)?.[0]?.[0] === "$each";
-  const clauses: readonly Member[] = hasEach ? operand.clauses()! : [["$each", [operand.value]]];
+  const hasEach = givenMembers(operand.value)?.[0]?.[0] === "$each";
+  const clauses: readonly GivenMember[] = hasEach
+    ? operand.clauses()!
+    : [["$each", [operand.value]]];
   const each = encodeEach(operand, clauses[0]![1], Mongo.TYPE_MISMATCH);
   if (clauses.length > 1) {
     throw operand.malformed("$addToSet takes nothing beside $each; use $push to sort or slice");

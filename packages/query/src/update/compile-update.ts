@@ -1,7 +1,8 @@
+import { givenMembers } from "@kvs/protocol";
 import { withId } from "./document-id.ts";
 import { Effort, type Steps, type UpdateContext, finish } from "./effort.ts";
 import { isSame } from "./field-operators.ts";
-import { describeGiven, membersOf } from "./operation.ts";
+import { describeGiven } from "./operation.ts";
 import { OperatorUpdate, type UpdateOptions } from "./operator-update.ts";
 import { PipelineUpdate } from "./pipeline-update.ts";
 import { Mongo, malformed } from "./update-error.ts";
@@ -43,7 +44,7 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
     const pipeline = new PipelineUpdate(update, options);
     return replacing((document, context) => pipeline.apply(document, context), options, "all");
   }
-  const members = membersOf(update);
+  const members = givenMembers(update);
   if (members === undefined || members.length === 0) {
     const found = members === undefined ? describeGiven(update) : "an empty object";
     const problem = `${found} is no update; write operators, such as {$set: {…}}, or an array of stages`;

@@ -1,21 +1,17 @@
 /** The conditions within an update, on elements of arrays: those of `$pull`, and array filters. */
-import {
-  DOCUMENT_DEPTH_MAX,
-  type DocumentObject,
-  bsonTypeOf,
-  isDocument,
-  isEncodedObject,
-} from "@kvs/codec";
+import { DOCUMENT_DEPTH_MAX, type DocumentObject, isEncodedObject } from "@kvs/codec";
 import { KvsError, isKvsError } from "@kvs/env";
+import { givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentQuestion } from "../document-path.ts";
 import { compileUnindexed } from "../filter/compile-filter.ts";
 import { FILTER_TESTS_MAX, FILTER_VALUES_MAX, type FilterNode } from "../filter/filter-node.ts";
 import { FIELD_OPERATORS, LOGICAL_OPERATORS } from "../filter/operator-names.ts";
 import { parseFilter } from "../filter/parse-filter.ts";
+import { isExpression } from "../filter/regular-expression.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { STEP_WORK, type Steps, awaited } from "./effort.ts";
-import { type Operand, describeGiven, membersOf, tooDeep } from "./operation.ts";
+import { type Operand, describeGiven, tooDeep } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, malformed, updateError } from "./update-error.ts";
 
@@ -36,13 +32,9 @@ const ELEMENT = "element";
  */
 export function parsePullCondition(operand: Operand): ElementTest | undefined {
   const { value, at, scope } = operand;
-  const members = membersOf(value);
+  const members = givenMembers(value);
   if (members === undefined) {
-    const isExpression =
-      typeof value === "object" &&
-      !Array.isArray(value) &&
-      bsonTypeOf(operand.exact(value)) === "regex";
-    if (!isExpression) return undefined;
+    if (!isExpression(value)) return undefined;
   } else if (!isFieldOperator(members[0]?.[0])) {
     const condition = new Condition(parseCondition(value, at), scope.collation);
     fieldsAtTop(value, at);
@@ -100,7 +92,7 @@ function identifierIn(filter: unknown, at: string): string {
 
 /** The first name of each path of a filter that `parseFilter` has accepted. Refuses what asks about a whole document. */
 function fieldsAtTop(filter: unknown, at: string): readonly string[] {
-  return membersOf(filter)!.flatMap(([name, operand]) => {
+  return givenMembers(filter)!.flatMap(([name, operand]) => {
     if (name === "$expr" || name === "$jsonSchema") {
       const message = `at ${at}: ${name} cannot stand in a condition on elements; use a pipeline with $filter or $map`;
       throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
@@ -150,7 +142,7 @@ class Condition {
     if (this.#compiled === undefined) {
       const { matches, lists } = compileUnindexed(this.#node, this.#collation);
       for (const list of lists) yield list.indexInTurns(turns);
-      this.#compiled = { matches, cost: costOf(this.#node, lists) };
+      this.#compiled = { matches, cost: costOf(this.#node, lists, this.#collation) };
     }
     const { matches, cost } = this.#compiled;
     if (rewrite.isDue(STEP_WORK + cost * (bytes + 8))) yield rewrite.pause();
@@ -168,27 +160,28 @@ class Condition {
 export function refuseUndefined(condition: unknown, at: string): void {
   let left = FILTER_VALUES_MAX;
   const steps: (string | number)[] = [];
-  const visit = (value: unknown): void => {
+  const visit = (step: string | number, value: unknown): void => {
+    if (left-- === 0) throw tooLarge(`${FILTER_VALUES_MAX} values in a condition`);
+    if (value !== undefined && typeof value !== "object") return;
+    steps.push(step);
     if (value === undefined) {
-      const path = steps.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`));
+      const path = steps.map((each) => (typeof each === "number" ? `[${each}]` : `.${each}`));
       throw malformed(
         at + path.join(""),
         "undefined cannot stand in a condition; write null or {$exists: false}",
       );
     }
-    if (left-- === 0) throw tooLarge(`${FILTER_VALUES_MAX} values in a condition`);
-    if (!Array.isArray(value) && !isDocument(value)) return;
     if (steps.length > 2 * DOCUMENT_DEPTH_MAX) throw tooDeep(at);
-    const members: Iterable<readonly [string | number, unknown]> = Array.isArray(value)
-      ? value.entries()
-      : (membersOf(value) ?? []);
-    for (const [step, member] of members) {
-      steps.push(step);
-      visit(member);
-      steps.pop();
-    }
+    visitWithin(value);
+    steps.pop();
   };
-  visit(condition);
+  const visitWithin = (value: unknown): void => {
+    if (!Array.isArray(value))
+      for (const [name, member] of givenMembers(value) ?? []) visit(name, member);
+    else
+      for (let position = 0; position < value.length; position++) visit(position, value[position]);
+  };
+  visitWithin(condition);
 }
 
 function tooLarge(limit: string): Error {

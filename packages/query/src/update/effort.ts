@@ -8,6 +8,7 @@ import {
   decodedSizeInTurns,
 } from "@kvs/codec";
 import { type Random } from "@kvs/env";
+import { COLLATION_COST } from "../collation/collation.ts";
 import { PAUSE_WORK } from "../element-stack.ts";
 import { type ExpressionScope } from "../expression/compile-expression.ts";
 import { Mongo, updateError } from "./update-error.ts";
@@ -62,6 +63,8 @@ const SLICE_VALUES = 1024;
 /** Counts the work of an update on one document, says when to pause, and ends it at its bounds. */
 export class Effort {
   readonly context: UpdateContext;
+  /** Whether decoded values are collated, which takes far longer than decoding them. */
+  isCollated = false;
   #work = 0;
   #pauseAt: number = PAUSE_WORK;
 
@@ -118,7 +121,8 @@ export class Effort {
    * @throws {KvsError} `UPDATE_TOO_LARGE`.
    */
   *decode(bytes: Uint8Array, from = 0, to: number = bytes.length): Steps<DocumentValue> {
-    if (this.isDue(STEP_WORK + 4 * (to - from))) yield this.pause();
+    if (this.isDue(STEP_WORK + 4 * (this.isCollated ? COLLATION_COST : 1) * (to - from)))
+      yield this.pause();
     if (to - from <= SHORT_DOCUMENT_BYTES) return decodeExactAt(bytes, from);
     const value = bytes.subarray(from, to);
     yield* this.checkDecodedSize([value]);

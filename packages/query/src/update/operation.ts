@@ -2,19 +2,17 @@ import {
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_MAX_BYTES,
   type DocumentValue,
-  ListedObject,
   SHORT_DOCUMENT_BYTES,
   decodeExactAt,
   encodeDocument,
-  entriesOf,
-  isDocument,
   isEncodedArray,
   isEncodedObject,
   toExact,
 } from "@kvs/codec";
 import { type KvsError, describeValue, isKvsError } from "@kvs/env";
+import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
-import { isPlainObject } from "../filter/value-kind.ts";
+
 import { type Steps } from "./effort.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, malformed, updateError } from "./update-error.ts";
@@ -137,8 +135,8 @@ export class Operand {
   }
 
   /** The members of the operand if it is an object, none of them `undefined`. */
-  clauses(value: unknown = this.value): readonly Member[] | undefined {
-    const members = membersOf(value);
+  clauses(value: unknown = this.value): readonly GivenMember[] | undefined {
+    const members = givenMembers(value);
     const unset = members?.find(([, clause]) => clause === undefined);
     if (unset === undefined) return members;
     throw malformed(`${this.at}.${unset[0]}`, "undefined is no operand; leave the name out");
@@ -159,26 +157,6 @@ function unstorable(error: KvsError, at: string): Error {
 export function tooDeep(at: string): Error {
   const message = `at ${at}: the document would nest deeper than the ${DOCUMENT_DEPTH_MAX} levels allowed, or in a cycle; flatten it`;
   return updateError("QUERY_TOO_DEEP", Mongo.OVERFLOW, message);
-}
-
-/** A name and its value, unchecked. */
-export type Member = readonly [name: string, value: unknown];
-
-/** The members of anything that is stored as an object, those that are `undefined` included; else `undefined`. */
-export function membersOf(value: unknown): readonly Member[] | undefined {
-  if (isPlainObject(value)) return Object.entries(value);
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
-  if (value instanceof ListedObject) return entriesOf(value);
-  if (value instanceof Map) return Array.from(value, ([name, member]) => [nameOf(name), member]);
-  // Only the encoder tells the values of the package `bson` from other instances.
-  return isDocument(value) && isEncodedObject(encodeDocument(value))
-    ? Object.entries(value)
-    : undefined;
-}
-
-function nameOf(name: unknown): string {
-  if (typeof name === "string") return name;
-  throw malformed("update", `a Map has the key ${describeValue(name)}; use texts as keys`);
 }
 
 /** What a caller gave, as messages name it; never the value itself. */

@@ -1,5 +1,4 @@
 import {
-  type DocumentObject,
   MemberWalk,
   documentOf,
   checkDocumentInTurns,
@@ -7,13 +6,15 @@ import {
   checkDocument,
 } from "@kvs/codec";
 import { closestName, isKvsError, quote } from "@kvs/env";
+import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type FilterNode, fieldsOf } from "../filter/filter-node.ts";
-import { firstMatchingIndex } from "../filter/matching-index.ts";
+import { PositionFinder } from "../filter/matching-index.ts";
+import { SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { parseAddToSet, parsePop, parsePull, parsePullAll, parsePush } from "./array-operators.ts";
 import { type ElementTest, parseArrayFilters } from "./conditions.ts";
 import { refuseOtherId } from "./document-id.ts";
-import { type Steps, type UpdateContext } from "./effort.ts";
+import { type Steps, type UpdateContext, awaited } from "./effort.ts";
 import {
   parseArithmetic,
   parseBit,
@@ -25,13 +26,11 @@ import {
   set,
 } from "./field-operators.ts";
 import {
-  type Member,
   Operand,
   type OperandScope,
   type Operation,
   type Place,
   describeGiven,
-  membersOf,
   pathOf,
   tooDeep,
 } from "./operation.ts";
@@ -51,13 +50,14 @@ import {
 /** Names in all paths of one update: compiling cannot pause, and takes up to a microsecond for each. */
 export const UPDATE_NAMES_MAX = 20_000;
 
+/** Up to this work, the position of `$` is found at once. It is low because regular expressions are not counted in it. */
+const POSITION_WORK_MAX = 8192;
+
 export interface UpdateOptions {
   /** The filter that selects the documents. It gives `$` its position, and an upsert its first fields. */
   readonly filter: FilterNode;
   readonly arrayFilters?: unknown;
   readonly collation?: Collation | undefined;
-  /** The names of the variables that `UpdateContext.variables` holds for a pipeline. */
-  readonly variables?: readonly string[] | undefined;
 }
 
 const PARSERS: ReadonlyMap<string, (operand: Operand) => Operation> = new Map([
@@ -94,8 +94,9 @@ export class OperatorUpdate {
   readonly #positionalPaths: string[] = [];
   readonly #usedFilters: string[] = [];
   #names = 0;
+  #finder: PositionFinder | undefined;
 
-  constructor(operators: readonly Member[], options: UpdateOptions) {
+  constructor(operators: readonly GivenMember[], options: UpdateOptions) {
     const { arrayFilters, collation } = options;
     this.#options = options;
     this.#arrayFilters =
@@ -147,6 +148,8 @@ export class OperatorUpdate {
   }
 
   #add(names: readonly string[], operation: Operation): void {
+    // Such a field is mostly a misplaced operator, as in `{$set: {$inc: {n: 1}}}`.
+    if (operation.effect === "write" && names[0]!.startsWith("$")) throw dollarField(operation);
     const other = addOperation(this.#tree, names, operation);
     if (other !== undefined) throw conflict(other, operation);
   }
@@ -188,6 +191,7 @@ export class OperatorUpdate {
     const rewrite = new Rewrite(context, document.length);
     rewrite.moved = moved;
     rewrite.isInsert = isInsert;
+    rewrite.isCollated = this.#options.collation !== undefined;
     const positions =
       this.#positionalPaths.length === 0 || isInsert
         ? undefined
@@ -238,18 +242,28 @@ export class OperatorUpdate {
       if (fields === "all" || fields.has(name))
         wanted.push([name, document.subarray(walk.from, walk.to)]);
     }
-    const members = documentOf(yield* rewrite.decodeAll(wanted)) as DocumentObject;
+    const members = documentOf(yield* rewrite.decodeAll(wanted));
+    const finder = (this.#finder ??= new PositionFinder(filter, collation));
+    const work =
+      costOf(filter, [], collation) * wanted.reduce((sum, [, { length }]) => sum + length, 0);
+    const sliced =
+      work > POSITION_WORK_MAX ? new SlicedFilter(rewrite.context.turns, collation) : undefined;
     const positions = new Map<string, number | undefined>();
     for (const path of new Set(this.#positionalPaths)) {
-      if (rewrite.isDue(document.length)) yield rewrite.pause();
-      positions.set(path, firstMatchingIndex(filter, members, path, collation));
+      if (rewrite.isDue(work)) yield rewrite.pause();
+      positions.set(
+        path,
+        sliced === undefined
+          ? finder.find(members, path)
+          : yield* awaited(finder.findInTurns(members, path, sliced)),
+      );
     }
     return positions;
   }
 }
 
-function fieldsOfOperator(operator: string, fields: unknown): readonly Member[] {
-  const members = membersOf(fields);
+function fieldsOfOperator(operator: string, fields: unknown): readonly GivenMember[] {
+  const members = givenMembers(fields);
   if (members !== undefined) return members;
   const problem = `${operator} takes an object of paths, not ${describeGiven(fields)}; write {${operator}: {field: …}}`;
   throw malformed(`update.${operator}`, problem, Mongo.FAILED_TO_PARSE);
@@ -298,6 +312,11 @@ function unknownOperator(name: string): Error {
     advice = "write {$set: {…}} to set fields, or use replaceOne for a whole document";
   const message = `at update: ${quote(name)} is no update operator; ${advice}`;
   return updateError("QUERY_UNKNOWN_OPERATOR", Mongo.FAILED_TO_PARSE, message);
+}
+
+function dollarField({ operator, path }: Operation): Error {
+  const message = `${operator} cannot write ${quote(path)}, a top-level field that begins with $; put operators beside each other, or use a pipeline with $setField`;
+  return updateError("QUERY_BAD_PATH", Mongo.DOLLAR_PREFIXED_FIELD_NAME, message);
 }
 
 function badPath(at: string, problem: string): Error {

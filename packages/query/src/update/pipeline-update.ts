@@ -10,9 +10,10 @@ import {
   isDocument,
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
+import { givenMembers } from "@kvs/protocol";
 import { type Reshape, compileReshape } from "../expression/reshape.ts";
 import { STEP_WORK, type Steps, type UpdateContext } from "./effort.ts";
-import { membersOf, tooDeep } from "./operation.ts";
+import { tooDeep } from "./operation.ts";
 import { type UpdateOptions } from "./operator-update.ts";
 import { Rewrite, tooLarge } from "./rewrite.ts";
 import { Mongo, malformed, updateError } from "./update-error.ts";
@@ -45,7 +46,7 @@ export class PipelineUpdate {
   readonly #marker: Uint8Array = new Uint8Array(0);
 
   constructor(stages: readonly unknown[], options: UpdateOptions) {
-    const { arrayFilters, collation, variables } = options;
+    const { arrayFilters, collation } = options;
     if (arrayFilters !== undefined && !(Array.isArray(arrayFilters) && arrayFilters.length === 0)) {
       const problem = "a pipeline takes no array filters; use $filter or $map in it";
       throw malformed("arrayFilters", problem, Mongo.FAILED_TO_PARSE);
@@ -55,7 +56,7 @@ export class PipelineUpdate {
       throw updateError("QUERY_TOO_LARGE", Mongo.FAILED_TO_PARSE, message);
     }
     this.#stages = Array.from(stages, (stage, at) =>
-      compileReshape(stage, `update[${at}]`, { collation, variables }),
+      compileReshape(stage, `update[${at}]`, { collation }),
     );
     const named = new Set(["_id"]);
     this.#named = collectNames(stages, named) ? named : undefined;
@@ -126,7 +127,7 @@ function collectNames(value: unknown, names: Set<string>): boolean {
     else names.add(first).add(first.slice(1));
     return value !== "$$ROOT" && value !== "$$CURRENT" && value !== "$getField";
   }
-  const parts: readonly unknown[] = Array.isArray(value) ? value : (membersOf(value) ?? []);
+  const parts: readonly unknown[] = Array.isArray(value) ? value : (givenMembers(value) ?? []);
   return parts.every((part) => collectNames(part, names));
 }
 
