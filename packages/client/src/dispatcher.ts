@@ -54,6 +54,12 @@ const RELEASING_CODES: ReadonlySet<number> = new Set([
   RequestCode.CURSOR_CLOSE,
 ]);
 
+/** How a server refuses a request that only later releases know. */
+const UNREADABLE_CODES: ReadonlySet<string> = new Set([
+  "PROTOCOL_UNKNOWN_CODE",
+  "PROTOCOL_BAD_REQUEST",
+]);
+
 export class Dispatcher implements RequestPath, ChannelPath {
   readonly pinned: ChannelPath = this;
   readonly isRepeatable = true;
@@ -353,7 +359,9 @@ export class Dispatcher implements RequestPath, ChannelPath {
     if (isMisled) this.#misled(request, error);
     if (error.code === "SESSION_EXPIRED") this.session.expired(error.details["session"]);
     if (afterError(request, error) === "fail") {
-      this.#pending.reject(request, error);
+      // A node of an older release cannot tell whether a newer one has executed the first copy.
+      const isUnknown = request.isInDoubt && UNREADABLE_CODES.has(error.code);
+      this.#pending.reject(request, isUnknown ? lossOf(request, error, "unknown") : error);
       return;
     }
     if (error.outcome === "unknown") request.isInDoubt = request.isNumbered;

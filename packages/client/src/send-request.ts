@@ -5,6 +5,7 @@ import {
   REQUEST_FORMATS,
   type RequestFormat,
   type UuidSource,
+  givenId,
 } from "@kvs/protocol";
 import { RemoteBatches } from "./remote-batches.ts";
 import { type RequestPath } from "./request.ts";
@@ -34,7 +35,7 @@ export function send<R extends DataRequest>(
 function withIds(request: InsertRequest, source: UuidSource | undefined): InsertRequest {
   if (source === undefined) return request;
   const ids = request.documents.map((document) =>
-    (document as { readonly _id?: unknown })._id === undefined ? source.next() : undefined,
+    givenId(document) === undefined ? source.next() : undefined,
   );
   return { ...request, ids };
 }

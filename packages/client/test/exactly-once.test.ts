@@ -25,6 +25,7 @@ class Callers {
       ...Array.from({ length: 4 }, (_, at) => this.#repeat(`chain ${at}`, () => this.#chain(at))),
       this.#repeat("insert", () => this.#insert()),
       this.#repeat("transaction", () => this.#increment()),
+      this.#repeat("modify", () => this.#modify()),
       this.#repeat("delete", () => this.#putAndDelete()),
     ];
     await disturb();
@@ -36,6 +37,7 @@ class Callers {
   readonly #versions = new Map<string, number>();
   #inserted = 0;
   #increments = 0;
+  #modified = 0;
 
   async #chain(at: number): Promise<void> {
     const key = `chain ${at}`;
@@ -54,6 +56,21 @@ class Callers {
       await tx.put("count", ((await tx.getForUpdate<number>("count")) ?? 0) + 1);
     });
     this.#increments++;
+  }
+
+  /** Answers of each kind: one that the request tells, one that is stored by a single write, and one by a transaction. */
+  async #modify(): Promise<void> {
+    const counters = this.#db.collection<{ n: number }>("counters");
+    const add = { $inc: { n: 1 } };
+    const options = { upsert: true, returnDocument: "after" } as const;
+    const answers = [
+      (await counters.findOneAndUpdate({ _id: "a" }, add, options))?.n,
+      (await counters.updateOne({ _id: "b" }, add, { upsert: true })).modifiedCount,
+      (await counters.updateMany({}, add)).modifiedCount,
+    ];
+    const wanted = [2 * this.#modified + 1, Math.min(this.#modified++, 1), 2];
+    if (answers.join() !== wanted.join())
+      throw new Error(`${answers.join()}, not ${wanted.join()}`);
   }
 
   async #putAndDelete(): Promise<void> {

@@ -1,9 +1,10 @@
-import { DOCUMENT_MAX_BYTES, decodeDocument } from "@kvs/codec";
+import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import * as z from "zod/mini";
 import { type ClusterStatus, clusterStatusDocument, readClusterStatus } from "./cluster-status.ts";
 import type { DatabaseStats, TransactionFigures } from "./database.ts";
 import type { FoundDocument } from "./encoded.ts";
+import type { Explanation } from "./explanation.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import type { RawEntry, RawScanEntry } from "./hosted-database.ts";
@@ -13,6 +14,8 @@ import {
   invitationDocument,
   readInvitation,
 } from "./join-messages.ts";
+import type { IndexDescription } from "./index-options.ts";
+import { readId, writeId } from "./request-fields.ts";
 import { MessageSchema, objectSchema } from "./message.ts";
 import type { PreparedTransaction } from "./prepared-transaction.ts";
 
@@ -73,14 +76,39 @@ export const ENTRY: AnswerFormat<RawEntry | undefined> = {
   },
 };
 
-export const TEXTS: AnswerFormat<string[]> = {
+export const IDS: AnswerFormat<DocumentValue[]> = {
   type: "value",
   fields: 1,
-  write(frame, texts) {
-    frame.array(texts.length);
-    for (const text of texts) frame.text(text);
+  write(frame, ids) {
+    frame.array(ids.length);
+    for (const id of ids) writeId(frame, id);
   },
-  read: (reader) => Array.from({ length: reader.array() }, () => reader.text()),
+  read: (reader) => Array.from({ length: reader.array() }, () => readId(reader)),
+};
+
+/** An index that is in the catalog. */
+export interface MadeIndex {
+  readonly name: string;
+  /** What `awaitIndex` takes; `undefined` if it is ready. */
+  readonly id: number | undefined;
+}
+
+export const MADE_INDEX: AnswerFormat<MadeIndex> = {
+  type: "value",
+  fields: 2,
+  write(frame, { name, id }) {
+    frame.text(name);
+    frame.uintIfAny(id);
+  },
+  read: (reader) => ({ name: reader.text(), id: reader.uintIfAny() }),
+};
+
+/** The filter of a partial index may hold any value, so this uses the codec of documents. */
+export const INDEXES: AnswerFormat<readonly IndexDescription[]> = {
+  type: "value",
+  fields: 1,
+  write: (frame, indexes) => frame.document(indexes as unknown as DocumentValue),
+  read: (reader) => decodeDocument(reader.bytes()) as unknown as IndexDescription[],
 };
 
 export const DOCUMENT: AnswerFormat<FoundDocument | undefined> = {
@@ -90,6 +118,46 @@ export const DOCUMENT: AnswerFormat<FoundDocument | undefined> = {
   read(reader) {
     const data = reader.bytesIfAny();
     return data && { data };
+  },
+};
+
+const PLAN = z.object({
+  type: z.enum(["scan", "id", "index", "union"]),
+  reads: z.array(
+    z.object({
+      index: z.string(),
+      bounds: z.record(z.string(), z.string()),
+      isReverse: z.boolean(),
+    }),
+  ),
+  isCovered: z.boolean(),
+  filtersDocuments: z.boolean(),
+  sortsDocuments: z.boolean(),
+  estimatedRows: z.number(),
+});
+
+const EXPLANATION_SCHEMA = new MessageSchema<Explanation>(
+  "the answer to EXPLAIN",
+  { maxBytes: DOCUMENT_MAX_BYTES },
+  {
+    plan: PLAN,
+    rejectedPlans: z.array(PLAN),
+    isCached: z.boolean(),
+    keysExamined: z.number(),
+    documentsExamined: z.number(),
+    documentsReturned: z.number(),
+    timeMs: z.number(),
+  },
+);
+
+export const EXPLANATION: AnswerFormat<Explanation> = {
+  type: "value",
+  fields: 1,
+  write: (frame, explanation) => frame.document(explanation as unknown as DocumentValue),
+  read(reader) {
+    const explanation: unknown = decodeDocument(reader.bytes());
+    EXPLANATION_SCHEMA.check(explanation);
+    return explanation as Explanation;
   },
 };
 

@@ -1,5 +1,6 @@
 import type { Clock, Random } from "@kvs/env";
-import { type CollectionOptions, type Collection, ExecutorCollection } from "./collection.ts";
+import type { Collection, CollectionOptions } from "./collection.ts";
+import { ExecutorCollection } from "./executor-collection.ts";
 import { type DatabaseExecutor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
@@ -37,8 +38,11 @@ export interface Database extends AsyncDisposable {
    * @param name 1 to 128 characters: letters, digits, `_`, `-`, `.`.
    * @throws {KvsError} `QUERY_BAD_NAME`.
    */
-  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- it has no member so far
-  collection<T extends object>(name: string, options?: CollectionOptions<T>): Collection<T>;
+  collection<T extends object, Id = string>(
+    name: string,
+    // oxlint-disable-next-line typescript/no-generated-empty-object-type -- it has no member so far
+    options?: CollectionOptions<T>,
+  ): Collection<T, Id>;
   readonly kv: KeyValue;
   /**
    * Begins a transaction; end it with `commit` or `rollback`, or leave its `await using` block.
@@ -147,11 +151,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.#parts = parts;
   }
 
-  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- as the interface has it
-  collection<T extends object>(name: string, options?: CollectionOptions<T>): Collection<T> {
+  collection<T extends object, Id = string>(
+    name: string,
+    // oxlint-disable-next-line typescript/no-generated-empty-object-type -- as the interface has it
+    options?: CollectionOptions<T>,
+  ): Collection<T, Id> {
     COLLECTION_OPTIONS.read(options);
     checkCollectionName(name);
-    return new ExecutorCollection<T>(this.executor, name);
+    return new ExecutorCollection<T, Id>(this.executor, name);
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {

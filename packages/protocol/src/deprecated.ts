@@ -1,5 +1,6 @@
 import type { DocumentObject } from "@kvs/codec";
-import { type Collection, ExecutorCollection } from "./collection.ts";
+import type { Collection } from "./collection.ts";
+import { ExecutorCollection } from "./executor-collection.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "./executor.ts";
 import type { AnswerTo, DataRequest } from "./requests.ts";
 import { Encoded } from "./encoded.ts";
@@ -73,7 +74,7 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
   ): Promise<string[]> {
     const encoded = documents.map((bytes) => new Encoded(bytes));
     const request = { type: "insert", collection, documents: encoded } as const;
-    return this.#inOrder(request, write, ordered);
+    return this.#inOrder(request, write, ordered) as string[] | Promise<string[]>;
   }
 
   scanRaw(range: RawRange): RawCursor {

@@ -1,4 +1,4 @@
-import { utf8Length } from "@kvs/codec";
+import { type DocumentValue, bsonTypeOf, isDocument, toExact, utf8Length } from "@kvs/codec";
 import { KvsError, describeValue } from "@kvs/env";
 import { describeGiven } from "./arguments.ts";
 import { FIND_QUERY } from "./known-options.ts";
@@ -10,50 +10,57 @@ import { protocolError } from "./protocol-error.ts";
  */
 
 const ID_BYTES_MAX = 512;
+const ID_TYPES: ReadonlySet<string> = new Set(["number", "bigint", "boolean"]);
 
+/** Whether an `_id` is one that the first release stored: a text of 1 to 512 bytes. Only the key of its row holds it. */
 export function isDocumentId(id: unknown): id is string {
   return typeof id === "string" && id.length > 0 && utf8Length(id) <= ID_BYTES_MAX;
 }
 
 /**
- * @param isNew Whether the id is for a new document, in which case advice on searching does not apply.
- * @throws {KvsError} `QUERY_BAD_ID` unless it is a text of 1 to 512 bytes.
+ * The exact value of the id that a method such as `get` is given. Null, the empty text and objects can be ids, but as an
+ * argument they are nearly always a variable that is not set, or a filter: such documents are reached by a filter.
+ *
+ * @throws {KvsError} `QUERY_BAD_ID`.
  */
-export function checkDocumentId(id: unknown, isNew = false): asserts id is string {
-  if (isDocumentId(id)) return;
-  const shown =
-    typeof id === "string"
-      ? `one of ${id.length} characters`
-      : describeGiven(id, adviceOnId(id, isNew));
+export function idArgument(id: unknown): DocumentValue {
+  if (typeof id === "string" && id !== "") return id;
+  if (typeof id === "object" ? id !== null && isTyped(id) : ID_TYPES.has(typeof id)) {
+    const value = toExact(id);
+    if (bsonTypeOf(value) !== "regex" && !Number.isNaN(value)) return value;
+  }
+  const advice =
+    describeValue(id) === "an object"
+      ? "to search by other members write find({filter: …})"
+      : undefined;
+  const shown = id === "" ? "an empty text" : describeGiven(id, advice);
   throw protocolError(
     "QUERY_BAD_ID",
-    `an _id is a text of 1 to ${ID_BYTES_MAX} bytes, not ${shown}`,
+    `an _id is a text, a number, an ObjectId or another single value, not ${shown}`,
   );
 }
 
-/** Advice for an invalid id. */
-function adviceOnId(id: unknown, isNew: boolean): string | undefined {
-  if (id === undefined || id === null || Array.isArray(id)) return undefined;
-  if (describeValue(id) !== "an object") return "write String(id)";
-  return isNew ? undefined : "to search by other members write find({filter: …})";
+/** Whether an object is a value other than a list or a document. */
+function isTyped(value: object): boolean {
+  if (Array.isArray(value)) return false;
+  return !isDocument(value) || ("_bsontype" in value && !Object.hasOwn(value, "_bsontype"));
+}
+
+/** The `_id` that a caller's document has. */
+export function givenId(document: object): unknown {
+  if (document instanceof Map) return document.get("_id");
+  return Object.hasOwn(document, "_id") ? (document as { readonly _id?: unknown })._id : undefined;
 }
 
 /**
- * Checks that a document is a plain object. The encoder alone would also accept dates, bytes and arrays.
+ * Checks that a document has names and values. The encoder alone would also accept dates, bytes and arrays.
  *
  * @param call The name of the method, for messages.
  * @throws {KvsError} `BAD_OPTION`.
  */
-export function checkPlainObject(call: string, document: unknown): asserts document is object {
-  if (typeof document === "object" && document !== null) {
-    const prototype: unknown = Object.getPrototypeOf(document);
-    // This also recognizes the `Object.prototype` of another realm.
-    if (prototype === null || Object.getPrototypeOf(prototype) === null) return;
-  }
-  const isInstance = describeValue(document).startsWith("an instance");
-  const advice = isInstance ? "write {...it}" : undefined;
-  const message = `${call} takes a plain object, not ${describeGiven(document, advice)}`;
-  throw protocolError("BAD_OPTION", message);
+export function checkDocumentInput(call: string, document: unknown): asserts document is object {
+  if (isDocument(document) && !isTyped(document) && !(document instanceof Promise)) return;
+  throw protocolError("BAD_OPTION", `${call} takes an object, not ${describeGiven(document)}`);
 }
 
 /**
@@ -89,6 +96,22 @@ const UPDATE_OPERATORS: ReadonlySet<string> = new Set([
   "$unset",
 ]);
 
+/** Whether the argument of `update` is an update and no replacement: a pipeline, or an object with an update operator. */
+export function isUpdate(change: unknown): boolean {
+  if (typeof change !== "object" || change === null) return false;
+  if (Array.isArray(change)) return change.length > 0 && change.every(isStage);
+  for (const name of namesOf(change)) if (UPDATE_OPERATORS.has(name)) return true;
+  return false;
+}
+
+function isStage(stage: unknown): boolean {
+  return isDocument(stage) && [...namesOf(stage)][0]?.startsWith("$") === true;
+}
+
+function namesOf(document: object): Iterable<string> {
+  return document instanceof Map ? Array.from(document.keys(), String) : Object.keys(document);
+}
+
 /**
  * Refuses a replacement that was meant to change some members: the rest of the document would be lost. Such a
  * replacement has an update operator, or only names that begin with `$`, which may be misspelt operators. Other
@@ -99,7 +122,7 @@ const UPDATE_OPERATORS: ReadonlySet<string> = new Set([
 export function checkReplacement(document: object): void {
   let operator: string | undefined;
   let hasData = false;
-  for (const name in document) {
+  for (const name of namesOf(document)) {
     if (!name.startsWith("$")) hasData ||= name !== "_id";
     else if (UPDATE_OPERATORS.has(name)) throw updateUnsupported(name);
     else operator ??= name;
@@ -109,8 +132,8 @@ export function checkReplacement(document: object): void {
 
 function updateUnsupported(name: string): Error {
   const message =
-    `update replaces the whole document, and does not execute ${JSON.stringify(name.slice(0, 40))}; ` +
-    "get the document, change it, and pass all of it, with ifVersion if others write it too";
+    `a replacement takes the place of the whole document, and does not execute ${JSON.stringify(name.slice(0, 40))}; ` +
+    "to change some members use updateOne with operators such as $set";
   return new KvsError("QUERY_UNSUPPORTED", message, { outcome: "none" });
 }
 

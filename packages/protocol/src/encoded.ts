@@ -26,7 +26,7 @@ export function keyBytes(key: Key | Encoded): Uint8Array {
 /** A document that was found. */
 export interface FoundDocument {
   /** Its `_id`, if that is not among the members. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** Its members, encoded. */
   readonly data: Uint8Array;
   /** The document as a whole, if it was decoded on the way. */

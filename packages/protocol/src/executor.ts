@@ -24,6 +24,8 @@ export interface RequestContext {
   readonly consistency?: ReadConsistency | undefined;
   /** The number of a write that may be retried, so that it is executed once. */
   readonly write?: NumberedWrite | undefined;
+  /** Of a repeated write that took effect under this version: it is answered as it was then, and not executed. */
+  readonly executedAt?: number | undefined;
   /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
   /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */

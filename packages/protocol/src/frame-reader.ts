@@ -99,6 +99,12 @@ export class FrameReader {
     return this.#isAbsent() ? undefined : this.bool();
   }
 
+  /** Whether the next field is bytes. */
+  get isBytes(): boolean {
+    const token = this.#bytes[this.#position]!;
+    return this.#fieldsLeft > 0 && token >= 0xc4 && token <= 0xc6;
+  }
+
   /** Bytes, as a view of the frame. */
   bytes(): Uint8Array {
     const at = this.#field("bytes");

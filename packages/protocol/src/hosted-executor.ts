@@ -7,7 +7,8 @@ import {
   encodeDocument,
   isEncodedObject,
 } from "@kvs/codec";
-import type { DocumentCondition, FindQuery } from "./collection.ts";
+import type { DocumentCondition } from "./collection.ts";
+import type { FindQuery } from "./cursor.ts";
 import type {
   Batches,
   DatabaseExecutor,
@@ -88,6 +89,7 @@ const CONTENT_CALLS: Calls = {
   drop: ["documents"],
   find: ["documents"],
   count: ["documents"],
+  explain: ["documents"],
   distinct: ["documents"],
 };
 
@@ -197,6 +199,7 @@ type DocumentType =
   | "drop"
   | "find"
   | "count"
+  | "explain"
   | "distinct";
 
 /** The most documents that are decoded in one turn for a program's collection. Longer lists go to `insertRaw`. */
@@ -218,18 +221,26 @@ function documentsOf(hosted: Content): RequestMethods<DocumentType> {
       return inserted.finally(release);
     },
     async fetch({ collection, id }, context) {
-      return foundOf(await readsOf(hosted, context).documents(collection).get(id));
+      return foundOf(
+        await readsOf(hosted, context)
+          .documents(collection)
+          .get(id as string),
+      );
     },
     async fetchEnvelope({ collection, id }, context) {
-      return foundOf(await readsOf(hosted, context).documents(collection).getDocument(id));
+      return foundOf(
+        await readsOf(hosted, context)
+          .documents(collection)
+          .getDocument(id as string),
+      );
     },
     update({ collection, id, replacement, ifVersion, upsert = false }, { write }) {
       const document = decodeDocument(documentBytes(replacement)) as DocumentObject;
       const options = { ...conditionOf(ifVersion), upsert };
-      return hosted.documents(collection, write).update(id, document, options);
+      return hosted.documents(collection, write).update(id as string, document, options);
     },
     remove({ collection, id, ifVersion }, { write }) {
-      return hosted.documents(collection, write).delete(id, conditionOf(ifVersion));
+      return hosted.documents(collection, write).delete(id as string, conditionOf(ifVersion));
     },
     drop({ collection }, { write }) {
       const target = hosted.documents(collection, write);
@@ -242,6 +253,11 @@ function documentsOf(hosted: Content): RequestMethods<DocumentType> {
     },
     count: ({ collection, query }, context) =>
       readsOf(hosted, context).documents(collection).find(queryOf(query)).count(),
+    explain({ collection, query }, context) {
+      const cursor = readsOf(hosted, context).documents(collection).find(queryOf(query));
+      if (typeof cursor.explain !== "function") throw unsupported("explain");
+      return cursor.explain();
+    },
     async distinct({ collection, field, query }, context) {
       const target = readsOf(hosted, context).documents(collection);
       const { filter, skip, limit } = queryOf(query);

@@ -12,14 +12,48 @@ export {
 export {
   type Collection,
   type CollectionOptions,
-  type Cursor,
   type DocumentCondition,
   type DocumentEnvelope,
-  ExecutorCollection,
-  type FindQuery,
+  type DocumentReadOptions,
+  type FindOneOptions,
   type Stored,
   type UpdateOptions,
 } from "./collection.ts";
+export {
+  type IndexDefinition,
+  type IndexDescription,
+  type IndexFields,
+  type IndexOptions,
+  type IndexOrder,
+  type IndexState,
+} from "./index-options.ts";
+export { ExecutorCollection } from "./executor-collection.ts";
+export {
+  CHANGE_LIMITS,
+  type Modification,
+  type ModifyAnswer,
+  type ModifyRequest,
+  type OperationError,
+  type PlacedId,
+  decodeModifyAnswer,
+  encodeModifyAnswer,
+  hasModified,
+} from "./modify.ts";
+export {
+  type BulkOperation,
+  type BulkOptions,
+  type BulkResult,
+  BulkWriteError,
+  type DeleteManyOptions,
+  type DeleteOneOptions,
+  type DeleteResult,
+  type ReplaceOneOptions,
+  type ReturnOptions,
+  type UpdateManyOptions,
+  type UpdateOneOptions,
+  type UpdateResult,
+} from "./write-options.ts";
+export { type Cursor, type FindQuery, type Hint } from "./cursor.ts";
 export {
   type Backups,
   type Database,
@@ -75,14 +109,14 @@ export {
 } from "./arguments.ts";
 export {
   checkCountFilter,
-  checkPlainObject,
-  checkDocumentId,
+  givenId,
   checkReplacement,
   isDocumentId,
   isQueryForFilter,
   listOf,
 } from "./document-input.ts";
 export { readError, toKvsError, writeError, writeGoodbye } from "./error-message.ts";
+export type { Explanation, IndexRead, PlanDescription } from "./explanation.ts";
 export { FrameReader } from "./frame-reader.ts";
 export { checkFrame } from "./frame-scan.ts";
 export { FrameWriter } from "./frame-writer.ts";
@@ -171,6 +205,7 @@ export {
   TRANSACTIONS_MAX,
   TRANSACTION_TIMEOUT_MS,
   QUERY_BYTES_MAX,
+  QUERY_VALUES_MAX,
   TRANSACTION_TIMEOUT_MS_MAX,
   TTL_MS_MAX,
   WIRE_PATH,
@@ -189,11 +224,22 @@ export {
   QUERY_LIMITS,
   decodeQuery,
   decodeQueryInTurns,
+  givenScalar,
   noDocumentValue,
   noFilter,
   queryDocument,
   readQueryDocument,
 } from "./query-document.ts";
+export {
+  type CollationOptions,
+  type GivenMember,
+  type ProjectionSpec,
+  type Sort,
+  type SortDirection,
+  givenMembers,
+  plainLimit,
+  sortPairs,
+} from "./query-spelling.ts";
 export {
   type Consistency,
   type ReadOptions,

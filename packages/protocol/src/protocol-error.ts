@@ -47,7 +47,10 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `VERSION_MISMATCH`: the current version is not the one given by `ifVersion`; nothing happened. Read again, and
  *   decide.
  * - `QUERY_BAD_NAME`: the name of a collection must have 1 to 128 letters, digits, `_`, `-`, `.`.
- * - `QUERY_BAD_ID`: an `_id` must be a text of 1 to 512 bytes.
+ * - `QUERY_BAD_ID`: an `_id` cannot be a list or a regular expression, nor take more than 1024 bytes; a replacement
+ *   cannot change it.
+ * - `BULK_WRITE_FAILED`: operations of a list have failed, and the others are committed; the error has `result` and
+ *   `writeErrors`.
  * - `BAD_OPTION`: an argument or an option of a call is wrong; the message says what to write.
  */
 export type ProtocolErrorCode =
@@ -80,6 +83,7 @@ export type ProtocolErrorCode =
   | "VERSION_MISMATCH"
   | "QUERY_BAD_NAME"
   | "QUERY_BAD_ID"
+  | "BULK_WRITE_FAILED"
   | "BAD_OPTION";
 
 const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([

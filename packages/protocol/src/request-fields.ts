@@ -4,6 +4,7 @@ import {
   KEY_MAX_BYTES,
   type Key,
   SHORT_DOCUMENT_BYTES,
+  decodeExact,
   decodeKey,
 } from "@kvs/codec";
 import { batchTooLarge } from "./arguments.ts";
@@ -36,10 +37,23 @@ export function writeTextIfAny(frame: FrameWriter, text: string | undefined): vo
 
 export function writePlace(
   frame: FrameWriter,
-  { collection, id }: { readonly collection: string; readonly id: string },
+  { collection, id }: { readonly collection: string; readonly id: DocumentValue },
 ): void {
   frame.text(collection);
-  frame.text(id);
+  writeId(frame, id);
+}
+
+/** A text as it is; any other `_id` as the bytes of a document, which the first release refuses. */
+export function writeId(frame: FrameWriter, id: DocumentValue): void {
+  if (typeof id === "string") frame.text(id);
+  else frame.document(id);
+}
+
+/** The exact value. No `_id` that can be stored takes more than a few kilobytes. */
+export function readId(reader: FrameReader): DocumentValue {
+  return reader.isBytes
+    ? decodeExact(reader.bytes(), { maxBytes: SHORT_DOCUMENT_BYTES })
+    : reader.text();
 }
 
 export function writeKey(frame: FrameWriter, key: Key | Encoded): void {

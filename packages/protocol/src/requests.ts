@@ -7,7 +7,7 @@
  * work, and the class with the method for users. A write also needs a row in `ANSWERS` of the server's
  * replicated-executor.ts, which says how to answer its repetition.
  */
-import type { Key } from "@kvs/codec";
+import type { DocumentValue, Key } from "@kvs/codec";
 import {
   type AnswerFormat,
   CHUNKS,
@@ -15,23 +15,28 @@ import {
   DOCUMENTS,
   ENTRIES,
   ENTRY,
+  EXPLANATION,
   FLAG,
+  IDS,
+  INDEXES,
   INVITATION,
   type ItemFormat,
+  MADE_INDEX,
+  type MadeIndex,
   NOTHING,
   NUMBER,
   PREPARED,
   STATS,
   STATUS,
   TEXT,
-  TEXTS,
   TOKEN,
 } from "./answer-formats.ts";
 import type { ClusterStatus } from "./cluster-status.ts";
-import type { FindQuery } from "./collection.ts";
+import type { FindQuery } from "./cursor.ts";
 import type { DatabaseStats } from "./database.ts";
 import type { Encoded, FoundDocument } from "./encoded.ts";
 import type { Batches } from "./executor.ts";
+import type { Explanation } from "./explanation.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import type { RawEntry, RawRange, RawScanEntry } from "./hosted-database.ts";
@@ -42,10 +47,19 @@ import {
   joinRequestDocument,
   readJoinRequest,
 } from "./join-messages.ts";
+import type { IndexDescription } from "./index-options.ts";
+import {
+  MODIFIED,
+  type ModifyAnswer,
+  type ModifyRequest,
+  readModify,
+  writeModify,
+} from "./modify.ts";
 import type { PreparedTransaction } from "./prepared-transaction.ts";
 import {
   type ReadSteps,
   inSteps,
+  readId,
   readKey,
   readList,
   readNewKey,
@@ -77,14 +91,21 @@ export type DataRequest =
   | { readonly type: "batch"; readonly operations: readonly BatchOperation[] }
   | { readonly type: "scan"; readonly range: RawRange }
   | InsertRequest
-  | { readonly type: "fetch"; readonly collection: string; readonly id: string }
-  | { readonly type: "fetchEnvelope"; readonly collection: string; readonly id: string }
+  | { readonly type: "fetch"; readonly collection: string; readonly id: DocumentValue }
+  | { readonly type: "fetchEnvelope"; readonly collection: string; readonly id: DocumentValue }
   | UpdateRequest
   | RemoveRequest
   | { readonly type: "drop"; readonly collection: string }
   | ({ readonly type: "find" } & QueryFields)
   | ({ readonly type: "count" } & QueryFields)
+  | ({ readonly type: "explain" } & QueryFields)
   | ({ readonly type: "distinct"; readonly field: string } & QueryFields)
+  | ModifyRequest
+  // `definition` is an encoded `IndexDefinition`.
+  | { readonly type: "createIndex"; readonly collection: string; readonly definition: Encoded }
+  | { readonly type: "awaitIndex"; readonly collection: string; readonly id: number }
+  | { readonly type: "dropIndex"; readonly collection: string; readonly name: string }
+  | { readonly type: "indexes"; readonly collection: string }
   | { readonly type: "inDoubt" }
   | { readonly type: "decidePrepared"; readonly globalId: string; readonly isCommit: boolean }
   | { readonly type: "stats" }
@@ -131,7 +152,7 @@ export interface InsertRequest {
 export interface UpdateRequest {
   readonly type: "update";
   readonly collection: string;
-  readonly id: string;
+  readonly id: DocumentValue;
   readonly replacement: object | Encoded;
   readonly ifVersion?: number | undefined;
   readonly upsert?: boolean;
@@ -140,7 +161,7 @@ export interface UpdateRequest {
 export interface RemoveRequest {
   readonly type: "remove";
   readonly collection: string;
-  readonly id: string;
+  readonly id: DocumentValue;
   readonly ifVersion?: number | undefined;
 }
 
@@ -166,7 +187,7 @@ export interface Answers {
   readonly batch: number;
   readonly scan: Batches<RawScanEntry>;
   /** The ids. */
-  readonly insert: string[];
+  readonly insert: DocumentValue[];
   readonly fetch: FoundDocument | undefined;
   readonly fetchEnvelope: FoundDocument | undefined;
   readonly update: boolean;
@@ -174,8 +195,16 @@ export interface Answers {
   readonly drop: boolean;
   readonly find: Batches<FoundDocument>;
   readonly count: number;
+  readonly explain: Explanation;
   /** For each value a document whose member `v` holds it. */
   readonly distinct: Batches<FoundDocument>;
+  readonly modify: ModifyAnswer;
+  /** Once the index is in the catalog; it is built afterwards. */
+  readonly createIndex: MadeIndex;
+  /** Whether the index is ready; `false` after a second of waiting. A build that has failed is an error. */
+  readonly awaitIndex: boolean;
+  readonly dropIndex: boolean;
+  readonly indexes: readonly IndexDescription[];
   readonly inDoubt: readonly PreparedTransaction[];
   /** The version; 0 after a rollback. */
   readonly decidePrepared: number;
@@ -203,7 +232,7 @@ export type AnswerTo<R extends DataRequest> = Answers[R["type"]];
  *
  *    0– 9  connection and database      10–15  keys             16–19  cursors
  *   20–29  collections                  30–39  transactions     40–49  the cluster
- *   50–59  requests that may be sent again, and reads that may be behind
+ *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
  */
 export const RequestCode = {
   HELLO: 0,
@@ -227,6 +256,7 @@ export const RequestCode = {
   COUNT: 26,
   DROP: 27,
   DISTINCT: 28,
+  EXPLAIN: 29,
   BEGIN: 30,
   WITHIN: 31,
   GET_FOR_UPDATE: 32,
@@ -246,6 +276,11 @@ export const RequestCode = {
   ONCE: 51,
   OUTCOME: 52,
   RELAXED: 53,
+  MODIFY: 60,
+  CREATE_INDEX: 61,
+  AWAIT_INDEX: 62,
+  DROP_INDEX: 63,
+  INDEXES: 64,
 } as const;
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode];
@@ -393,7 +428,7 @@ export const REQUEST_FORMATS: Formats = {
       const collection = reader.text();
       return { type: "insert", collection, documents: yield* readList(reader, readValue) };
     }),
-    answer: TEXTS,
+    answer: IDS,
   },
   fetch: {
     kind: kind(RequestCode.FETCH, "fetch"),
@@ -401,7 +436,7 @@ export const REQUEST_FORMATS: Formats = {
     scope: "data",
     fields: 2,
     write: writePlace,
-    read: (reader) => ({ type: "fetch", collection: reader.text(), id: reader.text() }),
+    read: (reader) => ({ type: "fetch", collection: reader.text(), id: readId(reader) }),
     answer: DOCUMENT,
   },
   fetchEnvelope: {
@@ -410,7 +445,7 @@ export const REQUEST_FORMATS: Formats = {
     scope: "data",
     fields: 2,
     write: writePlace,
-    read: (reader) => ({ type: "fetchEnvelope", collection: reader.text(), id: reader.text() }),
+    read: (reader) => ({ type: "fetchEnvelope", collection: reader.text(), id: readId(reader) }),
     answer: DOCUMENT,
   },
   update: {
@@ -427,7 +462,7 @@ export const REQUEST_FORMATS: Formats = {
     read: (reader) => ({
       type: "update",
       collection: reader.text(),
-      id: reader.text(),
+      id: readId(reader),
       replacement: readValue(reader),
       ifVersion: reader.uintIfAny(),
       upsert: reader.boolIfAny() ?? false,
@@ -446,7 +481,7 @@ export const REQUEST_FORMATS: Formats = {
     read: (reader) => ({
       type: "remove",
       collection: reader.text(),
-      id: reader.text(),
+      id: readId(reader),
       ifVersion: reader.uintIfAny(),
     }),
     answer: FLAG,
@@ -479,6 +514,16 @@ export const REQUEST_FORMATS: Formats = {
     isLong: true,
     answer: NUMBER,
   },
+  explain: {
+    kind: kind(RequestCode.EXPLAIN, "explain"),
+    access: "read",
+    scope: "data",
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "explain", ...readQuery(reader) }),
+    isLong: true,
+    answer: EXPLANATION,
+  },
   distinct: {
     kind: kind(RequestCode.DISTINCT, "distinct"),
     access: "read",
@@ -490,6 +535,64 @@ export const REQUEST_FORMATS: Formats = {
     },
     read: (reader) => ({ type: "distinct", ...readQuery(reader), field: reader.text() }),
     answer: DOCUMENTS,
+  },
+  modify: {
+    kind: kind(RequestCode.MODIFY, "modify", "write"),
+    access: "write",
+    scope: "data",
+    fields: 4,
+    write: writeModify,
+    ...inSteps(readModify),
+    answer: MODIFIED,
+  },
+  createIndex: {
+    kind: kind(RequestCode.CREATE_INDEX, "create-index", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 2,
+    write(frame, { collection, definition }) {
+      frame.text(collection);
+      writeValue(frame, definition);
+    },
+    read: (reader) => ({
+      type: "createIndex",
+      collection: reader.text(),
+      definition: readValue(reader),
+    }),
+    answer: MADE_INDEX,
+  },
+  awaitIndex: {
+    kind: kind(RequestCode.AWAIT_INDEX, "await-index"),
+    access: "admin",
+    scope: "database",
+    fields: 2,
+    write(frame, { collection, id }) {
+      frame.text(collection);
+      frame.uint(id);
+    },
+    read: (reader) => ({ type: "awaitIndex", collection: reader.text(), id: reader.uint() }),
+    answer: FLAG,
+  },
+  dropIndex: {
+    kind: kind(RequestCode.DROP_INDEX, "drop-index", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 2,
+    write(frame, { collection, name }) {
+      frame.text(collection);
+      frame.text(name);
+    },
+    read: (reader) => ({ type: "dropIndex", collection: reader.text(), name: reader.text() }),
+    answer: FLAG,
+  },
+  indexes: {
+    kind: kind(RequestCode.INDEXES, "indexes"),
+    access: "read",
+    scope: "data",
+    fields: 1,
+    write: (frame, { collection }) => frame.text(collection),
+    read: (reader) => ({ type: "indexes", collection: reader.text() }),
+    answer: INDEXES,
   },
   inDoubt: {
     kind: kind(RequestCode.IN_DOUBT, "in-doubt"),

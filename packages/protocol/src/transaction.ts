@@ -1,7 +1,8 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { checkSavepoint } from "./arguments.ts";
-import { type Collection, ExecutorCollection } from "./collection.ts";
+import type { Collection } from "./collection.ts";
+import { ExecutorCollection } from "./executor-collection.ts";
 import { PLAIN, type TransactionExecutor } from "./executor.ts";
 import { Encoded } from "./encoded.ts";
 import type { HostedTransaction, RawEntry } from "./hosted-database.ts";
@@ -75,7 +76,7 @@ export interface Transaction extends AsyncDisposable {
   ): Promise<void>;
   delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean>;
   batch(operations: readonly KeyOperation[]): Promise<void>;
-  collection<T extends object>(name: string): Collection<T>;
+  collection<T extends object, Id = string>(name: string): Collection<T, Id>;
   savepoint(): Promise<Savepoint>;
   /** Undoes the writes since the savepoint; locks stay. */
   rollbackTo(savepoint: Savepoint): Promise<void>;
@@ -158,9 +159,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     await this.#kv.batch(operations, callback);
   }
 
-  collection<T extends object>(name: string): Collection<T> {
+  collection<T extends object, Id = string>(name: string): Collection<T, Id> {
     checkCollectionName(name);
-    return new ExecutorCollection<T>(this.executor, name);
+    return new ExecutorCollection<T, Id>(this.executor, name, true);
   }
 
   async savepoint(): Promise<Savepoint> {

@@ -28,5 +28,8 @@ test("all that changes data is a write", () => {
     "cluster-join",
     "cluster-remove",
     "once",
+    "modify",
+    "create-index",
+    "drop-index",
   ]);
 });

@@ -1,14 +1,17 @@
 import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
+import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
+import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
 import { HERMITAGE_CASES } from "./cases/hermitage-cases.ts";
 import { TRANSACTION_CASES } from "./cases/transaction-cases.ts";
 import { TRANSACTION_END_CASES } from "./cases/transaction-end-cases.ts";
 import { VALUE_CASES } from "./cases/value-cases.ts";
+import { WRITE_CASES } from "./cases/write-cases.ts";
 import { type ConformanceCase } from "./conformance-case.ts";
 
 /** The suite. */
@@ -18,6 +21,9 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...VALUE_CASES,
   ...COLLECTION_CASES,
   ...FIND_CASES,
+  ...WRITE_CASES,
+  ...INDEX_CASES,
+  ...PLAN_CASES,
   ...INPUT_CASES,
   ...DATABASE_CASES,
   ...TRANSACTION_CASES,

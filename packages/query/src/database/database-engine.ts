@@ -10,10 +10,12 @@ import {
 import { type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
 import { userCallSite } from "./call-site.ts";
 import { DecodingMemory } from "../decoding-memory.ts";
+import { IndexService } from "../indexes/index-service.ts";
 import { Expiry } from "./expiry.ts";
 import { LocalDatabase } from "./local-database.ts";
 import { type EnginePipe, type RowSource, RowStore } from "./row-store.ts";
 import { SpaceList } from "./space-list.ts";
+import { StoredAnswers } from "./stored-answers.ts";
 
 /** What sorts may hold where the environment has no budget. */
 const MEMORY_BYTES: number = 64 << 20;
@@ -54,6 +56,8 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
   readonly #expiry: Expiry;
+  readonly #answers: StoredAnswers;
+  readonly #indexes: IndexService;
 
   private constructor(environment: Environment, parts: EngineParts, transactions: Transactions) {
     const { clock, random } = environment;
@@ -65,13 +69,28 @@ export class DatabaseEngine implements DatabaseProvider {
     const { memory = sortMemory } = environment;
     const decoding = environment.memory && new DecodingMemory(environment.memory);
     const sortSpace = { memory, decoding, temporaryFile: parts.temporaryFile, whenLost };
-    const rowParts = { clock, random, rows, transactions, sortSpace, pipe };
+    const enable = (feature: Feature): Promise<void> => this.enable(feature);
+    const { trace, slowQueryMs: thresholdMs } = environment;
+    const slowQueries = thresholdMs === undefined ? undefined : { trace, thresholdMs };
+    const rowParts = {
+      clock,
+      random,
+      timeZones: environment.timeZones,
+      rows,
+      transactions,
+      sortSpace,
+      slowQueries,
+      pipe,
+      enable,
+    };
     this.#rows = new RowStore(rowParts);
     this.#spaces = new SpaceList(this.#rows);
     this.#expiry = new Expiry(this.#rows);
+    this.#answers = new StoredAnswers(this.#rows);
+    this.#indexes = new IndexService(this.#rows, this.#spaces);
   }
 
-  /** Begins to serve the databases of a store, and to remove what expires. */
+  /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
   static async open(environment: Environment, parts: EngineParts): Promise<DatabaseEngine> {
     const { rows: source, pipe, preparedTree } = parts;
     const prepared = preparedTree === undefined ? {} : { preparedTree };
@@ -85,7 +104,13 @@ export class DatabaseEngine implements DatabaseProvider {
       ...prepared,
     });
     engine = new DatabaseEngine(environment, parts, transactions);
-    if (parts.isReadOnly !== true) await engine.#expiry.start();
+    if (parts.isReadOnly === true) return engine;
+    try {
+      for (const part of [engine.#expiry, engine.#answers, engine.#indexes]) await part.start();
+    } catch (error) {
+      await engine.close();
+      throw error;
+    }
     return engine;
   }
 
@@ -111,6 +136,8 @@ export class DatabaseEngine implements DatabaseProvider {
       rows: this.#rows,
       spaces: this.#spaces,
       expiry: this.#expiry,
+      answers: this.#answers,
+      indexes: this.#indexes,
       closed,
     });
   }
@@ -140,7 +167,7 @@ export class DatabaseEngine implements DatabaseProvider {
   }
 
   /**
-   * Rolls transactions back, waits for the writes that have begun, and stops removing what expires.
+   * Rolls transactions back, waits for the writes that have begun, and stops the work in the background.
    *
    * @param reason What the callers of these transactions are told. Default: `TXN_ENDED`.
    */
@@ -148,7 +175,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#transactions.close(reason);
     this.#spaces.close(reason);
     await this.#transactions.underWay.idle();
-    await this.#expiry.stop();
+    await Promise.all([this.#expiry.stop(), this.#answers.stop(), this.#indexes.stop()]);
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type DatabaseStats,
   ExecutorDatabase,
   type PreparedTransaction,
+  type RequestContext,
   type RequestMethods,
   type RequestOf,
   type TransactionExecutor,
@@ -14,6 +15,7 @@ import {
   checkGlobalId,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
+import { type IndexService } from "../indexes/index-service.ts";
 import { type EngineParts } from "./database-engine.ts";
 import { type Expiry } from "./expiry.ts";
 import { KeyRows } from "./key-rows.ts";
@@ -21,6 +23,7 @@ import { LocalTransaction } from "./local-transaction.ts";
 import { RowExecutor } from "./row-executor.ts";
 import { type RowStore } from "./row-store.ts";
 import { type SpaceList } from "./space-list.ts";
+import { type StoredAnswers } from "./stored-answers.ts";
 
 export interface LocalDatabaseParts {
   readonly clock: Clock;
@@ -30,6 +33,8 @@ export interface LocalDatabaseParts {
   readonly rows: RowStore;
   readonly spaces: SpaceList;
   readonly expiry: Expiry;
+  readonly answers: StoredAnswers;
+  readonly indexes: IndexService;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
 }
@@ -42,7 +47,15 @@ export class LocalDatabase extends ExecutorDatabase {
   }
 }
 
-type OwnRequests = "inDoubt" | "decidePrepared" | "stats" | "checkpoint" | "copy";
+type OwnRequests =
+  | "createIndex"
+  | "awaitIndex"
+  | "dropIndex"
+  | "inDoubt"
+  | "decidePrepared"
+  | "stats"
+  | "checkpoint"
+  | "copy";
 
 /** Answers requests from the rows of a store in this process. */
 class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMethods<OwnRequests> {
@@ -50,22 +63,38 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   readonly #parts: LocalDatabaseParts;
 
   constructor(name: string, parts: LocalDatabaseParts) {
-    const { rows, spaces, expiry } = parts;
+    const { rows, spaces, expiry, answers } = parts;
     const keys = new KeyRows(name, rows, spaces, expiry);
-    super({ database: name, rows, spaces, keys, snapshot: () => rows.snapshot() });
+    super({ database: name, rows, spaces, keys, answers, snapshot: () => rows.snapshot() });
     this.#name = name;
     this.#parts = parts;
   }
 
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
-    const { rows, spaces, transactions } = this.#parts;
+    const { rows, spaces, answers, transactions } = this.#parts;
     return new LocalTransaction(this.#name, {
+      answers,
       rows,
       spaces,
       keys: this.keys,
       transaction: transactions.begin(options),
       prepared: () => transactions.prepared,
     });
+  }
+
+  createIndex(
+    request: RequestOf<"createIndex">,
+    context: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    return this.#parts.indexes.create(this.#name, request, context);
+  }
+
+  awaitIndex(request: RequestOf<"awaitIndex">): Promise<boolean> {
+    return this.#parts.indexes.await(this.#name, request);
+  }
+
+  dropIndex(request: RequestOf<"dropIndex">, context: RequestContext): Promise<boolean> {
+    return this.#parts.indexes.drop(this.#name, request, context);
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {

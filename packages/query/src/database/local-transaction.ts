@@ -23,6 +23,7 @@ export interface LocalTransactionParts {
   readonly spaces: SpaceList;
   /** Those of the database. */
   readonly keys: KeyRows;
+  readonly answers: RowExecutorParts["answers"];
   readonly transaction: Transaction;
   /** @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
   readonly prepared: () => PreparedTransactions;
@@ -57,7 +58,8 @@ export class LocalTransaction
 
   constructor(database: string, parts: LocalTransactionParts) {
     const rows = new TransactionRows(parts.rows, parts.transaction);
-    const within = { database, rows, spaces: parts.spaces, keys: parts.keys.within(rows) };
+    const { spaces, answers } = parts;
+    const within = { database, rows, spaces, answers, keys: parts.keys.within(rows) };
     super(within);
     this.#parts = within;
     this.#rows = rows;

@@ -1,13 +1,18 @@
-import { type Clock, type TurnBudget } from "@kvs/env";
-import { type NumberedWrite, type UuidSource } from "@kvs/protocol";
+import { type Feature } from "@kvs/codec";
+import { type Clock, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
+import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
   type Entry,
-  type Mutation,
+  type EntryBatch,
+  type Evaluate,
+  type KeyInterval,
   type ScanOptions,
+  type ScanRange,
   type Timestamp,
   type VersionedValue,
   type WriteCall,
 } from "@kvs/txn";
+import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 
 /**
@@ -16,16 +21,25 @@ import { type SortSpace } from "../sort/external-sorter.ts";
  */
 export interface RowAccess {
   readonly clock: Clock;
+  readonly random: Random;
+  readonly timeZones?: TimeZones | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
+  readonly slowQueries: SlowQueryLog | undefined;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;
   /** Milliseconds since 1970, from which times to live are counted. */
   nowMs(): number;
   /** The same, of the moment that its reads are of: what had expired by then is absent. */
   readMs(): number;
+  /** Whether `enable` is known to have nothing to do. */
+  isEnabled(feature: Feature): boolean;
+  /**
+   * As `EngineParts.enable`; `undefined` if it is on. `evaluate` of `write` may call it, which keeps the write's place.
+   */
+  enable(feature: Feature): Promise<void> | undefined;
   /**
    * Notes that a caller's write begins whose rows are still to be found out: so it keeps its place among all.
    *
@@ -51,12 +65,25 @@ export interface RowAccess {
    */
   write(
     keys: readonly Uint8Array[],
-    evaluate: () => readonly Mutation[] | Promise<readonly Mutation[]>,
+    evaluate: Evaluate,
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined>;
+  /**
+   * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
+   * caller's. It may be called more than once.
+   *
+   * @param space That of the collection which it writes.
+   */
+  atomically<T>(
+    space: number,
+    context: RequestContext,
+    body: (rows: RowAccess) => Promise<T>,
+  ): Promise<T>;
   /** Walks over rows in order, as of one moment, some at a time. */
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined>;
+  /** The rows as they are now, for several reads and walks that must agree. */
+  view(): RowView | Promise<RowView>;
   /**
    * A transaction reads of a space that is not there yet.
    *
@@ -70,6 +97,24 @@ export interface RowAccess {
     make: () => number | Promise<number>,
     find: () => number | undefined | Promise<number | undefined>,
   ): Promise<number | undefined>;
+}
+
+/** Rows as of one moment, with the writes of the transaction that it belongs to. Close it. */
+export interface RowView {
+  read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** As `RowAccess.walk`. */
+  walk(range: ScanRange): AsyncGenerator<readonly Entry[], void, undefined>;
+  /** As `Store.scanBatches`: the caller lets others have their turns. */
+  scan(range: ScanRange): AsyncGenerator<EntryBatch, void, undefined>;
+  /** As `Store.readFirst`. */
+  readFirst(range: KeyInterval, limit: number): readonly Entry[] | undefined;
+  /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
+  estimate(range: KeyInterval): number | Promise<number>;
+  /** Whether a transaction's own writes are among its rows. */
+  readonly hasWrites: boolean;
+  /** Views with the same timestamp have the same rows. Absent in a transaction, which has to note each read. */
+  readonly timestamp?: Timestamp;
+  close(): void;
 }
 
 /** A write of more keys calls `nameKeys` first: so many take about 8 ms to name and lock. */

@@ -26,11 +26,13 @@ import {
 } from "@kvs/protocol";
 import { type Snapshot } from "@kvs/txn";
 import { DocumentRows } from "./document-rows.ts";
+import { ModifyDocuments } from "./modify-documents.ts";
 import { QUERIES } from "./queries.ts";
 import { type KeyRows } from "./key-rows.ts";
 import { RawWalk } from "./raw-walk.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
 import { type SpaceList } from "./space-list.ts";
+import { type StoredAnswers } from "./stored-answers.ts";
 
 /** Requests that mean the same for a database and within a transaction, beside `QUERIES`. */
 export type ContentRequestType =
@@ -44,13 +46,16 @@ export type ContentRequestType =
   | "fetchEnvelope"
   | "update"
   | "remove"
-  | "drop";
+  | "drop"
+  | "modify"
+  | "indexes";
 
 export interface RowExecutorParts {
   readonly database: string;
   readonly rows: RowAccess;
   readonly spaces: SpaceList;
   readonly keys: KeyRows;
+  readonly answers: StoredAnswers;
   /** Takes the moment that a walk over keys sees; not needed where all of `rows` is of one moment. */
   readonly snapshot?: () => Snapshot;
 }
@@ -133,7 +138,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return new RawWalk(this.#parts, range);
   }
 
-  insert(request: RequestOf<"insert">, context: RequestContext): Promise<string[]> {
+  insert(request: RequestOf<"insert">, context: RequestContext): Promise<Answers["insert"]> {
     return this.#documents.insert(request, context);
   }
 
@@ -158,6 +163,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   drop({ collection }: RequestOf<"drop">, context: RequestContext): Promise<boolean> {
     return this.#documents.drop(collection, context);
+  }
+
+  modify(request: RequestOf<"modify">, context: RequestContext): Promise<Answers["modify"]> {
+    return new ModifyDocuments(this.#documents, this.#parts.answers, request, context).run();
+  }
+
+  indexes({ collection }: RequestOf<"indexes">): Promise<Answers["indexes"]> {
+    return this.#documents.indexes(collection);
   }
 
   async #checkInTurns(

@@ -1,11 +1,12 @@
-import { ByteSlabs } from "@kvs/codec";
-import { type Clock, type Random, TurnBudget } from "@kvs/env";
-import { type NumberedWrite, UuidSource } from "@kvs/protocol";
+import { ByteSlabs, FIRST_FORMAT, type Feature } from "@kvs/codec";
+import { type Clock, type Random, type TimeZones, TurnBudget } from "@kvs/env";
+import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
 import {
   type CommitPipe,
   type Entry,
+  type Evaluate,
   type EntryBatch,
-  type Mutation,
+  type KeyInterval,
   type ScanOptions,
   type Snapshot,
   type Store,
@@ -15,12 +16,15 @@ import {
   type WriteCall,
   timestampToMs,
 } from "@kvs/txn";
+import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
-import { type RowAccess } from "./row-access.ts";
+import { OwnTransactions } from "./own-transactions.ts";
+import { type RowAccess, type RowView } from "./row-access.ts";
 
 /** What is read: a store, or something that reads like one. */
-export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs">;
+export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
+  Partial<Pick<Store, "readFirst" | "estimateRows">>;
 
 /** The way in for changes. */
 export interface EnginePipe extends CommitPipe {
@@ -33,10 +37,14 @@ const NEWEST = { isNewest: true };
 export interface RowStoreParts {
   readonly clock: Clock;
   readonly random: Random;
+  readonly timeZones?: TimeZones | undefined;
   readonly rows: RowSource;
   readonly transactions: Transactions;
   readonly sortSpace: SortSpace;
+  readonly slowQueries?: SlowQueryLog | undefined;
   readonly pipe: EnginePipe;
+  /** As `EngineParts.enable`. */
+  readonly enable: (feature: Feature) => Promise<void>;
 }
 
 /**
@@ -45,24 +53,35 @@ export interface RowStoreParts {
  */
 export class RowStore implements RowAccess {
   readonly clock: Clock;
+  readonly random: Random;
+  readonly timeZones: TimeZones | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
+  readonly slowQueries: SlowQueryLog | undefined;
+  readonly transactions: Transactions;
   readonly #rows: RowSource;
+  readonly #own = new OwnTransactions(this);
   readonly #copies = new ByteSlabs();
-  readonly #transactions: Transactions;
   readonly #pipe: EnginePipe;
+  readonly #enable: RowStoreParts["enable"];
+  /** Features up to this format are known to be on. */
+  #format = FIRST_FORMAT;
   #openWalks = 0;
 
   constructor(parts: RowStoreParts) {
     this.clock = parts.clock;
+    this.random = parts.random;
+    this.timeZones = parts.timeZones;
     this.budget = TurnBudget.of(parts.clock);
     this.sortSpace = parts.sortSpace;
+    this.slowQueries = parts.slowQueries;
     this.uuids = new UuidSource(parts.clock, parts.random);
     this.#rows = parts.rows;
-    this.#transactions = parts.transactions;
+    this.transactions = parts.transactions;
     this.#pipe = parts.pipe;
+    this.#enable = parts.enable;
   }
 
   /** The newest timestamp that readers see. */
@@ -84,16 +103,27 @@ export class RowStore implements RowAccess {
     return this.nowMs();
   }
 
+  isEnabled({ format }: Feature): boolean {
+    return format <= this.#format;
+  }
+
+  enable(feature: Feature): Promise<void> | undefined {
+    if (this.isEnabled(feature)) return undefined;
+    return this.#enable(feature).then(() => {
+      this.#format = Math.max(this.#format, feature.format);
+    });
+  }
+
   begin(isOrdered?: boolean): WriteCall {
-    return this.#transactions.beginCall(isOrdered);
+    return this.transactions.beginCall(isOrdered);
   }
 
   nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
-    return this.#transactions.nameKeys(call, keys);
+    return this.transactions.nameKeys(call, keys);
   }
 
   end(call: WriteCall): void {
-    this.#transactions.endCall(call);
+    this.transactions.endCall(call);
   }
 
   /** The row under this key, at once if no page has to be loaded. */
@@ -110,6 +140,35 @@ export class RowStore implements RowAccess {
     return this.#rows.snapshot();
   }
 
+  view(): RowView {
+    const snapshot = this.snapshot();
+    const options = { snapshot };
+    return {
+      read: (row) => this.#rows.read(row, options),
+      walk: (range) => this.walk({ ...range, snapshot }),
+      scan: (range) => this.#scan({ ...range, snapshot }),
+      readFirst: (range, limit) => this.#rows.readFirst?.(range, limit, options),
+      estimate: (range) => this.estimate(range),
+      hasWrites: false,
+      timestamp: snapshot.timestamp,
+      close: () => snapshot.close(),
+    };
+  }
+
+  /** As `RowView.estimate`. Where the source cannot tell, all ranges look alike. */
+  estimate(range: KeyInterval): number | Promise<number> {
+    return this.#rows.estimateRows?.(range) ?? 0;
+  }
+
+  async *#scan(options: ScanOptions): AsyncGenerator<EntryBatch, void, undefined> {
+    this.#openWalks++;
+    try {
+      yield* this.#rows.scanBatches(options);
+    } finally {
+      this.#openWalks--;
+    }
+  }
+
   /** The way in for a write with this number, as `Transactions.write` takes it. */
   viaOf(number: NumberedWrite | undefined): CommitPipe | object | undefined {
     if (number === undefined) return undefined;
@@ -118,11 +177,11 @@ export class RowStore implements RowAccess {
 
   write(
     keys: readonly Uint8Array[],
-    evaluate: () => readonly Mutation[] | Promise<readonly Mutation[]>,
+    evaluate: Evaluate,
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {
-    return this.#transactions.write(
+    return this.transactions.write(
       keys.map((key) => ({ key })),
       () => {
         const hasTime = this.budget.begin();
@@ -131,6 +190,14 @@ export class RowStore implements RowAccess {
       this.viaOf(number),
       call,
     );
+  }
+
+  atomically<T>(
+    space: number,
+    context: RequestContext,
+    body: (rows: RowAccess) => Promise<T>,
+  ): Promise<T> {
+    return this.#own.run(space, context, body);
   }
 
   /**

@@ -1,7 +1,8 @@
-import { ByteReader, type ByteSlabs, ByteWriter, compareBytes } from "@kvs/codec";
+import { ByteReader, type ByteSlabs, ByteWriter, compareBytes, decodeKey } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { KEY_BYTES_MAX } from "@kvs/txn";
 import { type QueryErrorCode } from "../query-error.ts";
+import type { StoredDocument } from "../sort/sorted-runs.ts";
 
 /**
  * How databases lie in a store: one tree, whose keys begin with the number of a *space*.
@@ -9,19 +10,25 @@ import { type QueryErrorCode } from "../query-error.ts";
  *   row key     space (4, big-endian) key
  *   space 0     the list of spaces: encodeKey([database, kind, name]) → document { space }
  *   space 1     what expires: expiresAtMs (8, big-endian) row key → nothing
- *   space 16…   one for the keys of each database, one for each collection
+ *   space 2     catalogs: the space of a collection (4, big-endian) → document
+ *   space 3     answers of numbered writes: session (8) sequence (8), big-endian → document
+ *   space 16…   one for the keys of each database, one for each collection, one for each index
  *
  *   a value     flags (1) [ expiresAtMs (8) if bit 0 ] document
- *   a document  0 (1) version (varint) document, without its `_id`, which is the key
+ *   a document  0 (1) version (varint) document, without its `_id`, which is the key: a text
+ *               1 (1) version (varint) document, whose first member is its `_id`
  *
  * Documents and keys are those of `@kvs/codec`. Format: docs/formats/database.md.
  */
 export const SPACE_LIST = 0;
 export const SPACE_EXPIRY = 1;
+export const SPACE_CATALOG = 2;
+export const SPACE_ANSWERS = 3;
 export const FIRST_SPACE = 16;
 export const SPACE_BYTES = 4;
 const EXPIRY_BYTES = 8;
 const FLAG_EXPIRES = 1;
+const FORM_WITH_ID = 1;
 
 /** The space of a row key. */
 export function spaceOfRow(row: Uint8Array): number {
@@ -100,23 +107,43 @@ export function decodeValueRow(row: Uint8Array): ValueRow {
 export interface DocumentRow {
   /** How often it was written. */
   readonly version: number;
-  /** The encoded document, without `_id`. */
+  /** The encoded document. */
   readonly data: Uint8Array;
+  /** Whether its `_id` is its first member. Otherwise it is a text, and only in the key. */
+  readonly hasId: boolean;
 }
 
 /** @throws {KvsError} `QUERY_DAMAGED_ROW`. */
 export function decodeDocumentRow(row: Uint8Array): DocumentRow {
   return guarded(() => {
     const reader = new ByteReader(row);
-    if (reader.u8() !== 0) throw damagedRow();
+    const form = reader.u8();
+    if (form > FORM_WITH_ID) throw damagedRow();
     const version = reader.varint();
-    return { version, data: row.subarray(reader.position) };
+    return { version, data: row.subarray(reader.position), hasId: form === FORM_WITH_ID };
   });
 }
 
+/** The document in a row. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function storedDocument(key: Uint8Array, row: Uint8Array): StoredDocument {
+  const start = documentStart(row, 0);
+  if (start < 0 || start >= row.length) throw damagedRow();
+  const id =
+    row[0] === FORM_WITH_ID ? undefined : (decodeKey(key, SPACE_BYTES, key.length) as string);
+  return { id, data: row.subarray(start) };
+}
+
+/** Where the document begins in the row at `from`; -1 if the row is of no known form. */
+export function documentStart(bytes: Uint8Array, from: number): number {
+  if (bytes[from]! > FORM_WITH_ID) return -1;
+  let at = from + 1;
+  while (bytes[at]! >= 0x80) at++;
+  return at + 1;
+}
+
 /** Writes what stands before the document of a row. */
-export function writeDocumentHead(writer: ByteWriter, version: number): void {
-  writer.u8(0);
+export function writeDocumentHead(writer: ByteWriter, version: number, hasId = false): void {
+  writer.u8(hasId ? FORM_WITH_ID : 0);
   writer.varint(version);
 }
 

@@ -6,13 +6,24 @@ import {
   encodeDocument,
   encodeKey,
   keyPrefixRange,
+  readValueKey,
 } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { type NumberedWrite } from "@kvs/protocol";
 import { type Mutation, UNORDERED } from "@kvs/txn";
+import { Catalogs } from "../indexes/catalog.ts";
+import { showValue } from "../show-value.ts";
 import { type RowAccess } from "./row-access.ts";
 import { type RowStore } from "./row-store.ts";
-import { FIRST_SPACE, SPACE_LIST, keyOfRow, rowKey, rowRange, spaceOfRow } from "./rows.ts";
+import {
+  FIRST_SPACE,
+  SPACE_CATALOG,
+  SPACE_LIST,
+  keyOfRow,
+  rowKey,
+  rowRange,
+  spaceOfRow,
+} from "./rows.ts";
 
 /** What a space holds. */
 export type SpaceKind = "kv" | "collection";
@@ -25,6 +36,7 @@ const COUNTER_ROW: Uint8Array = rowKey(SPACE_LIST, encodeKey(null));
  * is made by the first write into it; its number is never given out again.
  */
 export class SpaceList {
+  readonly catalogs: Catalogs;
   readonly #rows: RowStore;
   readonly #known = new Map<string, number>();
   /** What people call the spaces that are known. */
@@ -34,6 +46,7 @@ export class SpaceList {
 
   constructor(rows: RowStore) {
     this.#rows = rows;
+    this.catalogs = new Catalogs(rows);
   }
 
   /** From now on who asks in vain is told this, rather than what became of the store. */
@@ -90,12 +103,28 @@ export class SpaceList {
     return made;
   }
 
-  /** Names of a database's collections, sorted: without those that were dropped and have no document since. */
+  /** The number of a space that is not listed here: a catalog names it. */
+  async takeNumber(): Promise<number> {
+    let space = FIRST_SPACE;
+    const evaluate = async (): Promise<readonly Mutation[]> => {
+      space = await this.#nextNumber();
+      return [{ type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) }];
+    };
+    await this.#rows.write([COUNTER_ROW], evaluate, undefined, UNORDERED);
+    return space;
+  }
+
+  async #nextNumber(): Promise<number> {
+    const counter = await this.#rows.readForWrite(COUNTER_ROW);
+    return counter === undefined ? FIRST_SPACE : readSpace(counter.value) + 1;
+  }
+
+  /** Names of a database's collections, sorted: without those that were dropped and have no document or index since. */
   async collections(database: string): Promise<string[]> {
     const { from, to } = keyPrefixRange([database, "collection"]);
     const names: string[] = [];
     for await (const { parts, value } of this.#entries(from, to)) {
-      if (!isDropped(value) || (await this.#hasRows(readSpace(value)))) names.push(parts[2]);
+      if (!isDropped(value) || (await this.#hasContent(readSpace(value)))) names.push(parts[2]);
     }
     return names;
   }
@@ -123,7 +152,8 @@ export class SpaceList {
     return (await this.#rows.write([key], evaluate, number)) !== undefined;
   }
 
-  async #hasRows(space: number): Promise<boolean> {
+  async #hasContent(space: number): Promise<boolean> {
+    if ((await this.catalogs.seenBy(this.#rows, space)).maintained.length > 0) return true;
     for await (const rows of this.#rows.walk(rowRange(space, undefined, undefined))) {
       if (rows.length > 0) return true;
     }
@@ -153,8 +183,16 @@ export class SpaceList {
   /** A row for people, such as `key "a" of database app`; `undefined` for what is not theirs. */
   describe(row: Uint8Array): string | undefined {
     try {
-      const title = this.#titles.get(spaceOfRow(row));
-      return title?.replace("…", () => describeKey(decodeKey(keyOfRow(row))));
+      const space = spaceOfRow(row);
+      if (space === SPACE_CATALOG) {
+        return this.#titles.get(spaceOfRow(keyOfRow(row)))?.replace("document …", "the catalog");
+      }
+      const title = this.#titles.get(space);
+      if (title === undefined) return this.catalogs.describeIndex(space);
+      const key = keyOfRow(row);
+      return title.replace("…", () =>
+        title.startsWith("key") ? describeKey(decodeKey(key)) : describeIdKey(key),
+      );
     } catch {
       return undefined; // a bound of a range is not always a key
     }
@@ -198,8 +236,7 @@ export class SpaceList {
         space = readSpace(existing.value);
         return [];
       }
-      const counter = await this.#rows.readForWrite(COUNTER_ROW);
-      space = counter === undefined ? FIRST_SPACE : readSpace(counter.value) + 1;
+      space = await this.#nextNumber();
       const value = encodeDocument({ space });
       return [
         { type: "put", key: COUNTER_ROW, value },
@@ -244,4 +281,9 @@ function describeKey(key: Key): string {
     value instanceof Uint8Array ? `${value.length} bytes` : value,
   );
   return shown.length > SHOWN_MAX ? `${shown.slice(0, SHOWN_MAX)}…` : shown;
+}
+
+function describeIdKey(key: Uint8Array): string {
+  const { value } = readValueKey(key, 0, false);
+  return typeof value === "string" ? describeKey(value) : showValue(value);
 }

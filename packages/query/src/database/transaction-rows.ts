@@ -1,7 +1,11 @@
-import { type Clock, type TurnBudget } from "@kvs/env";
-import { type UuidSource } from "@kvs/protocol";
+import { type Feature } from "@kvs/codec";
+import { type Clock, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
+import { type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
+  type DerivedWrite,
   type Entry,
+  type Evaluate,
+  MAIN_TREE,
   type Mutation,
   type ScanOptions,
   type Timestamp,
@@ -11,7 +15,8 @@ import {
 } from "@kvs/txn";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
-import { type RowAccess } from "./row-access.ts";
+import { type RowAccess, type RowView } from "./row-access.ts";
+import type { RowStore } from "./row-store.ts";
 
 /** Keys, and bytes of values, that a write deals with between two looks at the clock. */
 const SLICE_KEYS = 512;
@@ -20,10 +25,13 @@ const SLICE_BYTES: number = 256 << 10;
 /** Rows as a transaction sees and writes them. */
 export class TransactionRows implements RowAccess {
   readonly clock: Clock;
+  readonly random: Random;
+  readonly timeZones: TimeZones | undefined;
   readonly uuids: UuidSource;
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
-  readonly #rows: RowAccess;
+  readonly slowQueries: RowAccess["slowQueries"];
+  readonly #rows: RowStore;
   readonly #transaction: Transaction;
   /** Whether a write may rely on what it read without locking it first: commit checks that. */
   readonly #isChecked: boolean;
@@ -32,12 +40,15 @@ export class TransactionRows implements RowAccess {
   #readMs: number | undefined;
   #writeCount = 0;
 
-  constructor(rows: RowAccess, transaction: Transaction) {
+  constructor(rows: RowStore, transaction: Transaction) {
     this.#rows = rows;
     this.clock = rows.clock;
+    this.random = rows.random;
+    this.timeZones = rows.timeZones;
     this.uuids = rows.uuids;
     this.budget = rows.budget;
     this.sortSpace = rows.sortSpace;
+    this.slowQueries = rows.slowQueries;
     this.#transaction = transaction;
     const { isolation, mode } = transaction.options;
     this.#isChecked = mode === "optimistic" && isolation === "serializable";
@@ -59,6 +70,14 @@ export class TransactionRows implements RowAccess {
 
   readMs(): number {
     return this.#isOfOneMoment ? (this.#readMs ??= this.#rows.nowMs()) : this.#rows.nowMs();
+  }
+
+  isEnabled(feature: Feature): boolean {
+    return this.#rows.isEnabled(feature);
+  }
+
+  enable(feature: Feature): Promise<void> | undefined {
+    return this.#rows.enable(feature);
   }
 
   begin(): WriteCall {
@@ -99,27 +118,53 @@ export class TransactionRows implements RowAccess {
   }
 
   /** A long write takes several turns. The caller keeps other calls of the transaction waiting meanwhile. */
-  async write(
-    keys: readonly Uint8Array[],
-    evaluate: () => readonly Mutation[] | Promise<readonly Mutation[]>,
-  ): Promise<Timestamp | undefined> {
+  async write(keys: readonly Uint8Array[], evaluate: Evaluate): Promise<Timestamp | undefined> {
     const transaction = this.#transaction;
-    if (!this.#isChecked) {
-      let count = 0;
-      for (const key of keys) {
-        if (++count % SLICE_KEYS === 0) await this.budget.wait();
-        const waiting = transaction.lock(key);
-        if (waiting !== undefined) await waiting;
-      }
-    }
-    const evaluated = evaluate();
-    const mutations = evaluated instanceof Promise ? await evaluated : evaluated;
+    const locking = this.#lockAll(keys, 0);
+    if (locking !== undefined) await locking;
+    const evaluating = evaluate();
+    const evaluated = evaluating instanceof Promise ? await evaluating : evaluating;
+    const completing = "basis" in evaluated ? this.#complete(evaluated) : evaluated;
+    const mutations = completing instanceof Promise ? await completing : completing;
     if (mutations.length > 1) return this.#writeAll(mutations);
     const only = mutations[0];
     const writing = only && transaction.write(only.key, valueOf(only), only.tree);
     if (writing !== undefined) await writing;
     this.#writeCount++;
     return only === undefined ? undefined : 0;
+  }
+
+  /** Locks the keys from this place on. `undefined` if they are locked now, or need no lock. */
+  #lockAll(keys: readonly Uint8Array[], from: number): Promise<void> | undefined {
+    if (this.#isChecked) return undefined;
+    for (let at = from; at < keys.length; at++) {
+      const isPause = (at + 1) % SLICE_KEYS === 0;
+      const waiting =
+        this.#transaction.lock(keys[at]!) ?? (isPause ? this.budget.wait() : undefined);
+      if (waiting !== undefined) return this.#lockRest(keys, at + 1, waiting);
+    }
+    return undefined;
+  }
+
+  async #lockRest(
+    keys: readonly Uint8Array[],
+    from: number,
+    waiting: Promise<void>,
+  ): Promise<void> {
+    await waiting;
+    return this.#lockAll(keys, from);
+  }
+
+  #complete({
+    basis,
+    mutations,
+    further,
+  }: DerivedWrite): readonly Mutation[] | Promise<readonly Mutation[]> {
+    this.#transaction.relyOn(basis);
+    if (further === undefined) return mutations;
+    return Promise.resolve(this.#lockAll(further.keys, 0)).then(async () =>
+      mutations.concat(await further.mutations()),
+    );
   }
 
   /** All of them, or none: a transaction that refuses one for its size stays open. */
@@ -147,23 +192,45 @@ export class TransactionRows implements RowAccess {
     return 0;
   }
 
+  async atomically<T>(
+    _space: number,
+    _context: RequestContext,
+    body: (rows: RowAccess) => Promise<T>,
+  ): Promise<T> {
+    const transaction = this.#transaction;
+    const before = transaction.savepoint();
+    try {
+      return await body(this);
+    } catch (error) {
+      if (transaction.isOpen) transaction.rollbackTo(before);
+      throw error;
+    }
+  }
+
   /** The same rows, for a call that must not read or write before it is `admitted`. */
   after(admitted: Promise<void>): RowAccess {
-    const { clock, uuids, budget, sortSpace, publishedTs } = this;
+    const { clock, random, uuids, budget, sortSpace, publishedTs } = this;
     return {
       clock,
+      random,
+      timeZones: this.timeZones,
       uuids,
       budget,
       sortSpace,
+      slowQueries: this.slowQueries,
       publishedTs,
       nowMs: () => this.nowMs(),
       readMs: () => this.readMs(),
+      isEnabled: (feature) => this.isEnabled(feature),
+      enable: (feature) => this.enable(feature),
       begin: () => this.begin(),
       end: (call) => this.end(call),
       read: (row) => admitted.then(() => this.read(row)),
       readForWrite: (row) => this.read(row),
       write: (keys, evaluate) => admitted.then(() => this.write(keys, evaluate)),
       walk: (options) => this.#walkAfter(admitted, options),
+      atomically: (...given) => admitted.then(() => this.atomically(...given)),
+      view: () => admitted.then(() => this.view()),
       noteAbsentSpace: async (row, make, find) => {
         await admitted; // an earlier call may have made it by then
         return (await find()) ?? this.noteAbsentSpace(row, make);
@@ -177,9 +244,25 @@ export class TransactionRows implements RowAccess {
   }
 
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined> {
-    const { snapshot: _snapshot, ...range } = options;
     // Row by row: all of a batch would count as read, and conflict with writes that the caller never saw.
-    return inChunks(this.budget, this.#transaction.scan(range), (row) => [row]);
+    return inChunks(this.budget, this.#transaction.scan(options), (row) => [row]);
+  }
+
+  view(): RowView {
+    this.#transaction.checkBases(); // its own writes have the rows of the indexes that they knew
+    const snapshot = this.#isOfOneMoment ? undefined : this.#rows.snapshot();
+    // Otherwise a cursor would find a document again that its reader has moved to a later part of an index.
+    const { mark } = this.#transaction.savepoint();
+    const moment = snapshot === undefined ? { mark } : { mark, snapshot };
+    return {
+      read: (row) => this.#transaction.read(row, MAIN_TREE, snapshot, mark),
+      walk: (range) => this.walk({ ...range, ...moment }),
+      scan: (range) => this.#transaction.scanBatches({ ...range, ...moment }),
+      readFirst: (range, limit) => this.#transaction.readFirst(range, limit, snapshot),
+      estimate: (range) => this.#rows.estimate(range),
+      hasWrites: mark > 0,
+      close: () => snapshot?.close(),
+    };
   }
 }
 

@@ -9,8 +9,10 @@ export interface WriteAnswers<T> {
   /** Whether an answer proves that something was committed. */
   readonly isProof: (answer: T) => boolean;
   /** Reconstructs the answer of a write that was executed at this version. Absent if such writes are not numbered. */
-  readonly recall: ((version: Timestamp) => T) | undefined;
+  readonly recall: Recall<T> | undefined;
 }
+
+export type Recall<T> = (version: Timestamp) => T | Promise<T>;
 
 /**
  * Answers a write of which another copy may have been executed, may be under way, or may still arrive.
@@ -25,7 +27,7 @@ export async function repeatWrite<T>(
   pipe: RaftPipe,
   write: NumberedWrite,
   evaluate: () => Promise<T>,
-  answers: Required<WriteAnswers<T>> & { readonly recall: (version: Timestamp) => T },
+  answers: Required<WriteAnswers<T>> & { readonly recall: Recall<T> },
 ): Promise<T> {
   for (;;) {
     // Only a write that is evaluated within this call can hold back the requests behind it.

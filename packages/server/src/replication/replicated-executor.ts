@@ -1,4 +1,4 @@
-import { textMember } from "@kvs/codec";
+import { type DocumentValue, MemberNames, MemberWalk, toExact } from "@kvs/codec";
 import {
   type AnswerTo,
   type Answers,
@@ -16,11 +16,13 @@ import {
   type TransactionExecutor,
   type TransactionOptions,
   freshnessOf,
+  givenId,
+  hasModified,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { type ReplicaAccess } from "./replica-access.ts";
-import { type WriteAnswers } from "./repeat-write.ts";
+import { type Recall, type WriteAnswers } from "./repeat-write.ts";
 
 /**
  * Answers requests to a cluster's database on one of its nodes.
@@ -95,7 +97,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   #write(request: DataRequest, context: RequestContext): Promise<unknown> {
     const evaluate = (): Promise<unknown> =>
       this.#local().execute(request, context) as Promise<unknown>;
-    return this.#replica.write(evaluate, answersOf(request), context.write);
+    const again = (executedAt: Timestamp): unknown =>
+      this.#local().execute(request, { ...context, executedAt });
+    return this.#replica.write(evaluate, answersOf(request, again), context.write);
   }
 }
 
@@ -137,9 +141,14 @@ class ReplicatedBatches<T> implements Batches<T> {
   }
 }
 
-/** How to interpret the answers of a write. */
-export function answersOf(request: DataRequest): WriteAnswers<unknown> {
-  return (ANSWERS[request.type]?.(request as never) ?? UNPROVEN) as WriteAnswers<unknown>;
+/**
+ * How to interpret the answers of a write.
+ *
+ * @param again Asks the database for the answer of the write that took effect under a version.
+ */
+export function answersOf(request: DataRequest, again: Recall<unknown>): WriteAnswers<unknown> {
+  return (ANSWERS[request.type]?.(request as never, again as never) ??
+    UNPROVEN) as WriteAnswers<unknown>;
 }
 
 const VERSION: WriteAnswers<Timestamp> = { isProof: isAlways, recall: (version) => version };
@@ -152,7 +161,10 @@ const UNPROVEN = { isProof: () => false, recall: undefined };
 
 /** Every write of data needs a row, and a test demands it: a repeated write is answered by its `recall`. */
 const ANSWERS: {
-  readonly [T in RequestType]?: (request: RequestOf<T>) => WriteAnswers<Answers[T]>;
+  readonly [T in RequestType]?: (
+    request: RequestOf<T>,
+    again: Recall<Answers[T]>,
+  ) => WriteAnswers<Answers[T]>;
 } = {
   put: () => VERSION,
   batch: () => VERSION,
@@ -161,6 +173,9 @@ const ANSWERS: {
   update: () => CHANGED,
   remove: () => CHANGED,
   drop: () => CHANGED,
+  modify: (_request, recall) => ({ isProof: hasModified, recall }),
+  createIndex: (_request, recall) => ({ isProof: () => false, recall }),
+  dropIndex: () => CHANGED,
 };
 
 /** Whatever it answers was committed. */
@@ -168,13 +183,14 @@ function isAlways(): boolean {
   return true;
 }
 
+const ID = new MemberNames(new Set(["_id"]));
+
 /** A client that repeats an insert must have assigned the ids itself. @throws {KvsError} `SERVER_NO_ID`. */
-function idOf(document: object | Encoded): string {
-  const id =
-    document instanceof Encoded
-      ? textMember(document.bytes, "_id")
-      : (document as { readonly _id?: unknown })._id;
-  if (typeof id === "string") return id;
+function idOf(document: object | Encoded): DocumentValue {
+  const walk = document instanceof Encoded ? new MemberWalk(document.bytes, ID) : undefined;
+  if (walk?.find() === "found") return walk.exactValue();
+  const id = walk === undefined ? givenId(document) : undefined;
+  if (id !== undefined) return toExact(id);
   const message =
     "the documents are inserted, and the ids that they were given are not known any more";
   throw serverError("SERVER_NO_ID", message, { outcome: "applied" });

@@ -215,7 +215,8 @@ export class MemoryDatabase implements HostedDatabase {
     return Promise.reject(withoutTransactions());
   }
 
-  collection<T extends object>(name: string): Collection<T> {
+  /** It has the methods of the first release, `drop` and `distinct`; a server refuses requests that need others. */
+  collection<T extends object, Id = string>(name: string): Collection<T, Id> {
     checkCollectionName(name);
     const documents = this.#collections.get(name) ?? new Map();
     this.#collections.set(name, documents);
@@ -223,7 +224,7 @@ export class MemoryDatabase implements HostedDatabase {
       documents,
       commit: (apply) => this.#commit(() => apply(toIso(this.#environment.clock.wallMs()))),
       newId: () => `id-${++this.#idCount}`,
-    });
+    }) as unknown as Collection<T, Id>;
   }
 
   commitPrepared(globalId: string): Promise<{ version: number }> {
@@ -435,7 +436,7 @@ interface MemoryCommit {
  * A collection in memory. Filters compare members: equal, or `$eq $gt $gte $lt $lte $in`; a regular
  * expression finds the texts that hold it.
  */
-class MemoryCollection<T extends object> implements Collection<T> {
+class MemoryCollection<T extends object> {
   readonly name: string;
   readonly #documents: MemoryDocuments;
   readonly #commit: MemoryCommit;
@@ -532,7 +533,9 @@ class MemoryCollection<T extends object> implements Collection<T> {
     const order = Object.entries(sort);
     found.sort((left, right) => compareBy(order, left, right));
     const chosen = found.slice(skip, skip + limit);
-    return projection === undefined ? chosen : chosen.map((each) => project(each, projection));
+    return projection === undefined
+      ? chosen
+      : chosen.map((each) => project(each, projection as Record<string, boolean>));
   }
 }
 
@@ -563,6 +566,22 @@ class MemoryCursor<T> implements Cursor<T> {
 
   async count(): Promise<number> {
     return this.#find().length;
+  }
+
+  explain(): Promise<never> {
+    return Promise.reject(notModeled("explain"));
+  }
+
+  hint(): this {
+    return this;
+  }
+
+  maxTimeMS(): this {
+    return this;
+  }
+
+  comment(): this {
+    return this;
   }
 }
 

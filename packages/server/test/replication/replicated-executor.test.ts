@@ -9,7 +9,9 @@ test("every write has a row in ANSWERS, unless repeating it gives the same answe
     .filter(([, { kind, scope }]) => kind.isWrite && (scope === "data" || scope === "database"))
     .map(([type]) => type);
 
-  const missing = writes.filter((type) => answersOf({ type } as DataRequest).recall === undefined);
+  const missing = writes.filter(
+    (type) => answersOf({ type } as DataRequest, () => 0).recall === undefined,
+  );
 
   expect(missing).toEqual(["decidePrepared"]);
 });

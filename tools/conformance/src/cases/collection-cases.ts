@@ -79,17 +79,17 @@ export const COLLECTION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "an _id is a text of 1 to 512 bytes",
+    name: "an _id is no list, and its key has at most 1024 bytes",
     async run(database) {
       const things = database.collection<Thing>("things");
-      const wrong = ["", "x".repeat(513), "é".repeat(257), 5, null, {}, ["a"]] as string[];
+      const wrong = ["x".repeat(1023), "é".repeat(512), ["a"]] as string[];
       for (const _id of wrong) {
         await expectError("QUERY_BAD_ID", () => things.insert({ _id, name: "" }));
         await expectError("QUERY_BAD_ID", () =>
           things.insertMany([{ name: "" }, { _id, name: "" }]),
         );
       }
-      for (const id of ["", "x".repeat(513)]) {
+      for (const id of ["", "x".repeat(1023)]) {
         await expectError("QUERY_BAD_ID", () => things.get(id));
         await expectError("QUERY_BAD_ID", () => things.getDocument(id));
         await expectError("QUERY_BAD_ID", () => things.update(id, { name: "" }, { upsert: true }));
@@ -100,6 +100,7 @@ export const COLLECTION_CASES: readonly ConformanceCase[] = [
       for (const _id of [
         "x",
         "x".repeat(512),
+        "x".repeat(1022),
         "é".repeat(256),
         "\u0000",
         "__proto__",
@@ -114,7 +115,7 @@ export const COLLECTION_CASES: readonly ConformanceCase[] = [
     name: "documents that are none are refused",
     async run(database) {
       const things = database.collection<object>("things");
-      const wrong = [null, undefined, 5, "text", [1], new Date(0), Uint8Array.of(1), new Map()];
+      const wrong = [null, undefined, 5, "text", [1], new Date(0), Uint8Array.of(1), new Set()];
       for (const document of wrong as object[]) {
         const codes = ["BAD_OPTION", "CODEC_UNSUPPORTED"];
         await expectError(codes, () => things.insert(document));

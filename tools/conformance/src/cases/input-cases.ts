@@ -72,10 +72,6 @@ const BATCH_KINDS = 'an operation of a batch is {type: "put", key, value} or {ty
 
 const callback = (): void => undefined;
 
-class Memo {
-  readonly owner = "ada";
-}
-
 const MISTAKES: readonly Mistake[] = [
   [`CODEC_UNSUPPORTED: ${KEY_KINDS}, but not undefined`, ({ kv }) => kv.get()],
   [`CODEC_UNSUPPORTED: ${KEY_KINDS}, but not an object`, ({ kv }) => kv.get({ key: "a" })],
@@ -115,11 +111,11 @@ const MISTAKES: readonly Mistake[] = [
   [`BAD_OPTION: batch ${NO_CALLBACK}`, ({ kv }) => kv.batch([], callback)],
   [`BAD_OPTION: ${BATCH_KINDS}, not null`, ({ kv }) => kv.batch([null])],
   [`BAD_OPTION: ${BATCH_KINDS}, not a list`, ({ kv }) => kv.batch([["key", 1]])],
-  ["BAD_OPTION: insert takes a plain object, not undefined", ({ notes }) => notes.insert()],
-  ["BAD_OPTION: insert takes a plain object, not a list", ({ notes }) => notes.insert([{}])],
+  ["BAD_OPTION: insert takes an object, not undefined", ({ notes }) => notes.insert()],
+  ["BAD_OPTION: insert takes an object, not a list", ({ notes }) => notes.insert([{}])],
   [
-    "BAD_OPTION: insert takes a plain object, not an instance of Memo; write {...it}",
-    ({ notes }) => notes.insert(new Memo()),
+    "BAD_OPTION: insert takes an object, not a promise; await it first",
+    ({ notes }) => notes.insert(Promise.resolve({})),
   ],
   [`BAD_OPTION: insert ${NO_CALLBACK}`, ({ notes }) => notes.insert({}, callback)],
   [`BAD_OPTION: insertMany ${NO_CALLBACK}`, ({ notes }) => notes.insertMany([], callback)],
@@ -127,20 +123,13 @@ const MISTAKES: readonly Mistake[] = [
     "BAD_OPTION: insertMany takes a list, not an object; write [ … ] around it",
     ({ notes }) => notes.insertMany({}),
   ],
+  ["QUERY_BAD_ID: an _id cannot be a list", ({ notes }) => notes.insert({ _id: [5] })],
   [
-    "QUERY_BAD_ID: an _id is a text of 1 to 512 bytes, not 5; write String(id)",
-    ({ notes }) => notes.insert({ _id: 5 }),
-  ],
-  [
-    "QUERY_BAD_ID: an _id is a text of 1 to 512 bytes, not 5; write String(id)",
-    ({ notes }) => notes.get(5),
-  ],
-  [
-    "QUERY_BAD_ID: an _id is a text of 1 to 512 bytes, not an object; " +
+    "QUERY_BAD_ID: an _id is a text, a number, an ObjectId or another single value, not an object; " +
       "to search by other members write find({filter: …})",
     ({ notes }) => notes.delete({ owner: "ada" }),
   ],
-  ["BAD_OPTION: update takes a plain object, not undefined", ({ notes }) => notes.update("a")],
+  ["BAD_OPTION: update takes an object, not undefined", ({ notes }) => notes.update("a")],
   [
     "BAD_OPTION: the options of update are an object, not true; it takes upsert, ifVersion",
     ({ notes }) => notes.update("a", {}, true),
@@ -288,21 +277,18 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "operators of an update are refused: they would replace the document",
+    name: "update refuses misspelt operators, and operators beside fields: they would replace the document",
     async run(database) {
       await database.collection<object>("notes").insert({ _id: "n", owner: "ada", size: 1 });
       await inBoth(database, async (notes) => {
         const changes: readonly object[] = [
-          { $set: { owner: "bob" } },
           { _id: "n", $inc: { size: 1 } },
           { $sett: { owner: "bob" } },
           { owner: "bob", $unset: { size: "" } },
         ];
         for (const change of changes) {
-          const { message } = await expectError("QUERY_UNSUPPORTED", () =>
-            notes.update("n", change as Note, { upsert: true }),
-          );
-          assert.match(message, /replaces the whole document/);
+          const codes = ["QUERY_UNSUPPORTED", "QUERY_UNKNOWN_OPERATOR", "QUERY_BAD_OPERAND"];
+          await expectError(codes, () => notes.update("n", change as Note, { upsert: true }));
         }
         assert.deepEqual(await notes.get("n"), { _id: "n", owner: "ada", size: 1 });
       });
@@ -328,7 +314,14 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
     name: "an _id that is none is refused, whatever is asked for",
     async run(database) {
       await inBoth(database, async (notes) => {
-        for (const id of [undefined, null, 5, { owner: "ada" }, ["x"], ""] as unknown as string[]) {
+        for (const id of [
+          undefined,
+          null,
+          Number.NaN,
+          { owner: "ada" },
+          ["x"],
+          "",
+        ] as unknown as string[]) {
           await expectError("QUERY_BAD_ID", () => notes.get(id));
           await expectError("QUERY_BAD_ID", () => notes.getDocument(id));
           await expectError("QUERY_BAD_ID", () => notes.update(id, { owner: "x" }));

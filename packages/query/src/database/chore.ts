@@ -1,0 +1,66 @@
+import { type Clock, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+
+/** The pause after a step has failed. */
+const RETRY_MS = 1000;
+
+/** Work in the background, one step at a time. Its pauses keep no process alive. */
+export class Chore {
+  readonly #clock: Clock;
+  readonly #step: () => Promise<number | undefined>;
+  #timer: Timer | undefined;
+  #dueMs = Infinity;
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+  /** Why the latest step failed, if it did. */
+  failure: unknown;
+
+  /** @param step Returns the milliseconds until the next step; `undefined`: none before `wake`. If it fails, it is repeated. */
+  constructor(clock: Clock, step: () => Promise<number | undefined>) {
+    this.#clock = clock;
+    this.#step = step;
+  }
+
+  /** Has a step begin within so many milliseconds, or after the one that is under way. */
+  wake(delayMs = 0): void {
+    const dueMs = this.#clock.monotonicMs() + delayMs;
+    if (this.#isStopped || dueMs >= this.#dueMs) return;
+    this.#dueMs = dueMs;
+    if (this.#running === undefined) this.#schedule();
+  }
+
+  /** Waits for the step that is under way. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    await this.#running;
+  }
+
+  #schedule(): void {
+    this.#timer?.cancel();
+    if (this.#isStopped || this.#dueMs === Infinity) return;
+    const delayMs = this.#dueMs - this.#clock.monotonicMs();
+    if (delayMs <= 0) this.#run();
+    else this.#timer = scheduleUpkeep(this.#clock, delayMs, () => this.#run());
+  }
+
+  #run(): void {
+    this.#dueMs = Infinity;
+    this.#running = this.#tryStep().then((delayMs) => {
+      if (delayMs !== undefined) this.wake(delayMs);
+      this.#running = undefined;
+      this.#schedule();
+    });
+  }
+
+  async #tryStep(): Promise<number | undefined> {
+    try {
+      const delayMs = await this.#step();
+      this.failure = undefined;
+      return delayMs;
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      this.failure = error;
+      return RETRY_MS;
+    }
+  }
+}

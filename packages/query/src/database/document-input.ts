@@ -1,0 +1,215 @@
+/** Documents on their way into rows: checked, and with their `_id` taken out. */
+import {
+  ByteWriter,
+  type DocumentObject,
+  type DocumentValue,
+  MemberNames,
+  MemberWalk,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  checkDocument,
+  checkDocumentInTurns,
+  encodeDocument,
+  encodeDocumentInto,
+  isEncodedObject,
+  prependMember,
+  takeMember,
+  takeMemberInTurns,
+  writeWithoutMember,
+} from "@kvs/codec";
+import {
+  type InsertRequest,
+  type UuidSource,
+  checkReplacement,
+  givenId,
+  isDocumentId,
+  protocolError,
+} from "@kvs/protocol";
+import { writeDocumentHead } from "./rows.ts";
+
+/** What a row takes at most besides its document. */
+export const ROW_HEAD_BYTES = 16;
+const ID = new MemberNames(new Set(["_id"]));
+
+/** An encoded document without its `_id`, and the exact `_id` that it had. */
+export interface SplitDocument {
+  readonly id: DocumentValue | undefined;
+  readonly rest: Uint8Array;
+}
+
+/** The row of a document. @param rest Encoded, without `_id`. */
+export function documentRow(version: number, id: DocumentValue, rest: Uint8Array): Uint8Array {
+  const writer = new ByteWriter({
+    initialBytes: ROW_HEAD_BYTES + rest.length + (isDocumentId(id) ? 0 : 64),
+  });
+  writeRow(writer, version, id, rest);
+  return writer.take();
+}
+
+function writeRow(writer: ByteWriter, version: number, id: DocumentValue, rest: Uint8Array): void {
+  const isText = isDocumentId(id);
+  writeDocumentHead(writer, version, !isText);
+  if (isText) writer.bytes(rest);
+  else prependMember(writer, "_id", id, rest);
+}
+
+/** New documents on their way in. All rows share one piece of memory: less to collect. */
+export class Insertion {
+  /** Exact values. */
+  readonly ids: DocumentValue[] = [];
+  readonly #writer: ByteWriter;
+  readonly #uuids: UuidSource;
+  readonly #ends: number[] = [];
+  readonly #given: InsertRequest["ids"];
+
+  /** @param given Ids for documents that have none, in their places. */
+  constructor(writer: ByteWriter, uuids: UuidSource, given: InsertRequest["ids"]) {
+    this.#writer = writer;
+    this.#uuids = uuids;
+    this.#given = given;
+    writer.reset();
+  }
+
+  add(document: object): void {
+    const id = givenId(document);
+    const isUsual =
+      Object.getPrototypeOf(document) === Object.prototype &&
+      (id === undefined || isDocumentId(id));
+    if (!isUsual) return this.addEncoded(encodeDocument(document as DocumentObject));
+    writeDocumentHead(this.#writer, 1);
+    encodeDocumentInto(
+      id === undefined ? (document as DocumentObject) : withoutId(document),
+      this.#writer,
+    );
+    return this.#end(id);
+  }
+
+  /** Checks and adds one that is encoded. */
+  addEncoded(bytes: Uint8Array): void {
+    checkDocument(bytes);
+    requireObject(bytes);
+    const writer = this.#writer;
+    const from = writer.position;
+    writeDocumentHead(writer, 1);
+    const text = writeWithoutMember(writer, bytes, ID);
+    if (text === undefined || isDocumentId(text)) return this.#end(text);
+    writer.truncate(from);
+    const { id, rest } = splitChecked(bytes);
+    writeRow(writer, 1, id!, rest);
+    return this.#end(id);
+  }
+
+  /** As `addEncoded`, of a long one. */
+  async addInTurns(bytes: Uint8Array, turns: Turns): Promise<void> {
+    const { id, rest } = await splitInTurns(bytes, turns);
+    if (id === undefined || isDocumentId(id)) {
+      writeDocumentHead(this.#writer, 1);
+      await this.#writer.bytesInTurns(rest, turns);
+    } else {
+      await turns.wait();
+      writeRow(this.#writer, 1, id, rest);
+    }
+    this.#end(id);
+  }
+
+  rows(): Uint8Array[] {
+    const bytes = this.#writer.take();
+    return this.#ends.map((end, at) => bytes.subarray(this.#ends[at - 1] ?? 0, end));
+  }
+
+  #end(id: DocumentValue | undefined): void {
+    this.ids.push(id === undefined ? (this.#given?.[this.ids.length] ?? this.#uuids.next()) : id);
+    this.#ends.push(this.#writer.position);
+  }
+}
+
+function withoutId(document: object): DocumentObject {
+  const { _id, ...members } = document as DocumentObject;
+  return members;
+}
+
+/** Checks an encoded document, and takes its `_id` out. */
+function split(bytes: Uint8Array): SplitDocument {
+  checkDocument(bytes);
+  return splitChecked(bytes);
+}
+
+/** As `split`, of bytes that are known to be valid. */
+export function splitChecked(bytes: Uint8Array): SplitDocument {
+  requireObject(bytes);
+  const walk = new MemberWalk(bytes, ID);
+  if (walk.find() !== "found") return { id: undefined, rest: bytes };
+  return { id: idAt(walk), rest: takeMember(bytes, "_id").rest };
+}
+
+/** As `split`; long documents take several turns. */
+export async function splitInTurns(bytes: Uint8Array, turns: Turns): Promise<SplitDocument> {
+  await checkDocumentInTurns(bytes, turns);
+  requireObject(bytes);
+  const walk = new MemberWalk(bytes, ID);
+  if (!(await walk.findInTurns(turns))) return { id: undefined, rest: bytes };
+  return { id: idAt(walk), rest: (await takeMemberInTurns(bytes, "_id", turns)).rest };
+}
+
+/** A longer one is not decoded: it could take all memory, and no key holds it. */
+function idAt(walk: MemberWalk): DocumentValue {
+  if (walk.to - walk.from <= SHORT_DOCUMENT_BYTES) return walk.exactValue();
+  throw protocolError(
+    "QUERY_BAD_ID",
+    `an _id of ${walk.to - walk.from} bytes is too long; store it in a field`,
+  );
+}
+
+function requireObject(bytes: Uint8Array): void {
+  if (isEncodedObject(bytes)) return;
+  throw protocolError("BAD_OPTION", "a document is an object, with names and values");
+}
+
+/** Checks an encoded replacement. @throws {KvsError} as `split` and `checkReplacement`. */
+export function splitReplacement(bytes: Uint8Array): SplitDocument {
+  const document = split(bytes);
+  const outline = new Outline();
+  const walk = new MemberWalk(document.rest);
+  while (walk.find() === "found") outline.add(walk.name());
+  outline.check();
+  return document;
+}
+
+/** As `splitReplacement`, over as many turns as it takes. */
+export async function splitReplacementInTurns(
+  bytes: Uint8Array,
+  turns: Turns,
+): Promise<SplitDocument> {
+  const document = await splitInTurns(bytes, turns);
+  const outline = new Outline();
+  const walk = new MemberWalk(document.rest);
+  for (let seen = 1; await walk.findInTurns(turns); seen++) {
+    if (seen % 1024 === 0) {
+      outline.shrink();
+      await turns.wait();
+    }
+    outline.add(walk.name());
+  }
+  outline.check();
+  return document;
+}
+
+/** What `checkReplacement` looks at: the names that begin with $, and one other if there is any. */
+class Outline {
+  #names: Record<string, number> = {};
+
+  add(name: string): void {
+    this.#names[name.startsWith("$") ? name : "data"] = 0;
+  }
+
+  /** Refuses the operators so far, and keeps only what `check` needs: an object with a million names takes a long turn. */
+  shrink(): void {
+    checkReplacement({ ...this.#names, data: 0 });
+    const [first] = Object.keys(this.#names);
+    this.#names = { ["data" in this.#names ? "data" : first!]: 0 };
+  }
+
+  check(): void {
+    checkReplacement(this.#names);
+  }
+}

@@ -1,0 +1,489 @@
+import { ByteReader, ByteWriter, type DocumentValue, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
+import {
+  Encoded,
+  type FindQuery,
+  type Modification,
+  type ModifyAnswer,
+  type ModifyRequest,
+  type OperationError,
+  type PlacedId,
+  type RequestContext,
+  checkCollectionName,
+  decodeModifyAnswer,
+  encodeModifyAnswer,
+  hasModified,
+} from "@kvs/protocol";
+import { BATCH_BYTES_MAX, type Evaluated, type Mutation, type WriteCall } from "@kvs/txn";
+import { type DocumentChange } from "../indexes/index-changes.ts";
+import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { type UpdateContext } from "../update/compile-update.ts";
+import { duplicateId, idOf, checkedIdKey, rowKeyOfId, versionMismatch } from "./document-id.ts";
+import { documentRow, splitChecked, splitInTurns } from "./document-input.ts";
+import { type DocumentRows } from "./document-rows.ts";
+import { mutationsFor } from "./mutations-for.ts";
+import { QUERIES } from "./queries.ts";
+import { QueryExecution } from "./query-execution.ts";
+import { decodeDocumentRow, storedDocument } from "./rows.ts";
+import { type StoredAnswers } from "./stored-answers.ts";
+import { WriteOperation, wholeBytes } from "./write-operation.ts";
+
+/** Documents that are evaluated together, and their bytes with those of the update. */
+const CHUNK_DOCUMENTS = 256;
+const CHUNK_BYTES: number = 1 << 20;
+/** How often a write of any one document looks for another, after others have changed the one that it found. */
+const LOOKS_MAX = 2;
+/** Errors of a list that keep their messages: 100,000 of these would not fit an answer. */
+const MESSAGES_MAX = 1000;
+
+/**
+ * Executes the request `modify`, which is one serializable transaction. It takes the cheapest way that keeps it so:
+ *
+ * 1. One document, named by its `_id`: a single write under the lock of that key, in the order of the calls.
+ * 2. Any one document that matches: found at a snapshot, and then written as in 1 if it still matches. It matches at the
+ *    moment of the commit, which is all that was asked.
+ * 3. All else relies on documents that are *not* there: none earlier in the sort, none further that matches, none at
+ *    all before an upsert. That takes a transaction, whose reads are validated.
+ */
+export class ModifyDocuments {
+  readonly #request: ModifyRequest;
+  readonly #context: RequestContext;
+  readonly #answers: StoredAnswers;
+  readonly #documents: DocumentRows;
+  /** One time for all documents of the request. */
+  #nowMs: number | undefined;
+
+  constructor(
+    documents: DocumentRows,
+    answers: StoredAnswers,
+    request: ModifyRequest,
+    context: RequestContext,
+  ) {
+    this.#documents = documents;
+    this.#answers = answers;
+    this.#request = request;
+    this.#context = context;
+  }
+
+  /** Everything that a caller may change afterwards is read before the first wait. */
+  async run(): Promise<ModifyAnswer> {
+    const { collection, operations, onError, returns } = this.#request;
+    const { write, executedAt } = this.#context;
+    checkCollectionName(collection);
+    if (write !== undefined && executedAt !== undefined) {
+      const stored = await this.#answers.find(write, executedAt);
+      return stored === undefined ? usualAnswer(operations[0]!) : decodeModifyAnswer(stored);
+    }
+    const [only] = operations;
+    if (only === undefined) return {};
+    if (operations.length > 1 || onError !== "undo" || only.type === "insert")
+      return this.#runList();
+    const compiling = WriteOperation.of(only, this.#documents.rows.budget, returns);
+    const finding = this.#documents.space(collection, only.upsert === true);
+    const isKnown = typeof finding === "number" && !(compiling instanceof Promise);
+    return isKnown ? this.#runOne(finding, compiling) : this.#runWhenKnown(finding, compiling);
+  }
+
+  /** A write of one `_id` keeps the place of its call meanwhile. */
+  async #runWhenKnown(
+    finding: ReturnType<DocumentRows["space"]>,
+    compiling: WriteOperation | Promise<WriteOperation>,
+  ): Promise<ModifyAnswer> {
+    const { rows } = this.#documents;
+    const call = rows.begin();
+    const release = this.#context.hold?.();
+    let answer: Promise<ModifyAnswer>;
+    try {
+      const [space, operation] = await Promise.all([finding, compiling]);
+      const isByKey = space !== undefined && keyOf(space, operation) !== undefined;
+      answer = space === undefined ? nothingFound(operation) : this.#runOne(space, operation, call);
+      release?.();
+      if (isByKey) return await answer;
+    } finally {
+      release?.();
+      rows.end(call); // what goes another way takes a new place, and must not wait for this one
+    }
+    return answer;
+  }
+
+  async #runOne(space: number, operation: WriteOperation, call?: WriteCall): Promise<ModifyAnswer> {
+    const documents = this.#documents;
+    const key = keyOf(space, operation);
+    if (key !== undefined)
+      return this.#write({ documents, space, operation, keys: [key], isLast: true, call });
+    const { isMany, upsert } = operation.given;
+    const isAny = isMany !== true && operation.given.ifVersion === undefined && !operation.isSorted;
+    for (let looks = isAny ? LOOKS_MAX : 0; looks > 0; looks--) {
+      const [keys] = await this.#find(documents, space, operation);
+      if (keys === undefined && upsert !== true) return nothingFound(operation);
+      if (keys === undefined) break;
+      const answer = await this.#write({ documents, space, operation, keys, isLast: false });
+      if (answer.matched !== 0) return answer;
+    }
+    return this.#atomically(space, (within) => this.#runWithin(within, space, operation));
+  }
+
+  async #runList(): Promise<ModifyAnswer> {
+    const { collection, operations, onError } = this.#request;
+    const makes = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
+    const space = await this.#documents.space(collection, makes);
+    const runAll = async (documents: DocumentRows): Promise<ModifyAnswer> => {
+      const total = new Total();
+      for (const [index, given] of operations.entries()) {
+        await documents.rows.budget.wait();
+        try {
+          total.add(await this.#runListed(documents, space, given), index);
+        } catch (error) {
+          if (onError === "undo" || !concernsOnlyItsOperation(error)) throw error;
+          total.fail(error, index);
+          if (onError === "stop") break;
+        }
+      }
+      return total.answer;
+    };
+    return space === undefined ? runAll(this.#documents) : this.#atomically(space, runAll);
+  }
+
+  async #runListed(
+    documents: DocumentRows,
+    space: number | undefined,
+    given: Modification,
+  ): Promise<ModifyAnswer> {
+    if (given.type === "insert")
+      return { inserted: [[0, await this.#insert(documents, given.content!)]] };
+    const operation = await WriteOperation.of(given, documents.rows.budget);
+    if (space === undefined) return nothingFound(operation);
+    if (given.isMany !== true) return this.#runWithin(documents, space, operation);
+    return documents.rows.atomically(space, {}, () => this.#runWithin(documents, space, operation));
+  }
+
+  /** Runs `body` in a transaction, or under a savepoint of the caller's, and stores its answer with its writes. */
+  async #atomically(
+    space: number,
+    body: (documents: DocumentRows) => Promise<ModifyAnswer>,
+  ): Promise<ModifyAnswer> {
+    try {
+      return await this.#documents.rows.atomically(space, this.#context, async (rows) => {
+        const answer = await body(this.#documents.within(rows));
+        const stored = this.#stored(answer);
+        if (stored.length > 0) await rows.write([], () => stored);
+        return answer;
+      });
+    } catch (error) {
+      throw isKvsError(error, "TXN_TOO_LARGE") ? tooLarge(error) : error;
+    }
+  }
+
+  /** One operation, within a transaction. It finds all documents before it writes any, or it could meet one twice. */
+  async #runWithin(
+    documents: DocumentRows,
+    space: number,
+    operation: WriteOperation,
+  ): Promise<ModifyAnswer> {
+    const batch = { documents, space, operation, isWithin: true };
+    const key = keyOf(space, operation);
+    if (key !== undefined) return this.#write({ ...batch, keys: [key], isLast: true });
+    const total = new Total();
+    for (let isSettled = false; !isSettled;) {
+      isSettled = true;
+      for (const keys of await this.#find(documents, space, operation)) {
+        total.add(await this.#write({ ...batch, keys, isLast: false }), 0);
+        // At `read-committed`, another transaction may have changed the one document meanwhile.
+        isSettled = operation.given.isMany === true || total.matched > 0;
+      }
+    }
+    if (total.matched > 0) return total.answer;
+    const update = await operation.update();
+    const none = await nothingFound(operation);
+    if (operation.given.upsert !== true || update === undefined) return none;
+    const bytes = await update.upsert(this.#updateContext());
+    const id = await this.#insert(documents, bytes);
+    const made =
+      this.#request.returns === "after"
+        ? await documents.source(this.#request.collection).byId(id)
+        : undefined;
+    return { upserted: [[0, id]], document: made && (await this.#returned(operation, made)) };
+  }
+
+  async #insert(documents: DocumentRows, bytes: Uint8Array): Promise<DocumentValue> {
+    const { collection } = this.#request;
+    const [id] = await documents.insert(
+      { type: "insert", collection, documents: [new Encoded(bytes)] },
+      {},
+    );
+    return id!;
+  }
+
+  /** The row keys of the documents that match, in chunks. */
+  async #find(
+    documents: DocumentRows,
+    space: number,
+    operation: WriteOperation,
+  ): Promise<Iterable<Uint8Array[]>> {
+    const source = documents.source(this.#request.collection);
+    const found = new FoundKeys(operation.given.content?.length ?? 0);
+    for await (const some of new QueryExecution(operation.plan, source, false).found()) {
+      for (const document of some)
+        found.add(rowKeyOfId(space, idOf(document))!, document.data.length);
+    }
+    return found.chunks();
+  }
+
+  /** Locks documents, and writes those that match then. */
+  async #write(batch: Batch): Promise<ModifyAnswer> {
+    const { documents, space, keys, isWithin = false, call } = batch;
+    const { rows, catalogs } = documents;
+    let answer: ModifyAnswer = {};
+    const evaluate = async (): Promise<Evaluated> => {
+      const changes: DocumentChange[] = [];
+      answer = await this.#evaluate(batch, changes);
+      const evaluated = await mutationsFor({ space, rows, catalogs }, changes);
+      const stored = isWithin ? [] : this.#stored(answer);
+      if (stored.length === 0 || !("basis" in evaluated)) return evaluated;
+      return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
+    };
+    await rows.write(keys, evaluate, this.#context.write, call);
+    return answer;
+  }
+
+  /** @param changes Takes what becomes of the documents. */
+  async #evaluate(batch: Batch, changes: DocumentChange[]): Promise<ModifyAnswer> {
+    const { documents, operation, keys, isLast } = batch;
+    const matches = this.#matcher(batch);
+    let [matched, bytes] = [0, 0];
+    let returned: StoredDocument | undefined;
+    for (const key of keys) {
+      if (matched > 0) await documents.rows.budget.wait();
+      const row = await documents.rows.readForWrite(key);
+      if (row === undefined || !(await matches(key, row.value))) {
+        if (isLast) return this.#evaluateUnmatched(batch, row !== undefined, changes);
+        continue;
+      }
+      matched++;
+      const change = await this.#changeOf(operation, key, row.value);
+      returned = this.#toReturn(key, row.value, change);
+      if (change === undefined) continue;
+      changes.push(change);
+      if (change.type === "put" && (bytes += change.value.length) > BATCH_BYTES_MAX)
+        throw tooLarge();
+    }
+    const document = returned && (await this.#returned(operation, returned));
+    return { matched, [operation.counted]: changes.length, document };
+  }
+
+  #matcher({
+    documents,
+    operation: { plan },
+  }: Batch): (key: Uint8Array, row: Uint8Array) => boolean | Promise<boolean> {
+    if (plan.id !== undefined && plan.filter.type === "field") return () => true; // the key has decided it
+    const execution = new QueryExecution(plan, documents.source(this.#request.collection), false);
+    return (key, row) => execution.matches(storedDocument(key, row));
+  }
+
+  /** What becomes of a document that matches; `undefined`: it stays as it is. */
+  async #changeOf(
+    operation: WriteOperation,
+    key: Uint8Array,
+    before: Uint8Array,
+  ): Promise<DocumentChange | undefined> {
+    const update = await operation.update();
+    const document = storedDocument(key, before);
+    const { version } = decodeDocumentRow(before);
+    const { ifVersion = version } = operation.given;
+    if (ifVersion !== version) throw versionMismatch(idOf(document), ifVersion, version);
+    if (update === undefined) return { type: "delete", key, before };
+    const updated = await update.apply(wholeBytes(document), this.#updateContext());
+    return updated && { type: "put", key, value: await this.#rowOf(version + 1, updated), before };
+  }
+
+  #toReturn(
+    key: Uint8Array,
+    before: Uint8Array,
+    change: DocumentChange | undefined,
+  ): StoredDocument | undefined {
+    const { returns } = this.#request;
+    return (
+      returns &&
+      storedDocument(key, returns === "after" && change?.type === "put" ? change.value : before)
+    );
+  }
+
+  /** The one document that can match does not, or is absent. */
+  async #evaluateUnmatched(
+    { operation, keys }: Batch,
+    isTaken: boolean,
+    changes: DocumentChange[],
+  ): Promise<ModifyAnswer> {
+    const none = await nothingFound(operation);
+    const update = await operation.update();
+    if (operation.given.upsert !== true || update === undefined) return none;
+    const value = await this.#rowOf(1, await update.upsert(this.#updateContext()));
+    const made = storedDocument(keys[0]!, value);
+    const id = idOf(made);
+    checkedIdKey(id);
+    if (isTaken) throw duplicateId(this.#request.collection, id);
+    changes.push({ type: "put", key: keys[0]!, value, before: undefined });
+    const document =
+      this.#request.returns === "after" ? await this.#returned(operation, made) : undefined;
+    return { upserted: [[0, id]], document };
+  }
+
+  /** @param bytes A document with its `_id`. */
+  async #rowOf(version: number, bytes: Uint8Array): Promise<Uint8Array> {
+    const { budget } = this.#documents.rows;
+    const { id, rest } =
+      bytes.length <= SHORT_DOCUMENT_BYTES
+        ? splitChecked(bytes)
+        : await splitInTurns(bytes, budget);
+    return documentRow(version, id!, rest);
+  }
+
+  async #returned({ projecting }: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
+    if (projecting === undefined) return wholeBytes(document);
+    const { collection } = this.#request;
+    const source = { ...this.#documents.source(collection), byId: async () => document };
+    const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
+    const found = await QUERIES.find({ type: "find", collection, query }, source, {});
+    try {
+      const {
+        items: [projected],
+      } = await found.next(1, Infinity);
+      return wholeBytes({ id: projected!.id, data: projected!.data });
+    } finally {
+      await found.close();
+    }
+  }
+
+  /** The rows that keep an answer for a repetition of the request: none if the request itself tells it. */
+  #stored(answer: ModifyAnswer): Mutation[] {
+    const { write } = this.#context;
+    const { operations } = this.#request;
+    if (write === undefined || !hasModified(answer)) return [];
+    const isUsual =
+      operations.length === 1 && answer.matched === 1 && answer.document === undefined;
+    return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer));
+  }
+
+  #updateContext(): UpdateContext {
+    const { rows } = this.#documents;
+    return {
+      nowMs: (this.#nowMs ??= Math.floor(rows.nowMs())),
+      turns: rows.budget,
+      random: rows.random, timeZones: rows.timeZones,
+    };
+  }
+}
+
+/** Documents of one operation that are written together. */
+interface Batch {
+  readonly documents: DocumentRows;
+  readonly space: number;
+  readonly operation: WriteOperation;
+  readonly keys: readonly Uint8Array[];
+  /** Whether it is the one key that can match, so that an upsert follows if it does not. */
+  readonly isLast: boolean;
+  /** Whether it is a part of what `#atomically` runs. */
+  readonly isWithin?: boolean;
+  readonly call?: WriteCall | undefined;
+}
+
+/** The row key of the only document that can match. */
+function keyOf(space: number, { plan }: WriteOperation): Uint8Array | undefined {
+  return plan.id === undefined ? undefined : rowKeyOfId(space, plan.id);
+}
+
+/** A malformed update is an error whatever the collection holds. */
+async function nothingFound(operation: WriteOperation): Promise<ModifyAnswer> {
+  await operation.update();
+  const { ifVersion = 0 } = operation.given;
+  if (ifVersion !== 0) throw versionMismatch(operation.plan.id, ifVersion, 0);
+  return { matched: 0 };
+}
+
+/** The answer of one operation that has written one document that was there. */
+function usualAnswer({ type }: Modification): ModifyAnswer {
+  return type === "delete" ? { matched: 1, deleted: 1 } : { matched: 1, modified: 1 };
+}
+
+/** Whether the transaction goes on after this error, and a repetition of the operation would fail alike. */
+function concernsOnlyItsOperation(error: unknown): error is KvsError {
+  if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
+  return /^(?:QUERY|UPDATE|EXPRESSION|INDEX|DUPLICATE|SCHEMA|CODEC|VERSION|BAD)_/u.test(error.code);
+}
+
+function tooLarge(cause?: KvsError): Error {
+  const message =
+    "the changes exceed what one commit holds, and nothing was changed; narrow the filter, " +
+    "or allow several commits with {atomic: false} outside a transaction";
+  return new KvsError("TXN_TOO_LARGE", message, { outcome: "none", cause });
+}
+
+/** Sums the answers of operations. */
+class Total {
+  matched = 0;
+  #modified = 0;
+  #deleted = 0;
+  #document: Uint8Array | undefined;
+  readonly #inserted: PlacedId[] = [];
+  readonly #upserted: PlacedId[] = [];
+  readonly #errors: OperationError[] = [];
+
+  add(answer: ModifyAnswer, index: number): void {
+    this.matched += answer.matched ?? 0;
+    this.#modified += answer.modified ?? 0;
+    this.#deleted += answer.deleted ?? 0;
+    this.#document ??= answer.document;
+    for (const [, id] of answer.inserted ?? []) this.#inserted.push([index, id]);
+    for (const [, id] of answer.upserted ?? []) this.#upserted.push([index, id]);
+  }
+
+  fail({ code, message, details }: KvsError, index: number): void {
+    const isTold = this.#errors.length < MESSAGES_MAX;
+    this.#errors.push(
+      isTold ? { index, code, message, details } : { index, code, message: code, details: {} },
+    );
+  }
+
+  get answer(): ModifyAnswer {
+    return {
+      matched: this.matched,
+      modified: this.#modified,
+      deleted: this.#deleted,
+      inserted: this.#inserted,
+      upserted: this.#upserted,
+      errors: this.#errors.length > 0 ? this.#errors : undefined,
+      document: this.#document,
+    };
+  }
+}
+
+/** Row keys, one behind the other: a million objects would take ten times their memory. */
+class FoundKeys {
+  readonly #writer = new ByteWriter({ initialBytes: 128 });
+  readonly #updateBytes: number;
+  #chunk = { count: 0, bytes: 0 };
+
+  constructor(updateBytes: number) {
+    this.#updateBytes = updateBytes;
+  }
+
+  /** @throws {KvsError} `TXN_TOO_LARGE` if the keys alone exceed a batch. */
+  add(key: Uint8Array, documentBytes: number): void {
+    if (this.#writer.position > BATCH_BYTES_MAX) throw tooLarge();
+    this.#writer.varint(key.length);
+    this.#writer.bytes(key);
+    this.#chunk.bytes += documentBytes + this.#updateBytes;
+    if (++this.#chunk.count < CHUNK_DOCUMENTS && this.#chunk.bytes < CHUNK_BYTES) return;
+    this.#writer.varint(0);
+    this.#chunk = { count: 0, bytes: 0 };
+  }
+
+  *chunks(): Iterable<Uint8Array[]> {
+    const keys: Uint8Array[] = [];
+    for (const reader = new ByteReader(this.#writer.view()); reader.remaining > 0;) {
+      const length = reader.varint();
+      if (length > 0) keys.push(reader.bytes(length));
+      if (length === 0 || reader.remaining === 0) yield keys.splice(0);
+    }
+  }
+}

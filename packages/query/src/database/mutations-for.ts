@@ -1,0 +1,87 @@
+import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
+import { type Evaluated } from "@kvs/txn";
+import { type Catalog, type Catalogs } from "../indexes/catalog.ts";
+import { type DocumentChange, IndexChanges } from "../indexes/index-changes.ts";
+import { type RowAccess } from "./row-access.ts";
+import { decodeDocumentRow } from "./rows.ts";
+
+/** A collection that is written. */
+export interface CollectionRows {
+  readonly space: number;
+  readonly rows: RowAccess;
+  readonly catalogs: Catalogs;
+}
+
+/** More documents are looked through over several turns. */
+const AT_ONCE_MAX = 1024;
+
+/**
+ * All rows that change with some documents: what `evaluate` of `RowAccess.write` returns. Every write of a document ends
+ * here, so indexes cannot disagree with the documents.
+ *
+ * @param changes Of documents whose keys the write has locked.
+ * @returns No promise where the collection has no index and nothing has to be turned on.
+ * @throws {KvsError} `CLUSTER_VERSION`; as `IndexChanges`.
+ */
+export function mutationsFor(
+  target: CollectionRows,
+  changes: readonly DocumentChange[],
+): Evaluated | Promise<Evaluated> {
+  if (changes.length === 0) return changes;
+  const enabling = enableValues(target.rows, changes);
+  if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
+  return withCatalog(target, changes);
+}
+
+function withCatalog(
+  target: CollectionRows,
+  changes: readonly DocumentChange[],
+): Evaluated | Promise<Evaluated> {
+  const catalog = target.catalogs.current(target.space);
+  if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
+  if (catalog.maintained.length === 0) return { basis: catalog, mutations: changes };
+  return withIndexes(target.rows, catalog, changes);
+}
+
+async function withIndexes(
+  rows: RowAccess,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): Promise<Evaluated> {
+  const further = new IndexChanges(rows, catalog.maintained, catalog.members);
+  await further.find(changes);
+  return {
+    basis: catalog,
+    mutations: changes,
+    further: further.keys.length === 0 ? undefined : further,
+  };
+}
+
+/** Turns `NEW_VALUES` on if a document needs it. */
+function enableValues(
+  rows: RowAccess,
+  changes: readonly DocumentChange[],
+): Promise<void> | undefined {
+  if (rows.isEnabled(NEW_VALUES)) return undefined;
+  if (changes.length > AT_ONCE_MAX) return enableInTurns(rows, changes);
+  for (const change of changes) {
+    if (change.type !== "put") continue;
+    if (change.value.length > SHORT_DOCUMENT_BYTES) return enableInTurns(rows, changes);
+    const { hasId, data } = decodeDocumentRow(change.value);
+    if (hasId || usesNewTypes(data)) return rows.enable(NEW_VALUES);
+  }
+  return undefined;
+}
+
+async function enableInTurns(rows: RowAccess, changes: readonly DocumentChange[]): Promise<void> {
+  for (const [at, change] of changes.entries()) {
+    if (change.type !== "put") continue;
+    if (at % 64 === 0) await rows.budget.wait();
+    const { hasId, data } = decodeDocumentRow(change.value);
+    const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+    if (hasId || (isShort ? usesNewTypes(data) : await usesNewTypesInTurns(data, rows.budget))) {
+      return rows.enable(NEW_VALUES);
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,129 @@
+import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec";
+import { type NumberedWrite, protocolError } from "@kvs/protocol";
+import { type Entry, type Mutation, type Timestamp, UNORDERED, timestampToMs } from "@kvs/txn";
+import { Chore } from "./chore.ts";
+import { type RowStore } from "./row-store.ts";
+import { SPACE_ANSWERS, SPACE_BYTES, rowRange } from "./rows.ts";
+
+/** As long as a session lasts without a write. */
+const KEPT_MS = 3_600_000;
+/** From an answer to the next sweep, and between sweeps while answers only grow old. */
+const SWEEP_MS = 5000;
+const IDLE_SWEEP_MS = 600_000;
+/** Half of the longest value of the store. */
+const PART_BYTES: number = 8 << 20;
+/** Rows that one batch of a sweep removes. */
+const SWEPT_ROWS = 1000;
+const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
+
+/**
+ * The answers of numbered writes, where the request and its version do not tell them: a client that has lost an answer
+ * repeats the write, perhaps at another leader, and gets the same one.
+ *
+ *   key    space 3, session (8), sequence (8), part (1)      big-endian
+ *   value  floor (varint), a part of the answer
+ *
+ * 1. An answer is written in the batch of its write.
+ * 2. It stays for an hour, or until a later answer's floor shows that the client will not ask for it.
+ */
+export class StoredAnswers {
+  readonly #rows: RowStore;
+  readonly #sweeps: Chore;
+
+  constructor(rows: RowStore) {
+    this.#rows = rows;
+    this.#sweeps = new Chore(rows.clock, () => this.#sweep());
+  }
+
+  /** Begins to remove what earlier leaders have stored. */
+  async start(): Promise<void> {
+    for await (const rows of this.#rows.walk({ ...WHOLE_SPACE, limit: 1 })) {
+      if (rows.length > 0) this.#sweeps.wake(SWEEP_MS);
+    }
+  }
+
+  stop(): Promise<void> {
+    return this.#sweeps.stop();
+  }
+
+  /** The rows that store an answer. Nobody else writes their keys. */
+  mutations(write: NumberedWrite, answer: Uint8Array): Mutation[] {
+    this.#sweeps.wake(SWEEP_MS);
+    return Array.from({ length: Math.ceil(answer.length / PART_BYTES) }, (_, part) => {
+      const bytes = answer.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
+      const writer = new ByteWriter({ initialBytes: bytes.length + 8 });
+      writer.varint(write.floor);
+      writer.bytes(bytes);
+      return { type: "put", key: answerKey(write, part), value: writer.view() };
+    });
+  }
+
+  /**
+   * The answer of a write that took effect under this version; `undefined` if none was stored.
+   *
+   * @throws {KvsError} `SESSION_EXPIRED` (outcome applied) if it may have been removed.
+   */
+  async find(write: NumberedWrite, version: Timestamp): Promise<Uint8Array | undefined> {
+    const parts: Uint8Array[] = [];
+    const range = { gte: answerKey(write, 0), lte: answerKey(write, 255) };
+    for await (const rows of this.#rows.walk(range))
+      parts.push(...rows.map((row) => readRow(row).part));
+    if (!this.#isOld(version)) return parts.length === 0 ? undefined : concatBytes(parts);
+    const message =
+      "the write took effect more than an hour ago, and its answer is not kept any more";
+    throw protocolError("SESSION_EXPIRED", message, { outcome: "applied" });
+  }
+
+  /** Walks backwards, so that it meets the newest floor of each session first. */
+  async #sweep(): Promise<number | undefined> {
+    const done: Mutation[] = [];
+    let [session, floor, keptCount] = [0, 0, 0];
+    for await (const rows of this.#rows.walk({ ...WHOLE_SPACE, reverse: true })) {
+      for (const row of rows) {
+        const read = readRow(row);
+        floor = read.session === session ? Math.max(floor, read.floor) : read.floor;
+        ({ session } = read);
+        if (read.sequence < floor || this.#isOld(row.version))
+          done.push({ type: "delete", key: row.key });
+        else keptCount++;
+      }
+      if (done.length >= SWEPT_ROWS) await this.#remove(done.splice(0));
+    }
+    if (done.length > 0) await this.#remove(done);
+    return keptCount > 0 ? IDLE_SWEEP_MS : undefined;
+  }
+
+  async #remove(mutations: readonly Mutation[]): Promise<void> {
+    await this.#rows.write([], () => mutations, undefined, UNORDERED);
+  }
+
+  #isOld(version: Timestamp): boolean {
+    return this.#rows.nowMs() - timestampToMs(version) >= KEPT_MS;
+  }
+}
+
+const HALF = 0x1_0000_0000;
+
+function answerKey({ session, sequence }: NumberedWrite, part: number): Uint8Array {
+  const writer = new ByteWriter({ initialBytes: SPACE_BYTES + 17 });
+  writer.u32be(SPACE_ANSWERS);
+  for (const number of [session, sequence]) {
+    writer.u32be(Math.floor(number / HALF));
+    writer.u32be(number % HALF);
+  }
+  writer.u8(part);
+  return writer.view();
+}
+
+function readRow({ key, value }: Entry): {
+  session: number;
+  sequence: number;
+  floor: number;
+  part: Uint8Array;
+} {
+  const numbers = new ByteReader(key, SPACE_BYTES);
+  const session = numbers.u32be() * HALF + numbers.u32be();
+  const sequence = numbers.u32be() * HALF + numbers.u32be();
+  const reader = new ByteReader(value);
+  return { session, sequence, floor: reader.varint(), part: value.subarray(reader.position) };
+}

@@ -1,0 +1,132 @@
+import {
+  ByteWriter,
+  type DocumentValue,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  decodeExact,
+  decodeExactInTurns,
+  isDocument,
+  memberOf,
+  prependMember,
+} from "@kvs/codec";
+import {
+  CHANGE_LIMITS,
+  Encoded,
+  type FindQuery,
+  type Modification,
+  type ModifyRequest,
+  QUERY_VALUES_MAX,
+  decodeQuery,
+  decodeQueryInTurns,
+  protocolError,
+} from "@kvs/protocol";
+import { queryError } from "../query-error.ts";
+import { type StoredDocument } from "../sort/sorted-runs.ts";
+import {
+  type CompiledUpdate,
+  compileEncodedReplacement,
+  compileUpdate,
+} from "../update/compile-update.ts";
+import { splitReplacement, splitReplacementInTurns } from "./document-input.ts";
+import { type QueryPlan, planOf } from "./query-plan.ts";
+
+/** An update, replacement or removal of the documents that a query finds, checked and compiled. */
+export class WriteOperation {
+  readonly given: Modification;
+  /** Finds its documents: whole, and only one unless it writes many. */
+  readonly plan: QueryPlan;
+  /** The query that gives a returned document its form; `undefined`: it is returned whole. */
+  readonly projecting: QueryPlan | undefined;
+  /** Whether it asks for the first document in an order, and not for any. */
+  readonly isSorted: boolean;
+  readonly #turns: Turns;
+  #update: CompiledUpdate | Promise<CompiledUpdate> | undefined;
+
+  /** @throws {KvsError} `QUERY_…`, `BAD_OPTION`. */
+  private constructor(
+    given: Modification,
+    query: FindQuery,
+    turns: Turns,
+    returns: ModifyRequest["returns"],
+  ) {
+    const { projection, skip: _skip, limit: _limit, ...finding } = query;
+    this.given = given;
+    this.#turns = turns;
+    this.plan = planOf(given.isMany === true ? finding : { ...finding, limit: 1 });
+    this.isSorted = finding.sort !== undefined;
+    if (projection === undefined) return;
+    // The positional `$` needs the filter, which only the document before the write is known to match.
+    const { sort: _sort, hint: _hint, ...before } = finding;
+    this.projecting = planOf(returns === "before" ? { ...before, projection } : { projection });
+  }
+
+  /** What the answer calls the documents that it changes. */
+  get counted(): "deleted" | "modified" {
+    return this.given.type === "delete" ? "deleted" : "modified";
+  }
+
+  /** A promise only for a long query. */
+  static of(
+    given: Modification,
+    turns: Turns,
+    returns?: ModifyRequest["returns"],
+  ): WriteOperation | Promise<WriteOperation> {
+    const { query = {} } = given;
+    const make = (decoded: FindQuery): WriteOperation =>
+      new WriteOperation(given, decoded, turns, returns);
+    if (!(query instanceof Encoded)) return make(query);
+    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeQuery(query.bytes));
+    return decodeQueryInTurns(query.bytes, turns).then(make);
+  }
+
+  /**
+   * What becomes of each document; `undefined`: it is removed. A long update is compiled over several turns, so that
+   * waits until the write has its place.
+   *
+   * @throws {KvsError} `QUERY_…`, `UPDATE_…`, `CODEC_…`.
+   */
+  update(): CompiledUpdate | undefined | Promise<CompiledUpdate> {
+    const { type, content } = this.given;
+    if (content === undefined) return undefined;
+    this.#update ??= type === "replace" ? this.#replacement(content) : this.#operators(content);
+    return this.#update;
+  }
+
+  #replacement(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
+    const compile = (): CompiledUpdate => compileEncodedReplacement(bytes, this.plan);
+    if (bytes.length > SHORT_DOCUMENT_BYTES)
+      return splitReplacementInTurns(bytes, this.#turns).then(compile);
+    splitReplacement(bytes);
+    return compile();
+  }
+
+  #operators(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
+    const compile = (content: DocumentValue | undefined): CompiledUpdate => {
+      if (content === undefined) throw tooManyValues();
+      if (!isDocument(content))
+        throw protocolError("PROTOCOL_BAD_REQUEST", "an update is not an object");
+      const { filter, collation } = this.plan;
+      const arrayFilters = memberOf(content, "arrayFilters");
+      return compileUpdate(memberOf(content, "change"), { filter, arrayFilters, collation });
+    };
+    if (bytes.length <= SHORT_DOCUMENT_BYTES) return compile(decodeExact(bytes, CHANGE_LIMITS));
+    return decodeExactInTurns(
+      bytes,
+      { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX },
+      this.#turns,
+    ).then(compile);
+  }
+}
+
+/** A stored document with its `_id` as the first member. */
+export function wholeBytes({ id, data }: StoredDocument): Uint8Array {
+  if (id === undefined) return data;
+  const writer = new ByteWriter({ initialBytes: data.length + 3 * id.length + 16 });
+  prependMember(writer, "_id", id, data);
+  return writer.view();
+}
+
+function tooManyValues(): Error {
+  const message = `an update has more than the ${QUERY_VALUES_MAX} values allowed; split it, or replace the document`;
+  return queryError("QUERY_TOO_LARGE", message, { valuesMax: QUERY_VALUES_MAX });
+}

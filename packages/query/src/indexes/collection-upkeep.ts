@@ -1,0 +1,197 @@
+import { ByteWriter, DATE_MAX_MS, MemberNames, toDate } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import { type Entry, type Evaluated, type Mutation, type ScanRange, UNORDERED } from "@kvs/txn";
+import { mutationsFor } from "../database/mutations-for.ts";
+import { type RowStore } from "../database/row-store.ts";
+import { keyOfRow, rowKey, rowRange } from "../database/rows.ts";
+import { type BuildFailure, type CatalogEntry, type Catalogs, withState } from "./catalog.ts";
+import { type DocumentChange, IndexChanges } from "./index-changes.ts";
+import { type Index } from "./index-definition.ts";
+import { idKeyOfEntry, progressKey, writeFieldKey } from "./index-rows.ts";
+
+/** The rows of one step. Their documents are locked for one commit: some 10 ms. */
+const SLICE_ROWS = 1000;
+const SLICE_BYTES: number = 1 << 20;
+/** How often expired documents are looked for. */
+const EXPIRY_MS = 1000;
+/** Failed builds that a catalog remembers. */
+const FAILURES_MAX = 8;
+
+/**
+ * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
+ * dropped ones, removing expired documents. All that it knows is in the store, so any leader goes on where the last stopped.
+ *
+ *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──all rows removed──▶ gone
+ *       └───────────dropIndex, or a document does not fit─────▲
+ *
+ * 1. From `building` on, every write keeps the entries of the documents that it changes.
+ * 2. The build began after that, so it finds every document that no such write has made. It locks each, and writes the
+ *    entries of its newest state: a slice is in order with the writes of its documents.
+ */
+export class CollectionUpkeep {
+  readonly #rows: RowStore;
+  readonly #catalogs: Catalogs;
+  readonly #space: number;
+  /** Up to where a dropped index is empty. Starting at its head each time would pass all that was removed. */
+  #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
+
+  constructor(rows: RowStore, catalogs: Catalogs, space: number) {
+    this.#rows = rows;
+    this.#catalogs = catalogs;
+    this.#space = space;
+  }
+
+  /** As `Chore` takes it. */
+  async step(): Promise<number | undefined> {
+    await this.#rows.budget.wait();
+    const { indexes } = await this.#catalogs.current(this.#space);
+    const building = indexes.find(({ state }) => state === "building");
+    const dropping = indexes.find(({ state }) => state === "dropping");
+    if (building !== undefined) await this.#buildOrFail(building);
+    else if (dropping !== undefined) await this.#remove(dropping);
+    if ((building ?? dropping) !== undefined) return 0;
+    const expiring = indexes.filter(
+      ({ definition }) => definition.expireAfterSeconds !== undefined,
+    );
+    let isBehind = false;
+    for (const index of expiring) isBehind = (await this.#expire(index)) || isBehind;
+    if (isBehind) return 0;
+    return expiring.length > 0 ? EXPIRY_MS : undefined;
+  }
+
+  async #buildOrFail(index: Index): Promise<void> {
+    try {
+      await this.#build(index);
+    } catch (error) {
+      if (
+        !isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "TXN_TOO_LARGE", "MEMORY_LIMIT")
+      )
+        throw error;
+      const { code, message, details } = error;
+      const failure: BuildFailure = {
+        space: index.space,
+        name: index.name,
+        code,
+        message: message.slice(code.length + 2),
+        details,
+      };
+      await this.#catalogs.change(this.#space, (entry) => {
+        const failed = withState(entry, index.space, "building", "dropping");
+        return (
+          failed && {
+            ...failed,
+            failures: [...(entry.failures ?? []), failure].slice(-FAILURES_MAX),
+          }
+        );
+      });
+    }
+  }
+
+  async #build(index: Index): Promise<void> {
+    const rows = this.#rows;
+    const progress = progressKey(index);
+    const done = await rows.readForWrite(progress);
+    const { gte, lt } = rowRange(this.#space, undefined, undefined);
+    const slice = await this.#slice(
+      done === undefined ? { gte, lt } : { gt: rowKey(this.#space, done.value), lt },
+    );
+    const keys = slice.map(({ key }) => key);
+    if (keys.length === 0) {
+      await this.#catalogs.change(this.#space, (entry) =>
+        withState(entry, index.space, "building", "ready"),
+      );
+      return;
+    }
+    await rows.write(keys, async (): Promise<Evaluated> => {
+      const basis = await this.#catalogs.current(this.#space);
+      if (!basis.maintained.some(({ space }) => space === index.space)) return [];
+      const documents: DocumentChange[] = [];
+      for (const key of keys) {
+        const reading = rows.readForWrite(key);
+        const row = reading instanceof Promise ? await reading : reading;
+        if (row !== undefined)
+          documents.push({ type: "put", key, value: row.value, before: undefined });
+      }
+      const further = new IndexChanges(rows, [index], new MemberNames(index.members));
+      await further.find(documents);
+      return {
+        basis,
+        mutations: [{ type: "put", key: progress, value: keyOfRow(keys.at(-1)!) }],
+        further,
+      };
+    });
+  }
+
+  /** Nobody else writes the rows of a dropped index, so they need no locks. */
+  async #remove({ space }: Index): Promise<void> {
+    const { gte, lt } = rowRange(space, undefined, undefined);
+    const slice = await this.#slice({
+      gte: this.#removed?.space === space ? this.#removed.key : gte,
+      lt,
+    });
+    if (slice.length === 0) {
+      const without = (entry: CatalogEntry): CatalogEntry => ({
+        ...entry,
+        indexes: entry.indexes.filter((each) => each.space !== space),
+      });
+      await this.#catalogs.change(this.#space, without);
+      return;
+    }
+    const mutations = slice.map(({ key }): Mutation => ({ type: "delete", key }));
+    await this.#rows.write([], () => mutations, undefined, UNORDERED);
+    this.#removed = { space, key: slice.at(-1)!.key };
+  }
+
+  /** Removes a slice of the documents that have expired. Returns whether there were any. */
+  async #expire(index: Index): Promise<boolean> {
+    const rows = this.#rows;
+    const latestMs = Math.floor(rows.nowMs() - 1000 * index.definition.expireAfterSeconds!);
+    const entries = await this.#slice(datesUpTo(index, latestMs));
+    if (entries.length === 0) return false;
+    const keys = entries.map((entry) => rowKey(this.#space, idKeyOfEntry(entry)));
+    await rows.write(keys, async (): Promise<Evaluated> => {
+      const { maintained } = await this.#catalogs.current(this.#space);
+      if (!maintained.some(({ space }) => space === index.space)) return [];
+      const changes = new Map<string, DocumentChange>();
+      let bytes = 0;
+      for (const [at, key] of keys.entries()) {
+        // The document is locked now. It has expired if its entry is still there.
+        const entry = await rows.readForWrite(entries[at]!.key);
+        const row =
+          entry?.version === entries[at]!.version ? await rows.readForWrite(key) : undefined;
+        if (row !== undefined) changes.set(key.join(), { type: "delete", key, before: row.value });
+        if ((bytes += row?.value.length ?? 0) > SLICE_BYTES) break;
+      }
+      return mutationsFor({ space: this.#space, rows, catalogs: this.#catalogs }, [
+        ...changes.values(),
+      ]);
+    });
+    return true;
+  }
+
+  async #slice(range: ScanRange): Promise<Entry[]> {
+    const slice: Entry[] = [];
+    let bytes = 0;
+    for await (const rows of this.#rows.walk({ ...range, limit: SLICE_ROWS })) {
+      for (const row of rows) {
+        slice.push(row);
+        if ((bytes += row.value.length) > SLICE_BYTES) return slice;
+      }
+    }
+    return slice;
+  }
+}
+
+/** The entries of an index of one field that hold a date up to this time. */
+function datesUpTo(index: Index, latestMs: number): ScanRange {
+  const keyOf = (ms: number): Uint8Array => {
+    const writer = new ByteWriter({ initialBytes: 32 });
+    writer.u32be(index.space);
+    writeFieldKey(writer, index, 0, toDate(ms));
+    return writer.view();
+  };
+  const ends = [keyOf(-DATE_MAX_MS), keyOf(latestMs)];
+  const [first, last] = index.fields[0]!.order === -1 ? ends.toReversed() : ends;
+  // No id key begins with ff.
+  return { gte: first!, lt: Uint8Array.of(...last!, 0xff) };
+}

@@ -1,0 +1,269 @@
+import {
+  type DocumentObject,
+  type MemberNames,
+  MemberWalk,
+  SHORT_DOCUMENT_BYTES,
+  compareBytes,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
+  decodedSizeInTurns,
+} from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import { type FurtherRows, type Mutation } from "@kvs/txn";
+import { describeIdOf, idOf } from "../database/document-id.ts";
+import { type RowAccess } from "../database/row-access.ts";
+import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../database/rows.ts";
+import { showValue } from "../show-value.ts";
+import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { type Index } from "./index-definition.ts";
+import { indexError } from "./index-error.ts";
+import { IndexKeys, type KeyedEntry, type Markers } from "./index-keys.ts";
+import { EMPTY_ARRAY, arrayMarker, cutMarker, idKeyOfEntry } from "./index-rows.ts";
+
+/** The mutation of a document's row, with what the row held before; `undefined`: nothing. */
+export type DocumentChange = Mutation & { readonly before: Uint8Array | undefined };
+
+/** Entries between two looks at the clock. */
+const SLICE_ENTRIES = 256;
+/** Entries that one write changes: with their locks and names they take some 200 MB at most. */
+const ENTRIES_MAX = 500_000;
+const NOTHING = new Uint8Array(0);
+
+/** An entry of a unique index that a document gives up, or wants. */
+interface Claim {
+  readonly index: Index;
+  readonly entry: KeyedEntry;
+  readonly change: DocumentChange;
+}
+
+/**
+ * The rows of indexes that change with some documents.
+ *
+ * The key of an ordinary entry ends in the id, so whoever has locked the document may write it unseen. The key of a
+ * unique entry is shared by all documents that want it: it is locked first, and then looked up.
+ */
+export class IndexChanges implements FurtherRows {
+  readonly keys: Uint8Array[] = [];
+  readonly #rows: RowAccess;
+  readonly #indexes: readonly Index[];
+  readonly #names: MemberNames;
+  readonly #entries = new IndexKeys();
+  readonly #markers: Markers[];
+  readonly #mutations: Mutation[] = [];
+  readonly #released: Claim[] = [];
+  readonly #claimed: Claim[] = [];
+
+  /** @param names The members that the indexes read. */
+  constructor(rows: RowAccess, indexes: readonly Index[], names: MemberNames) {
+    this.#rows = rows;
+    this.#indexes = indexes;
+    this.#names = names;
+    this.#markers = indexes.map(() => ({ arrays: 0, isCut: false }));
+  }
+
+  /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`. */
+  async find(changes: readonly DocumentChange[]): Promise<void> {
+    for (const [at, change] of changes.entries()) {
+      const hasTime = at % 32 === 31 ? this.#rows.budget.wait() : undefined;
+      if (hasTime !== undefined) await hasTime;
+      const reading = this.#membersOf(change.key, change.before);
+      const before = reading instanceof Promise ? await reading : reading;
+      const next = this.#membersOf(change.key, change.type === "put" ? change.value : undefined);
+      const after = next instanceof Promise ? await next : next;
+      for (let place = 0; place < this.#indexes.length; place++) {
+        const comparing = this.#compare(place, change, before, after);
+        if (comparing !== undefined) await comparing;
+      }
+    }
+    for (const key of this.#indexes.flatMap((index, at) => markerKeys(index, this.#markers[at]!))) {
+      if ((await this.#rows.readForWrite(key)) === undefined)
+        this.#note({ type: "put", key, value: NOTHING });
+    }
+  }
+
+  /** @throws {KvsError} `DUPLICATE_KEY`. */
+  mutations(): readonly Mutation[] | Promise<readonly Mutation[]> {
+    return this.#released.length + this.#claimed.length === 0
+      ? this.#mutations
+      : this.#settleClaims();
+  }
+
+  #membersOf(
+    key: Uint8Array,
+    row: Uint8Array | undefined,
+  ): DocumentObject | undefined | Promise<DocumentObject> {
+    if (row === undefined) return undefined;
+    const document = storedDocument(key, row);
+    if (document.data.length > SHORT_DOCUMENT_BYTES) return this.#membersOfLong(document);
+    return decodeExactMembers(document.data, this.#names, { _id: idOf(document) });
+  }
+
+  async #membersOfLong(document: StoredDocument): Promise<DocumentObject> {
+    const { budget, sortSpace } = this.#rows;
+    const { data } = document;
+    const decode = (): Promise<DocumentObject> =>
+      decodeExactMembersInTurns(data, this.#names, budget, { _id: idOf(document) });
+    if (sortSpace.decoding === undefined) return decode();
+    let bytes = 0;
+    for (const walk = new MemberWalk(data, this.#names); await walk.findInTurns(budget);) {
+      bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), budget);
+    }
+    return sortSpace.decoding.run(bytes, decode);
+  }
+
+  /** Returns a promise only for a document with arrays. */
+  #compare(
+    place: number,
+    change: DocumentChange,
+    before: DocumentObject | undefined,
+    after: DocumentObject | undefined,
+  ): Promise<void> | undefined {
+    const index = this.#indexes[place]!;
+    const idKey = keyOfRow(change.key);
+    const old =
+      before === undefined
+        ? []
+        : this.#entries.entries(index, before, idKey, { arrays: 0, isCut: false });
+    const fresh =
+      after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#markers[place]!);
+    if (!Array.isArray(old) || !Array.isArray(fresh))
+      return this.#compareMany(index, change, old, fresh);
+    const [[was], [is]] = [old as KeyedEntry[], fresh as KeyedEntry[]];
+    const isSameKey = was !== undefined && is !== undefined && compareBytes(was.key, is.key) === 0;
+    if (was !== undefined && !isSameKey) this.#remove({ index, entry: was, change });
+    if (is !== undefined && !(isSameKey && was.value[0] === is.value[0]))
+      this.#add({ index, entry: is, change });
+    return undefined;
+  }
+
+  async #compareMany(
+    index: Index,
+    change: DocumentChange,
+    old: Iterable<KeyedEntry>,
+    fresh: Iterable<KeyedEntry>,
+  ): Promise<void> {
+    const are = await this.#byName(fresh);
+    const were = await this.#byName(old).catch((error: unknown) => {
+      // The build has not come to this document, or it would have failed. Changing the document is the remedy.
+      if (
+        index.state === "building" &&
+        error instanceof KvsError &&
+        error.code === "INDEX_BAD_DOCUMENT"
+      )
+        return new Map<string, KeyedEntry>();
+      throw error;
+    });
+    let count = 0;
+    for (const [name, entry] of were) {
+      if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+      if (!are.has(name)) this.#remove({ index, entry, change });
+    }
+    for (const [name, entry] of are) {
+      if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+      if (were.get(name)?.value[0] !== entry.value[0]) this.#add({ index, entry, change });
+    }
+  }
+
+  async #byName(entries: Iterable<KeyedEntry>): Promise<Map<string, KeyedEntry>> {
+    const named = new Map<string, KeyedEntry>();
+    let count = 0;
+    for (const entry of entries) {
+      if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+      named.set(nameOf(entry.key), entry);
+    }
+    return named;
+  }
+
+  #remove(claim: Claim): void {
+    const { key } = claim.entry;
+    if (claim.index.isUnique) this.#noteClaim(this.#released, claim);
+    else this.#note({ type: "delete", key });
+  }
+
+  #add(claim: Claim): void {
+    const { key, value } = claim.entry;
+    if (claim.index.isUnique) this.#noteClaim(this.#claimed, claim);
+    else this.#note({ type: "put", key, value });
+  }
+
+  #note(mutation: Mutation): void {
+    this.#mutations.push(mutation);
+    if (this.keys.push(mutation.key) > ENTRIES_MAX) throw tooManyEntries();
+  }
+
+  #noteClaim(claims: Claim[], claim: Claim): void {
+    claims.push(claim);
+    if (this.keys.push(claim.entry.key) > ENTRIES_MAX) throw tooManyEntries();
+  }
+
+  /** All that are given up go first, so documents of one write may exchange their keys. */
+  async #settleClaims(): Promise<readonly Mutation[]> {
+    const freed = new Map<string, Uint8Array>();
+    const taken = new Map<string, Claim>();
+    for (const [at, claim] of [...this.#released, ...this.#claimed].entries()) {
+      if (at % SLICE_ENTRIES === SLICE_ENTRIES - 1) await this.#rows.budget.wait();
+      const { key, value } = claim.entry;
+      const name = nameOf(key);
+      const reading = freed.has(name)
+        ? undefined
+        : (taken.get(name)?.entry ?? this.#rows.readForWrite(key));
+      const held = reading instanceof Promise ? await reading : reading;
+      const other = held && otherHolder(claim, held.value);
+      if (at >= this.#released.length) {
+        if (other !== undefined) throw await this.#duplicate(claim, other, taken.get(name));
+        taken.set(name, claim);
+        freed.delete(name);
+        this.#mutations.push({ type: "put", key, value });
+      } else if (other === undefined) freed.set(name, key); // during a build it may belong to a twin
+    }
+    return this.#mutations.concat(Array.from(freed.values(), (key) => ({ type: "delete", key })));
+  }
+
+  async #duplicate(
+    { index, entry, change }: Claim,
+    holder: Uint8Array,
+    earlier: Claim | undefined,
+  ): Promise<Error> {
+    const key = rowKey(spaceOfRow(change.key), holder);
+    const row =
+      earlier?.change.type === "put" ? earlier.change : await this.#rows.readForWrite(key);
+    const other =
+      row === undefined
+        ? "another document"
+        : `the document ${describeIdOf(storedDocument(key, row.value))}`;
+    const fields = index.fields.map(({ path }, at) => {
+      const value = entry.values[at] ?? null;
+      return `${path.text}: ${showValue(value === EMPTY_ARRAY ? [] : value)}`;
+    });
+    const shown = `{${fields.join(", ")}}`;
+    const message = `${other} has the key ${shown} of the unique index ${showValue(index.name)} already`;
+    return indexError("DUPLICATE_KEY", message, {
+      index: index.name,
+      key: shown,
+      mongoCode: 11_000,
+    });
+  }
+}
+
+/** The id key of the document that has the key of a claim, unless that is the claim's own. */
+function otherHolder({ entry, change }: Claim, value: Uint8Array): Uint8Array | undefined {
+  const holder = idKeyOfEntry({ key: entry.key, value });
+  return compareBytes(holder, keyOfRow(change.key)) === 0 ? undefined : holder;
+}
+
+function markerKeys(index: Index, { arrays, isCut }: Markers): Uint8Array[] {
+  if (arrays === 0 && !isCut) return [];
+  const keys = index.fields.flatMap((_, field) =>
+    (arrays >>> field) & 1 ? [arrayMarker(index, field)] : [],
+  );
+  return isCut ? [...keys, cutMarker(index)] : keys;
+}
+
+function nameOf(key: Uint8Array): string {
+  return String.fromCharCode.apply(undefined, key as unknown as number[]);
+}
+
+function tooManyEntries(): Error {
+  const message = `one write changes more than ${ENTRIES_MAX} entries of indexes; write fewer documents at once`;
+  return new KvsError("TXN_TOO_LARGE", message, { outcome: "none" });
+}

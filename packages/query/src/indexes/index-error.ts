@@ -1,0 +1,28 @@
+import { type ErrorDetails, KvsError } from "@kvs/env";
+
+/**
+ * Errors of indexes. The request has no effect, and a repetition fails the same way.
+ *
+ * - `DUPLICATE_KEY`: another document has this key of a unique index; the message names key and document.
+ * - `INDEX_BAD_DEFINITION`: the fields or options of an index are invalid, or the collection has 64 indexes.
+ * - `INDEX_CONFLICT`: the collection has an index with this name and other options, or the same index under another
+ *   name. Drop that one first.
+ * - `INDEX_BAD_DOCUMENT`: an index cannot hold a document: two of its fields are different arrays, a hashed field is an
+ *   array, or the document has more than 100,000 keys. Change the document or the index.
+ * - `INDEX_DROPPED`: the index was dropped before it was built.
+ */
+export type IndexErrorCode =
+  | "DUPLICATE_KEY"
+  | "INDEX_BAD_DEFINITION"
+  | "INDEX_CONFLICT"
+  | "INDEX_BAD_DOCUMENT"
+  | "INDEX_DROPPED";
+
+/** Makes the error; the caller throws it. */
+export function indexError(
+  code: IndexErrorCode,
+  message: string,
+  details: ErrorDetails = {},
+): KvsError<IndexErrorCode> {
+  return new KvsError(code, message, { outcome: "none", details });
+}

@@ -1,0 +1,247 @@
+import {
+  type DocumentObject,
+  INDEXES,
+  SHORT_DOCUMENT_BYTES,
+  decodeExact,
+  isEncodedObject,
+  toPlain,
+} from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
+import {
+  type Answers,
+  type IndexDescription,
+  type RequestContext,
+  type RequestOf,
+  checkCollectionName,
+  protocolError,
+} from "@kvs/protocol";
+import { Chore } from "../database/chore.ts";
+import { type RowStore } from "../database/row-store.ts";
+import { type SpaceList } from "../database/space-list.ts";
+import { showValue } from "../show-value.ts";
+import { type CatalogEntry, type Catalogs, type StoredIndex, withState } from "./catalog.ts";
+import { CollectionUpkeep } from "./collection-upkeep.ts";
+import {
+  ID_INDEX,
+  type NamedDefinition,
+  checkDefinition,
+  haveSameRows,
+} from "./index-definition.ts";
+import { indexError } from "./index-error.ts";
+
+/** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
+const INDEXES_MAX = 64;
+/** How long `awaitIndex` waits: well below the timeout of a request. */
+const AWAIT_MS = 1000;
+
+/** Creates and drops the indexes of all collections of a store, and has them kept up. */
+export class IndexService {
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+  readonly #catalogs: Catalogs;
+  /** By the space of the collection. */
+  readonly #chores = new Map<number, Chore>();
+  /** Calls of `awaitIndex`. */
+  readonly #waiting = new Set<() => void>();
+  #isStopped = false;
+
+  constructor(rows: RowStore, spaces: SpaceList) {
+    this.#rows = rows;
+    this.#spaces = spaces;
+    this.#catalogs = spaces.catalogs;
+  }
+
+  /** Goes on with what was left undone. */
+  async start(): Promise<void> {
+    this.#catalogs.onChanged = (space) => {
+      this.#keepUp(space);
+      for (const wake of this.#waiting) wake();
+    };
+    for (const space of await this.#catalogs.spaces()) this.#keepUp(space);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    for (const wake of this.#waiting) wake();
+    await Promise.all(Array.from(this.#chores.values(), (chore) => chore.stop()));
+  }
+
+  /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */
+  async create(
+    database: string,
+    request: RequestOf<"createIndex">,
+    { write, executedAt }: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    const {
+      collection,
+      definition: { bytes },
+    } = request;
+    checkCollectionName(collection);
+    const given = decodeExact(bytes, { maxBytes: SHORT_DOCUMENT_BYTES });
+    if (!isEncodedObject(bytes))
+      throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
+    const definition = checkDefinition(given as DocumentObject);
+    const { name } = definition;
+    const space = await this.#spaces.ensure(database, "collection", collection);
+    if (isOfId(definition)) return { name: ID_INDEX.name, id: undefined };
+    const { entry } = await this.#catalogs.current(space);
+    if (executedAt !== undefined)
+      return {
+        name,
+        id:
+          sameAs(entry, definition)?.space ??
+          entry.failures?.findLast((each) => each.name === name)?.space ??
+          0,
+      };
+    let index = sameAs(entry, definition);
+    if (index === undefined) {
+      await this.#rows.enable(INDEXES);
+      const fresh: StoredIndex = {
+        space: await this.#spaces.takeNumber(),
+        state: "building",
+        definition,
+      };
+      const add = (found: CatalogEntry): CatalogEntry | undefined => {
+        index = sameAs(found, definition);
+        return index === undefined ? withIndex(found, fresh) : undefined;
+      };
+      await this.#catalogs.change(space, add, write);
+      index ??= fresh;
+    }
+    return { name, id: index.state === "ready" ? undefined : index.space };
+  }
+
+  /** @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`. */
+  async await(database: string, { collection, id }: RequestOf<"awaitIndex">): Promise<boolean> {
+    checkCollectionName(collection);
+    const space = await this.#spaces.find(database, "collection", collection);
+    if (this.#isStopped) {
+      const message = "the database is closed; the index is built when it is opened again";
+      throw new KvsError("TXN_CLOSED", message, { outcome: "none" });
+    }
+    if (space === undefined) throw dropped();
+    const { promise: changed, resolve } = Promise.withResolvers<void>();
+    this.#waiting.add(resolve);
+    const timer = this.#rows.clock.schedule(AWAIT_MS, resolve);
+    try {
+      if (await this.#isReady(space, id)) return true;
+      await changed;
+      return !this.#isStopped && (await this.#isReady(space, id));
+    } finally {
+      timer.cancel();
+      this.#waiting.delete(resolve);
+    }
+  }
+
+  async drop(
+    database: string,
+    { collection, name }: RequestOf<"dropIndex">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    checkCollectionName(collection);
+    if (name === ID_INDEX.name) {
+      throw protocolError(
+        "BAD_OPTION",
+        "the index of _id is the collection itself, and cannot be dropped",
+        { details: { mongoCode: 72 } },
+      );
+    }
+    const space = await this.#spaces.find(database, "collection", collection);
+    if (space === undefined) return false;
+    const without = (entry: CatalogEntry): CatalogEntry | undefined => {
+      const index = living(entry).find(({ definition }) => definition.name === name);
+      return index && withState(entry, index.space, index.state, "dropping");
+    };
+    return this.#catalogs.change(space, without, write);
+  }
+
+  async #isReady(space: number, id: number): Promise<boolean> {
+    const { entry } = await this.#catalogs.current(space);
+    const state = entry.indexes.find((index) => index.space === id)?.state;
+    if (state === "ready") return true;
+    if (state !== "building") {
+      const failure = entry.failures?.find((each) => each.space === id);
+      if (failure === undefined) throw dropped();
+      throw new KvsError(failure.code, failure.message, {
+        outcome: "none",
+        details: failure.details,
+      });
+    }
+    // The build goes on once there is room, or the disk works again; its caller is not left waiting for that.
+    const stuck = this.#chores.get(space)?.failure;
+    if (
+      isKvsError(stuck) &&
+      (stuck.code === "DISK_FULL" || (!stuck.retryable && stuck.outcome === "none"))
+    )
+      throw stuck;
+    return false;
+  }
+
+  #keepUp(space: number): void {
+    if (this.#isStopped) return;
+    let chore = this.#chores.get(space);
+    if (chore === undefined) {
+      const upkeep = new CollectionUpkeep(this.#rows, this.#catalogs, space);
+      chore = new Chore(this.#rows.clock, () => upkeep.step());
+      this.#chores.set(space, chore);
+    }
+    chore.wake();
+  }
+}
+
+/** The indexes of a collection as users see them. */
+export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
+  const all = [{ definition: ID_INDEX, state: "ready" }, ...living(entry)];
+  return all.map(({ definition, state }) => {
+    const plain = toPlain(definition as unknown as DocumentObject) as unknown as NamedDefinition;
+    return {
+      ...plain,
+      key: Object.fromEntries(definition.key),
+      state: state as IndexDescription["state"],
+    };
+  });
+}
+
+function living({ indexes }: CatalogEntry): StoredIndex[] {
+  return indexes.filter(({ state }) => state !== "dropping");
+}
+
+/** Documents are stored in the order of their ids, and no two have the same. */
+function isOfId(definition: NamedDefinition): boolean {
+  return haveSameRows({ ...definition, unique: false }, { ...ID_INDEX, unique: false });
+}
+
+/** The index that is there already. @throws {KvsError} `INDEX_CONFLICT`. */
+function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
+  if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
+  const named = living(entry).find(({ definition }) => definition.name === wanted.name);
+  const index = named ?? living(entry).find(({ definition }) => haveSameRows(definition, wanted));
+  if (index === undefined) return undefined;
+  const { definition } = index;
+  if (named === undefined) throw conflict(definition, "the same fields and options", 85);
+  if (!haveSameRows(definition, wanted)) throw conflict(definition, "other fields or options", 86);
+  if (definition.expireAfterSeconds !== wanted.expireAfterSeconds)
+    throw conflict(definition, "another expireAfterSeconds", 85);
+  return index;
+}
+
+function withIndex(entry: CatalogEntry, index: StoredIndex): CatalogEntry {
+  if (living(entry).length + 1 < INDEXES_MAX)
+    return { ...entry, indexes: [...entry.indexes, index] };
+  throw indexError(
+    "INDEX_BAD_DEFINITION",
+    `the collection has ${INDEXES_MAX} indexes; drop one first`,
+    { mongoCode: 67 },
+  );
+}
+
+function conflict({ name }: NamedDefinition, what: string, mongoCode: number): Error {
+  const message = `the collection has an index ${showValue(name)} with ${what}; use it, or drop it first`;
+  return indexError("INDEX_CONFLICT", message, { index: name, mongoCode });
+}
+
+function dropped(): Error {
+  return indexError("INDEX_DROPPED", "the index was dropped before it was built", {
+    mongoCode: 276,
+  });
+}

@@ -1,0 +1,181 @@
+import { type Random, createRandom, isKvsError, sleep } from "@kvs/env";
+import { expect, test } from "vitest";
+import { rowRange } from "../../src/database/rows.ts";
+import { progressKey } from "../../src/indexes/index-rows.ts";
+import { codeIs, collect, newStorage } from "../database/fixture.ts";
+import { type Opened, type Things, catalogOf, expectIndexesWhole, withThings } from "./fixture.ts";
+
+function fill(things: Things, count: number): Promise<unknown> {
+  return things.insertMany(
+    Array.from({ length: count }, (_, _id) => ({ _id, u: _id, a: _id % 7 })),
+  );
+}
+
+/** One write of any kind, to few documents and keys, so that writers meet. */
+async function writeSomething({ database, things }: Opened, random: Random): Promise<void> {
+  const draw = (count: number): number => Math.floor(random.nextFloat() * count);
+  const value = (): unknown =>
+    [draw(7), [draw(7), draw(7)], [], "x".repeat(800), BigInt(draw(7)), null][draw(6)];
+  const _id = draw(12) * 100;
+  const writes = [
+    (into: Things) => into.insert({ _id, u: -draw(9), a: value() }),
+    (into: Things) => into.update(_id, { u: [-draw(9), -draw(9)], a: value() }, { upsert: true }),
+    (into: Things) => into.updateOne({ _id }, { $set: { a: value(), u: -draw(9) } }),
+    (into: Things) => into.updateOne({ _id }, { $unset: { a: 1 } }),
+    (into: Things) => into.updateMany({ _id: { $in: [_id, _id + 100] } }, { $set: { a: value() } }),
+    (into: Things) => into.delete(_id),
+  ];
+  const write = (into: Things): Promise<unknown> => writes[draw(writes.length)]!(into);
+  const isolation = (["read-committed", "snapshot", "serializable"] as const)[draw(3)]!;
+  const mode = draw(2) === 0 ? "optimistic" : "pessimistic";
+  try {
+    if (draw(3) > 0) await write(things);
+    else {
+      await database.transaction(
+        async (tx) => {
+          for (let count = 0; count < 2; count++) await write(tx.collection("things"));
+        },
+        { isolation, mode },
+      );
+    }
+  } catch (error) {
+    if (!isKvsError(error, "DUPLICATE_ID", "DUPLICATE_KEY")) throw error;
+  }
+}
+
+test.each([1, 2, 3])(
+  "indexes that are built while all kinds of writes go on hold what a scan gives, seed %i",
+  (seed) =>
+    withThings(
+      newStorage(seed),
+      async (opened) => {
+        const { things, store } = opened;
+        await fill(things, 1200);
+        await things.createIndex("u", { unique: true });
+        const random = createRandom(seed);
+        const state = { isDone: false, count: 0 };
+        const writers = Array.from({ length: 6 }, async () => {
+          for (; !state.isDone || state.count < 150; state.count++)
+            await writeSomething(opened, random);
+        });
+
+        await things.createIndex({ a: -1 });
+        await things.createIndex(
+          { _id: 1, u: 1 },
+          { unique: true, partialFilter: { a: { $gt: 2 } } },
+        );
+        state.isDone = true;
+        await Promise.all(writers);
+
+        expect((await catalogOf(store)).indexes.map(({ state: each }) => each)).toEqual([
+          "ready",
+          "ready",
+          "ready",
+        ]);
+        await expectIndexesWhole(store);
+      },
+      seed,
+    ),
+);
+
+/** Begins a build, and returns when it has done a part. */
+async function beginBuild(
+  { things, store, environment }: Opened,
+  options = {},
+): Promise<{ built: Promise<string> }> {
+  const built = things.createIndex("u", options);
+  built.catch(() => undefined);
+  for (;;) {
+    const [index] = (await catalogOf(store)).indexes;
+    if (index !== undefined && (await store.get(progressKey(index))) !== undefined)
+      return { built };
+    await sleep(environment.clock, 1);
+  }
+}
+
+test("a build goes on after a crash, from where it was", async () => {
+  const storage = newStorage();
+  await withThings(storage, async (opened) => {
+    await fill(opened.things, 3500);
+    await beginBuild(opened);
+    expect((await opened.things.indexes())[1]?.state).toBe("building");
+  });
+
+  await withThings(storage, async ({ things, store, environment }) => {
+    while ((await things.indexes())[1]?.state !== "ready") await sleep(environment.clock, 1);
+    await expectIndexesWhole(store);
+  });
+});
+
+test("dropping an index cancels its build, and frees all its rows", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, store, environment } = opened;
+    await fill(things, 3500);
+    const { built } = await beginBuild(opened);
+    const { space } = (await catalogOf(store)).indexes[0]!;
+
+    expect(await things.dropIndex("u_1")).toBe(true);
+
+    await expect(built).rejects.toMatchObject(codeIs("INDEX_DROPPED"));
+    while ((await catalogOf(store)).indexes.length > 0) await sleep(environment.clock, 1);
+    expect(await collect(store.scan(rowRange(space, undefined, undefined)))).toEqual([]);
+  }));
+
+test("a document that the build has not reached gives up no key of another", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, store } = opened;
+    await fill(things, 3500);
+    await things.insertMany([
+      { _id: "twin", u: 0 },
+      { _id: "unfit", u: Array.from({ length: 100_001 }, () => 0) },
+    ]);
+    const { built } = await beginBuild(opened, { unique: true });
+
+    await Promise.all([things.delete("twin"), things.delete("unfit")]);
+
+    await expect(built).resolves.toBe("u_1");
+    await expectIndexesWhole(store);
+  }));
+
+test("an index waits for a prepared transaction that wrote without it, also after a restart", async () => {
+  const storage = newStorage();
+  await withThings(storage, async ({ database }) => {
+    const tx = await database.begin("read-committed");
+    await tx.collection("things").insert({ u: 1 });
+    await tx.prepare("g");
+  });
+
+  await withThings(storage, async ({ things, database, store, environment }) => {
+    await expect(things.createIndex("u")).rejects.toMatchObject(codeIs("TXN_LOCK_TIMEOUT"));
+    const built = things.createIndex("u");
+    await sleep(environment.clock, 100);
+    await database.commitPrepared("g");
+    await built;
+    await expectIndexesWhole(store);
+  });
+});
+
+test("documents expire when their time has come, also after a restart, unless their date was moved", async () => {
+  const storage = newStorage();
+  await withThings(storage, async ({ things, environment }) => {
+    const at = new Date(environment.clock.wallMs());
+    await things.createIndex("at", { expireAfterSeconds: 600 });
+    await things.createIndex("n");
+    await things.insertMany(
+      Array.from({ length: 1100 }, (_, _id) => ({
+        _id,
+        n: _id,
+        at: [at, new Date(at.getTime() + 1)],
+      })),
+    );
+  });
+
+  await withThings(storage, async ({ things, store, environment: { clock } }) => {
+    await sleep(clock, 590_000);
+    expect(await things.count()).toBe(1100);
+    await things.updateOne({ _id: 5 }, { $currentDate: { at: true } });
+    await sleep(clock, 20_000);
+    expect(await things.distinct("_id")).toEqual([5]);
+    await expectIndexesWhole(store);
+  });
+});

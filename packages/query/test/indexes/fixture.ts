@@ -1,0 +1,96 @@
+import { decodeExactInto } from "@kvs/codec";
+import { type Environment, createRandom } from "@kvs/env";
+import { type Collection, type HostedDatabase } from "@kvs/protocol";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type Store } from "@kvs/txn";
+import { expect } from "vitest";
+import {
+  SPACE_CATALOG,
+  FIRST_SPACE,
+  keyOfRow,
+  rowKey,
+  rowRange,
+  storedDocument,
+} from "../../src/database/rows.ts";
+import { type DatabaseEngine, openEngine } from "../../src/index.ts";
+import { Catalog } from "../../src/indexes/catalog.ts";
+import { IndexKeys } from "../../src/indexes/index-keys.ts";
+import { FIRST_ENTRY, arrayMarker, cutMarker } from "../../src/indexes/index-rows.ts";
+import { headOf } from "../../src/sort/sorted-runs.ts";
+import { collect } from "../database/fixture.ts";
+
+export type Things = Collection<Record<string, unknown>, unknown>;
+
+export interface Opened {
+  /** The only collection, so that its space is the first. */
+  readonly things: Things;
+  readonly database: HostedDatabase;
+  readonly engine: DatabaseEngine;
+  readonly store: Store;
+  readonly environment: Environment;
+}
+
+/** Commits take time, so that timers fire while writers are busy. */
+function delayLog({ operation }: DiskCall): DiskVerdict | undefined {
+  return operation === "writeDurableAt" ? { type: "delay", micros: 2000 } : undefined;
+}
+
+/** Runs a body with a store open, in virtual time; the process is killed when it is done. */
+export async function withThings<T>(
+  storage: SimStorage,
+  body: (opened: Opened) => Promise<T>,
+  seed = 1,
+): Promise<T> {
+  const world = new InstantWorld(storage, {
+    random: createRandom(seed),
+    answers: "in-turn",
+    disk: { onCall: delayLog },
+    limitMs: 10_000_000,
+    turnsMax: 300_000,
+  });
+  try {
+    return await world.run(async (environment) => {
+      const { engine, store } = await openEngine(environment, {
+        path: "data",
+        memoryBytes: 256 << 10,
+        segmentBytes: 256 << 10,
+      });
+      const database = engine.database("default");
+      return body({ things: database.collection("things"), database, engine, store, environment });
+    });
+  } finally {
+    storage.processDied(world.environment.disk);
+  }
+}
+
+export async function catalogOf(store: Store): Promise<Catalog> {
+  return new Catalog(
+    FIRST_SPACE,
+    await store.getEntry(rowKey(SPACE_CATALOG, rowKey(FIRST_SPACE, new Uint8Array(0)))),
+  );
+}
+
+/** Expects each index that is ready to hold exactly the entries of the documents, and their markers. */
+export async function expectIndexesWhole(store: Store): Promise<void> {
+  const documents = await collect(store.scan(rowRange(FIRST_SPACE, undefined, undefined)));
+  const keys = new IndexKeys();
+  for (const index of (await catalogOf(store)).indexes.filter(({ state }) => state === "ready")) {
+    const markers = { arrays: 0, isCut: false };
+    const wanted = documents.flatMap(({ key, value }) => {
+      const document = storedDocument(key, value);
+      const members = decodeExactInto(document.data, headOf(document)) as never;
+      return [...keys.entries(index, members, keyOfRow(key), markers)].map(shown);
+    });
+    const stored = await collect(store.scan(rowRange(index.space, FIRST_ENTRY, undefined)));
+    expect(stored.map(shown).toSorted(), index.name).toEqual([...new Set(wanted)].toSorted());
+    const needed = index.fields.flatMap((_, at) =>
+      (markers.arrays >> at) & 1 ? [arrayMarker(index, at)] : [],
+    );
+    if (markers.isCut) needed.push(cutMarker(index));
+    for (const marker of needed) expect(await store.get(marker), index.name).toBeDefined();
+  }
+}
+
+function shown({ key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }): string {
+  return `${key.join(" ")} → ${value.join(" ")}`;
+}
