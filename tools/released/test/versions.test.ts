@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
-import { newestFormat } from "@kvs/codec";
+import { Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import * as protocol from "@kvs/protocol";
@@ -25,6 +26,9 @@ import { PATIENCE_MS, RunningNodes, whoeverLeads } from "./running-nodes.ts";
 
 type Open = (path: string) => Promise<Database>;
 type Connect = (url: string, options?: ClientOptions) => Promise<ConnectedDatabase>;
+
+/** Between two rounds of a writer. Without it, writers and servers take all cores while a node starts. */
+const PAUSE_MS = 50;
 
 const absence = await whyAbsent();
 
@@ -202,6 +206,48 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
     }
   });
 
+  test("widths of numbers work beside the release; new types wait until it is gone", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
+    await nodes.whenWhole();
+    await nodes.stop("n1");
+    await using first = closing(
+      await startNode({ name: "n1", path: nodes.pathOf("n1"), nodes: nodes.founders }),
+    );
+    await nodes.whenWhole();
+    await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const value = new ObjectId("60a000000000000000000001");
+    const writes = [
+      () => database.kv.put("new", value),
+      () => database.kv.batch([{ type: "put", key: "new", value }]),
+      () => database.transaction((tx) => tx.put("new", value)),
+    ];
+
+    await lead(first.running, nodes);
+    for (const write of writes) {
+      await expect(write()).rejects.toMatchObject({
+        code: "CLUSTER_VERSION",
+        outcome: "none",
+        details: { nodes: "n2" },
+      });
+    }
+    await database.kv.put("widths", [5n, new Double(5), new Map([["a", 1]])]);
+
+    await using older = await connectReleased(nodes.urlOf("n2"), {
+      timeoutMs: PATIENCE_MS,
+      spreadReads: true,
+    });
+    expect(await older.kv.get("widths")).toEqual([5, 5, { a: 1 }]);
+    expect(await older.kv.get("new")).toBeUndefined();
+
+    await nodes.stop("n2");
+    await using _second = closing(
+      await startNode({ name: "n2", path: nodes.pathOf("n2"), nodes: nodes.founders }),
+    );
+    await nodes.whenWhole();
+    await database.transaction((tx) => tx.put("new", value));
+    expect(await database.kv.get("new")).toStrictEqual(value);
+  });
+
   test("what the release would misread stays off beside it, and then keeps it out", async () => {
     const names = ["n1", "n2"];
     await using nodes = await RunningNodes.start(folder, names, releasedServer);
@@ -242,6 +288,10 @@ const FEATURE = { name: "tested things", format: newestFormat(noTestHooks) + 1 }
 const KNOWS_MORE = {
   environment: { ...createNodeEnvironment(), hooks: { ...noTestHooks, furtherFormats: 1 } },
 };
+
+function closing(running: RunningNode): AsyncDisposable & { readonly running: RunningNode } {
+  return { running, [Symbol.asyncDispose]: () => running.close() };
+}
 
 /** Sees to it that a node leads, and takes writes. */
 async function lead({ node }: RunningNode, nodes: RunningNodes): Promise<void> {
@@ -288,7 +338,7 @@ class Writer {
 
   /** Waits until so many writes were answered. @throws what a write failed with. */
   async until(count: number): Promise<void> {
-    while (this.written < count) await Promise.race([this.#writing, nextTurn()]);
+    while (this.written < count) await Promise.race([this.#writing, wait(PAUSE_MS)]);
   }
 
   async stop(): Promise<void> {
@@ -316,12 +366,7 @@ class Writer {
         await tx.put(`sum of ${this.#name}`, sum + 1);
       });
       this.written++;
+      await wait(PAUSE_MS);
     }
   }
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, 5);
-  });
 }

@@ -1,4 +1,10 @@
-import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
+import {
+  ByteSlabs,
+  NEW_VALUES,
+  SHORT_LIVED_SLAB_BYTES,
+  usesNewTypes,
+  usesNewTypesInTurns,
+} from "@kvs/codec";
 import {
   type NumberedWrite,
   type RawCondition,
@@ -190,8 +196,8 @@ export class KeyRows {
   ): Promise<number> {
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
       ifVersion === undefined
-        ? this.#putMutations(row, value, ttlMs)
-        : this.#evaluateIf(row, ifVersion, () => this.#putMutations(row, value, ttlMs));
+        ? this.#evaluatePut(row, value, ttlMs)
+        : this.#evaluateIf(row, ifVersion, () => this.#evaluatePut(row, value, ttlMs));
     const written = this.#rows.write([row], evaluate, number, call) as Promise<number>; // of one mutation at least
     if (ttlMs === undefined) return written;
     return written.then((version) => {
@@ -227,19 +233,22 @@ export class KeyRows {
       const mutations: Mutation[] = [];
       let bytes = 0;
       for (const [at, operation] of operations.entries()) {
-        bytes += operation.key.length + bytesOf(operation);
+        bytes += operation.key.length + valueOf(operation).length;
         if (bytes > SLICE_BYTES || (at + 1) % KEYS_AT_ONCE_MAX === 0) {
           bytes = 0;
           await this.#rows.budget.wait();
         }
+        const enabling = this.#enableFor(valueOf(operation));
+        if (enabling !== undefined) await enabling;
         mutations.push(...mutationsOf(operation, at));
       }
       return mutations;
     };
     const isShort =
       keys.length <= KEYS_AT_ONCE_MAX &&
-      operations.reduce((sum, each) => sum + bytesOf(each), 0) <= SHORT_BYTES;
-    const evaluate = isShort ? () => operations.flatMap(mutationsOf) : evaluateInTurns;
+      operations.reduce((sum, each) => sum + valueOf(each).length, 0) <= SHORT_BYTES;
+    const isReady = isShort && (this.#rows.isEnabled(NEW_VALUES) || !operations.some(hasNewTypes));
+    const evaluate = isReady ? () => operations.flatMap(mutationsOf) : evaluateInTurns;
     const written = this.#rows.write(keys, evaluate, number, call) as Promise<number>; // of one mutation at least
     if (!operations.some(isExpiring)) return written;
     return written.then((version) => {
@@ -261,9 +270,9 @@ export class KeyRows {
   #evaluateIf(
     row: Uint8Array,
     ifVersion: number | undefined,
-    mutations: (found: RawEntry | undefined) => readonly Mutation[],
+    mutations: (found: RawEntry | undefined) => readonly Mutation[] | Promise<readonly Mutation[]>,
   ): readonly Mutation[] | Promise<readonly Mutation[]> {
-    const evaluate = (stored: VersionedValue | undefined): readonly Mutation[] => {
+    const evaluate = (stored: VersionedValue | undefined): ReturnType<typeof mutations> => {
       const found = this.visible(stored);
       const version = found?.version ?? 0;
       if (ifVersion !== undefined && version !== ifVersion) throw mismatch(ifVersion, version);
@@ -271,6 +280,28 @@ export class KeyRows {
     };
     const reading = this.#rows.readForWrite(row);
     return reading instanceof Promise ? reading.then(evaluate) : evaluate(reading);
+  }
+
+  #evaluatePut(
+    row: Uint8Array,
+    value: Uint8Array,
+    ttlMs: number | undefined,
+  ): Mutation[] | Promise<Mutation[]> {
+    const enabling = this.#enableFor(value);
+    if (enabling === undefined) return this.#putMutations(row, value, ttlMs);
+    return enabling.then(() => this.#putMutations(row, value, ttlMs));
+  }
+
+  /**
+   * Turns `NEW_VALUES` on if the value needs it. It is called while a write is evaluated, so that the write keeps its place.
+   *
+   * @throws {KvsError} `CLUSTER_VERSION`, through the promise.
+   */
+  #enableFor(value: Uint8Array): Promise<void> | undefined {
+    const rows = this.#rows;
+    if (rows.isEnabled(NEW_VALUES)) return undefined;
+    if (value.length > SHORT_BYTES) return enableInTurns(rows, value);
+    return usesNewTypes(value) ? rows.enable(NEW_VALUES) : undefined;
   }
 
   #putMutations(row: Uint8Array, value: Uint8Array, ttlMs: number | undefined): Mutation[] {
@@ -285,12 +316,20 @@ export class KeyRows {
   }
 }
 
+async function enableInTurns(rows: RowAccess, value: Uint8Array): Promise<void> {
+  if (await usesNewTypesInTurns(value, rows.budget)) await rows.enable(NEW_VALUES);
+}
+
 function isSomething(version: number | undefined): boolean {
   return version !== undefined;
 }
 
-function bytesOf(operation: RawOperation): number {
-  return operation.type === "put" ? operation.value.length : 0;
+function valueOf(operation: RawOperation): Uint8Array {
+  return operation.type === "put" ? operation.value : NOTHING;
+}
+
+function hasNewTypes(operation: RawOperation): boolean {
+  return usesNewTypes(valueOf(operation));
 }
 
 function isExpiring(operation: RawOperation): boolean {

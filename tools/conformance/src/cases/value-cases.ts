@@ -1,4 +1,14 @@
 import assert from "node:assert/strict";
+import {
+  Binary,
+  Decimal128,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+} from "@kvs/client";
 import { type KeyOperation } from "@kvs/protocol";
 import { type ConformanceCase } from "../conformance-case.ts";
 import { expectError } from "../expect-error.ts";
@@ -40,6 +50,19 @@ const VALUES: readonly unknown[] = [
   { b: 1, a: 2, 1: 3 },
 ];
 
+/** Those that the first release lacks. */
+const BSON_VALUES: readonly unknown[] = [
+  new ObjectId("60a000000000000000000001"),
+  new Decimal128("19.90"),
+  new UUID("0123e567-e89b-12d3-a456-426614174000"),
+  new Binary(new Uint8Array(300), 0x80),
+  new Timestamp(1, 2),
+  new MinKey(),
+  new MaxKey(),
+  /^a.b$/is,
+  new RegularExpression("a b", "x"),
+];
+
 export const VALUE_CASES: readonly ConformanceCase[] = [
   {
     name: "values of every type come back as they were put",
@@ -48,6 +71,32 @@ export const VALUE_CASES: readonly ConformanceCase[] = [
       for (const [key, value] of VALUES.entries()) assert.deepEqual(await kv.get(key), value);
       const entries = await collect(kv.scan());
       for (const [at, { value }] of entries.entries()) assert.deepEqual(value, VALUES[at]);
+    },
+  },
+  {
+    name: "values of BSON's types come back, and a later write of their key does not overtake them",
+    async run(database) {
+      const { kv } = database;
+      await Promise.all([
+        kv.put("last", BSON_VALUES),
+        kv.batch(BSON_VALUES.map((value, key) => ({ type: "put", key, value }))),
+        kv.put("last", "plain"),
+      ]);
+      const entries = await collect(kv.scan());
+      assert.deepEqual(
+        entries.map(({ value }) => value),
+        [...BSON_VALUES, "plain"],
+      );
+    },
+  },
+  {
+    name: "Maps and instances of classes are stored as objects, and undefined in an array as null",
+    async run({ kv }) {
+      class Point {
+        readonly x = 1;
+      }
+      await kv.put("key", [new Map([["a", 1]]), new Point(), undefined]);
+      assert.deepEqual(await kv.get("key"), [{ a: 1 }, { x: 1 }, null]);
     },
   },
   {
@@ -105,8 +154,8 @@ export const VALUE_CASES: readonly ConformanceCase[] = [
       const table: readonly (readonly [unknown, string])[] = [
         [() => 1, "CODEC_UNSUPPORTED"],
         [Symbol("s"), "CODEC_UNSUPPORTED"],
-        [new Map(), "CODEC_UNSUPPORTED"],
-        [[undefined], "CODEC_UNSUPPORTED"],
+        [new Set(), "CODEC_UNSUPPORTED"],
+        [new Map([[1, 1]]), "CODEC_UNSUPPORTED"],
         [2n ** 64n, "CODEC_UNSUPPORTED"],
         ["\ud800", "CODEC_UNSUPPORTED"],
         [new Date(Number.NaN), "CODEC_UNSUPPORTED"],
