@@ -2,7 +2,7 @@ import { dirname, resolve } from "node:path";
 import type { ConnectedDatabase } from "@kvs/client";
 import { closestName } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
-import type { ReadNotes } from "./json-values.ts";
+import type { ReadNotes } from "./json/exact-text.ts";
 import { Output } from "./output.ts";
 
 /** Options that every command has. */
@@ -64,6 +64,23 @@ export async function missingCollection(
 /** Tells on standard error what of a command line's JSON is not kept. */
 export function noteLosses({ losses }: ReadNotes): void {
   for (const text of losses) process.stderr.write(`kvsctl: ${text}\n`);
+}
+
+/** Counts what is not kept, such as digits: a file may be full of it, and one record tells about all. */
+export class Losses {
+  #first: string | undefined;
+  #count = 0;
+
+  push(text: string): void {
+    this.#first ??= text;
+    this.#count++;
+  }
+
+  report(): void {
+    if (this.#first === undefined) return;
+    const others = this.#count === 1 ? "" : `; ${this.#count} in all`;
+    process.stderr.write(`${this.#first}${others}\n`);
+  }
 }
 
 /**

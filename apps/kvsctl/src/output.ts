@@ -1,4 +1,5 @@
-import { toJson } from "./json-values.ts";
+import { type AnyDocument, entriesOf, memberOf } from "@kvs/codec";
+import { type ExtendedJson, toJson } from "./json/write-json.ts";
 
 /** A cell is cut to this many characters, or fewer where the terminal is narrow. */
 const CELL_CHARACTERS_MAX = 60;
@@ -28,8 +29,8 @@ export class Output {
   }
 
   /** One value on one line, as JSON. */
-  value(value: unknown): Promise<void> {
-    return this.line(toJson(value));
+  value(value: unknown, form?: ExtendedJson): Promise<void> {
+    return this.line(toJson(value, form));
   }
 
   /** A sentence for people; nothing with `--json`. */
@@ -58,15 +59,18 @@ export class Output {
   async documents(documents: readonly object[]): Promise<void> {
     const counts = new Map<string, number>();
     for (const document of documents) {
-      for (const name of Object.keys(document)) counts.set(name, (counts.get(name) ?? 0) + 1);
+      for (const [name] of entriesOf(document as AnyDocument))
+        counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     const names = [...counts.keys()].toSorted((a, b) => rank(b, counts) - rank(a, counts));
     const room = Math.floor((this.#columns() - 1) / (CELL_CHARACTERS_MIN + CELL_FRAME));
     const shown = names.slice(0, Math.max(1, room));
-    const rows = documents.map((document) => {
-      const members = document as Readonly<Record<string, unknown>>;
-      return shown.map((name) => (Object.hasOwn(members, name) ? members[name] : ""));
-    });
+    const rows = documents.map((document) =>
+      shown.map((name) => {
+        const member = memberOf(document as AnyDocument, name);
+        return member === undefined ? "" : member;
+      }),
+    );
     await this.table(shown, rows);
     if (names.length === shown.length) return;
     await this.line(

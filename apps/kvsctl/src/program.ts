@@ -9,6 +9,7 @@ import type { PreparedFlags } from "./commands/in-doubt.ts";
 import type { ScanFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-format.ts";
+import type { JsonFlags } from "./json/write-json.ts";
 import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 
@@ -121,8 +122,9 @@ function subcommandTerm(command: Command): string {
 function addKeyCommands(program: Command): void {
   reading(program.command("get <key>"))
     .description("print a value; exit code 1 if there is none")
-    .action(async (key: string, _flags, command: Command) =>
-      (await load.keyValue()).get(invocationOf(command), key),
+    .addOption(extendedJson("print"))
+    .action(async (key: string, flags: JsonFlags, command: Command) =>
+      (await load.keyValue()).get(invocationOf(command), key, flags),
     );
   program
     .command("put <key> <value>")
@@ -143,6 +145,7 @@ function addKeyCommands(program: Command): void {
       "only keys that begin with this text, or with these parts: '[1,2]'",
     )
     .option("--limit <n>", "at most so many", count)
+    .addOption(extendedJson("print"))
     .action(async (flags: ScanFlags, command: Command) =>
       (await load.keyValue()).scan(invocationOf(command), flags),
     );
@@ -156,6 +159,7 @@ function addDocumentCommands(program: Command): void {
   reading(program.command("find <collection> [query]"))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
     .option("--limit <n>", "at most so many", count)
+    .addOption(extendedJson("print"))
     .action(
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>
         (await load.documents()).find(invocationOf(command), collection, query ?? "{}", flags),
@@ -229,6 +233,7 @@ function addFileCommands(program: Command): void {
     .addOption(
       new Option("--format <format>", "instead of the file's ending").choices(SOURCE_FORMATS),
     )
+    .addOption(extendedJson("read nothing but"))
     .option("--stop-on-error", "stop at the first bad record")
     .addOption(
       new Option("--replace", "put records in the place of documents with their ids").conflicts([
@@ -259,9 +264,23 @@ function addFileCommands(program: Command): void {
   program
     .command("export <collection> [file]")
     .description("write all documents, as .jsonl or .json")
-    .action(async (collection: string, file: string | undefined, _flags, command: Command) =>
-      (await load.export()).exportCollection(invocationOf(command), collection, file ?? "-"),
+    .addOption(extendedJson("write"))
+    .action(
+      async (collection: string, file: string | undefined, flags: JsonFlags, command: Command) =>
+        (await load.export()).exportCollection(
+          invocationOf(command),
+          collection,
+          file ?? "-",
+          flags,
+        ),
     );
+}
+
+function extendedJson(verb: string): Option {
+  return new Option("--extended-json <form>", `${verb} MongoDB's Extended JSON v2`).choices([
+    "canonical",
+    "relaxed",
+  ]);
 }
 
 function addClusterCommands(program: Command): void {

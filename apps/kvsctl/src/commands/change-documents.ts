@@ -1,7 +1,17 @@
 import { createInterface } from "node:readline/promises";
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { closestName, isKvsError } from "@kvs/env";
-import type { Collection, Database } from "@kvs/protocol";
-import { isObject, toJson } from "../json-values.ts";
+import type { Database } from "@kvs/protocol";
+import {
+  type Documents,
+  deleteById,
+  documentsOf,
+  filterOf,
+  hasId,
+  replaceById,
+  resolveId,
+} from "../document-ids.ts";
+import { toJson } from "../json/write-json.ts";
 import {
   CUT_OFF_CODES,
   CommandFailure,
@@ -32,7 +42,13 @@ export function replace(
   const { collection, id } = target;
   const replacement = parseObject(document, 'a document such as {"name":"Ada"}');
   return withDatabase(invocation, async (database) => {
-    const isDone = await database.collection(collection).update(id, replacement, { upsert });
+    const documents = documentsOf(database, collection);
+    const isDone = await replaceById(
+      documents,
+      await resolveId(documents, id),
+      replacement,
+      upsert,
+    );
     await report(invocation, isDone, { ...target, done: "replaced" });
   });
 }
@@ -48,10 +64,11 @@ export function update(
 ): Promise<void> {
   const edit = parseChange(change);
   return withDatabase(invocation, async (database) => {
-    const documents = database.collection(target.collection);
+    const documents = documentsOf(database, target.collection);
+    const id = await resolveId(documents, target.id);
     for (let attempts = 1; ; attempts++) {
       try {
-        const isDone = await editOnce(documents, target.id, edit);
+        const isDone = await editOnce(documents, id, edit);
         await report(invocation, isDone, { ...target, done: "updated" });
         return;
       } catch (error) {
@@ -61,16 +78,20 @@ export function update(
   });
 }
 
-async function editOnce(documents: Collection<object>, id: string, edit: Edit): Promise<boolean> {
-  const found = await documents.getDocument(id);
+/** A text may be the id on a server of the first release, which can only replace documents. */
+async function editOnce(documents: Documents, id: DocumentValue, edit: Edit): Promise<boolean> {
+  if (typeof id !== "string" || id === "")
+    return (await documents.updateOne(filterOf(id), edit.change)).matchedCount > 0;
+  const found = await documents.getDocument(id, { exact: true });
   if (found === undefined) return false;
-  const members = new Map<string, unknown>(Object.entries(found.data));
+  const members = new Map<string, unknown>(entriesOf(found.data as AnyDocument));
   for (const name of edit.unset) members.delete(name);
   for (const [name, value] of edit.set) members.set(name, value);
-  return documents.update(id, Object.fromEntries(members), { ifVersion: found._version });
+  return documents.update(id, members, { ifVersion: found._version });
 }
 
 interface Edit {
+  readonly change: AnyDocument;
   readonly set: readonly (readonly [name: string, value: unknown])[];
   readonly unset: readonly string[];
 }
@@ -79,11 +100,8 @@ const OPERATORS = ["$set", "$unset"];
 
 /** @throws {CommandFailure} if it is no change, or one that is not there yet. */
 function parseChange(text: string): Edit {
-  const change = parseObject(text, 'a change such as {"$set":{"age":37}}') as Record<
-    string,
-    unknown
-  >;
-  const names = Object.keys(change);
+  const change = parseObject(text, 'a change such as {"$set":{"age":37}}');
+  const names = entriesOf(change).map(([name]) => name);
   if (names.length === 0 || names.some((name) => !name.startsWith("$"))) {
     const advice = "kvsctl replace puts a whole document in the place of another";
     throw new CommandFailure(`a change names what it does: {"$set":{"age":37}}; ${advice}`);
@@ -95,17 +113,19 @@ function parseChange(text: string): Edit {
     throw new CommandFailure(`there is no operator ${unknown}; ${hint}`);
   }
   return {
+    change,
     set: membersOf(change, "$set"),
     unset: membersOf(change, "$unset").map(([name]) => name),
   };
 }
 
-function membersOf(change: Record<string, unknown>, operator: string): [string, unknown][] {
-  const { [operator]: given = {} } = change;
-  if (!isObject(given)) {
+function membersOf(change: AnyDocument, operator: string): [string, unknown][] {
+  const given = memberOf(change, operator);
+  if (given === undefined) return [];
+  if (!isDocument(given)) {
     throw new CommandFailure(`${operator} takes an object, not ${toJson(given)}`);
   }
-  const members = Object.entries(given);
+  const members = entriesOf(given);
   // To MongoDB a.b is the member b of a: it must not become a member of that name here.
   const path = members.find(([name]) => name.includes(".") || name.startsWith("$"))?.[0];
   if (path === undefined) return members;
@@ -149,13 +169,14 @@ export function deleteDocuments(
   if (flags.filter !== undefined || ids.length === 0) {
     throw new CommandFailure('say which documents: their ids, or --filter \'{"age":{"$lt":3}}\'');
   }
-  const condition = ids.find((id) => id.startsWith("{"));
-  if (condition !== undefined) {
-    throw new CommandFailure(`${condition} is no id; conditions stand behind --filter`);
-  }
   return withDatabase(invocation, async (database) => {
-    const documents = database.collection(collection);
-    const results = await Promise.all(ids.map((id) => documents.delete(id)));
+    const documents = documentsOf(database, collection);
+    const named = await Promise.all(ids.map((word) => resolveId(documents, word)));
+    for (const id of named) {
+      if (typeof id !== "string" || !id.startsWith("{") || (await hasId(documents, id))) continue;
+      throw new CommandFailure(`${id} is no id; conditions stand behind --filter`);
+    }
+    const results = await Promise.all(named.map((id) => deleteById(documents, id)));
     const missing = ids.filter((_id, at) => results[at] === false);
     if (missing.length > 0) process.exitCode = 1;
     if (missing.length > 0 && !invocation.output.isJson)
@@ -166,8 +187,7 @@ export function deleteDocuments(
 
 function parseFilter(text: string): object {
   const filter = parseObject(text, 'a filter such as {"age":{"$lt":3}}');
-  if (!Object.keys(filter).every((name) => name === "filter") || !("filter" in filter))
-    return filter;
+  if (entriesOf(filter).length !== 1 || memberOf(filter, "filter") === undefined) return filter;
   throw new CommandFailure("the conditions stand in --filter themselves: --filter '{\"age\":3}'");
 }
 
@@ -271,9 +291,10 @@ async function isWanted(database: Database, found: Found): Promise<boolean> {
 async function* idsOf(
   database: Database,
   { collection, filter }: Found,
-): AsyncGenerator<string, void, undefined> {
+): AsyncGenerator<DocumentValue, void, undefined> {
   const query = { ...(filter === undefined ? {} : { filter }), projection: { _id: 1 } } as const;
-  for await (const { _id } of database.collection(collection).find(query)) yield _id;
+  for await (const found of database.collection(collection).find(query, { exact: true }))
+    yield memberOf(found, "_id")!;
 }
 
 /**
@@ -311,7 +332,7 @@ class Deletion {
   }
 
   async #walk(): Promise<void> {
-    let batch: string[] = [];
+    let batch: DocumentValue[] = [];
     for await (const id of idsOf(this.#database, this.#found)) {
       batch.push(id);
       if (batch.length < BATCH_DOCUMENTS) continue;
@@ -322,16 +343,18 @@ class Deletion {
     await this.#delete(batch);
   }
 
-  async #delete(ids: readonly string[]): Promise<void> {
+  async #delete(ids: readonly DocumentValue[]): Promise<void> {
     const { collection, filter } = this.#found;
     if (filter === undefined) {
-      this.count += await deleteAll(this.#database.collection(collection), ids);
+      this.count += await deleteAll(documentsOf(this.#database, collection), ids);
       return;
     }
     this.count += await this.#database.transaction(async (tx) => {
-      const documents = tx.collection(collection);
+      const documents = documentsOf(tx, collection);
       // Others may have changed some since the walk began.
-      const matches = await Promise.all(ids.map((_id) => documents.count({ _id, $and: [filter] })));
+      const matches = await Promise.all(
+        ids.map((id) => documents.count({ ...filterOf(id), $and: [filter] })),
+      );
       return deleteAll(
         documents,
         ids.filter((_id, at) => matches[at] === 1),
@@ -341,8 +364,8 @@ class Deletion {
 }
 
 /** Returns how many of them were there. */
-async function deleteAll(documents: Collection<object>, ids: readonly string[]): Promise<number> {
-  const results = await Promise.all(ids.map((id) => documents.delete(id)));
+async function deleteAll(documents: Documents, ids: readonly DocumentValue[]): Promise<number> {
+  const results = await Promise.all(ids.map((id) => deleteById(documents, id)));
   return results.filter(Boolean).length;
 }
 

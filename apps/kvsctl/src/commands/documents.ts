@@ -1,6 +1,17 @@
+import {
+  type AnyDocument,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  toPlain,
+} from "@kvs/codec";
 import { closestName } from "@kvs/env";
 import type { FindQuery } from "@kvs/protocol";
-import { type ReadNotes, fromJson, isObject } from "../json-values.ts";
+import { documentsOf, idAsText } from "../document-ids.ts";
+import type { ReadNotes } from "../json/exact-text.ts";
+import { fromJson } from "../json/read-json.ts";
+import type { JsonFlags } from "../json/write-json.ts";
 import {
   CommandFailure,
   type Invocation,
@@ -13,7 +24,7 @@ import {
 /** Documents shown on a terminal unless the query has a limit. */
 const TERMINAL_DOCUMENTS = 50;
 
-export interface FindFlags {
+export interface FindFlags extends JsonFlags {
   readonly limit?: number;
 }
 
@@ -26,20 +37,20 @@ export function find(
 ): Promise<void> {
   requireName(collection);
   const { output } = invocation;
-  const given = parseObject(query, 'a query such as {"filter":{"age":{"$gt":30}}}') as FindQuery;
-  checkMembers(given);
+  const given = parseQuery(query);
   const limit = flags.limit ?? given.limit; // the flags hold those of all commands, too
   const parsed: FindQuery = { ...given, ...(limit === undefined ? {} : { limit }) };
-  const isTable = output.isTerminal && !output.isJson;
+  const exact = flags.extendedJson !== undefined;
+  const isTable = output.isTerminal && !output.isJson && !exact;
   const isShort = isTable && parsed.limit === undefined;
   const asked = isShort ? { ...parsed, limit: TERMINAL_DOCUMENTS + 1 } : parsed;
   return withDatabase(invocation, async (database) => {
     const found: object[] = [];
     let count = 0;
-    for await (const document of database.collection(collection).find(asked)) {
+    for await (const document of database.collection(collection).find(asked, { exact })) {
       count++;
       if (isTable) found.push(document);
-      else await output.value(document);
+      else await output.value(document, flags.extendedJson);
     }
     if (count === 0) await noteIfMissing(database, collection);
     if (!isTable) return;
@@ -62,10 +73,26 @@ export function insert(
   requireName(collection);
   const parsed = parseObject(document, 'a document such as {"name":"Ada"}');
   return withDatabase(invocation, async (database) => {
-    const id = await database.collection(collection).insert(parsed);
+    const id = await documentsOf(database, collection).insert(parsed);
     if (invocation.output.isJson) await invocation.output.value({ _id: id });
-    else await invocation.output.say(`inserted ${id}`);
+    else await invocation.output.say(`inserted ${idAsText(id)}`);
   });
+}
+
+/** Widths count in a filter only: a limit of 1e3 is 1000. */
+function parseQuery(text: string): FindQuery {
+  const entries = entriesOf(parseObject(text, 'a query such as {"filter":{"age":{"$gt":30}}}'));
+  const query = Object.fromEntries(
+    entries.map(([name, value]) => [name, name === "filter" ? value : plainMembers(value)]),
+  );
+  checkMembers(query);
+  return query;
+}
+
+/** Keeps the order of the names, which is that of a sort. */
+function plainMembers(value: DocumentValue): DocumentValue {
+  if (!isDocument(value)) return toPlain(value);
+  return documentOf(entriesOf(value).map(([name, member]) => [name, toPlain(member)]));
 }
 
 const QUERY_MEMBERS: readonly string[] = ["filter", "sort", "skip", "limit", "projection"];
@@ -85,10 +112,10 @@ function checkMembers(query: object): void {
 }
 
 /** An object that a word of the command line holds. @throws {CommandFailure} if it holds none. */
-export function parseObject(text: string, wanted: string): object {
+export function parseObject(text: string, wanted: string): AnyDocument {
   const notes = { losses: [] };
   const value = parseWord(text, wanted, notes);
-  if (!isObject(value)) throw new CommandFailure(`expected ${wanted}, not ${text}`);
+  if (!isDocument(value)) throw new CommandFailure(`expected ${wanted}, not ${text}`);
   noteLosses(notes);
   return value;
 }

@@ -4,12 +4,13 @@ import { type FileHandle, open, realpath, rename, stat, unlink } from "node:fs/p
 import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
-import type { Database } from "@kvs/protocol";
 import { formatOf } from "../import/record-source.ts";
-import { toJson } from "../json-values.ts";
+import type { ReadNotes } from "../json/exact-text.ts";
+import { type JsonFlags, toJson } from "../json/write-json.ts";
 import {
   CommandFailure,
   type Invocation,
+  Losses,
   callersPath,
   missingCollection,
   withDatabase,
@@ -28,15 +29,29 @@ export async function exportCollection(
   invocation: Invocation,
   collection: string,
   file: string,
+  { extendedJson }: JsonFlags,
 ): Promise<void> {
   const format = exportFormatOf(file, collection);
+  const losses = new Losses();
+  const textOf = (document: object): string => {
+    const notes: ReadNotes = { losses: [] };
+    const text = toJson(document, extendedJson, notes);
+    for (const loss of notes.losses) losses.push(`kvsctl: ${loss}`);
+    return text;
+  };
   const count = await withDatabase(invocation, async (database) => {
     const problem = await missingCollection(database, collection);
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
     const fill = (stream: Writable): Promise<number> =>
-      writeDocuments(database, collection, stream, format);
+      writeDocuments(
+        database.collection(collection).find({}, { exact: true }),
+        textOf,
+        stream,
+        format,
+      );
     return await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
   });
+  losses.report();
   if (file === "-") return;
   if (invocation.output.isJson) await invocation.output.value({ exported: count });
   else await invocation.output.say(`exported ${count} documents to ${file}`);
@@ -121,16 +136,16 @@ async function syncFolder(path: string): Promise<void> {
 }
 
 async function writeDocuments(
-  database: Database,
-  collection: string,
+  documents: AsyncIterable<object>,
+  textOf: (document: object) => string,
   stream: Writable,
   format: "json" | "jsonl",
 ): Promise<number> {
   const [before, between, after] = format === "json" ? ["[\n", ",\n", "\n]\n"] : ["", "\n", "\n"];
   let count = 0;
   let text = before;
-  for await (const document of database.collection(collection).find()) {
-    text += `${count === 0 ? "" : between}${toJson(document)}`;
+  for await (const document of documents) {
+    text += `${count === 0 ? "" : between}${textOf(document)}`;
     count++;
     if (text.length < CHUNK_CHARACTERS) continue;
     await write(stream, text);

@@ -1,13 +1,27 @@
 import { existsSync, statSync } from "node:fs";
+import { documentsOf } from "../document-ids.ts";
 import { explain } from "../explain.ts";
 import { ImportProgress } from "../import/import-progress.ts";
 import { type Column, type DecimalMark, isNumberLike } from "../import/csv-columns.ts";
-import { type ExistingPolicy, Importer, TakenId, type Tally } from "../import/importer.ts";
+import {
+  type ExistingPolicy,
+  type IdPolicy,
+  Importer,
+  TakenId,
+  type Tally,
+} from "../import/importer.ts";
 import { KnownMembers } from "../import/known-members.ts";
 import { type OpenSource, type SourceWishes, openSource } from "../import/record-source.ts";
 import { COLUMN_TYPES, type ColumnType, type SourceFormat } from "../import/source-format.ts";
+import type { JsonFlags } from "../json/write-json.ts";
 import type { Output } from "../output.ts";
-import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  Losses,
+  callersPath,
+  withDatabase,
+} from "../invocation.ts";
 
 /** Bad records named one by one; the rest is only counted. */
 const PROBLEMS_SHOWN = 20;
@@ -20,7 +34,7 @@ const EXIT_INTERRUPTED = 130;
 /** A second Ctrl-C within this time is the same one: a terminal delivers it twice through pnpm. */
 const SAME_SIGNAL_MS = 2000;
 
-export interface ImportFlags {
+export interface ImportFlags extends JsonFlags {
   readonly format?: SourceFormat;
   readonly encoding?: string;
   readonly stopOnError?: boolean;
@@ -64,12 +78,13 @@ export async function importFile(
       const isWanted = !invocation.output.isJson;
       const losses = new Losses();
       const progress = new ImportProgress({ totalBytes, bytesRead, isWanted });
-      const into = database.collection(collection);
+      const into = documentsOf(database, collection);
       const known = await KnownMembers.of(into);
       const importer = new Importer({
         collection: into,
         name: flags.name ?? source.name,
         onExisting: policyOf(flags, isNamed),
+        ids: idPolicyOf(flags),
         stopsOnError: flags.stopOnError ?? false,
         onProblem: (text) => sayProblem(text, importer.tally.bad, progress),
         onLoss: (text) => losses.push(text),
@@ -80,7 +95,8 @@ export async function importFile(
       losses.report();
       const columns = source.columns() ?? [];
       // A corrected file differs from what it replaces, as it should.
-      const hints = [...source.hints(), ...(flags.replace === true ? [] : known.hints())];
+      const differences = flags.replace === true ? [] : known.hints(importer.hasTextIds);
+      const hints = [...source.hints(), ...importer.hints(), ...differences];
       await report(invocation, importer.tally, { ...ending, isNamed, columns, hints });
     });
   } finally {
@@ -92,6 +108,7 @@ function wishesOf(flags: ImportFlags): SourceWishes {
   return {
     format: flags.format,
     encoding: flags.encoding,
+    isStrict: flags.extendedJson !== undefined,
     headerLine: flags.header,
     footerLine: flags.footer,
     renames: flags.rename ?? new Map(),
@@ -109,25 +126,13 @@ function policyOf({ replace, skip, resume }: ImportFlags, isNamed: boolean): Exi
   return resume === true || isNamed ? "same" : "new";
 }
 
-function storedOf({ inserted, existing, replaced }: Tally): number {
-  return inserted + existing + replaced;
+function idPolicyOf({ type, extendedJson }: ImportFlags): IdPolicy {
+  if (type?.get("_id") === "text") return "text";
+  return extendedJson === undefined ? "as-stored" : "as-given";
 }
 
-/** Counts what is not kept, such as digits: a file may be full of it, and one record tells about all. */
-class Losses {
-  #first: string | undefined;
-  #count = 0;
-
-  push(text: string): void {
-    this.#first ??= text;
-    this.#count++;
-  }
-
-  report(): void {
-    if (this.#first === undefined) return;
-    const others = this.#count === 1 ? "" : `; ${this.#count} in all`;
-    process.stderr.write(`${this.#first}${others}\n`);
-  }
+function storedOf({ inserted, existing, replaced }: Tally): number {
+  return inserted + existing + replaced;
 }
 
 async function run(

@@ -1,21 +1,30 @@
-import type { Key } from "@kvs/codec";
+import { type Key, toPlain } from "@kvs/codec";
 import type { KeyRangeOptions } from "@kvs/protocol";
-import { parseLoosely, toJson } from "../json-values.ts";
+import { parseLoosely } from "../json/read-json.ts";
+import { type JsonFlags, toJson } from "../json/write-json.ts";
 import { type Invocation, noteLosses, withDatabase } from "../invocation.ts";
 
 /** Entries shown on a terminal unless told otherwise. */
 const TERMINAL_ENTRIES = 50;
 
 /** Prints the value of a key. Exit code 1 if it is absent; only a person is told so in words. */
-export function get(invocation: Invocation, key: string): Promise<void> {
+export function get(
+  invocation: Invocation,
+  key: string,
+  { extendedJson }: JsonFlags,
+): Promise<void> {
   return withDatabase(invocation, async (database) => {
     const entry = await database.kv.getEntry(parseKey(key));
     if (entry === undefined) {
       process.exitCode = 1;
       if (invocation.output.isTerminal) process.stderr.write(`kvsctl: there is no key ${key}\n`);
-    } else if (typeof entry.value === "string" && !invocation.output.isJson) {
+    } else if (
+      typeof entry.value === "string" &&
+      !invocation.output.isJson &&
+      extendedJson === undefined
+    ) {
       await invocation.output.line(entry.value);
-    } else await invocation.output.value(entry.value);
+    } else await invocation.output.value(entry.value, extendedJson);
   });
 }
 
@@ -54,7 +63,7 @@ export function remove(invocation: Invocation, key: string): Promise<void> {
   });
 }
 
-export interface ScanFlags {
+export interface ScanFlags extends JsonFlags {
   readonly prefix?: string;
   readonly limit?: number;
 }
@@ -62,7 +71,8 @@ export interface ScanFlags {
 /** Lists keys in order: a table on a terminal, tab-separated lines into a pipe. */
 export function scan(invocation: Invocation, flags: ScanFlags): Promise<void> {
   const { output } = invocation;
-  const isShort = output.isTerminal && !output.isJson && flags.limit === undefined;
+  const isJson = output.isJson || flags.extendedJson !== undefined;
+  const isShort = output.isTerminal && !isJson && flags.limit === undefined;
   const limit = isShort ? TERMINAL_ENTRIES + 1 : flags.limit;
   const range: KeyRangeOptions = {
     ...(flags.prefix === undefined ? {} : { prefix: parseKey(flags.prefix) }),
@@ -71,11 +81,11 @@ export function scan(invocation: Invocation, flags: ScanFlags): Promise<void> {
   return withDatabase(invocation, async (database) => {
     const rows: unknown[][] = [];
     for await (const { key, value, version } of database.kv.scan(range)) {
-      if (output.isJson) await output.value({ key, value, version });
+      if (isJson) await output.value({ key, value, version }, flags.extendedJson);
       else if (output.isTerminal) rows.push([key, value, version]);
       else await output.line([showKey(key), toJson(value), version].join("\t"));
     }
-    if (output.isJson || !output.isTerminal) return;
+    if (isJson || !output.isTerminal) return;
     if (rows.length === 0) {
       await output.say("nothing found");
       return;
@@ -94,6 +104,6 @@ function showKey(key: Key): string {
 /** A JSON list is a key of several parts; everything else is a text. */
 function parseKey(text: string): Key {
   if (!text.startsWith("[")) return text;
-  const parsed = parseLoosely(text);
+  const parsed = toPlain(parseLoosely(text));
   return Array.isArray(parsed) ? (parsed as Key) : text;
 }

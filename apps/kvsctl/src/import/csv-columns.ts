@@ -1,5 +1,5 @@
 import { closestName } from "@kvs/env";
-import { type ReadNotes, UnfitValue, exactNumber, toDate } from "../json-values.ts";
+import { type ReadNotes, UnfitValue, exactNumber, toDate } from "../json/exact-text.ts";
 import { CommandFailure } from "../invocation.ts";
 import {
   DATE_EXAMPLES,

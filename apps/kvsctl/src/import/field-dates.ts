@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue, toDate } from "../json-values.ts";
+import { type ReadNotes, UnfitValue, toDate } from "../json/exact-text.ts";
 import type { ColumnType } from "./source-format.ts";
 
 /**

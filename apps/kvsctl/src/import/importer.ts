@@ -1,7 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  encodeValueKey,
+  memberOf,
+  toPlain,
+} from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import type { Collection } from "@kvs/protocol";
-import { toJson } from "../json-values.ts";
+import { type Documents, getById, hasId, idAsText, replaceById } from "../document-ids.ts";
 import { CommandFailure } from "../invocation.ts";
 import type { SourceRecord } from "./source-record.ts";
 
@@ -34,6 +40,15 @@ export interface Tally {
  */
 export type ExistingPolicy = "same" | "new" | "replace" | "skip";
 
+/**
+ * What becomes of an `_id` that is no text:
+ *
+ *   as-given   it is kept
+ *   text       it becomes a text, as every id did in the first release
+ *   as-stored  it is kept, unless the collection has the id of the first record as a text only: then this repeats such an import
+ */
+export type IdPolicy = "as-given" | "text" | "as-stored";
+
 /** An id is taken: what is there and what the file has may both be wanted, so the caller has to choose. */
 export class TakenId extends CommandFailure {
   /** Whether the id was made of the file's name. */
@@ -49,10 +64,11 @@ export class TakenId extends CommandFailure {
 }
 
 export interface ImporterOptions {
-  readonly collection: Collection<object>;
+  readonly collection: Documents;
   /** Of the file: what ids begin with. */
   readonly name: string;
   readonly onExisting: ExistingPolicy;
+  readonly ids: IdPolicy;
   readonly stopsOnError: boolean;
   /** Gets a line for each bad record. */
   readonly onProblem: (text: string) => void;
@@ -65,7 +81,8 @@ export interface ImporterOptions {
 /** A record that has an id and may be stored. */
 interface Candidate {
   readonly record: SourceRecord;
-  readonly document: { readonly _id: string };
+  readonly id: DocumentValue;
+  readonly document: object;
   /** Whether the record had no id of its own. */
   readonly isMade: boolean;
 }
@@ -87,9 +104,24 @@ export class Importer {
   #isFirst = true;
   #isStopped = false;
   #looksLeft = LOOKS_MAX;
+  #ids: IdPolicy;
 
   constructor(options: ImporterOptions) {
     this.#options = options;
+    this.#ids = options.ids;
+  }
+
+  /** Whether it stores every id as a text. */
+  get hasTextIds(): boolean {
+    return this.#ids === "text";
+  }
+
+  /** What the caller may not expect. */
+  hints(): string[] {
+    if (!this.hasTextIds || this.#options.ids === "text") return [];
+    return [
+      "ids are stored as texts, as the collection has them; --extended-json relaxed keeps their types",
+    ];
   }
 
   /** Takes no more records; what is under way is finished. */
@@ -107,6 +139,8 @@ export class Importer {
     try {
       for await (const record of records) {
         if (this.#isStopped || this.#failure !== undefined) break;
+        if (this.#ids === "as-stored" && record.document !== undefined)
+          this.#ids = await this.#storedIds(record.document);
         this.#take(record);
         if (this.#isFull()) await this.#send();
       }
@@ -118,6 +152,15 @@ export class Importer {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
+  async #storedIds(first: object): Promise<IdPolicy> {
+    const id = memberOf(first as AnyDocument, "_id");
+    if (id === undefined || typeof id === "string") return "as-given";
+    const { collection } = this.#options;
+    return (await hasId(collection, idAsText(id))) && !(await hasId(collection, id))
+      ? "text"
+      : "as-given";
+  }
+
   #isFull(): boolean {
     return this.#batch.length >= BATCH_DOCUMENTS || this.#batchCharacters >= BATCH_CHARACTERS;
   }
@@ -127,17 +170,15 @@ export class Importer {
       this.#noteBad(record, record.problem ?? "there is no document");
       return;
     }
-    const made = makeId(this.#options.name, record.number);
-    const _id = idOf(record.document, made);
-    if (_id === undefined) {
-      this.#noteBad(record, "its _id is neither a text nor a number");
-      return;
-    }
+    const given = memberOf(record.document as AnyDocument, "_id");
+    const isMade = given === undefined;
+    const own = isMade || !this.hasTextIds ? given : idAsText(given);
+    const id = own === undefined ? makeId(this.#options.name, record.number) : own;
     for (const text of record.losses ?? []) {
       this.#options.onLoss(`record ${record.number}, line ${record.line}: ${text}`);
     }
-    const isMade = _id === made && !Object.hasOwn(record.document, "_id");
-    this.#batch.push({ record, document: { ...record.document, _id }, isMade });
+    const document = id === given ? record.document : withId(record.document, id);
+    this.#batch.push({ record, id, document, isMade });
     this.#batchCharacters += record.size;
   }
 
@@ -181,13 +222,11 @@ export class Importer {
 
   /** Some of the ids are taken: stores the others. */
   async #storeMissing(batch: readonly Candidate[], mayBeOurs: boolean): Promise<void> {
-    const found = await Promise.all(
-      batch.map(({ document }) => this.#options.collection.get(document._id)),
-    );
+    const found = await Promise.all(batch.map(({ id }) => getById(this.#options.collection, id)));
     const missing = new Map<string, Candidate>();
     const changed = new Map<string, Candidate>();
     for (const [at, candidate] of batch.entries()) {
-      const { _id } = candidate.document;
+      const _id = keyOf(candidate.id);
       const there = found[at] ?? missing.get(_id)?.document; // a file may name an id twice
       if (there === undefined) missing.set(_id, candidate);
       else if (this.#isToReplace(candidate, there, mayBeOurs)) {
@@ -201,27 +240,30 @@ export class Importer {
 
   /** @throws {TakenId} if the caller has to choose. */
   #isToReplace(
-    { record, document, isMade }: Candidate,
+    { record, id, document, isMade }: Candidate,
     there: object,
     mayBeOurs: boolean,
   ): boolean {
     const { onExisting } = this.#options;
     if (onExisting === "skip") return false;
-    const isEqual = isDeepStrictEqual(there, document);
+    // The first release stored 5.0 as an int: a repeated import finds that equal, unless it is to correct what is there.
+    const isEqual =
+      onExisting === "replace"
+        ? isDeepStrictEqual(there, document)
+        : isDeepStrictEqual(toPlain(there as AnyDocument), toPlain(document as AnyDocument));
     if (isEqual && (onExisting !== "new" || !isMade || mayBeOurs)) return false;
     if (onExisting === "replace") return true;
     const what = isEqual ? "an equal document" : "another document";
     const place = `record ${record.number}, line ${record.line}`;
-    throw new TakenId(`${place}: there is ${what} with its id, ${document._id}`, {
+    throw new TakenId(`${place}: there is ${what} with its id, ${idAsText(id)}`, {
       isMade,
       isEqual,
     });
   }
 
   async #replace(candidate: Candidate): Promise<void> {
-    const { _id } = candidate.document;
     try {
-      await this.#options.collection.update(_id, candidate.document, { upsert: true });
+      await replaceById(this.#options.collection, candidate.id, candidate.document, true);
       this.tally.replaced++;
     } catch (error) {
       if (isBadDocument(error)) this.#noteUnfit(candidate, error);
@@ -258,15 +300,13 @@ function makeId(name: string, number: number): string {
   return `${name}:${String(number).padStart(ID_DIGITS, "0")}`;
 }
 
-/** The `_id` that a record has or gets; `undefined` if it has one that cannot be. */
-function idOf(document: object, made: string): string | undefined {
-  const { _id } = document as { readonly _id?: unknown };
-  if (_id === undefined) return made;
-  if (typeof _id === "string") return _id;
-  if (typeof _id === "number" || typeof _id === "bigint") return String(_id);
-  const { $oid } = (_id ?? {}) as { readonly $oid?: unknown }; // an export of MongoDB
-  if (typeof $oid === "string") return $oid;
-  return typeof _id === "object" && _id !== null ? toJson(_id) : undefined;
+function withId(document: object, _id: DocumentValue): object {
+  return document instanceof Map ? new Map(document).set("_id", _id) : { ...document, _id };
+}
+
+/** The same for ids that the database takes for equal, such as 1 and 1.0. */
+function keyOf(id: DocumentValue): string {
+  return typeof id === "string" ? `"${id}` : Buffer.from(encodeValueKey(id)).toString("hex");
 }
 
 /** Whether the document itself is at fault, so that others may still be stored. */
@@ -275,4 +315,9 @@ function isBadDocument(error: unknown): boolean {
   return error.code.startsWith("CODEC_") || BAD_DOCUMENT_CODES.has(error.code);
 }
 
-const BAD_DOCUMENT_CODES: ReadonlySet<string> = new Set(["QUERY_BAD_ID", "BATCH_TOO_LARGE"]);
+const BAD_DOCUMENT_CODES: ReadonlySet<string> = new Set([
+  "QUERY_BAD_ID",
+  "BATCH_TOO_LARGE",
+  "DUPLICATE_KEY",
+  "INDEX_BAD_DOCUMENT",
+]);

@@ -1,5 +1,6 @@
+import { type AnyDocument, type DocumentValue, documentOf, entriesOf } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import { type ReadNotes, UnfitValue } from "../json-values.ts";
+import { type ReadNotes, UnfitValue } from "../json/exact-text.ts";
 import { CommandFailure } from "../invocation.ts";
 import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
 
@@ -15,13 +16,21 @@ const CODE_NAME = /(?:id|no|nr|code|zip|postal|postcode|phone|mobile|fax|key|sku
  * programs write all of them as texts: they stay so unless the caller wants something else.
  */
 export class JsonMembers {
+  /** As of `fromJson`. */
+  readonly isStrict: boolean;
   readonly #wishes: ColumnWishes;
   readonly #notes = new Map<string, ColumnNotes>();
   readonly #missing: Set<string>;
   #recordsLeft = RECORDS_SEEN;
 
   /** @throws {CommandFailure} if other values are to become texts: their spelling in the file is lost by then. */
-  constructor(wishes: ColumnWishes) {
+  constructor(given: ColumnWishes & { readonly isStrict?: boolean }) {
+    // The importer makes texts of ids, once members have their new names.
+    const types = new Map(
+      [...given.types].filter(([name, type]) => name !== "_id" || type !== "text"),
+    );
+    const wishes = { ...given, types };
+    this.isStrict = given.isStrict ?? false;
     const [asText] = [...wishes.types].find(([, type]) => type === "text") ?? [];
     if (asText !== undefined) {
       const reason = "JSON tells texts and numbers apart, and they stay what they are";
@@ -37,16 +46,16 @@ export class JsonMembers {
    *
    * @throws {UnfitValue} if a text is none of the type wanted.
    */
-  read(document: object, line: number, notes: ReadNotes): object {
+  read(document: AnyDocument, line: number, notes: ReadNotes): object {
     const isSeen = this.#recordsLeft-- > 0;
     if (!isSeen && this.#wishes.types.size === 0) return document;
-    const members = Object.entries(document).map(([name, value]): [string, unknown] => {
+    const members = entriesOf(document).map(([name, value]): [string, DocumentValue] => {
       this.#missing.delete(name);
       if (typeof value !== "string" || value.trim() === "" || name === "_id") return [name, value];
       if (isSeen) this.#notesOf(name)?.note(value.trim(), line);
-      return [name, this.#convert(name, value, notes)];
+      return [name, this.#convert(name, value, notes) as DocumentValue];
     });
-    return this.#wishes.types.size === 0 ? document : Object.fromEntries(members);
+    return this.#wishes.types.size === 0 ? document : documentOf(members);
   }
 
   /** What the caller may want to know. */
@@ -93,11 +102,13 @@ export class JsonMembers {
  */
 export function renameMembers(document: object, renames: ReadonlyMap<string, string>): object {
   const names = new Set<string>();
-  const members = Object.entries(document).map(([name, value]): [string, unknown] => {
-    const newName = renames.get(name) ?? name;
-    if (names.has(newName)) throw new UnfitValue(`two of its members would be called ${newName}`);
-    names.add(newName);
-    return [newName, value];
-  });
-  return Object.fromEntries(members);
+  const members = entriesOf(document as AnyDocument).map(
+    ([name, value]): [string, DocumentValue] => {
+      const newName = renames.get(name) ?? name;
+      if (names.has(newName)) throw new UnfitValue(`two of its members would be called ${newName}`);
+      names.add(newName);
+      return [newName, value];
+    },
+  );
+  return documentOf(members);
 }

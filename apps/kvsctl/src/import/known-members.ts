@@ -1,5 +1,14 @@
-import type { Collection } from "@kvs/protocol";
-import { toJson } from "../json-values.ts";
+import {
+  type AnyDocument,
+  Binary,
+  type BsonType,
+  type DocumentValue,
+  bsonTypeOf,
+  entriesOf,
+  isDocument,
+} from "@kvs/codec";
+import type { Documents } from "../document-ids.ts";
+import { toJson } from "../json/write-json.ts";
 import type { SourceRecord } from "./source-record.ts";
 
 /** Documents of the collection, and records of the file, that are compared. */
@@ -35,11 +44,11 @@ export class KnownMembers {
   }
 
   /** Looks at the first documents of a collection. */
-  static async of(collection: Collection<object>): Promise<KnownMembers> {
+  static async of(collection: Documents): Promise<KnownMembers> {
     const known = new Map<string, Value[]>();
     const endMs = performance.now() + LOOK_MS;
     for await (const document of collection.find({ limit: DOCUMENTS_SEEN })) {
-      for (const [name, member] of Object.entries(document)) {
+      for (const [name, member] of entriesOf(document)) {
         const type = typeOf(member);
         const values = known.get(name) ?? [];
         if (values.some((each) => each.type === type) || known.size >= NAMES_MAX) continue;
@@ -60,8 +69,8 @@ export class KnownMembers {
   }
 
   #note({ document = {}, line }: SourceRecord): void {
-    for (const [name, member] of Object.entries(document)) {
-      if (name === "_id" || this.#others.has(name) || this.#new.has(name)) continue;
+    for (const [name, member] of entriesOf(document as AnyDocument)) {
+      if (this.#others.has(name) || this.#new.has(name)) continue;
       const values = this.#known.get(name);
       const type = typeOf(member);
       if (values === undefined) {
@@ -76,8 +85,13 @@ export class KnownMembers {
     }
   }
 
-  /** What differs, and the options that change it. */
-  hints(): string[] {
+  /**
+   * What differs, and the options that change it.
+   *
+   * @param hasTextIds Whether the ids of the records were stored as texts.
+   */
+  hints(hasTextIds: boolean): string[] {
+    if (hasTextIds) this.#others.delete("_id");
     const byLetters = new Map([...this.#known.keys()].map((name) => [lettersOf(name), name]));
     const renames: string[] = [];
     const added: string[] = [];
@@ -88,7 +102,9 @@ export class KnownMembers {
     }
     const hints = [...this.#others].map(([name, { type, shown, line }]) => {
       const there = this.#known.get(name)!.map((each) => `${each.type}, as ${each.shown}`);
-      return `${name} is ${type} in line ${line}, ${shown}; documents that were there have ${there.join(" or ")}`;
+      const advice =
+        name === "_id" && type !== "a text" ? "; --type _id=text stores ids as texts" : "";
+      return `${name} is ${type} in line ${line}, ${shown}; documents that were there have ${there.join(" or ")}${advice}`;
     });
     if (renames.length > 0) {
       const what = "documents that were there spell members another way";
@@ -112,18 +128,31 @@ function shellWord(text: string): string {
 function show(value: unknown): string {
   if (Array.isArray(value)) return "[…]";
   if (value instanceof Uint8Array) return `${value.length} bytes`;
-  if (typeof value === "object" && !(value instanceof Date)) return "{…}";
+  if (isDocument(value)) return "{…}";
+  if (value instanceof Binary) return `${value.bytes.length} bytes`;
   const isLong = typeof value === "string" && value.length > SHOWN_CHARACTERS;
   return toJson(isLong ? `${value.slice(0, SHOWN_CHARACTERS)}…` : value);
 }
 
-/** `undefined` for null, which goes with every type. */
-function typeOf(value: unknown): string | undefined {
-  if (value === null) return undefined;
-  if (Array.isArray(value)) return "a list";
-  if (value instanceof Date) return "a date";
-  if (value instanceof Uint8Array) return "bytes";
-  if (typeof value === "object") return "an object";
-  if (typeof value === "string") return "a text";
-  return typeof value === "boolean" ? "a boolean" : "a number";
+const TYPE_NAMES: Readonly<Record<BsonType, string | undefined>> = {
+  null: undefined, // it goes with every type
+  array: "a list",
+  date: "a date",
+  binData: "bytes",
+  object: "an object",
+  string: "a text",
+  bool: "a boolean",
+  int: "a number",
+  long: "a number",
+  double: "a number",
+  decimal: "a number",
+  objectId: "an ObjectId",
+  regex: "a regular expression",
+  timestamp: "a Timestamp",
+  minKey: "MinKey",
+  maxKey: "MaxKey",
+};
+
+function typeOf(value: DocumentValue): string | undefined {
+  return TYPE_NAMES[bsonTypeOf(value)];
 }

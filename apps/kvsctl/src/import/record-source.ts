@@ -1,7 +1,9 @@
 import { createReadStream } from "node:fs";
 import { basename } from "node:path";
 import type { Readable } from "node:stream";
-import { type ReadNotes, UnfitValue, fromJson, isObject } from "../json-values.ts";
+import { isDocument } from "@kvs/codec";
+import { type ReadNotes, UnfitValue } from "../json/exact-text.ts";
+import { fromJson } from "../json/read-json.ts";
 import { CommandFailure, callersPath, unreadable } from "../invocation.ts";
 import type { Column } from "./csv-columns.ts";
 import { JsonMembers, renameMembers } from "./json-members.ts";
@@ -38,6 +40,8 @@ export interface SourceWishes extends CsvWishes {
   /** By the file's ending if absent; standard input is JSON. */
   readonly format: SourceFormat | undefined;
   readonly encoding: string | undefined;
+  /** As of `fromJson`. */
+  readonly isStrict?: boolean;
 }
 
 /**
@@ -237,8 +241,8 @@ function parseDocument(
 ): Pick<SourceRecord, "document" | "problem" | "losses"> {
   const notes: ReadNotes = { losses: [] };
   try {
-    const value = fromJson(text, notes);
-    if (isObject(value)) {
+    const value = fromJson(text, notes, members.isStrict);
+    if (isDocument(value)) {
       const document = members.read(value, line, notes);
       return { document, problem: undefined, losses: notes.losses };
     }

@@ -1,6 +1,7 @@
 import { KvsError } from "@kvs/env";
 import { type Collection } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { type Documents } from "../../src/document-ids.ts";
 import { type ExistingPolicy, Importer, TakenId, type Tally } from "../../src/import/importer.ts";
 import { type SourceRecord } from "../../src/import/source-record.ts";
 
@@ -59,9 +60,10 @@ async function importInto(
   onExisting: ExistingPolicy = "same",
 ): Promise<Tally> {
   const importer = new Importer({
-    collection: collection as unknown as Collection<object>,
+    collection: collection as unknown as Documents,
     name: "f",
     onExisting,
+    ids: "as-stored",
     stopsOnError: false,
     onProblem: () => undefined,
     onLoss: () => undefined,

@@ -1,11 +1,14 @@
+import { Double, toPlain } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { UnfitValue, fromJson, isObject, parseLoosely, toJson } from "../src/json-values.ts";
+import { UnfitValue } from "../../src/json/exact-text.ts";
+import { fromJson, parseLoosely } from "../../src/json/read-json.ts";
+import { toJson } from "../../src/json/write-json.ts";
 
 test("values that JSON has no place for have a spelling", () => {
   expect(toJson(new Date(0))).toBe('{"$date":"1970-01-01T00:00:00.000Z"}');
   expect(toJson(new Uint8Array([1, 2]))).toBe('{"$binary":"AQI="}');
-  expect(toJson(5n)).toBe('{"$bigint":"5"}');
+  expect(toJson(2n ** 53n)).toBe('{"$bigint":"9007199254740992"}');
   expect(toJson([Number.NaN, -0, Infinity])).toBe(
     '[{"$number":"NaN"},{"$number":"-0"},{"$number":"Infinity"}]',
   );
@@ -31,7 +34,11 @@ test("integers keep all their digits, up to 64 bits", () => {
 
   expect(texts.map((text) => fromJson(text))).toEqual(texts.map(BigInt));
   expect(fromJson(toJson(texts.map(BigInt)))).toEqual(texts.map(BigInt));
-  expect(fromJson("[9007199254740991,12.0,-5]")).toEqual([Number.MAX_SAFE_INTEGER, 12, -5]);
+  expect(fromJson("[9007199254740991,12.0,-5]")).toStrictEqual([
+    2n ** 53n - 1n,
+    new Double(12),
+    -5,
+  ]);
   expect(fromJson("9007199254740993.0")).toBe(9007199254740993n);
 });
 
@@ -123,11 +130,6 @@ test("text that is no JSON is itself", () => {
   expect(parseLoosely("{a:1}")).toBe("{a:1}");
 });
 
-test("objects are told from lists, dates and bytes", () => {
-  expect([{}, { a: 1 }].every(isObject)).toBe(true);
-  expect([null, [], new Date(), new Uint8Array(), "x", 1].some(isObject)).toBe(false);
-});
-
 test("every value comes back as it went", () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -140,7 +142,7 @@ test("every value comes back as it went", () => {
       fc.uint8Array(),
       fc.array(tie("value")),
       fc.dictionary(
-        fc.oneof(fc.string(), fc.constantFrom("$date", "$binary", "$literal", "$number")),
+        fc.oneof(fc.string(), fc.constantFrom("$date", "$binary", "$literal", "$number", "$oid")),
         tie("value"),
         { maxKeys: 3, noNullPrototype: true },
       ),
@@ -148,7 +150,7 @@ test("every value comes back as it went", () => {
   }));
   fc.assert(
     fc.property(value, (each) => {
-      expect(fromJson(toJson(each))).toEqual(each);
+      expect(toPlain(fromJson(toJson(each)))).toEqual(toPlain(each as never));
     }),
     { numRuns: 500 },
   );
@@ -162,4 +164,48 @@ test("whatever JSON says once is noted as no loss", () => {
     expect(notes.losses.filter((loss) => loss.includes("twice"))).toEqual([]);
   });
   fc.assert(property);
+});
+
+test("the parser accepts and refuses what JSON.parse does, and reads the same", () => {
+  const outcome = (read: () => unknown): unknown => {
+    try {
+      return JSON.stringify(read(), (_name, value: unknown) =>
+        typeof value === "bigint" ? Number(value) : value,
+      );
+    } catch (error) {
+      return error instanceof UnfitValue ? undefined : String(error);
+    }
+  };
+  const damage = fc.constantFrom(
+    "",
+    "",
+    ",",
+    '"',
+    "\\",
+    "\\u12",
+    "\n",
+    "0",
+    "-",
+    ".",
+    "e",
+    "]",
+    "}",
+    ":",
+    "\u00a0",
+  );
+  const property = fc.property(
+    fc.json({ maxDepth: 2 }),
+    fc.nat(),
+    damage,
+    (json, seed, inserted) => {
+      const at = seed % (json.length + 1);
+      const text = json.slice(0, at) + inserted + json.slice(at + (seed % 2));
+
+      const read = outcome(() => toPlain(fromJson(text)));
+
+      fc.pre(read !== undefined);
+      expect(read).toBe(outcome(() => JSON.parse(text)));
+    },
+  );
+  fc.assert(property, { numRuns: 2000 });
 });

@@ -1,0 +1,86 @@
+import { type DocumentValue, ObjectId, isDocument, toPlain } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import type { Collection, Database } from "@kvs/protocol";
+import { UnfitValue } from "./json/exact-text.ts";
+import { parseLoosely } from "./json/read-json.ts";
+import { toJson } from "./json/write-json.ts";
+
+/** A collection whose ids may be of any type. */
+export type Documents = Collection<object, DocumentValue>;
+
+export function documentsOf(source: Pick<Database, "collection">, name: string): Documents {
+  return source.collection(name);
+}
+
+/**
+ * The `_id` that a word of the command line names: that text, if a document has it. Otherwise the value that the word is as JSON,
+ * or as the digits of an ObjectId, if a document has that. If neither exists it is the text, unless it is Extended JSON.
+ */
+export async function resolveId(documents: Documents, word: string): Promise<DocumentValue> {
+  const value = valueOfWord(word);
+  if (value === undefined || (await hasId(documents, word))) return word;
+  const isExplicit = word.startsWith("{") && !isDocument(value);
+  return isExplicit || (await hasId(documents, value)) ? value : word;
+}
+
+function valueOfWord(word: string): DocumentValue | undefined {
+  if (/^[\da-f]{24}$/i.test(word)) return new ObjectId(word);
+  try {
+    const value = parseLoosely(word);
+    return typeof value === "string" || Array.isArray(value) ? undefined : value;
+  } catch (error) {
+    if (error instanceof UnfitValue) return undefined;
+    throw error;
+  }
+}
+
+export async function hasId(documents: Documents, id: DocumentValue): Promise<boolean> {
+  try {
+    return (await documents.count(filterOf(id))) > 0;
+  } catch (error) {
+    // A server of the first release cannot read the type, and so has no such document.
+    if (isKvsError(error, "CODEC_MALFORMED", "CODEC_TRUNCATED")) return false;
+    throw error;
+  }
+}
+
+/** Finds the document with this id, also if the id looks like a condition. */
+export function filterOf(id: DocumentValue): object {
+  return { _id: typeof id === "string" ? id : { $eq: id } };
+}
+
+/** Whether the methods that take an id take this one. They refuse what is mostly a mistake there, and a filter takes it. */
+function isArgument(id: DocumentValue): boolean {
+  return id !== null && id !== "" && !Number.isNaN(toPlain(id)) && !isDocument(id);
+}
+
+/** The exact document. */
+export function getById(documents: Documents, id: DocumentValue): Promise<object | undefined> {
+  return isArgument(id)
+    ? documents.get(id, { exact: true })
+    : documents.findOne(filterOf(id), { exact: true });
+}
+
+/** Returns whether there was such a document, or `upsert` made it. */
+export async function replaceById(
+  documents: Documents,
+  id: DocumentValue,
+  replacement: object,
+  upsert: boolean,
+): Promise<boolean> {
+  if (isArgument(id)) return documents.update(id, replacement, { upsert });
+  const result = await documents.replaceOne(filterOf(id), replacement, { upsert });
+  return result.matchedCount + result.upsertedCount > 0;
+}
+
+/** Returns whether there was such a document. */
+export async function deleteById(documents: Documents, id: DocumentValue): Promise<boolean> {
+  if (isArgument(id)) return documents.delete(id);
+  return (await documents.deleteOne(filterOf(id))).deletedCount > 0;
+}
+
+/** An id as a command takes it, and as `--type _id=text` stores it. */
+export function idAsText(id: DocumentValue): string {
+  const plain = toPlain(id);
+  return typeof plain === "object" && !(plain instanceof ObjectId) ? toJson(plain) : String(plain);
+}
