@@ -4,9 +4,9 @@ import { decoders } from "./scenarios/decoders.ts";
 import { failedSync } from "./scenarios/failed-sync.ts";
 import { full } from "./scenarios/full.ts";
 import { hostile } from "./scenarios/hostile.ts";
-import { image } from "./scenarios/image.ts";
+import { imageOf } from "./scenarios/image.ts";
 import { kill } from "./scenarios/kill.ts";
-import { memory } from "./scenarios/memory.ts";
+import { memoryScenarios } from "./scenarios/memory.ts";
 import { noSync } from "./scenarios/no-sync.ts";
 import { powerCut } from "./scenarios/power-cut.ts";
 
@@ -20,6 +20,6 @@ export const scenarios: readonly Scenario[] = [
   hostile,
   decoders,
   cluster,
-  image,
-  ...memory,
+  imageOf("sources"),
+  ...memoryScenarios("full"),
 ];

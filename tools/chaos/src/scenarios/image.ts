@@ -14,10 +14,12 @@ import {
   mkdirSync,
   readFileSync,
   realpathSync,
+  rmSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { createServer } from "node:net";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { isRoot, lackOfProgram } from "../requirements.ts";
@@ -44,7 +46,13 @@ interface Stage {
   health: string;
 }
 
-export const image: Scenario = {
+/**
+ * What `COPY . .` brings: the files of Git, as an engine gets them, or the checkout with all that is installed in it, so
+ * that the step which installs finds nothing to do.
+ */
+export type BuildContext = "sources" | "installed";
+
+export const imageOf = (buildContext: BuildContext): Scenario => ({
   name: "image",
   description: "the Dockerfile's steps, and what they make, without an engine; needs root",
   rounds: 1,
@@ -53,7 +61,7 @@ export const image: Scenario = {
       ? lackOfProgram("debootstrap", "debootstrap")
       : "a root of its own needs root";
     if (lack !== undefined) return skippedBecause(lack);
-    const built = build(context);
+    const built = build(context, buildContext);
     const { violations, counts } = await tryImage(context.sandbox, built);
     const megabytes = (folder: string): number => Number(run("du", "-smx", folder).split("\t")[0]);
     return {
@@ -63,9 +71,9 @@ export const image: Scenario = {
       counts: { ...counts, megabytes: megabytes(built.root), ofKvs: megabytes(built.layer) },
     };
   },
-};
+});
 
-function build({ sandbox, progress }: ScenarioContext): Stage {
+function build({ sandbox, progress }: ScenarioContext, buildContext: BuildContext): Stage {
   const base = makeBase(sandbox);
   const stages = new Map<string, Stage>();
   let stage: Stage | undefined;
@@ -78,6 +86,9 @@ function build({ sandbox, progress }: ScenarioContext): Stage {
       const name = / AS (\S+)$/.exec(rest)?.[1] ?? "last";
       stage = makeStage(sandbox, base, name);
       stages.set(name, stage);
+    } else if (line === "COPY . ." && buildContext === "installed") {
+      const place = relative(sandbox.folder, join(stage!.root, stage!.folder));
+      mountOverlay(sandbox, CHECKOUT, "checkout", place);
     } else follow(stage!, instruction, rest, stages);
   }
   return stage!;
@@ -145,7 +156,18 @@ function copy(stage: Stage, rest: string, stages: ReadonlyMap<string, Stage>): v
 /** The system below: what `node:24-slim` has, as far as the steps need it. */
 function makeBase(sandbox: Sandbox): string {
   const base = sandbox.makeFolder("base");
-  run("debootstrap", "--variant=minbase", "stable", base);
+  // --foreign unpacks the packages and runs none of their scripts, which take most of the time. So the users are made here.
+  run("debootstrap", "--variant=minbase", "--foreign", "stable", base);
+  // In a container it leaves /proc as a link, which a mount would follow to this machine's own.
+  for (const folder of ["proc", "var/cache/apt"]) {
+    rmSync(join(base, folder), { recursive: true, force: true });
+    mkdirSync(join(base, folder));
+  }
+  writeFileSync(
+    join(base, "etc/passwd"),
+    `root:x:0:0::/root:/bin/sh\nnode:x:${USER}:${USER}::/home/node:/bin/sh\n`,
+  );
+  writeFileSync(join(base, "etc/group"), `root:x:0:\nnode:x:${USER}:\n`);
   const local = join(base, "usr", "local");
   cpSync(process.execPath, join(local, "bin", "node"), { dereference: true });
   const npm = realpathSync(run("sh", "-c", "command -v npm").trim()); // …/npm/bin/npm-cli.js
@@ -153,7 +175,6 @@ function makeBase(sandbox: Sandbox): string {
   for (const name of ["npm", "npx"]) {
     symlinkSync(`../lib/node_modules/npm/bin/${name}-cli.js`, join(local, "bin", name));
   }
-  run("chroot", base, "useradd", "--uid", String(USER), "--create-home", "node");
   for (const file of ["/etc/resolv.conf", "/etc/hosts", ...accessFiles()]) {
     mkdirSync(dirname(join(base, file)), { recursive: true });
     cpSync(file, join(base, file), { dereference: true });
@@ -162,13 +183,23 @@ function makeBase(sandbox: Sandbox): string {
 }
 
 function makeStage(sandbox: Sandbox, base: string, name: string): Stage {
-  const [layer, work] = [sandbox.makeFolder(`${name}-layer`), sandbox.makeFolder(`${name}-work`)];
-  const options = `lowerdir=${base},upperdir=${layer},workdir=${work}`;
-  const { folder: root } = sandbox.mount(`${name}-root`, "-t", "overlay", "overlay", "-o", options);
+  const { root, layer } = mountOverlay(sandbox, base, name, `${name}-root`);
   sandbox.mount(`${name}-root/proc`, "-t", "proc", "proc");
   sandbox.mount(`${name}-root/dev`, "--bind", "/dev");
   const variables = { PATH: "/usr/local/bin:/usr/bin:/bin", HOME: "/tmp" };
   return { root, layer, variables, folder: "/", user: "root", command: "", health: "" };
+}
+
+/** Shows `lower` at a place in the sandbox; what is changed there goes to a layer of this name. */
+function mountOverlay(
+  sandbox: Sandbox,
+  lower: string,
+  name: string,
+  place: string,
+): Pick<Stage, "root" | "layer"> {
+  const [layer, work] = [sandbox.makeFolder(`${name}-layer`), sandbox.makeFolder(`${name}-work`)];
+  const options = `lowerdir=${lower},upperdir=${layer},workdir=${work}`;
+  return { root: sandbox.mount(place, "-t", "overlay", "overlay", "-o", options).folder, layer };
 }
 
 /** This machine's way to the registry, for steps that install. */

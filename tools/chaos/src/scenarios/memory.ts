@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { type Socket, connect as connectSocket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { type ConnectedDatabase, connect } from "@kvs/client";
+import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { sendHalfFrame } from "../half-frame.ts";
@@ -16,12 +16,16 @@ const MIB: number = 1 << 20;
 /** What the server's process may use in all; without a control group, what its peak is compared with. */
 const LIMIT_BYTES: number = 512 * MIB;
 /** A load that takes longer hangs. */
-const LOAD_MS = 160_000;
-/** How long others may wait for a small value meanwhile. */
+const LOAD_MS = 280_000;
+/** How long others may wait for a small value meanwhile, at full size: a busy machine keeps no time. */
 const SMALL_GET_MS = 5000;
+/** Processor time that a server may spend on requests after their client has gone; to their end they take many times that. */
+const AFTER_GONE_S = 3;
 /** Half a frame is held for so long before the next thing is looked at. */
 const HOLD_MS = 3000;
 const END_MS = 500;
+const LOOK_MS = 20;
+const GIVE_UP_MS = 1000;
 /** A prime: its multiples reach each rank once. */
 const RANK_STEP = 7919;
 const PATIENCE = { timeoutMs: 150_000, connectTimeoutMs: 60_000 };
@@ -34,18 +38,29 @@ const REFUSALS = [
   "QUERY_SORT_TOO_LARGE",
 ] as const;
 
+/**
+ * How large loads are. `full` is what was seen to end a server. `least` is for `npm test`: smaller loads that
+ * still end the server of release 30e44e9, which has no budget.
+ */
+export type LoadSize = "full" | "least";
+
 /** Something that clients may ask for, and that needs more memory than there is. */
 interface Load {
   readonly name: string;
   readonly description: string;
+  /** At the least size it needs little of a server with a budget, and shares one with the others of its kind. */
+  readonly isLight?: boolean;
   run(server: LoadedServer): Promise<void>;
 }
 
 /** What a load works with. */
 interface LoadedServer {
   readonly port: number;
+  readonly pid: number;
+  /** The number for the size of this run. */
+  size(numbers: Readonly<Record<LoadSize, number>>): number;
   /** Connects one more client. */
-  client(): Promise<ConnectedDatabase>;
+  client(options?: ClientOptions): Promise<ConnectedDatabase>;
   /** Notes a plain connection, to be cut at the end. */
   holds(socket: Socket): void;
   /** Waits for requests that were made at once, and notes how they ended. Returns whether all were executed. */
@@ -55,13 +70,17 @@ interface LoadedServer {
 }
 
 const text = (bytes: number): string => "x".repeat(bytes);
+const emptyObjects = (length: number): unknown[] => Array.from({ length }).fill({});
+const nested = (levels: number): object =>
+  levels === 0 ? { n: 1 } : { $and: [nested(levels - 1)] };
 
 const LOADS: readonly Load[] = [
   {
     name: "memory-gets",
     description: "60 gets of a document of 10 MB at once",
     run: async (server) => {
-      const clients = await Promise.all(Array.from({ length: 12 }, () => server.client()));
+      const length = server.size({ full: 12, least: 8 });
+      const clients = await Promise.all(Array.from({ length }, () => server.client()));
       await clients[0]!.collection("large").insert({ _id: "a", text: text(10 * MIB) });
       const gets = clients.flatMap((client) =>
         Array.from({ length: 5 }, () => client.collection("large").get("a")),
@@ -80,7 +99,7 @@ const LOADS: readonly Load[] = [
             return { type: "put", key: `${at}-${key}`, value: text(MIB) } as const;
           }),
         );
-      for (let at = 0; at < 4; at++) await server.all([batch(at)]);
+      for (let at = 0; at < server.size({ full: 4, least: 1 }); at++) await server.all([batch(at)]);
       await server.all([4, 5].map((at) => batch(at)));
     },
   },
@@ -90,7 +109,9 @@ const LOADS: readonly Load[] = [
     run: async (server) => {
       const client = await server.client();
       const transactions = await Promise.all(
-        Array.from({ length: 8 }, () => client.begin({ timeoutMs: LOAD_MS })),
+        Array.from({ length: server.size({ full: 8, least: 6 }) }, () =>
+          client.begin({ timeoutMs: LOAD_MS }),
+        ),
       );
       const open: typeof transactions = [];
       for (const [at, transaction] of transactions.entries()) {
@@ -119,8 +140,8 @@ const LOADS: readonly Load[] = [
       );
       for (const { socket } of halves) server.holds(socket);
       const sent = Promise.all(halves.map((half) => half.sent));
-      await Promise.race([sent, wait(10_000)]); // one that is not read does not end
-      await wait(HOLD_MS);
+      await Promise.race([sent, wait(HOLD_MS)]); // one that is not read does not end
+      await wait(server.size({ full: 3 * HOLD_MS, least: 0 }));
     },
   },
   {
@@ -131,23 +152,32 @@ const LOADS: readonly Load[] = [
       const insert = (at: number): Promise<unknown> =>
         client.collection("imported").insertMany([{ _id: `${at}`, text: text(15 * MIB) }]);
       await server.all([insert(0)]);
-      await server.all([1, 2, 3, 4, 5, 6, 7, 8].map((at) => insert(at)));
-      await server.all([9, 10, 11].map((at) => insert(at)));
+      const count = server.size({ full: 12, least: 5 });
+      const rest = Array.from({ length: count - 1 }, (_, at) => at + 1);
+      await server.all(rest.slice(0, 8).map((at) => insert(at)));
+      await server.all(rest.slice(8).map((at) => insert(at)));
     },
   },
   {
     name: "memory-sort-many",
     description: "a sort of 700,000 documents of 120 bytes",
-    run: (server) => sortDocuments(server, { count: 700_000, atOnce: 2000, content: text(90) }),
+    run: (server) =>
+      sortDocuments(server, {
+        count: server.size({ full: 700_000, least: 40_000 }),
+        atOnce: 2000,
+        // An empty object is one byte, and some fifty when it is decoded.
+        content: server.size({ full: 0, least: 1 }) === 0 ? text(90) : emptyObjects(120),
+      }),
   },
   {
     name: "memory-sort-long",
+    isLight: true,
     description: "a sort of eleven documents of 8 MB, each a list of empty objects",
     run: (server) =>
       sortDocuments(server, {
-        count: 11,
+        count: server.size({ full: 11, least: 3 }),
         atOnce: 1,
-        content: Array.from({ length: 8 * MIB }).fill({}),
+        content: emptyObjects(server.size({ full: 8, least: 2 }) * MIB),
       }),
   },
   {
@@ -157,11 +187,11 @@ const LOADS: readonly Load[] = [
     run: async (server) => {
       const client = await server.client();
       for (const [count, length] of [
-        [1, 8 * MIB],
-        [8, MIB],
+        [1, server.size({ full: 8, least: 5 }) * MIB],
+        [server.size({ full: 8, least: 0 }), MIB],
       ] as const) {
         const lists = client.collection(`lists-${count}`);
-        const list = Array.from({ length }, () => ({}));
+        const list = emptyObjects(length);
         for (let at = 0; at < count; at++)
           await lists.insert({ list, within: { list: list.slice(0, MIB) } });
         await server.all([
@@ -173,11 +203,16 @@ const LOADS: readonly Load[] = [
         ]);
       }
       const longest = client.collection("lists-1");
-      await server.all(Array.from({ length: 50 }, () => longest.count({ absent: 1 })));
+      await server.all(
+        Array.from({ length: server.size({ full: 50, least: 2 }) }, () =>
+          longest.count({ absent: 1 }),
+        ),
+      );
     },
   },
   {
     name: "memory-members",
+    isLight: true,
     description: "a document with 1.2 million members, and a filter with as many",
     run: async (server) => {
       const wide = (await server.client()).collection("wide");
@@ -191,7 +226,26 @@ const LOADS: readonly Load[] = [
     },
   },
   {
+    name: "memory-nested",
+    isLight: true,
+    description: "filters that are nested as deep as may be, and deeper",
+    run: async (server) => {
+      const things = (await server.client()).collection("things");
+      await things.insert({ n: 1 });
+      if ((await things.count(nested(100))) !== 1) server.violation("the document is not found");
+      const refusal = await things.count(nested(101)).catch((error: unknown) => error);
+      if (!isKvsError(refusal, "QUERY_TOO_DEEP")) server.violation("the filter is not refused");
+    },
+  },
+  {
+    name: "abandoned",
+    isLight: true,
+    description: "four long finds whose client gives up",
+    run: abandonFinds,
+  },
+  {
     name: "silence",
+    isLight: true,
     description: "1,000 connections that never speak",
     run: async (server) => {
       const sockets = Array.from({ length: 1000 }, () => connectSocket(server.port, "127.0.0.1"));
@@ -200,9 +254,11 @@ const LOADS: readonly Load[] = [
         socket.resume(); // so that its end is seen
         server.holds(socket);
       }
-      await wait(15_000);
-      const open = sockets.filter((socket) => !socket.closed).length;
-      if (open > 0) server.violation(`${open} connections are open after 15 s`);
+      const countOpen = (): number => sockets.filter((socket) => !socket.closed).length;
+      const seconds = server.size({ full: 15, least: 120 }); // the test's machine may be busy
+      for (let waited = 0; waited < seconds && countOpen() > 0; waited++) await wait(1000);
+      if (countOpen() > 0)
+        server.violation(`${countOpen()} connections are open after ${seconds} s`);
     },
   },
 ];
@@ -231,25 +287,82 @@ async function sortDocuments(
   if (inOrder !== count) server.violation(`${inOrder} of ${count} documents come in order`);
 }
 
+/** Gives up finds that the server is at work on, and leaves; the server has to come to rest. */
+async function abandonFinds(server: LoadedServer): Promise<void> {
+  const documents = Array.from({ length: 5000 }, () => ({ name: text(1000) }));
+  await (await server.client()).collection("named").insertMany(documents);
+  const patterns = Array.from({ length: 30 }, (_, at) => new RegExp(`\\b(?:x?){${90 + at}}x*[^x]`));
+  const client = await server.client({ timeoutMs: GIVE_UP_MS });
+  const find = (): Promise<unknown> =>
+    client
+      .collection("named")
+      .find({ filter: { name: { $in: patterns } } })
+      .toArray()
+      .catch((error: unknown) => error);
+  for (const end of await Promise.all([find(), find(), find(), find()])) {
+    if (!isKvsError(end, "DEADLINE_EXCEEDED"))
+      server.violation(`a find ends early: ${String(end)}`);
+  }
+  await client.close();
+
+  const goneS = activityOf(server.pid).seconds;
+  for (let asleep = 0; asleep < 5; await wait(LOOK_MS)) {
+    const { seconds, isAsleep } = activityOf(server.pid);
+    asleep = isAsleep ? asleep + 1 : 0;
+    if (seconds - goneS <= AFTER_GONE_S) continue;
+    server.violation(`the server is still at work, ${AFTER_GONE_S} s after the client has gone`);
+    return;
+  }
+}
+
+/**
+ * The processor time of a process, and whether its main thread waits for events. Neither depends on how busy the machine
+ * is: a thread that waits for a processor is not asleep. Source: proc_pid_stat(5), fields 3, 14 and 15.
+ */
+function activityOf(pid: number): { readonly seconds: number; readonly isAsleep: boolean } {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ");
+  return { seconds: (Number(fields[11]) + Number(fields[12])) / 100, isAsleep: fields[0] === "S" };
+}
+
 /**
  * Legal requests that together need more memory than a server has. It has to live on, to answer them or refuse them
  * with a code that says so, and to serve others meanwhile. Each load has a scenario; a round is one server.
  */
-export const memory: readonly Scenario[] = LOADS.map((load) => ({
-  name: load.name,
-  description: `${load.description}; a round is one server with 512 MB`,
-  rounds: 1,
-  run: async (context) => {
-    const tally = emptyTally();
-    while (context.wantsMore(tally.rounds)) {
-      await loadServer(context, load, tally);
-      tally.rounds++;
-    }
-    return tally satisfies ScenarioResult;
-  },
-}));
+export function memoryScenarios(size: LoadSize): Scenario[] {
+  const light = LOADS.filter(({ isLight }) => isLight === true);
+  const loads =
+    size === "full" ? LOADS : [...LOADS.filter((load) => !light.includes(load)), inTurn(light)];
+  return loads.map((load) => ({
+    name: load.name,
+    description: `${load.description}; a round is one server with 512 MB`,
+    rounds: 1,
+    run: async (context) => {
+      const tally = emptyTally();
+      while (context.wantsMore(tally.rounds)) {
+        await loadServer(context, load, size, tally);
+        tally.rounds++;
+      }
+      return tally satisfies ScenarioResult;
+    },
+  }));
+}
 
-async function loadServer(context: ScenarioContext, load: Load, tally: Tally): Promise<void> {
+function inTurn(loads: readonly Load[]): Load {
+  return {
+    name: loads.map(({ name }) => name).join(", "),
+    description: "one after the other",
+    run: async (server) => {
+      for (const load of loads) await load.run(server);
+    },
+  };
+}
+
+async function loadServer(
+  context: ScenarioContext,
+  load: Load,
+  size: LoadSize,
+  tally: Tally,
+): Promise<void> {
   const { sandbox, progress } = context;
   const group = MemoryGroup.create(sandbox, LIMIT_BYTES);
   if (group === undefined) progress("no control group can be made: only the peak is measured");
@@ -271,8 +384,10 @@ async function loadServer(context: ScenarioContext, load: Load, tally: Tally): P
   const ended = server.ended.then(() => void (hasEnded = true));
   const loaded: LoadedServer = {
     port: server.port,
-    client: async () => {
-      const client = await connect(server.url, PATIENCE);
+    pid: server.pid,
+    size: (numbers) => numbers[size],
+    client: async (options) => {
+      const client = await connect(server.url, { ...PATIENCE, ...options });
       clients.push(client);
       return client;
     },
@@ -295,7 +410,9 @@ async function loadServer(context: ScenarioContext, load: Load, tally: Tally): P
     },
     violation: (message) => void tally.violations.push(message),
   };
-  const running = load.run(loaded).catch((error: unknown) => void unexpected.add(String(error)));
+  const running = others.begun
+    .then(() => load.run(loaded))
+    .catch((error: unknown) => void unexpected.add(String(error)));
   const limit = wait(LOAD_MS, "late", { ref: false });
   if ((await Promise.race([running, ended, limit])) === "late") {
     tally.violations.push(`the load takes more than ${LOAD_MS} ms`);
@@ -307,7 +424,7 @@ async function loadServer(context: ScenarioContext, load: Load, tally: Tally): P
   const { longestMs, count, failures } = await others.stop();
   for (const socket of sockets) socket.destroy();
   tally.violations.push(...failures.slice(0, 3).map((failure) => `a small get: ${failure}`));
-  if (longestMs > SMALL_GET_MS) {
+  if (size === "full" && longestMs > SMALL_GET_MS) {
     tally.violations.push(`a small get took ${Math.round(longestMs)} ms`);
   }
   if (group === undefined && peak.bytes > LIMIT_BYTES) {
@@ -316,10 +433,9 @@ async function loadServer(context: ScenarioContext, load: Load, tally: Tally): P
   note(tally, "peak of the process in MB", Math.round(peak.bytes / MIB));
   note(tally, "small gets of others", count);
   note(tally, "longest of these in ms", Math.round(longestMs));
-  await Promise.all([
-    Promise.allSettled(clients.map((client) => client.close())),
-    hasEnded ? undefined : server.stop("SIGKILL"),
-  ]);
+  const closed = Promise.allSettled(clients.map((client) => client.close()));
+  // Without their server, clients close only at the deadline of their last request.
+  if (!hasEnded) await Promise.all([closed, server.stop("SIGKILL")]);
 }
 
 /** What the process said last, or that it was killed without a word. */

@@ -1,0 +1,20 @@
+import { describe, expect, test } from "vitest";
+import { MemoryGroup } from "../src/memory-group.ts";
+import { Sandbox } from "../src/sandbox.ts";
+import { memoryScenarios } from "../src/scenarios/memory.ts";
+import { runOneRound } from "./one-round.ts";
+
+const lack = whatIsLacking();
+
+describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
+  test.each(memoryScenarios("least"))("a server lives through $name", async (scenario) => {
+    expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
+  });
+});
+
+function whatIsLacking(): string | undefined {
+  const sandbox = Sandbox.create();
+  const group = MemoryGroup.create(sandbox, 1 << 30);
+  sandbox.clean();
+  return group === undefined ? "no memory cgroup can be made here:" : undefined;
+}

@@ -1,0 +1,19 @@
+import { createRandom } from "@kvs/env";
+import { Sandbox } from "../src/sandbox.ts";
+import { type Scenario, type ScenarioResult } from "../src/scenario.ts";
+
+/** Runs one round of a scenario, in a sandbox of its own. */
+export async function runOneRound(scenario: Scenario): Promise<ScenarioResult> {
+  const sandbox = Sandbox.create();
+  try {
+    return await scenario.run({
+      random: createRandom(1),
+      sandbox,
+      mutants: [],
+      wantsMore: (done) => done < 1,
+      progress: () => undefined,
+    });
+  } finally {
+    sandbox.clean();
+  }
+}
