@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
@@ -26,9 +25,6 @@ import { PATIENCE_MS, RunningNodes, whoeverLeads } from "./running-nodes.ts";
 
 type Open = (path: string) => Promise<Database>;
 type Connect = (url: string, options?: ClientOptions) => Promise<ConnectedDatabase>;
-
-/** Between two rounds of a writer. Without it, writers and servers take all cores while a node starts. */
-const PAUSE_MS = 50;
 
 const absence = await whyAbsent();
 
@@ -338,7 +334,7 @@ class Writer {
 
   /** Waits until so many writes were answered. @throws what a write failed with. */
   async until(count: number): Promise<void> {
-    while (this.written < count) await Promise.race([this.#writing, wait(PAUSE_MS)]);
+    while (this.written < count) await Promise.race([this.#writing, nextTurn()]);
   }
 
   async stop(): Promise<void> {
@@ -366,7 +362,12 @@ class Writer {
         await tx.put(`sum of ${this.#name}`, sum + 1);
       });
       this.written++;
-      await wait(PAUSE_MS);
     }
   }
+}
+
+function nextTurn(): Promise<void> {
+  return new Promise((resolve) => {
+    setTimeout(resolve, 5);
+  });
 }
