@@ -320,4 +320,5 @@ const BAD_DOCUMENT_CODES: ReadonlySet<string> = new Set([
   "BATCH_TOO_LARGE",
   "DUPLICATE_KEY",
   "INDEX_BAD_DOCUMENT",
+  "SCHEMA_VIOLATION",
 ]);
