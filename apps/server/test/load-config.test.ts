@@ -43,6 +43,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   logLevel: ["DEBUG", "debug", "loud"],
   logFormat: ["text", "text", "xml"],
   logDir: ["/var/log/kvs", "/var/log/kvs", "{}"],
+  slowQuery: ["2s", 2000, "soon"],
 };
 
 const NAMES = Object.keys(SETTINGS) as SettingName[];

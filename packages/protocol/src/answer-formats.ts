@@ -122,7 +122,7 @@ export const DOCUMENT: AnswerFormat<FoundDocument | undefined> = {
 };
 
 const PLAN = z.object({
-  type: z.enum(["scan", "id", "index", "union"]),
+  type: z.enum(["scan", "id", "index", "union", "intersection"]),
   reads: z.array(
     z.object({
       index: z.string(),

@@ -14,8 +14,11 @@ export interface Explanation {
 }
 
 export interface PlanDescription {
-  /** `scan` reads every document, `id` some by their `_id`, `index` one index, `union` one for each branch of an `$or`. */
-  readonly type: "scan" | "id" | "index" | "union";
+  /**
+   * `scan` reads every document, `id` some by their `_id`, `index` one index, `union` one for each branch of an `$or`,
+   * `intersection` two that both have to have a document.
+   */
+  readonly type: "scan" | "id" | "index" | "union" | "intersection";
   /** Empty for a scan. */
   readonly reads: readonly IndexRead[];
   /** Whether the entries of the index have all that the query needs. */

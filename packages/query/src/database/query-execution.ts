@@ -208,7 +208,7 @@ export class QueryExecution implements Turns {
   }
 
   async *#cut(search: DocumentSearch): AsyncGenerator<readonly StoredDocument[], void, undefined> {
-    let toSkip = this.plan.skip;
+    let dropped = 0;
     for (let left = this.plan.limit; left > 0;) {
       const stepping = search.next();
       const step = stepping && (await stepping);
@@ -216,9 +216,10 @@ export class QueryExecution implements Turns {
       const found = step.isDecided
         ? step.documents
         : (await this.#test(step.documents)).map(documentOf);
+      const toSkip = this.plan.skip - search.counted - dropped;
       const kept =
         toSkip === 0 && found.length <= left ? found : found.slice(toSkip, toSkip + left);
-      toSkip = Math.max(0, toSkip - found.length);
+      dropped += Math.min(toSkip, found.length);
       left -= kept.length;
       if (kept.length > 0) yield kept;
     }

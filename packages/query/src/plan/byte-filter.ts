@@ -82,7 +82,9 @@ class Compiler {
     if (test.type !== "in" || test.expressions.length > 0 || test.values.length > CONDITIONS_MAX) {
       return unknown;
     }
-    return some(test.values.map((value) => this.#compared("$eq", value)));
+    const tests = test.values.map((value) => this.#compared("$eq", value));
+    // A value that is left open may equal an array as a whole.
+    return tests.includes(unknown) ? unknown : some(tests);
   }
 
   #compared(operator: ComparisonOperator, given: DocumentValue): ByteTest {

@@ -22,10 +22,12 @@ export const NO_COLLECTION: PlanDescription = {
 };
 
 /** What `explain` says of a plan. It holds no values. */
-export function describePlan({ plans, rows }: Estimate): PlanDescription {
+export function describePlan({ plans, rows, sieve }: Estimate): PlanDescription {
+  const type = plans.length > 1 ? "union" : typeOf(plans[0]!);
+  const read = sieve === undefined ? plans.filter((plan) => !isScan(plan)) : [...plans, sieve.plan];
   return {
-    type: plans.length > 1 ? "union" : typeOf(plans[0]!),
-    reads: plans.filter((plan) => !isScan(plan)).map(readOf),
+    type: sieve === undefined ? type : "intersection",
+    reads: read.map(readOf),
     isCovered: plans.every(({ isCovered }) => isCovered),
     filtersDocuments: plans.some(({ isExact }) => !isExact),
     sortsDocuments: !plans[0]!.isSorted,

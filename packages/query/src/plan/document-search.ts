@@ -6,10 +6,9 @@ import { type Projection, type ProjectionTree } from "../projection/parse-projec
 import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
-import { type Plans } from "./index-plan.ts";
 import { PlanReader, type Step } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
-import { Planner } from "./planner.ts";
+import { type Choice, Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
 
@@ -35,7 +34,7 @@ export class DocumentSearch {
   readonly #need: Need;
   readonly #parts: DocumentSearchParts;
   #view: CollectionView | undefined;
-  #plans: Plans | undefined;
+  #choice: Choice | undefined;
   #reader: PlanReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
@@ -82,17 +81,17 @@ export class DocumentSearch {
     const planner = new Planner(view, query, turns);
     const choice = await planner.choose(this.#query.hint);
     const { plans, isCached } = choice;
-    this.#plans = plans;
+    this.#choice = choice;
     this.isSorted = plans[0]!.isSorted;
     this.#reader = new PlanReader(choice, {
       view,
       query,
       examined: meter,
-      memory: source.sortSpace.memory,
+      sortSpace: source.sortSpace,
     });
     if (!explains) return;
     meter.stop();
-    const plan = describePlan(await planner.estimate(plans));
+    const plan = describePlan({ ...choice, ...(await planner.estimate(plans)) });
     const all =
       this.#query.hint === undefined ? (await planner.alternatives()).map(describePlan) : [];
     this.explained = {
@@ -142,7 +141,7 @@ export class DocumentSearch {
   }
 
   #described(): PlanDescription {
-    if (this.#plans !== undefined) return describePlan({ plans: this.#plans, rows: 0 });
+    if (this.#choice !== undefined) return describePlan({ ...this.#choice, rows: 0 });
     return this.#isById ? BY_ID : NO_COLLECTION;
   }
 }
@@ -153,13 +152,22 @@ function plannedQuery(
 ): PlannedQuery {
   const wanted = skip + limit;
   if (need === "count")
-    return { filter, sort: [], collation, wanted, paths: [], isDistinct: false, isCount: true };
+    return {
+      filter,
+      sort: [],
+      collation,
+      skip,
+      wanted,
+      paths: [],
+      isDistinct: false,
+      isCount: true,
+    };
   let paths: string[] | undefined;
   if (need === "projected") paths = projection && pathsOf(projection);
   else if (need !== "whole") paths = [need.distinct];
   const isDistinct =
     typeof need === "object" && skip === 0 && wanted === Infinity && sort.length === 0;
-  return { filter, sort, collation, wanted, paths, isDistinct, isCount: false };
+  return { filter, sort, collation, skip, wanted, paths, isDistinct, isCount: false };
 }
 
 /** The paths of a projection that does nothing but keep some. */

@@ -60,7 +60,9 @@ export class FieldSearch {
       return POSITIONAL.test(field.path) ? undefined : this.#ofElements(path, test);
     const bounds = path === field.path ? this.#values.of(test, field) : undefined;
     // To `$elemMatch`, an array within the array is a document that lacks every name.
-    return isWithin && bounds?.isPresent !== true ? undefined : bounds;
+    // A position has no entry for the documents of its array that lack it as a name.
+    const mayLackEntry = isWithin || (field.hasArrays && POSITIONAL.test(field.path));
+    return mayLackEntry && bounds?.isPresent !== true ? undefined : bounds;
   }
 
   #ofElements(path: string, test: ValueTest & { type: "elemMatch" }): FieldBounds | undefined {

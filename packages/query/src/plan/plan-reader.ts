@@ -1,18 +1,20 @@
 import { valueKeyEnd } from "@kvs/codec";
-import { type MemoryBudget } from "@kvs/env";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import { type CollectionView } from "../database/collection-view.ts";
 import { SPACE_BYTES, documentStart, keyOfRow, storedDocument } from "../database/rows.ts";
 import { idKeyOfEntry } from "../indexes/index-rows.ts";
 import { queryError } from "../query-error.ts";
+import { type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
+import { IdSieve } from "./id-sieve.ts";
 import { type IndexPlan, type Plans, idIndex, isIdIndex } from "./index-plan.ts";
 import { ALL, holds, stringOf } from "./intervals.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, scanOf } from "./planner.ts";
-import { type RowReader, readerOf } from "./range-reader.ts";
+import { type RowReader, type Rows, readerOf } from "./range-reader.ts";
+import { SeenIds } from "./seen-ids.ts";
 
 /** Some of the documents that may match, perhaps none. */
 export interface Step {
@@ -31,7 +33,7 @@ export interface PlanReaderParts {
   readonly view: CollectionView;
   readonly query: PlannedQuery;
   readonly examined: Examined;
-  readonly memory: MemoryBudget;
+  readonly sortSpace: SortSpace;
 }
 
 /** Rows of the first step: more than most equalities find, and soon read. */
@@ -43,15 +45,12 @@ const STEP_BYTES: number = 256 << 10;
 const BYTE_TEST_BYTES_MAX = 1024;
 /** A test in the page lets one row in so many through, so that the query notices if it is given up. */
 const RETURN_ROWS = 2048;
-/** What the ids take that a query remembers, so that it finds each document once: about 500,000 generated ones. */
-const SEEN_BYTES_MAX: number = 48 << 20;
-const SEEN_ID_BYTES = 60;
 
 const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
 
 /** Reads the documents that plans lead to, each once, and drops those whose bytes show that they do not match. */
 export class PlanReader {
-  /** Matches that were counted and not given out. Only a count has any. */
+  /** Matches that were counted and not given out. Of a query that skips, they are its first. */
   counted = 0;
   readonly #parts: PlanReaderParts;
   #left: Plans;
@@ -61,15 +60,18 @@ export class PlanReader {
   /** Entries whose documents are still to be read. */
   #entries: readonly Entry[] = [];
   #at = 0;
-  readonly #seen: Set<string> | undefined;
-  #seenBytes = 0;
-  /** False only for the scan that ends a query which has remembered too many ids. */
-  #isRemembering = true;
+  readonly #seen: SeenIds | undefined;
+  readonly #sieve: IdSieve | undefined;
+  /** Whether there is one plan. */
+  readonly #isAlone: boolean;
 
-  constructor({ plans, entries }: Choice, parts: PlanReaderParts) {
+  constructor({ plans, entries, sieve }: Choice, parts: PlanReaderParts) {
     this.#parts = parts;
     this.#left = plans;
-    this.#seen = plans.length > 1 || plans[0]!.hasRepeats ? new Set() : undefined;
+    this.#seen =
+      plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(parts.sortSpace) : undefined;
+    this.#isAlone = plans.length === 1;
+    this.#sieve = sieve && new IdSieve(parts.view.rows, sieve.plan, sieve.rows);
     this.#beginNext();
     if (entries === undefined) return;
     this.#entries = entries;
@@ -87,8 +89,7 @@ export class PlanReader {
   async next(): Promise<Step | undefined> {
     const step: Step = { documents: [], isDecided: true };
     if (this.#at === this.#entries.length) {
-      if (this.#seenBytes > SEEN_BYTES_MAX && this.#isRemembering) await this.#scanInstead();
-      const reading = this.#reader.next();
+      const reading = this.#read();
       const entries = reading instanceof Promise ? await reading : reading;
       if (entries === undefined) return this.#beginNext() ? step : undefined;
       this.#entries = entries;
@@ -105,8 +106,22 @@ export class PlanReader {
   }
 
   close(): Promise<unknown> | undefined {
-    if (this.#seenBytes > 0) this.#parts.memory.give(this.#seenBytes);
-    return this.#reader.close();
+    this.#seen?.close();
+    const closing = this.#reader.close();
+    return this.#sieve === undefined ? closing : Promise.all([closing, this.#sieve.close()]);
+  }
+
+  #read(): Rows | Promise<Rows> {
+    if (this.#sieve?.isFilled === false) return this.#fill(this.#sieve);
+    return this.#seen?.isFull === true && this.#seen.isGrowing
+      ? this.#scanInstead()
+      : this.#reader.next();
+  }
+
+  async #fill(sieve: IdSieve): Promise<Rows> {
+    const count = await sieve.fill();
+    this.#parts.examined.keysExamined += count;
+    return [];
   }
 
   #beginNext(): boolean {
@@ -125,18 +140,19 @@ export class PlanReader {
   }
 
   /** The documents that were not seen are found without remembering more. A sort would lose its order by that. */
-  async #scanInstead(): Promise<void> {
+  async #scanInstead(): Promise<Rows> {
     const { view, query } = this.#parts;
     if (this.#plan.isSorted && query.sort.length > 0) {
       const message =
         `the index ${JSON.stringify(this.#plan.index.name)} has several entries for a document, and a sorted query cannot ` +
-        `tell more than ${this.#seen!.size} documents apart; set a limit, or the hint {$natural: 1}`;
+        `tell more than ${this.#seen!.count} documents apart; set a limit, or the hint {$natural: 1}`;
       throw queryError("QUERY_TOO_LARGE", message);
     }
     await this.#reader.close();
-    this.#isRemembering = false;
+    this.#seen!.isGrowing = false;
     this.#left = [scanOf(idIndex(view.space))];
     this.#beginNext();
+    return [];
   }
 
   /** Drops and counts rows where they lie, so that they are never copied. */
@@ -171,35 +187,36 @@ export class PlanReader {
 
   /** `undefined` if the entry is passed over, or only counted. */
   #documentOf(entry: Entry): StoredDocument | undefined | Promise<StoredDocument | undefined> {
-    const { view, query, examined } = this.#parts;
+    const { view, examined } = this.#parts;
     const plan = this.#plan;
     if (isIdIndex(plan.index)) {
       examined.documentsExamined++;
-      const isNew = this.#seen === undefined || this.#isNew(keyOfRow(entry.key));
-      return isNew ? storedDocument(entry.key, entry.value) : undefined;
+      const isNew = this.#seen?.isNew(keyOfRow(entry.key)) ?? true;
+      return isNew && !this.#counts() ? storedDocument(entry.key, entry.value) : undefined;
     }
     examined.keysExamined++;
     if (plan.testsKeys && !isWithin(entry.key, plan)) return undefined;
     const idKey = idKeyOfEntry(entry);
-    if (this.#seen !== undefined && !this.#isNew(idKey)) return undefined;
-    if (query.isCount && plan.isExact) {
-      this.counted++;
-      return undefined;
-    }
+    if (!this.#isWanted(idKey)) return undefined;
     const covered = plan.isCovered ? coveredDocument(plan, entry, idKey) : undefined;
     if (covered !== undefined) return covered;
     examined.documentsExamined++;
     return view.documentAt(idKey);
   }
 
-  #isNew(idKey: Uint8Array): boolean {
-    const id = stringOf(idKey);
-    if (this.#seen!.has(id)) return false;
-    if (!this.#isRemembering) return true;
-    this.#seen!.add(id);
-    this.#seenBytes += SEEN_ID_BYTES + id.length;
-    this.#parts.memory.charge(SEEN_ID_BYTES + id.length);
-    return true;
+  #isWanted(idKey: Uint8Array): boolean {
+    return (
+      this.#sieve?.passes(idKey) !== false && this.#seen?.isNew(idKey) !== false && !this.#counts()
+    );
+  }
+
+  /** Whether a match is only counted: in a count, and where the query skips it. */
+  #counts(): boolean {
+    const { isCount, skip } = this.#parts.query;
+    const { isExact, isSorted } = this.#plan;
+    const counts = isExact && (isCount || (isSorted && this.#isAlone && this.counted < skip));
+    if (counts) this.counted++;
+    return counts;
   }
 
   #add(step: Step, document: StoredDocument): void {

@@ -19,6 +19,7 @@ export interface PlannedQuery {
   readonly filter: FilterNode;
   readonly sort: SortSpec;
   readonly collation: Collation | undefined;
+  readonly skip: number;
   /** How many documents are enough, with those that are skipped. */
   readonly wanted: number;
   /** The paths that the caller reads of each document; `undefined`: all of it. */
@@ -96,7 +97,7 @@ export class PlanSearch {
     if (!found.boundAll(conditions)) return undefined;
     const { bounds, rangeFields, testsKeys, isExact } = found;
     const isWhole = conditions === this.#conditions;
-    const skippedField = isExact && isWhole ? this.#skippedField(found) : undefined;
+    const skippedField = isWhole ? this.#skippedField(found) : undefined;
     if (index.isSparse && !found.isPresent && skippedField === undefined) return undefined;
     const order = this.#query.sort.length === 0 ? ANY_ORDER : this.#order(found, isWhole);
     const isSorted = order !== NO_ORDER;
@@ -172,6 +173,7 @@ export class PlanSearch {
     const { isDistinct, paths, collation } = this.#query;
     if (!isDistinct || collation !== undefined || found.testsKeys || found.index.isUnique)
       return undefined;
+    if (!found.isExact) return undefined;
     const field = found.index.fields.findIndex(({ path }) => path.text === paths![0]);
     const isReached = field >= 0 && found.bounds.slice(0, field).every(arePoints);
     return isReached && found.keepsValuesOf(paths![0]!) ? field : undefined;

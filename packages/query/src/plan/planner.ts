@@ -22,6 +22,7 @@ import { shapeOf } from "./query-shape.ts";
 /** What a query will read. */
 export interface Choice {
   readonly plans: Plans;
+  readonly sieve?: Sieve | undefined;
   readonly isCached: boolean;
   /** All entries within the bounds, if they were read on the way. */
   readonly entries?: readonly Entry[];
@@ -31,10 +32,27 @@ export interface Choice {
 export interface Estimate {
   readonly plans: Plans;
   readonly rows: number;
+  readonly sieve?: Sieve | undefined;
+}
+
+/** A second index, which is intersected with that of the plan. */
+export interface Sieve {
+  readonly plan: IndexPlan;
+  readonly rows: number;
+  /** Of all documents. The conditions are taken to be independent. */
+  readonly share: number;
 }
 
 /** Microseconds, as measured on documents of 130 bytes in the cache. Only their ratios matter. */
-const Cost = { SEEK: 1, KEY: 0.15, FETCH: 1.2, SCANNED: 0.15, SORTED: 2.5 } as const;
+const Cost = {
+  SEEK: 1,
+  KEY: 0.1,
+  SIEVED: 0.2,
+  COVERED: 0.6,
+  FETCH: 1.2,
+  SCANNED: 0.15,
+  SORTED: 2.5,
+} as const;
 /** The share of documents that a condition is taken to let through where no index tells. */
 const GUESSED_SHARE = 0.25;
 /**
@@ -42,6 +60,8 @@ const GUESSED_SHARE = 0.25;
  * And only such a choice is cached: a dearer query hardly notices the estimates.
  */
 const CHEAP_COST = 2000;
+/** A cheaper plan gains too little from a second index to pay for the estimates. */
+const SIEVED_COST_MIN = 500;
 /** A plan that reads only what it returns, and at most this much, is taken without an estimate. */
 const FEW_ROWS = 1024;
 /** Ranges of a plan that are estimated; the others are taken to be alike. */
@@ -108,9 +128,7 @@ export class Planner {
   /** All ways that `choose` had, the scan among them. */
   async alternatives(): Promise<Estimate[]> {
     const all = await this.#estimates();
-    return all.some(({ plans }) => isIdIndex(plans[0]!.index) && plans.length === 1)
-      ? all
-      : [...all, await this.#scan()];
+    return all.some(readsDocuments) ? all : [...all, await this.#scan()];
   }
 
   async estimate(plans: Plans): Promise<Estimate> {
@@ -211,11 +229,11 @@ export class Planner {
       const rows = await this.#rowsOf(plan);
       if (rows <= 2 * cached.rows + SHORT_ROWS) return { plans: [plan], isCached: true };
     }
-    const { plans, rows } = await this.#best();
-    const isKept = plans.length === 1 && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
+    const { plans, rows, sieve } = await this.#best();
+    const isKept = plans.length === 1 && !sieve && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
     if (isKept) choices.set(shape, plans[0]!.index.name, rows);
     else choices.delete(shape);
-    return { plans, isCached: false };
+    return { plans, sieve, isCached: false };
   }
 
   async #best(): Promise<Estimate> {
@@ -229,8 +247,16 @@ export class Planner {
     );
     const costOf = (estimate: Estimate): number => this.#cost(estimate, matches);
     const best = least(all, costOf);
-    const hasScan = all.some(({ plans }) => isIdIndex(plans[0]!.index) && plans.length === 1);
-    return hasScan || costOf(best) <= CHEAP_COST ? best : least([best, await this.#scan()], costOf);
+    const partners =
+      costOf(best) > SIEVED_COST_MIN ? all.filter((other) => canSieve(best, other)) : [];
+    const mayScan = costOf(best) > CHEAP_COST && !all.some(readsDocuments);
+    if (partners.length === 0 && !mayScan) return best;
+    const scan = await this.#scan();
+    const sieved = partners.map(({ plans, rows }) => ({
+      ...best,
+      sieve: { plan: plans[0]!, rows, share: Math.min(1, rows / Math.max(1, scan.rows)) },
+    }));
+    return least([best, ...sieved, ...(mayScan ? [scan] : [])], costOf);
   }
 
   async #estimates(): Promise<Estimate[]> {
@@ -252,13 +278,18 @@ export class Planner {
   }
 
   /** @param matches How many documents the filter is taken to match. */
-  #cost({ plans, rows }: Estimate, matches: number): number {
+  #cost({ plans, rows, sieve }: Estimate, matches: number): number {
     const { wanted, sort } = this.#query;
-    const reading = plans.reduce((sum, plan) => sum + readingCost(plan, rows / plans.length), 0);
-    if (!plans[0]!.isSorted) return reading + matches * Cost.SORTED;
+    const filling =
+      sieve === undefined ? 0 : sieve.plan.rangeCount * Cost.SEEK + sieve.rows * Cost.SIEVED;
+    const reading = plans.reduce(
+      (sum, plan) => sum + readingCost(plan, rows / plans.length, sieve?.share),
+      0,
+    );
+    if (!plans[0]!.isSorted) return filling + reading + matches * Cost.SORTED;
     // What matches may lie at the end, so a limit does not speak for a scan.
     const endsEarly = sort.length > 0 || !isScan(plans[0]!);
-    return endsEarly ? reading * Math.min(1, wanted / matches) : reading;
+    return filling + (endsEarly ? reading * Math.min(1, wanted / matches) : reading);
   }
 
   #worstCost(plan: IndexPlan, rows: number): number {
@@ -305,11 +336,26 @@ export function scanOf(index: PlannedIndex): IndexPlan {
   };
 }
 
-function readingCost(plan: IndexPlan, rows: number): number {
+function readsDocuments({ plans }: Estimate): boolean {
+  return plans.length === 1 && isIdIndex(plans[0]!.index);
+}
+
+/** Whether the second plan bounds a field that the first does not, which has to read documents to know. */
+function canSieve(first: Estimate, second: Estimate): boolean {
+  const [main, other] = [first.plans[0]!, second.plans[0]!];
+  if (first.plans.length + second.plans.length > 2 || main.isExact || main.isCovered) return false;
+  if (isIdIndex(main.index) || isIdIndex(other.index) || other.bounds[0] === ALL) return false;
+  const { text } = other.index.fields[0]!.path;
+  return !main.index.fields.some(({ path }, at) => path.text === text && main.bounds[at] !== ALL);
+}
+
+/** @param share Of the entries that pass a sieve. */
+function readingCost(plan: IndexPlan, rows: number, share = 1): number {
   const seeks = plan.rangeCount * Cost.SEEK;
-  if (isIdIndex(plan.index)) return seeks + rows * Cost.SCANNED * (plan.isExact ? 0.9 : 1);
-  const fetch = plan.isCovered ? (plan.isExact ? 0 : Cost.FETCH / 2) : Cost.FETCH;
-  return seeks + rows * (Cost.KEY / 2 + fetch * (plan.testsKeys ? GUESSED_SHARE : 1));
+  if (isIdIndex(plan.index)) return seeks + rows * Cost.SCANNED;
+  const covered = plan.isExact ? 0 : Cost.COVERED;
+  const documents = plan.testsKeys ? share * GUESSED_SHARE : share;
+  return seeks + rows * (Cost.KEY + documents * (plan.isCovered ? covered : Cost.FETCH));
 }
 
 /** Of equal costs, the index with fewer fields wins, and then the name decides: never the order of creation. */

@@ -29,6 +29,8 @@ const STEP_BYTES: number = 256 << 10;
 /** What is read of a range without a scan; a reverse range is worth a try only if it is very short. */
 const FIRST_ROWS_MAX = 128;
 const REVERSE_ROWS_MAX = 8;
+/** Of one step: committed rows, a transaction's own behind them, and the end. */
+const BATCHES_MAX = 3;
 
 export function readerOf(rows: RowView, plan: IndexPlan, options: ReaderOptions): RowReader {
   if (plan.skippedField !== undefined) return new SkippingReader(rows, plan);
@@ -133,11 +135,18 @@ class RangeReader implements RowReader {
       firstBatch: this.#stepRows,
       keeps: this.#keeps,
     });
-    const step = await this.#scan.next();
-    if (step.done !== true) return entriesOf(step.value);
-    this.#rest = undefined;
-    this.#scan = undefined;
-    return [];
+    let found: Entry[] = [];
+    // A short answer finds its end in its first step: its transaction may commit right after that.
+    for (let batches = 0; batches < BATCHES_MAX && isFew(found, this.#stepRows); batches++) {
+      const step = await this.#scan.next();
+      if (step.done === true) {
+        this.#rest = undefined;
+        this.#scan = undefined;
+        break;
+      }
+      found = found.concat(entriesOf(step.value));
+    }
+    return found;
   }
 }
 
@@ -273,6 +282,13 @@ function behindKey(key: Uint8Array, last = 0): Uint8Array {
   next.set(key);
   next[key.length] = last;
   return next;
+}
+
+function isFew(entries: readonly Entry[], count: number): boolean {
+  return (
+    entries.length < count &&
+    entries.reduce((bytes, { value }) => bytes + value.length, 0) < STEP_BYTES
+  );
 }
 
 function entriesOf(batch: EntryBatch): Entry[] {

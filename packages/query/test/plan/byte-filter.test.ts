@@ -65,7 +65,7 @@ test("what the bytes tell is what the compiled filter says, and they tell it for
     const conditions = ["$eq", "$ne", "$gt", "$gte", "$lt", "$lte"].map((operator) => ({
       [operator]: operand,
     }));
-    for (const filter of conditions.flatMap((condition) => [
+    for (const filter of [...conditions, { $in: [2, operand] }].flatMap((condition) => [
       { a: condition },
       { "a.b": condition },
     ])) {

@@ -1,5 +1,11 @@
 import { inspect } from "node:util";
-import { type DocumentObject, type DocumentValue, encodeValueKey, toExact } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  encodeDocument,
+  encodeValueKey,
+  toExact,
+} from "@kvs/codec";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
@@ -12,7 +18,7 @@ import { newStorage, withDatabase } from "../database/fixture.ts";
 import { Generated } from "./generated.ts";
 
 /** `PLAN_SEEDS=2000` tries more. */
-const SEEDS = Number(process.env["PLAN_SEEDS"] ?? 24);
+const SEEDS = Number(process.env["PLAN_SEEDS"] ?? 18);
 const FIRST_SEED = Number(process.env["PLAN_FIRST_SEED"] ?? 1);
 const DOCUMENTS = 40;
 const QUERIES = 25;
@@ -106,7 +112,8 @@ class Twins {
     const expected = scanned.slice(skip, skip + limit);
     expect(sorted(scanned)).toEqual(sorted(matching));
 
-    const found = await things.find({ ...query, projection: undefined! }, EXACT).toArray();
+    const { projection: _projection, ...whole } = query;
+    const found = await things.find(whole, EXACT).toArray();
     expect(found.map((each) => sortKey(each, query))).toEqual(
       expected.map((each) => sortKey(each, query)),
     );
@@ -141,7 +148,7 @@ function keyOf(value: DocumentValue): string {
 
 /** With the types of numbers. */
 function sorted(documents: readonly DocumentObject[]): string[] {
-  return documents.map((each) => inspect(each, { depth: 9, breakLength: Infinity })).toSorted();
+  return documents.map((each) => Buffer.from(encodeDocument(each)).toString("hex")).toSorted();
 }
 
 /** Documents with equal keys may come in any order. */

@@ -48,6 +48,6 @@ export const mutants = [
     file: "packages/query/src/plan/planner.ts",
     find: "rows <= 2 * cached.rows + SHORT_ROWS",
     replace: "rows >= 0",
-    tests: { "packages/query/test/plan/planner.test.ts": "the narrower index wins" },
+    tests: { "packages/query/test/plan/planner.test.ts": "the narrower index wins, or two" },
   },
 ];

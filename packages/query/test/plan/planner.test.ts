@@ -1,5 +1,5 @@
 import { type DocumentObject } from "@kvs/codec";
-import { type Environment, type TraceFields } from "@kvs/env";
+import { type Environment, MemoryBudget, type TraceFields } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
@@ -12,6 +12,7 @@ type Things = Collection<DocumentObject>;
 interface Fixture {
   readonly database: HostedDatabase;
   readonly things: Things;
+  readonly memory: MemoryBudget;
   /** The fields of the latest line in the log, which has every query. */
   readonly logged: () => TraceFields;
   /** From now on each look at the clock takes a millisecond. */
@@ -19,7 +20,11 @@ interface Fixture {
 }
 
 /** Documents with `n` from 0 on, `group` 0 to 9, `rare` in one of 50, and `tags`. */
-function withThings(count: number, body: (fixture: Fixture) => Promise<void>): Promise<void> {
+function withThings(
+  count: number,
+  body: (fixture: Fixture) => Promise<void>,
+  memory = new MemoryBudget(1 << 26),
+): Promise<void> {
   return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
     let fields: TraceFields = {};
     let [extraMs, stepMs] = [0, 0];
@@ -29,7 +34,10 @@ function withThings(count: number, body: (fixture: Fixture) => Promise<void>): P
       if (component === "query.plan") fields = told;
     };
     const trace = { isEnabled: () => true, event };
-    const database = await openDatabase(Object.assign(given, { slowQueryMs: 0, trace }), "data");
+    const database = await openDatabase(
+      Object.assign(given, { slowQueryMs: 0, trace, sortMemory: memory }),
+      "data",
+    );
     const things: Things = database.collection("things");
     const documents = Array.from({ length: count }, (_, n) => ({
       _id: `d${String(n).padStart(4, "0")}`,
@@ -39,7 +47,7 @@ function withThings(count: number, body: (fixture: Fixture) => Promise<void>): P
       ...(n % 50 === 0 && { rare: `r${n}` }),
     }));
     await things.insertMany(documents);
-    await body({ database, things, logged: () => fields, slowDown: () => (stepMs = 1) });
+    await body({ database, things, memory, logged: () => fields, slowDown: () => (stepMs = 1) });
   });
 }
 
@@ -67,6 +75,7 @@ const PLANS: readonly (readonly [FindQuery, string])[] = [
     { filter: { group: { $gt: 7 } }, sort: { n: 1 }, limit: 4 },
     "index group_1_n_-1, sort: 40 40 4",
   ],
+  [{ filter: { group: 3 }, sort: { n: -1 }, skip: 7, limit: 2 }, "index group_1_n_-1: 9 2 2"],
   [{ sort: { group: -1, n: 1 }, limit: 2 }, "index group_1_n_-1: 2 2 2"],
   [{ filter: { group: 3 }, projection: { n: 1 } }, "index group_1_n_-1, covered: 20 0 20"],
   [{ filter: { tags: { $in: [0, 7] } } }, "index tags_1: 96 86 86"],
@@ -119,7 +128,7 @@ test("bounds respect arrays: conditions may hold for different elements, unless 
     expect(await things.count({ "a.x": null, "a.y": { $exists: true } })).toBe(1);
   }));
 
-test("the narrower index wins, the choice is cached, and other values or data end it", () =>
+test("the narrower index wins, or two, or a scan; a cached choice ends with other values or data", () =>
   withThings(3000, async ({ things }) => {
     await things.createIndex("group");
     await things.createIndex("n");
@@ -139,8 +148,31 @@ test("the narrower index wins, the choice is cached, and other values or data en
     expect(await explained(things, { filter: { n: { $gte: 10 } } })).toBe(
       "scan, filter: 0 3000 2990",
     );
+    const both = { filter: { group: { $in: [1, 2] }, n: { $lt: 600 } } };
+    const { plan, documentsExamined, documentsReturned } = await things.find(both).explain();
+    expect([plan.type, documentsReturned]).toEqual(["intersection", 120]);
+    expect(documentsExamined).toBeLessThan(160);
     expect([await things.count(), await things.count({ tags: 7 })]).toEqual([3000, 1000]);
   }));
+
+test("a query that cannot remember more ids finds the rest by a scan, unless the index sorts it", () =>
+  withThings(
+    2000,
+    async ({ things, memory }) => {
+      await things.createIndex({ group: 1, tags: 1 });
+      const query = { filter: { group: { $lt: 9 } }, hint: "group_1_tags_1" };
+
+      const ids = (await things.find(query).toArray()).map(({ _id }) => _id);
+      expect([ids.length, new Set(ids).size, await things.find(query).count()]).toEqual([
+        1800, 1800, 1800,
+      ]);
+      await expect(things.find({ ...query, sort: { group: 1 } }).toArray()).rejects.toMatchObject(
+        codeIs("QUERY_TOO_LARGE"),
+      );
+      expect(memory.usedBytes).toBe(0);
+    },
+    new MemoryBudget(150_000),
+  ));
 
 test("a serializable query conflicts with phantoms of its plan, and not with what was only estimated", () =>
   withThings(100, async ({ database, things }) => {
