@@ -5,7 +5,14 @@ import { protocolError } from "./protocol-error.ts";
 import { noDocumentValue } from "./query-document.ts";
 
 /** Operators whose operands are stored as they are. Within these, a member that is `undefined` is absent, as on insert. */
-const STORING: ReadonlySet<string> = new Set(["$set", "$setOnInsert", "$push", "$addToSet"]);
+const STORING: ReadonlySet<string> = new Set([
+  "$set",
+  "$setOnInsert",
+  "$min",
+  "$max",
+  "$push",
+  "$addToSet",
+]);
 
 /**
  * Refuses `undefined` in an update before it is encoded. The encoder would leave the member out: `$set` would do
@@ -22,10 +29,33 @@ export function refuseUndefined(call: string, update: unknown, arrayFilters: unk
   for (const [name, operand] of membersOf(update)) {
     const levels = STORING.has(String(name)) ? 1 : QUERY_DEPTH_MAX;
     refuseWithin("update", pathToUndefined(operand, levels, new Set())?.concat(name));
+    if (name === "$push" || name === "$addToSet") refuseInClauses(name, operand);
   }
   if (arrayFilters === undefined) return;
   refuseWithin("arrayFilters", pathToUndefined(arrayFilters, QUERY_DEPTH_MAX, new Set()));
 }
+
+/** Without its `$each`, the operand `{$each: undefined}` would be an empty object, and that would be appended. */
+function refuseInClauses(operator: string, fields: unknown): void {
+  for (const [path, value] of isDocument(fields) ? membersOf(fields) : []) {
+    for (const [name, clause] of isDocument(value) ? membersOf(value) : []) {
+      const levels = CLAUSE_LEVELS.get(name);
+      if (levels === undefined) continue;
+      refuseWithin(
+        "update",
+        pathToUndefined(clause, levels, new Set())?.concat(name, path, operator),
+      );
+    }
+  }
+}
+
+/** How deep each clause is searched. The elements of `$each` are values to store. */
+const CLAUSE_LEVELS: ReadonlyMap<Step, number> = new Map([
+  ["$each", 0],
+  ["$position", 0],
+  ["$slice", 0],
+  ["$sort", 1],
+]);
 
 type Step = string | number;
 
