@@ -2,6 +2,7 @@ import type { DocumentValue } from "@kvs/codec";
 import type { Cursor, FindQuery } from "./cursor.ts";
 import type { IndexDescription, IndexFields, IndexOptions } from "./index-options.ts";
 import type { ReadOptions } from "./read-options.ts";
+import type { JsonSchema, SchemaReport, SchemaRules, ValidationOptions } from "./schema-rules.ts";
 import type {
   BulkOperation,
   BulkOptions,
@@ -29,15 +30,23 @@ export interface DocumentEnvelope<T, Id = string> {
   readonly data: T;
 }
 
-/** Options of a collection. None yet; schema and indexes come here. */
-export type CollectionOptions<T extends object> = {
-  readonly [Option in never]: T;
-};
+/** What a handle makes sure of, once, before its first call. A failure reaches that call, and the next one tries again. */
+export interface CollectionOptions<_T extends object, Id = string> extends ValidationOptions {
+  /** A zod schema or a JSON Schema, which replaces the stored one if it differs. Default: the collection keeps what it has. */
+  readonly schema?: JsonSchema;
+  /** Is called if this handle has changed the schema. Without it, the stored documents are not checked. */
+  readonly onSchemaChange?: (report: SchemaReport<Id>) => unknown;
+  /** Those that are missing are created. Others stay. */
+  readonly indexes?: readonly (IndexOptions & { readonly key: IndexFields })[];
+  /** Has the compiler check filters and updates against the type argument, as it does with a zod schema. Default: false. */
+  readonly strictTypes?: boolean;
+}
 
 /**
  * Documents stored by id, and queried and updated with MongoDB's syntax and semantics. Each call is one serializable
  * transaction, unless it says otherwise.
  *
+ * Every write but a delete may throw `SCHEMA_VIOLATION` if the collection has a schema.
  * Every write may throw `DUPLICATE_KEY` and `INDEX_BAD_DOCUMENT` if the collection has indexes. The methods that take a
  * filter, and those of indexes, throw `PROTOCOL_UNKNOWN_CODE` with a server that is older than they are.
  *
@@ -71,7 +80,7 @@ export interface Collection<T extends object, Id = string> {
   /** Removes a document. Returns whether there was one. @throws {KvsError} `VERSION_MISMATCH`. */
   delete(id: Id, options?: DocumentCondition): Promise<boolean>;
   /**
-   * Removes the indexes, then all documents in batches, then the collection itself. The next write creates it again. A crash may leave
+   * Removes schema and indexes, then all documents in batches, then the collection itself. The next write creates it again. A crash may leave
    * some documents: drop it again. Documents that are inserted concurrently may remain, and the collection with them.
    *
    * @returns Whether there was one.
@@ -161,6 +170,24 @@ export interface Collection<T extends object, Id = string> {
   dropIndex(name: string): Promise<boolean>;
   /** That of `_id`, then the others in the order of their creation. */
   indexes(options?: ReadOptions): Promise<IndexDescription[]>;
+  /**
+   * Makes every later write keep a zod schema or a JSON Schema, and then reports the stored documents that break it. They stay as they are.
+   *
+   * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`, `CLUSTER_VERSION`; `BAD_OPTION`, also
+   *   within a transaction.
+   */
+  setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>>;
+  /** The schema as the database enforces it; `undefined` if there is none. */
+  schema(options?: ReadOptions): Promise<SchemaRules | undefined>;
+  /**
+   * Reports the documents that break a schema, and changes nothing. It reads the collection in parts, each as it is then.
+   *
+   * @param schema Default: that of the collection.
+   * @throws {KvsError} as `setSchema`; `BAD_OPTION` if there is no schema to check.
+   */
+  checkSchema(schema?: JsonSchema): Promise<SchemaReport<Id>>;
+  /** Removes the schema. Returns whether there was one. */
+  dropSchema(): Promise<boolean>;
 }
 
 export interface DocumentReadOptions extends ReadOptions {

@@ -1,12 +1,10 @@
 import type { Clock, Random } from "@kvs/env";
-import type { Collection, CollectionOptions } from "./collection.ts";
-import { ExecutorCollection } from "./executor-collection.ts";
+import { openCollection } from "./collection-setup.ts";
+import type { HasCollections } from "./document-types.ts";
 import { type DatabaseExecutor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
-import { COLLECTION_OPTIONS } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES } from "./limits.ts";
-import { checkCollectionName } from "./names.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
 import { RawView } from "./deprecated.ts";
 import { runTransaction } from "./run-transaction.ts";
@@ -29,20 +27,9 @@ import {
  *    the write happened. It may be `unknown` where a server or a connection failed meanwhile: read
  *    before you repeat it.
  */
-export interface Database extends AsyncDisposable {
+export interface Database extends AsyncDisposable, HasCollections {
   /** 1 to 64 characters: letters, digits, `_`, `-`. Made by the first write. */
   readonly name: string;
-  /**
-   * The collection of this name, made by its first write.
-   *
-   * @param name 1 to 128 characters: letters, digits, `_`, `-`, `.`.
-   * @throws {KvsError} `QUERY_BAD_NAME`.
-   */
-  collection<T extends object, Id = string>(
-    name: string,
-    // oxlint-disable-next-line typescript/no-generated-empty-object-type -- it has no member so far
-    options?: CollectionOptions<T>,
-  ): Collection<T, Id>;
   readonly kv: KeyValue;
   /**
    * Begins a transaction; end it with `commit` or `rollback`, or leave its `await using` block.
@@ -151,14 +138,9 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.#parts = parts;
   }
 
-  collection<T extends object, Id = string>(
-    name: string,
-    // oxlint-disable-next-line typescript/no-generated-empty-object-type -- as the interface has it
-    options?: CollectionOptions<T>,
-  ): Collection<T, Id> {
-    COLLECTION_OPTIONS.read(options);
-    checkCollectionName(name);
-    return new ExecutorCollection<T, Id>(this.executor, name);
+  /** The overloads of `HasCollections` differ only in their types. */
+  collection(name: string, options?: object): never {
+    return openCollection(this.executor, name, options) as never;
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {

@@ -41,12 +41,20 @@ import {
   type IndexOptions,
   indexDefinition,
 } from "./index-options.ts";
-import { DELETE_OPTIONS, FIND_QUERY, UPDATE_OPTIONS } from "./known-options.ts";
+import { DELETE_OPTIONS, FIND_QUERY, UPDATE_OPTIONS, VALIDATION_OPTIONS } from "./known-options.ts";
 import { BATCH_OPERATIONS_MAX } from "./limits.ts";
 import type { Modification, ModifyAnswer, ModifyRequest } from "./modify.ts";
 import { protocolError } from "./protocol-error.ts";
 import { QUERY_LIMITS, noFilter, queryDocument } from "./query-document.ts";
 import { type ReadOptions, checkReadOptions } from "./read-options.ts";
+import {
+  type JsonSchema,
+  type SchemaReport,
+  type SchemaRules,
+  type ValidationOptions,
+  checkAgainst,
+  encodeRules,
+} from "./schema-rules.ts";
 import {
   BULK_OPTIONS,
   type BulkOperation,
@@ -319,6 +327,38 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     ];
   }
 
+  async setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>> {
+    this.#refuseTransaction("a schema is not set");
+    const rules = encodeRules(schema, VALIDATION_OPTIONS.read(options));
+    await this.#executor.execute({ type: "setSchema", collection: this.name, rules }, PLAIN);
+    return checkAgainst(this.#executor, this.name, rules);
+  }
+
+  async schema(options?: ReadOptions): Promise<SchemaRules | undefined> {
+    const found = await this.#executor.execute(
+      { type: "schema", collection: this.name },
+      reading(options),
+    );
+    return found && (objectOf(found) as unknown as SchemaRules);
+  }
+
+  async checkSchema(schema?: JsonSchema): Promise<SchemaReport<Id>> {
+    if (schema !== undefined)
+      return checkAgainst(this.#executor, this.name, encodeRules(schema, {}));
+    const found = await this.#executor.execute({ type: "schema", collection: this.name }, PLAIN);
+    if (found === undefined)
+      throw badArgument("schema", `${this.name} has no schema; give the one to check`);
+    return checkAgainst(this.#executor, this.name, new Encoded(found.data));
+  }
+
+  async dropSchema(): Promise<boolean> {
+    this.#refuseTransaction("a schema is not dropped");
+    return this.#executor.execute(
+      { type: "setSchema", collection: this.name, rules: undefined },
+      PLAIN,
+    );
+  }
+
   #reader(options: DocumentReadOptions | undefined): Executor {
     return options?.exact === true ? exactReads(this.#executor) : this.#executor;
   }
@@ -417,7 +457,7 @@ function queryOf(
 }
 
 /** The operations of a list are executed later, when the caller may have changed its objects. */
-function withEncodedQuery(operation: Modification): Modification {
+export function withEncodedQuery<T extends Pick<Modification, "query">>(operation: T): T {
   const { query } = operation;
   if (query === undefined || query instanceof Encoded) return operation;
   return { ...operation, query: new Encoded(encodeDocument(queryDocument(query), QUERY_LIMITS)) };

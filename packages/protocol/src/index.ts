@@ -27,6 +27,24 @@ export {
   type IndexOrder,
   type IndexState,
 } from "./index-options.ts";
+export {
+  type FieldOperators,
+  type Filter,
+  type Path,
+  type Projected,
+  type SortOf,
+  type TypedCollection,
+  type Update,
+} from "./document-types.ts";
+export {
+  type JsonSchema,
+  REPORTED_VIOLATIONS_MAX,
+  type ReportedViolation,
+  type SchemaReport,
+  type SchemaRules,
+  type ValidationOptions,
+  decodeRules,
+} from "./schema-rules.ts";
 export { ExecutorCollection } from "./executor-collection.ts";
 export {
   CHANGE_LIMITS,

@@ -1,14 +1,11 @@
 import { closestName } from "@kvs/env";
 import { describeGiven } from "./arguments.ts";
-import type {
-  CollectionOptions,
-  DocumentCondition,
-  FindQuery,
-  UpdateOptions,
-} from "./collection.ts";
+import type { CollectionOptions, DocumentCondition, UpdateOptions } from "./collection.ts";
+import type { FindQuery } from "./cursor.ts";
 import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from "./key-value.ts";
 import { protocolError } from "./protocol-error.ts";
 import type { ReadOptions } from "./read-options.ts";
+import type { ValidationOptions } from "./schema-rules.ts";
 
 /** Lists every option of a type, so that the compiler reports a missing one. */
 export type OptionNames<T extends object> = { readonly [Name in keyof T]-?: true };
@@ -90,7 +87,17 @@ const READ: OptionNames<ReadOptions> = { consistency: true, maxStalenessMs: true
 
 export const FIND_QUERY: KnownOptions<FindQuery> = new KnownOptions(
   "find",
-  { filter: true, sort: true, skip: true, limit: true, projection: true },
+  {
+    filter: true,
+    sort: true,
+    skip: true,
+    limit: true,
+    projection: true,
+    collation: true,
+    hint: true,
+    maxTimeMS: true,
+    comment: true,
+  },
   (name) => `conditions belong in the filter: find({filter: {${name.slice(0, 40)}: …}})`,
 );
 export const READ_OPTIONS: KnownOptions<ReadOptions> = new KnownOptions("a read", READ, (name) =>
@@ -119,10 +126,20 @@ export const UPDATE_OPTIONS: KnownOptions<UpdateOptions> = new KnownOptions("upd
   upsert: true,
   ifVersion: true,
 });
-// oxlint-disable-next-line typescript/no-generated-empty-object-type -- it has no member so far
+export const VALIDATION_OPTIONS: KnownOptions<ValidationOptions> = new KnownOptions("setSchema", {
+  validationLevel: true,
+  validationAction: true,
+});
 export const COLLECTION_OPTIONS: KnownOptions<CollectionOptions<object>> = new KnownOptions(
   "collection",
-  {},
+  {
+    schema: true,
+    validationLevel: true,
+    validationAction: true,
+    onSchemaChange: true,
+    indexes: true,
+    strictTypes: true,
+  },
 );
 
 const PUT_OPERATION: KnownOptions<KeyOperation & { type: "put" }> = new KnownOptions(

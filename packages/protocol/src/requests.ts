@@ -34,7 +34,7 @@ import {
 import type { ClusterStatus } from "./cluster-status.ts";
 import type { FindQuery } from "./cursor.ts";
 import type { DatabaseStats } from "./database.ts";
-import type { Encoded, FoundDocument } from "./encoded.ts";
+import { Encoded, type FoundDocument } from "./encoded.ts";
 import type { Batches } from "./executor.ts";
 import type { Explanation } from "./explanation.ts";
 import type { FrameReader } from "./frame-reader.ts";
@@ -74,6 +74,7 @@ import {
   writeTextIfAny,
   writeValue,
 } from "./request-fields.ts";
+import { SCHEMA_CHECK, type SchemaCheck } from "./schema-rules.ts";
 import { ScanFlag } from "./wire-code.ts";
 
 /**
@@ -106,6 +107,10 @@ export type DataRequest =
   | { readonly type: "awaitIndex"; readonly collection: string; readonly id: number }
   | { readonly type: "dropIndex"; readonly collection: string; readonly name: string }
   | { readonly type: "indexes"; readonly collection: string }
+  // `rules` are encoded `SchemaRules`; `undefined` removes them.
+  | { readonly type: "setSchema"; readonly collection: string; readonly rules: Encoded | undefined }
+  | { readonly type: "schema"; readonly collection: string }
+  | CheckSchemaRequest
   | { readonly type: "inDoubt" }
   | { readonly type: "decidePrepared"; readonly globalId: string; readonly isCommit: boolean }
   | { readonly type: "stats" }
@@ -129,6 +134,14 @@ export interface QueryFields {
   readonly collection: string;
   /** A long one that came over a wire is still encoded: decoding it takes several turns. */
   readonly query: FindQuery | Encoded;
+}
+
+export interface CheckSchemaRequest {
+  readonly type: "checkSchema";
+  readonly collection: string;
+  readonly rules: Encoded;
+  /** `next` of the answer before; `undefined`: from the first document. */
+  readonly from: Uint8Array | undefined;
 }
 
 export interface PutRequest {
@@ -205,6 +218,11 @@ export interface Answers {
   readonly awaitIndex: boolean;
   readonly dropIndex: boolean;
   readonly indexes: readonly IndexDescription[];
+  /** Whether something differed. */
+  readonly setSchema: boolean;
+  /** `SchemaRules`. */
+  readonly schema: FoundDocument | undefined;
+  readonly checkSchema: SchemaCheck;
   readonly inDoubt: readonly PreparedTransaction[];
   /** The version; 0 after a rollback. */
   readonly decidePrepared: number;
@@ -281,6 +299,9 @@ export const RequestCode = {
   AWAIT_INDEX: 62,
   DROP_INDEX: 63,
   INDEXES: 64,
+  SET_SCHEMA: 65,
+  SCHEMA: 66,
+  CHECK_SCHEMA: 69,
 } as const;
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode];
@@ -593,6 +614,48 @@ export const REQUEST_FORMATS: Formats = {
     write: (frame, { collection }) => frame.text(collection),
     read: (reader) => ({ type: "indexes", collection: reader.text() }),
     answer: INDEXES,
+  },
+  setSchema: {
+    kind: kind(RequestCode.SET_SCHEMA, "set-schema", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 2,
+    write(frame, { collection, rules }) {
+      frame.text(collection);
+      frame.bytesIfAny(rules?.bytes);
+    },
+    read(reader) {
+      const [collection, bytes] = [reader.text(), reader.bytesIfAny()];
+      return { type: "setSchema", collection, rules: bytes && new Encoded(bytes) };
+    },
+    answer: FLAG,
+  },
+  schema: {
+    kind: kind(RequestCode.SCHEMA, "schema"),
+    access: "read",
+    scope: "data",
+    fields: 1,
+    write: (frame, { collection }) => frame.text(collection),
+    read: (reader) => ({ type: "schema", collection: reader.text() }),
+    answer: DOCUMENT,
+  },
+  checkSchema: {
+    kind: kind(RequestCode.CHECK_SCHEMA, "check-schema"),
+    access: "read",
+    scope: "data",
+    fields: 3,
+    write(frame, { collection, rules, from }) {
+      frame.text(collection);
+      frame.bytes(rules.bytes);
+      frame.bytesIfAny(from);
+    },
+    read: (reader) => ({
+      type: "checkSchema",
+      collection: reader.text(),
+      rules: readValue(reader),
+      from: reader.bytesIfAny(),
+    }),
+    answer: SCHEMA_CHECK,
   },
   inDoubt: {
     kind: kind(RequestCode.IN_DOUBT, "in-doubt"),

@@ -1,7 +1,7 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { checkSavepoint } from "./arguments.ts";
-import type { Collection } from "./collection.ts";
+import type { HasCollections } from "./document-types.ts";
 import { ExecutorCollection } from "./executor-collection.ts";
 import { PLAIN, type TransactionExecutor } from "./executor.ts";
 import { Encoded } from "./encoded.ts";
@@ -62,7 +62,7 @@ export interface Savepoint {
  * `TXN_LOCK_TIMEOUT`, and the transaction is rolled back: begin it again, or let `transaction` do it. Versions of what
  * the transaction wrote itself are 0 until it is committed.
  */
-export interface Transaction extends AsyncDisposable {
+export interface Transaction extends AsyncDisposable, HasCollections {
   readonly id: string;
   get<V = DocumentValue>(key: Key): Promise<V | undefined>;
   getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined>;
@@ -76,7 +76,6 @@ export interface Transaction extends AsyncDisposable {
   ): Promise<void>;
   delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean>;
   batch(operations: readonly KeyOperation[]): Promise<void>;
-  collection<T extends object, Id = string>(name: string): Collection<T, Id>;
   savepoint(): Promise<Savepoint>;
   /** Undoes the writes since the savepoint; locks stay. */
   rollbackTo(savepoint: Savepoint): Promise<void>;
@@ -159,9 +158,10 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     await this.#kv.batch(operations, callback);
   }
 
-  collection<T extends object, Id = string>(name: string): Collection<T, Id> {
+  /** The options only give types: a transaction changes no schema and no index. */
+  collection(name: string): never {
     checkCollectionName(name);
-    return new ExecutorCollection<T, Id>(this.executor, name, true);
+    return new ExecutorCollection(this.executor, name, true) as never;
   }
 
   async savepoint(): Promise<Savepoint> {

@@ -31,5 +31,6 @@ test("all that changes data is a write", () => {
     "modify",
     "create-index",
     "drop-index",
+    "set-schema",
   ]);
 });

@@ -83,7 +83,7 @@ export class DatabaseEngine implements DatabaseProvider {
       pipe,
       enable,
     };
-    this.#rows = new RowStore(rowParts);
+    this.#rows = new RowStore({ ...rowParts, trace });
     this.#spaces = new SpaceList(this.#rows);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);

@@ -16,6 +16,7 @@ import {
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
 import { type IndexService } from "../indexes/index-service.ts";
+import { setSchema } from "../schema/schema-requests.ts";
 import { type EngineParts } from "./database-engine.ts";
 import { type Expiry } from "./expiry.ts";
 import { KeyRows } from "./key-rows.ts";
@@ -51,6 +52,7 @@ type OwnRequests =
   | "createIndex"
   | "awaitIndex"
   | "dropIndex"
+  | "setSchema"
   | "inDoubt"
   | "decidePrepared"
   | "stats"
@@ -95,6 +97,11 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   dropIndex(request: RequestOf<"dropIndex">, context: RequestContext): Promise<boolean> {
     return this.#parts.indexes.drop(this.#name, request, context);
+  }
+
+  setSchema(request: RequestOf<"setSchema">, context: RequestContext): Promise<boolean> {
+    const { rows, spaces } = this.#parts;
+    return setSchema({ database: this.#name, rows, spaces }, request, context);
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {

@@ -17,11 +17,11 @@ const AT_ONCE_MAX = 1024;
 
 /**
  * All rows that change with some documents: what `evaluate` of `RowAccess.write` returns. Every write of a document ends
- * here, so indexes cannot disagree with the documents.
+ * here, so indexes cannot disagree with the documents, and no write escapes the schema.
  *
  * @param changes Of documents whose keys the write has locked.
- * @returns No promise where the collection has no index and nothing has to be turned on.
- * @throws {KvsError} `CLUSTER_VERSION`; as `IndexChanges`.
+ * @returns No promise where the collection has no index or schema, and nothing has to be turned on.
+ * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`; as `IndexChanges`.
  */
 export function mutationsFor(
   target: CollectionRows,
@@ -39,8 +39,14 @@ function withCatalog(
 ): Evaluated | Promise<Evaluated> {
   const catalog = target.catalogs.current(target.space);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
-  if (catalog.maintained.length === 0) return { basis: catalog, mutations: changes };
-  return withIndexes(target.rows, catalog, changes);
+  const derive = (): Evaluated | Promise<Evaluated> =>
+    catalog.maintained.length === 0
+      ? { basis: catalog, mutations: changes }
+      : withIndexes(target.rows, catalog, changes);
+  const { schema } = catalog;
+  return schema === undefined
+    ? derive()
+    : schema.enforce(changes, target.rows, target.catalogs.trace).then(derive);
 }
 
 async function withIndexes(

@@ -25,6 +25,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Snapshot } from "@kvs/txn";
+import { checkSchema, readSchema } from "../schema/schema-requests.ts";
 import { DocumentRows } from "./document-rows.ts";
 import { ModifyDocuments } from "./modify-documents.ts";
 import { QUERIES } from "./queries.ts";
@@ -48,7 +49,9 @@ export type ContentRequestType =
   | "remove"
   | "drop"
   | "modify"
-  | "indexes";
+  | "indexes"
+  | "schema"
+  | "checkSchema";
 
 export interface RowExecutorParts {
   readonly database: string;
@@ -171,6 +174,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   indexes({ collection }: RequestOf<"indexes">): Promise<Answers["indexes"]> {
     return this.#documents.indexes(collection);
+  }
+
+  schema({ collection }: RequestOf<"schema">): Promise<Answers["schema"]> {
+    return readSchema(this.#documents.source(collection));
+  }
+
+  checkSchema(request: RequestOf<"checkSchema">): Promise<Answers["checkSchema"]> {
+    return checkSchema(this.#documents.source(request.collection), request);
   }
 
   async #checkInTurns(

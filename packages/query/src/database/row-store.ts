@@ -1,5 +1,5 @@
 import { ByteSlabs, FIRST_FORMAT, type Feature } from "@kvs/codec";
-import { type Clock, type Random, type TimeZones, TurnBudget } from "@kvs/env";
+import { type Clock, type Random, type TimeZones, type Trace, TurnBudget, noTrace } from "@kvs/env";
 import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
 import {
   type CommitPipe,
@@ -42,6 +42,7 @@ export interface RowStoreParts {
   readonly transactions: Transactions;
   readonly sortSpace: SortSpace;
   readonly slowQueries?: SlowQueryLog | undefined;
+  readonly trace?: Trace;
   readonly pipe: EnginePipe;
   /** As `EngineParts.enable`. */
   readonly enable: (feature: Feature) => Promise<void>;
@@ -60,6 +61,7 @@ export class RowStore implements RowAccess {
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryLog | undefined;
+  readonly trace: Trace;
   readonly transactions: Transactions;
   readonly #rows: RowSource;
   readonly #own = new OwnTransactions(this);
@@ -77,6 +79,7 @@ export class RowStore implements RowAccess {
     this.budget = TurnBudget.of(parts.clock);
     this.sortSpace = parts.sortSpace;
     this.slowQueries = parts.slowQueries;
+    this.trace = parts.trace ?? noTrace;
     this.uuids = new UuidSource(parts.clock, parts.random);
     this.#rows = parts.rows;
     this.transactions = parts.transactions;

@@ -153,7 +153,8 @@ export class SpaceList {
   }
 
   async #hasContent(space: number): Promise<boolean> {
-    if ((await this.catalogs.seenBy(this.#rows, space)).maintained.length > 0) return true;
+    const { maintained, entry } = await this.catalogs.seenBy(this.#rows, space);
+    if (maintained.length > 0 || entry.schema !== undefined) return true;
     for await (const rows of this.#rows.walk(rowRange(space, undefined, undefined))) {
       if (rows.length > 0) return true;
     }

@@ -1,11 +1,12 @@
 import { type DocumentObject, MemberNames, decodeExact, encodeDocument } from "@kvs/codec";
-import { type ErrorDetails, KvsError, sleep } from "@kvs/env";
+import { type ErrorDetails, KvsError, type Trace, sleep } from "@kvs/env";
 import { type IndexState, type NumberedWrite } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { type RowView } from "../database/row-access.ts";
 import { type RowStore } from "../database/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../database/rows.ts";
 import { ChoiceCache } from "../plan/choice-cache.ts";
+import { CollectionSchema } from "../schema/collection-schema.ts";
 import { type Index, type NamedDefinition, compileIndex } from "./index-definition.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
@@ -13,6 +14,8 @@ export interface CatalogEntry {
   readonly indexes: readonly StoredIndex[];
   /** Why the latest builds that failed did so: their callers may ask another leader. */
   readonly failures?: readonly BuildFailure[];
+  /** Encoded `SchemaRules`. */
+  readonly schema?: Uint8Array;
 }
 
 export interface StoredIndex {
@@ -49,6 +52,7 @@ export class Catalog {
   seenAt: Timestamp | undefined;
   /** Whether writes may be derived from it. Only `Catalogs` sets it. */
   isCurrent = false;
+  #schema: CollectionSchema | undefined;
 
   constructor(space: number, row: VersionedValue | undefined) {
     this.space = space;
@@ -64,6 +68,12 @@ export class Catalog {
       .toSorted((left, right) => (left.name < right.name ? -1 : 1));
     this.maintained = this.indexes.filter(({ state }) => state !== "dropping");
     this.members = new MemberNames(new Set(this.maintained.flatMap(({ members }) => [...members])));
+  }
+
+  /** Compiled at the first write: queries do not need it. */
+  get schema(): CollectionSchema | undefined {
+    const { schema } = this.entry;
+    return schema && (this.#schema ??= new CollectionSchema(schema));
   }
 }
 
@@ -97,6 +107,11 @@ export class Catalogs {
 
   constructor(rows: RowStore) {
     this.#rows = rows;
+  }
+
+  /** Gets the warnings of schemas. */
+  get trace(): Trace {
+    return this.#rows.trace;
   }
 
   /** The catalog for a write that is evaluated now. It may be out of date again when a promise of it resolves. */
@@ -226,8 +241,8 @@ export function withState(
 }
 
 /** The entry of a collection that is dropped; `undefined` if it is that already. */
-export function withoutIndexes({ indexes }: CatalogEntry): CatalogEntry | undefined {
-  if (indexes.every(({ state }) => state === "dropping")) return undefined;
+export function withoutIndexes({ indexes, schema }: CatalogEntry): CatalogEntry | undefined {
+  if (schema === undefined && indexes.every(({ state }) => state === "dropping")) return undefined;
   return { indexes: indexes.map((index) => ({ ...index, state: "dropping" })) };
 }
 
@@ -237,7 +252,7 @@ function catalogKey(space: number): Uint8Array {
 
 function stillPrepared(key: string): KvsError {
   const message =
-    `a prepared transaction writes ${key}, and the indexes of a collection cannot change meanwhile; ` +
+    `a prepared transaction writes ${key}, and the indexes and schema of a collection cannot change meanwhile; ` +
     "decide it, and try again";
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true });
 }

@@ -81,6 +81,23 @@ function readOtherProperties(schema: SchemaReader, named: ReadonlySet<string>): 
   const ofNames = schema.subschema("propertyNames");
   if (patterns.length === 0 && others === undefined && ofNames === undefined) return;
   const badName = schema.keyword("propertyNames", "have a name that the schema allows");
+  const isSettled = patterns.length === 0 && ofNames === undefined;
+  function* checkMember(
+    name: string,
+    value: DocumentValue,
+    validation: Validation,
+  ): Pausing<Failure | undefined> {
+    if (ofNames !== undefined && (yield* validation.apply(ofNames, name)) !== undefined)
+      return failure(badName, value);
+    let isKnown = named.has(name);
+    for (const { pattern, node } of patterns) {
+      if (!(yield* pattern.matches(name, validation))) continue;
+      isKnown = true;
+      const found = yield* validation.apply(node, value);
+      if (found !== undefined) return found;
+    }
+    return isKnown || others === undefined ? undefined : yield* validation.apply(others, value);
+  }
   forObjects(schema, function* (document, validation) {
     const { names, values } = membersOf(document);
     for (let at = 0; at < names.length; at++) {
@@ -88,18 +105,8 @@ function readOtherProperties(schema: SchemaReader, named: ReadonlySet<string>): 
       const pause = validation.spend(1);
       if (pause !== undefined) yield pause;
       if (name === "_id" && document === validation.ownerOfId) continue;
-      if (ofNames !== undefined && (yield* validation.apply(ofNames, name)) !== undefined) {
-        return within(name, failure(badName, value));
-      }
-      let isKnown = named.has(name);
-      for (const { pattern, node } of patterns) {
-        if (!(yield* pattern.matches(name, validation))) continue;
-        isKnown = true;
-        const found = yield* validation.apply(node, value);
-        if (found !== undefined) return within(name, found);
-      }
-      const found =
-        isKnown || others === undefined ? undefined : yield* validation.apply(others, value);
+      if (isSettled && named.has(name)) continue;
+      const found = yield* checkMember(name, value, validation);
       if (found !== undefined) return within(name, found);
     }
     return undefined;

@@ -176,6 +176,7 @@ const ANSWERS: {
   modify: (_request, recall) => ({ isProof: hasModified, recall }),
   createIndex: (_request, recall) => ({ isProof: () => false, recall }),
   dropIndex: () => CHANGED,
+  setSchema: () => CHANGED,
 };
 
 /** Whatever it answers was committed. */

@@ -1,0 +1,503 @@
+/**
+ * Types of filters, updates, sorts, projections and results that follow from the type of a document.
+ *
+ * All of them are views of one table, `Fields`: each dotted path with the type of its value. The compiler builds that
+ * once for a type of document. A test bounds its work.
+ */
+import type { Collection, CollectionOptions, DocumentReadOptions, Stored } from "./collection.ts";
+import type { Cursor, FindQuery } from "./cursor.ts";
+import type { IndexOptions, IndexOrder } from "./index-options.ts";
+import type { SortDirection } from "./query-spelling.ts";
+import type { ReadOptions } from "./read-options.ts";
+import type { StandardSchema } from "./standard-schema.ts";
+import type {
+  BulkOptions,
+  BulkResult,
+  DeleteManyOptions,
+  DeleteOneOptions,
+  DeleteResult,
+  ReplaceOneOptions,
+  ReturnOptions,
+  UpdateManyOptions,
+  UpdateOneOptions,
+  UpdateResult,
+} from "./write-options.ts";
+
+/** Values that a path does not enter. */
+type Scalar =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | undefined
+  | Date
+  | RegExp
+  | Uint8Array
+  | { readonly _bsontype: string };
+
+/** One element for each name that a checked path may have after its first. Any path is allowed below that. */
+type Depth = [1, 1, 1];
+
+/** How a filter and an update name elements of an array. An empty step: a filter may leave it out. */
+type FilterStep = "" | `.${number}`;
+type UpdateStep = `.${number}` | ".$" | `.$[${string}]`;
+
+type Fields<T, Step extends string> = {
+  [Field in MembersOf<T, "", Step, Depth> as Field[0]]: Field[1];
+};
+
+type FieldAt<V, At extends string, Step extends string, Left> = [At, V] | Within<V, At, Step, Left>;
+
+/** The pairs of path and type within a value. */
+type Within<V, At extends string, Step extends string, Left> = unknown extends V
+  ? [`${At}.${string}`, unknown]
+  : V extends Scalar
+    ? never
+    : Left extends [1, ...infer Less]
+      ? V extends readonly (infer Element)[]
+        ? ElementsOf<Element, At, Step, Left, Less>
+        : MembersOf<V, `${At}.`, Step, Less>
+      : [`${At}.${string}`, unknown];
+
+type ElementsOf<
+  Element,
+  At extends string,
+  Step extends string,
+  Left,
+  Less,
+  Each extends string = Step,
+> = Each extends ""
+  ? Within<Exclude<Element, readonly unknown[]>, At, Step, Left>
+  : | [`${At}${Each}`, Each extends `.$[${string}]` ? Leaf<Element> : Element]
+    | Within<Element, `${At}${Each}`, Step, Element extends readonly unknown[] ? Less : Left>;
+
+/** A path with `${string}` also matches the paths below it, so it can only tell the type of a value without any. */
+type Leaf<V> = [V] extends [Scalar] ? V : unknown;
+
+type MembersOf<T, Prefix extends string, Step extends string, Left> = T extends unknown
+  ? | { [Name in NameOf<T>]: FieldAt<T[Name], `${Prefix}${Name}`, Step, Left> }[NameOf<T>]
+    | (string extends keyof T
+        ? [`${Prefix}${string}`, Prefix extends "" ? unknown : Leaf<T[string & keyof T]>]
+        : never)
+  : never;
+
+type NameOf<T> = keyof { [Name in keyof T as string extends Name ? never : Name]: 0 } &
+  keyof T &
+  (string | number);
+
+/** A dotted path into a document of this type. */
+export type Path<T> = keyof Fields<T, FilterStep> & string;
+
+type ElementOf<V> = V extends readonly (infer Element)[] ? Element : never;
+
+/** A long is compared with any number. */
+type Comparable<V> = V extends bigint
+  ? bigint | number
+  : V extends readonly (infer Element)[]
+    ? readonly Element[]
+    : V;
+
+/** What a field is compared with: a value, one element of its array, null for a missing one. */
+type Operand<V> = Comparable<Exclude<V | ElementOf<V>, undefined>> | null;
+
+type IfAny<V, Kind, Then> = unknown extends V
+  ? Then
+  : [Extract<V, Kind>] extends [never]
+    ? never
+    : Then;
+
+type Matcher<V> = Operand<V> | IfAny<V | ElementOf<V>, string, RegExp>;
+
+type Bits = number | bigint | readonly number[] | Uint8Array;
+
+/** The operators of a filter for a field of this type. */
+export interface FieldOperators<V> {
+  readonly $eq?: Operand<V>;
+  readonly $ne?: Operand<V>;
+  readonly $gt?: Operand<V>;
+  readonly $gte?: Operand<V>;
+  readonly $lt?: Operand<V>;
+  readonly $lte?: Operand<V>;
+  readonly $in?: readonly Matcher<V>[];
+  readonly $nin?: readonly Matcher<V>[];
+  readonly $all?: readonly Condition<V>[];
+  readonly $not?: FieldOperators<V> | RegExp;
+  readonly $exists?: boolean;
+  readonly $type?: string | number | readonly (string | number)[];
+  readonly $regex?: IfAny<V | ElementOf<V>, string, string | RegExp>;
+  readonly $options?: string;
+  readonly $mod?: readonly [divisor: number | bigint, remainder: number | bigint];
+  readonly $size?: IfAny<V, readonly unknown[], number>;
+  readonly $elemMatch?: ElementFilter<ElementOf<V>>;
+  readonly $bitsAllSet?: Bits;
+  readonly $bitsAllClear?: Bits;
+  readonly $bitsAnySet?: Bits;
+  readonly $bitsAnyClear?: Bits;
+}
+
+type Condition<V> = Matcher<V> | FieldOperators<V>;
+
+type ElementFilter<Element> = Element extends Scalar | readonly unknown[]
+  ? FieldOperators<Element>
+  : Filter<Element>;
+
+type Conditions<Table> = { readonly [At in keyof Table]?: Condition<Table[At]> };
+
+interface FilterOperators<T> {
+  readonly $and?: readonly Filter<T>[];
+  readonly $or?: readonly Filter<T>[];
+  readonly $nor?: readonly Filter<T>[];
+  readonly $expr?: unknown;
+  readonly $jsonSchema?: object;
+  readonly $comment?: unknown;
+}
+
+/** A filter for documents of this type. */
+export type Filter<T> = Conditions<Fields<T, FilterStep>> & FilterOperators<T>;
+
+type Numeric = number | bigint | { readonly _bsontype: "Long" | "Double" | "Decimal128" };
+
+interface Several<Element> {
+  readonly $each: readonly Element[];
+}
+
+interface PushOptions {
+  readonly $slice?: number;
+  readonly $position?: number;
+  readonly $sort?: 1 | -1 | Readonly<Record<string, 1 | -1>>;
+}
+
+type Values<Table> = { readonly [At in keyof Table]?: Exclude<Table[At], undefined> };
+
+/** The paths that can hold a value of this kind, each with the same operand. */
+type Where<Table, Kind, Given> = { readonly [At in keyof Table]?: IfAny<Table[At], Kind, Given> };
+
+type Elements<V> = unknown extends V ? unknown : ElementOf<V>;
+
+interface UpdateOperators<Table> {
+  readonly $set?: Values<Table>;
+  readonly $setOnInsert?: Values<Table>;
+  readonly $min?: Values<Table>;
+  readonly $max?: Values<Table>;
+  readonly $unset?: { readonly [At in keyof Table]?: "" | 1 | true };
+  readonly $rename?: Readonly<Record<string, keyof Table>>;
+  readonly $inc?: Where<Table, Numeric, Numeric>;
+  readonly $mul?: Where<Table, Numeric, Numeric>;
+  readonly $bit?: Where<Table, Numeric, Readonly<Partial<Record<"and" | "or" | "xor", Numeric>>>>;
+  readonly $currentDate?: Where<
+    Table,
+    Date | { readonly _bsontype: "Timestamp" },
+    true | { readonly $type: "date" | "timestamp" }
+  >;
+  readonly $pop?: Where<Table, readonly unknown[], 1 | -1>;
+  readonly $push?: {
+    readonly [At in keyof Table]?:
+      | Elements<Table[At]>
+      | (Several<Elements<Table[At]>> & PushOptions);
+  };
+  readonly $addToSet?: {
+    readonly [At in keyof Table]?: Elements<Table[At]> | Several<Elements<Table[At]>>;
+  };
+  readonly $pull?: {
+    readonly [At in keyof Table]?:
+      | Matcher<Elements<Table[At]>>
+      | ElementFilter<Elements<Table[At]>>;
+  };
+  readonly $pullAll?: { readonly [At in keyof Table]?: readonly Elements<Table[At]>[] };
+}
+
+/** Update operators for documents of this type, or a pipeline. */
+export type Update<T> = UpdateOperators<Fields<T, UpdateStep>> | readonly object[];
+
+type ByPath<T, Value> = { readonly [At in Path<T>]?: Value };
+
+/** The fields of a sort or an index: one path, an object, or pairs. */
+type Ordered<T, Order> =
+  | Path<T>
+  | ByPath<T, Order>
+  | readonly (Path<T> | readonly [Path<T>, Order])[];
+
+export type SortOf<T> = Ordered<T, SortDirection> | readonly [Path<T>, SortDirection];
+
+/** An entry of the option `indexes`. */
+export interface IndexOf<T> extends IndexOptions {
+  readonly key: Ordered<T, IndexOrder>;
+}
+
+/** An inferred type may have more members than its constraint, so the unknown ones are ruled out by name. */
+type WithKnownPaths<Indexes, D> = {
+  readonly [At in keyof Indexes]: Indexes[At] extends {
+    readonly key: infer Key extends Readonly<Record<string, IndexOrder>>;
+  }
+    ? { readonly key: { readonly [Name in Exclude<keyof Key, Path<D>>]: never } }
+    : unknown;
+};
+
+/** The names of such indexes. Types do not keep the order of members, so a compound index gets a pattern. */
+export type IndexName<Index> = Index extends { readonly name: infer Name extends string }
+  ? Name
+  : Index extends { readonly key: infer Key }
+    ? Key extends string
+      ? `${Key}_1`
+      : Key extends readonly unknown[]
+        ? string
+        : {
+            [
+              At in keyof Key & string
+            ]: `${At}_${Key[At] & IndexOrder}${keyof Key extends At ? "" : `_${string}`}`;
+          }[keyof Key & string]
+    : never;
+
+type Flag = 0 | 1 | boolean;
+
+/** A name that is no path must be computed. */
+type Projection<T, Given> = Given &
+  (Given extends readonly unknown[] ? readonly Path<T>[] : Flags<T, Given>);
+
+type Flags<T, Given> = ByPath<T, unknown> & {
+  readonly [At in keyof Given]: At extends Path<T> | `${Path<T>}.$`
+    ? Flag | string | object
+    : string | object;
+};
+
+type NamesWith<Given, Value> = {
+  [At in keyof Given]: Given[At] extends Value ? At : never;
+}[keyof Given] &
+  string;
+
+type Kept<Given> = NamesWith<Given, 1 | true | { readonly $elemMatch: object }>;
+type Sliced<Given> = NamesWith<Given, { readonly $slice: number | readonly number[] }>;
+type Computed<Given> = Exclude<NamesWith<Given, string | object>, Kept<Given> | Sliced<Given>>;
+type Dropped<Given> = NamesWith<Given, 0 | false>;
+
+type Head<At> = At extends `${infer Name}.${string}` ? Name : At;
+type Below<At, Name> = At extends `${Name & string}.${infer Rest}` ? Rest : never;
+
+type Keep<V, At> = V extends Scalar
+  ? V
+  : V extends readonly (infer Element)[]
+    ? Keep<Element, At>[]
+    : {
+        [Name in keyof V as Name & Head<At>]: Name extends At
+          ? V[Name]
+          : `${Name & string}.$` extends At
+            ? V[Name]
+            : Keep<V[Name], Below<At, Name>>;
+      };
+
+type Drop<V, At> = [At] extends [never]
+  ? V
+  : V extends Scalar
+    ? V
+    : V extends readonly (infer Element)[]
+      ? Drop<Element, At>[]
+      : { [Name in keyof V as Exclude<Name, At>]: Drop<V[Name], Below<At, Name>> };
+
+/** What a projection leaves of a document. Where its flags are not known to the compiler, any member may be missing. */
+export type Projected<D, Given> = Given extends readonly (infer At extends string)[]
+  ? Keep<D, At | "_id">
+  : ByFlags<D, Given>;
+
+type ByFlags<D, Given> = [keyof Given] extends [
+  Kept<Given> | Sliced<Given> | Computed<Given> | Dropped<Given>,
+]
+  ? [
+      Exclude<
+        Kept<Given> | Computed<Given>,
+        [Exclude<Dropped<Given>, "_id">] extends [never] ? never : "_id"
+      >,
+    ] extends [never]
+    ? Drop<D, Dropped<Given>>
+    : Keep<D, Exclude<Kept<Given> | Sliced<Given> | "_id", Dropped<Given> | Computed<Given>>> & {
+        [At in Computed<Given> as Head<At>]: unknown;
+      }
+  : Partial<D>;
+
+/** The type of `_id`. One that the database generates is a text. */
+export type IdOf<T> = T extends unknown
+  ? "_id" extends NameOf<T>
+    ? | Exclude<T["_id" & keyof T], undefined>
+      | (undefined extends T["_id" & keyof T] ? string : never)
+    : string
+  : never;
+
+/** A document as reads give it. */
+type Found<T, Id> = T extends { readonly _id: unknown } ? T : Stored<T, Id>;
+
+/** Options with typed members in place of the loose ones. */
+type Typed<Options, D, Index> = Omit<Options, "sort" | "hint" | "projection" | "filter"> &
+  ("sort" extends keyof Options ? { readonly sort?: SortOf<D> } : unknown) & {
+    readonly hint?: Hint<D, Index>;
+  };
+
+type Hint<D, Index> = Index | "_id_" | ByPath<D, IndexOrder> | { readonly $natural: 1 | -1 };
+
+interface Projecting<D, Given> {
+  readonly projection?: Projection<D, Given>;
+}
+
+type Matching<Options, D, Index> = Typed<Omit<Options, "atomic">, D, Index> & {
+  readonly filter: Filter<D>;
+};
+
+type TypedOperation<T, D, Index> =
+  | { readonly insertOne: { readonly document: T } }
+  | { readonly updateOne: Matching<UpdateOneOptions, D, Index> & { readonly update: Update<D> } }
+  | { readonly updateMany: Matching<UpdateManyOptions, D, Index> & { readonly update: Update<D> } }
+  | { readonly replaceOne: Matching<ReplaceOneOptions, D, Index> & { readonly replacement: T } }
+  | { readonly deleteOne: Matching<DeleteOneOptions, D, Index> }
+  | { readonly deleteMany: Matching<DeleteManyOptions, D, Index> };
+
+/** Stands for a projection that is not given. */
+// oxlint-disable-next-line typescript/no-generated-empty-object-type -- it has no names
+type Whole = Record<never, never>;
+
+type TypedMethod =
+  | `find${"" | "One" | `OneAnd${"Update" | "Replace" | "Delete"}`}`
+  | `${"update" | "delete"}${"One" | "Many"}`
+  | "update"
+  | "replaceOne"
+  | "count"
+  | "countDocuments"
+  | "distinct"
+  | "bulkWrite"
+  | "createIndex";
+
+/**
+ * A `Collection` whose arguments are checked against the type of its documents, and whose results follow projections.
+ *
+ * @typeParam Index The names that `hint` takes.
+ * @typeParam D A document with its `_id`; leave it out.
+ */
+export interface TypedCollection<
+  T extends object,
+  Id = IdOf<T>,
+  Index extends string = string,
+  D = Found<T, Id>,
+> extends Omit<Collection<T, Id>, TypedMethod> {
+  update(
+    id: Id,
+    replacement: T | Update<D>,
+    options?: Parameters<Collection<T, Id>["update"]>[2],
+  ): Promise<boolean>;
+  find<const Given = Whole>(
+    query?: Typed<FindQuery, D, Index> & Projecting<D, Given> & { readonly filter?: Filter<D> },
+    options?: DocumentReadOptions,
+  ): TypedCursor<Projected<D, Given>, Hint<D, Index>>;
+  findOne<const Given = Whole>(
+    filter?: Filter<D>,
+    options?: Typed<Omit<FindQuery, "limit">, D, Index> &
+      Projecting<D, Given> &
+      DocumentReadOptions,
+  ): Promise<Projected<D, Given> | undefined>;
+  count(filter?: Filter<D>, options?: ReadOptions): Promise<number>;
+  countDocuments(
+    filter?: Filter<D>,
+    options?: Typed<FindQuery, D, Index> & ReadOptions,
+  ): Promise<number>;
+  distinct<At extends Path<D>>(
+    field: At,
+    filter?: Filter<D>,
+    options?: DocumentReadOptions & Pick<FindQuery, "collation">,
+  ): Promise<Distinct<Fields<D, FilterStep>[At]>[]>;
+  updateOne(
+    filter: Filter<D>,
+    update: Update<D>,
+    options?: Typed<UpdateOneOptions, D, Index>,
+  ): Promise<UpdateResult<Id>>;
+  updateMany(
+    filter: Filter<D>,
+    update: Update<D>,
+    options?: Typed<UpdateManyOptions, D, Index>,
+  ): Promise<UpdateResult<Id>>;
+  replaceOne(
+    filter: Filter<D>,
+    replacement: T,
+    options?: Typed<ReplaceOneOptions, D, Index>,
+  ): Promise<UpdateResult<Id>>;
+  deleteOne(filter: Filter<D>, options?: Typed<DeleteOneOptions, D, Index>): Promise<DeleteResult>;
+  deleteMany(
+    filter: Filter<D>,
+    options?: Typed<DeleteManyOptions, D, Index>,
+  ): Promise<DeleteResult>;
+  findOneAndUpdate<const Given = Whole>(
+    filter: Filter<D>,
+    update: Update<D>,
+    options?: Typed<UpdateOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
+  ): Promise<Projected<D, Given> | undefined>;
+  findOneAndReplace<const Given = Whole>(
+    filter: Filter<D>,
+    replacement: T,
+    options?: Typed<ReplaceOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
+  ): Promise<Projected<D, Given> | undefined>;
+  findOneAndDelete<const Given = Whole>(
+    filter: Filter<D>,
+    options?: Typed<DeleteOneOptions & Omit<ReturnOptions, "returnDocument">, D, Index> &
+      Projecting<D, Given>,
+  ): Promise<Projected<D, Given> | undefined>;
+  bulkWrite(
+    operations: readonly TypedOperation<T, D, Index>[],
+    options?: BulkOptions,
+  ): Promise<BulkResult<Id>>;
+  createIndex(fields: Ordered<D, IndexOrder>, options?: IndexOptions): Promise<string>;
+}
+
+/** A `Cursor` whose `hint` takes only the indexes that the collection has. */
+interface TypedCursor<Result, Hinted> extends Omit<
+  Cursor<Result>,
+  "hint" | "maxTimeMS" | "comment"
+> {
+  hint(hint: Hinted): this;
+  maxTimeMS(maxTimeMS: number): this;
+  comment(comment: unknown): this;
+}
+
+type Distinct<V> = V extends readonly (infer Element)[] ? Element : Exclude<V, undefined>;
+
+/** The method `collection` of databases and transactions. */
+export interface HasCollections {
+  /**
+   * The collection of this name, made by its first write. The type of its documents follows from the zod schema.
+   *
+   * @param name 1 to 128 characters: letters, digits, `_`, `-`, `.`.
+   * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
+   */
+  collection<
+    T extends object,
+    const Indexes extends readonly IndexOf<Found<T, IdOf<T>>>[] = readonly IndexOf<
+      Found<T, IdOf<T>>
+    >[],
+  >(
+    name: string,
+    options: Omit<CollectionOptions<T, IdOf<T>>, "schema" | "indexes"> & {
+      readonly schema: StandardSchema<T>;
+      readonly indexes?: Indexes & NoInfer<WithKnownPaths<Indexes, Found<T, IdOf<T>>>>;
+    },
+  ): Checked<T, IdOf<T>, IndexName<Indexes[number]>>;
+  /** The same for a type argument. */
+  collection<T extends object, Id = IdOf<T>>(
+    name: string,
+    options: Omit<CollectionOptions<T, Id>, "indexes"> & {
+      readonly strictTypes: true;
+      readonly indexes?: readonly IndexOf<Found<T, Id>>[];
+    },
+  ): Checked<T, Id, string>;
+  /** Filters and updates are any objects. */
+  collection<T extends object, Id = string>(
+    name: string,
+    options?: LooseOptions<T, Id>,
+  ): Collection<T, Id>;
+}
+
+/** For `any` there is nothing to check. So a class with only the last overload, as the first release had it, still fits. */
+type Checked<T extends object, Id, Index extends string> = unknown extends T
+  ? Collection<T, Id>
+  : TypedCollection<T, Id, Index>;
+
+/** A mistake in the options of a typed collection must not fall through to the loose one. */
+type LooseOptions<T extends object, Id> = Omit<CollectionOptions<T, Id>, "schema"> & {
+  // oxlint-disable-next-line typescript/no-explicit-any -- with `unknown`, a schema of an interface's type would not fit
+  readonly schema?: Readonly<Record<string, any>> & { readonly "~standard"?: never };
+  readonly strictTypes?: false;
+};
