@@ -5,9 +5,11 @@ import type { FindFlags } from "./commands/documents.ts";
 import type { OfflineFlags } from "./commands/encryption.ts";
 import { HISTORY_LEVELS, type HistoryFlags } from "./commands/history-levels.ts";
 import type { ImportFlags } from "./commands/import.ts";
+import type { IndexFlags } from "./commands/indexes.ts";
 import type { PreparedFlags } from "./commands/in-doubt.ts";
 import type { ScanFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
+import type { SchemaFlags } from "./commands/schema.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-format.ts";
 import type { JsonFlags } from "./json/write-json.ts";
 import type { Consistency } from "@kvs/protocol";
@@ -25,11 +27,13 @@ const load = {
   history: () => import("./commands/history.ts"),
   import: () => import("./commands/import.ts"),
   inDoubt: () => import("./commands/in-doubt.ts"),
+  indexes: () => import("./commands/indexes.ts"),
   keyValue: () => import("./commands/key-value.ts"),
   keys: () => import("./commands/keys.ts"),
   offline: () => import("./commands/offline.ts"),
   recover: () => import("./commands/recover.ts"),
   recoverCluster: () => import("./commands/recover-cluster.ts"),
+  schema: () => import("./commands/schema.ts"),
   stats: () => import("./commands/stats.ts"),
 };
 
@@ -57,6 +61,8 @@ export function createProgram(version: string): Command {
   addChangeCommands(program);
   addDropCommand(program);
   addFileCommands(program);
+  addIndexCommands(program);
+  addSchemaCommands(program);
   program.commandsGroup("Servers:");
   program
     .command("backup <file>")
@@ -281,6 +287,76 @@ function extendedJson(verb: string): Option {
     "canonical",
     "relaxed",
   ]);
+}
+
+function addIndexCommands(program: Command): void {
+  const index = program.command("index").description("the indexes of a collection");
+  index
+    .command("create <collection> <fields>")
+    .description('build an index on a path, or on {"country":1,"size":-1}')
+    .option("--name <name>", "default: the paths and orders")
+    .option("--unique", "refuse two documents with the same key")
+    .option("--sparse", "leave out documents that have none of the fields")
+    .option("--filter <filter>", "leave out documents that do not match")
+    .option(
+      "--expire-after <seconds>",
+      "remove a document so long after the date in the field",
+      count,
+    )
+    .option("--collation <collation>", 'how texts compare: {"locale":"en","strength":2}')
+    .action(async (collection: string, fields: string, flags: IndexFlags, command: Command) =>
+      (await load.indexes()).createIndex(invocationOf(command), collection, fields, flags),
+    );
+  index
+    .command("list <collection>")
+    .description("list the indexes")
+    .action(async (collection: string, _flags, command: Command) =>
+      (await load.indexes()).listIndexes(invocationOf(command), collection),
+    );
+  index
+    .command("drop <collection> <name>")
+    .description("remove an index; exit code 1 if there is none")
+    .action(async (collection: string, name: string, _flags, command: Command) =>
+      (await load.indexes()).dropIndex(invocationOf(command), collection, name),
+    );
+}
+
+function addSchemaCommands(program: Command): void {
+  const schema = program
+    .command("schema")
+    .description("what a collection demands of its documents");
+  schema
+    .command("set <collection> <schema>")
+    .description("enforce a JSON Schema, given as JSON or a file, and list what breaks it")
+    .addOption(
+      new Option("--level <level>", "moderate spares documents that break it already")
+        .choices(["strict", "moderate"])
+        .default("strict"),
+    )
+    .addOption(
+      new Option("--action <action>", "warn only logs").choices(["error", "warn"]).default("error"),
+    )
+    .action(async (collection: string, given: string, flags: SchemaFlags, command: Command) =>
+      (await load.schema()).setSchema(invocationOf(command), collection, given, flags),
+    );
+  schema
+    .command("get <collection>")
+    .description("print the schema; exit code 1 if there is none")
+    .action(async (collection: string, _flags, command: Command) =>
+      (await load.schema()).getSchema(invocationOf(command), collection),
+    );
+  schema
+    .command("check <collection> [schema]")
+    .description("list the documents that break a schema; exit code 1 if there are any")
+    .action(async (collection: string, given: string | undefined, _flags, command: Command) =>
+      (await load.schema()).checkSchema(invocationOf(command), collection, given),
+    );
+  schema
+    .command("drop <collection>")
+    .description("remove the schema; exit code 1 if there is none")
+    .action(async (collection: string, _flags, command: Command) =>
+      (await load.schema()).dropSchema(invocationOf(command), collection),
+    );
 }
 
 function addClusterCommands(program: Command): void {

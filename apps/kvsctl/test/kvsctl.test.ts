@@ -823,3 +823,67 @@ test("a deletion that Ctrl-C stopped ends with what is under way, and goes on", 
   expect({ exitCode, ...(written() as object) }).toEqual({ exitCode: 130, deleted: 256 });
   expect(await lines("empty", "emptied", "--yes")).toEqual(["deleted 744 documents"]);
 });
+
+test("indexes are created, listed and dropped", async () => {
+  await lines("insert", "indexed", '{"a":1}');
+
+  expect(
+    await values("index", "create", "indexed", '{"a":-1,"7":1}', "--unique", "--json"),
+  ).toEqual([{ name: "a_-1_7_1" }]);
+  await lines(
+    "index",
+    "create",
+    "indexed",
+    "at",
+    "--name",
+    "old",
+    "--expire-after",
+    "60",
+    "--filter",
+    '{"a":2}',
+  );
+
+  expect((await values("index", "list", "indexed", "--json")).slice(1)).toMatchObject([
+    { name: "a_-1_7_1", unique: true, state: "ready" },
+    { name: "old", key: { at: 1 }, expireAfterSeconds: 60, partialFilter: { a: 2 } },
+  ]);
+  expect(await lines("index", "drop", "indexed", "old")).toEqual(["index old is dropped"]);
+  expect((await lines("index", "list", "indexed")).join("\n")).toMatch(/a_-1_7_1.*unique.*ready/u);
+  expect(await run("index", "drop", "indexed", "old")).toMatchObject({ exitCode: 1 });
+});
+
+test("a schema is checked, set, printed and dropped", async () => {
+  await lines("insert", "shaped", '{"_id":"a"}');
+  const schema = {
+    $defs: { text: { type: "string" } },
+    properties: { name: { $ref: "#/$defs/text" } },
+    required: ["name"],
+  };
+  writeFileSync(join(folder, "shape.json"), JSON.stringify({ $jsonSchema: schema }));
+
+  expect(await run("schema", "check", "shaped", "shape.json")).toMatchObject({
+    exitCode: 1,
+    stdout:
+      '"a": name is missing, and must be present (required)\ndocuments that break the schema: 1 of 1\n',
+  });
+  expect(
+    await values(
+      "schema",
+      "set",
+      "shaped",
+      JSON.stringify(schema),
+      "--level",
+      "moderate",
+      "--json",
+    ),
+  ).toMatchObject([{ invalidCount: 1, violations: [{ id: "a", rule: "required" }] }]);
+
+  expect((await run("insert", "shaped", '{"name":1}')).stderr).toContain(
+    "name is 1, and must be of type string",
+  );
+  expect(await values("schema", "get", "shaped")).toEqual([
+    { schema, validationLevel: "moderate", validationAction: "error" },
+  ]);
+  await lines("schema", "drop", "shaped");
+  expect(await run("schema", "get", "shaped")).toMatchObject({ exitCode: 1, stdout: "" });
+});

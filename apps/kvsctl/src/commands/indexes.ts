@@ -1,0 +1,89 @@
+import { entriesOf, toPlain } from "@kvs/codec";
+import type { IndexDescription, IndexFields } from "@kvs/protocol";
+import {
+  CommandFailure,
+  type Invocation,
+  noteIfMissing,
+  requireName,
+  withDatabase,
+} from "../invocation.ts";
+import { toJson } from "../json/write-json.ts";
+import { parseObject } from "./documents.ts";
+
+export interface IndexFlags {
+  readonly name?: string;
+  readonly unique?: boolean;
+  readonly sparse?: boolean;
+  readonly filter?: string;
+  /** Seconds. */
+  readonly expireAfter?: number;
+  readonly collation?: string;
+}
+
+/** Creates an index, and waits until it is built. @param fields One path, or JSON. */
+export function createIndex(
+  invocation: Invocation,
+  collection: string,
+  fields: string,
+  flags: IndexFlags,
+): Promise<void> {
+  requireName(collection);
+  const { filter, expireAfter, collation, name, unique, sparse } = flags;
+  const key = parseFields(fields);
+  const options = {
+    ...(name !== undefined && { name }),
+    ...(unique === true && { unique }),
+    ...(sparse === true && { sparse }),
+    ...(filter !== undefined && {
+      partialFilter: parseObject(filter, 'a filter such as {"active":true}'),
+    }),
+    ...(expireAfter !== undefined && { expireAfterSeconds: expireAfter }),
+    ...(collation !== undefined && {
+      collation: parseObject(collation, 'a collation such as {"locale":"en","strength":2}'),
+    }),
+  };
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const made = await database.collection(collection).createIndex(key, options);
+    await (output.isJson ? output.value({ name: made }) : output.say(`index ${made} is ready`));
+  });
+}
+
+/** As pairs, which keep the order of names that are integers. */
+function parseFields(text: string): IndexFields {
+  if (!/^\s*[[{]/u.test(text)) return text;
+  const fields = parseObject(text, 'fields such as {"country":1,"size":-1}');
+  return entriesOf(fields).map(([path, order]) => [path, toPlain(order)]) as IndexFields;
+}
+
+export function listIndexes(invocation: Invocation, collection: string): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const indexes = await database.collection(collection).indexes();
+    if (indexes.length === 1) await noteIfMissing(database, collection);
+    if (!output.isJson)
+      return output.table(["name", "fields", "options", "state"], indexes.map(rowOf));
+    for (const index of indexes) await output.value(index);
+  });
+}
+
+function rowOf({ name, key, state, ...options }: IndexDescription): string[] {
+  const words = Object.entries(options).map(([option, value]) =>
+    value === true ? option : `${option} ${toJson(value)}`,
+  );
+  return [name, toJson(key), words.join(", "), state];
+}
+
+export function dropIndex(invocation: Invocation, collection: string, name: string): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    if (!(await database.collection(collection).dropIndex(name))) {
+      throw new CommandFailure(
+        `${collection} has no index ${name}; kvsctl index list ${collection} names its indexes`,
+      );
+    }
+    await (output.isJson
+      ? output.value({ name, dropped: true })
+      : output.say(`index ${name} is dropped`));
+  });
+}
