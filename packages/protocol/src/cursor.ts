@@ -1,0 +1,184 @@
+import type { DocumentObject } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import { refuseCallback } from "./arguments.ts";
+import { type FoundDocument, objectOf } from "./encoded.ts";
+import { type Batches, type Executor, OpenBatches, type RequestContext } from "./executor.ts";
+import type { Explanation } from "./explanation.ts";
+import { FIND_QUERY } from "./known-options.ts";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "./limits.ts";
+import { protocolError } from "./protocol-error.ts";
+import type { CollationOptions, ProjectionSpec, Sort } from "./query-spelling.ts";
+
+/** A query in MongoDB's syntax. */
+export interface FindQuery {
+  /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
+  readonly filter?: object;
+  readonly sort?: Sort;
+  readonly skip?: number;
+  /** 0 is no limit, and -5 is 5. */
+  readonly limit?: number;
+  readonly projection?: ProjectionSpec;
+  /** How filter and sort compare texts. Default: by their bytes. */
+  readonly collation?: CollationOptions;
+  /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
+  readonly hint?: Hint;
+  /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */
+  readonly maxTimeMS?: number;
+  /** Names the query in the log of slow queries. */
+  readonly comment?: unknown;
+}
+
+export type Hint =
+  | string
+  | Readonly<Record<string, 1 | -1 | "hashed">>
+  | readonly (readonly [string, 1 | -1 | "hashed"])[];
+
+/**
+ * The documents that a query finds, as of the moment of the first step. Use it once: as an async
+ * iterable, or through one of the methods; a second use is `BAD_OPTION`.
+ *
+ * On a server, a cursor fails with `CURSOR_EXPIRED` after an idle minute, and with `CONNECTION_LOST` if its connection
+ * breaks. Leaving the loop releases its resources.
+ */
+export interface Cursor<T> extends AsyncIterable<T> {
+  toArray(): Promise<T[]>;
+  first(): Promise<T | undefined>;
+  /** The number of results, after skip and limit. */
+  count(): Promise<number>;
+  /**
+   * Runs the query, drops its results, and tells how they were found.
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  explain(): Promise<Explanation>;
+  /** Sets `FindQuery.hint`, before the cursor is used. */
+  hint(hint: Hint): this;
+  /** Sets `FindQuery.maxTimeMS`. */
+  maxTimeMS(maxTimeMS: number): this;
+  /** Sets `FindQuery.comment`. */
+  comment(comment: unknown): this;
+}
+
+/** How often a read restarts on another node while its caller has seen no results. */
+const RESTARTS_MAX = 5;
+/** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
+const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTING_DOWN"]);
+
+/** Implements `Cursor` over an executor. */
+export class ExecutorCursor<T> implements Cursor<T> {
+  readonly #executor: Executor;
+  readonly #collection: string;
+  readonly #context: RequestContext;
+  #query: FindQuery;
+  #isUsed = false;
+
+  constructor(executor: Executor, collection: string, query: FindQuery, context: RequestContext) {
+    this.#executor = executor;
+    this.#collection = collection;
+    this.#query = query;
+    this.#context = context;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
+    this.#use();
+    for await (const documents of stepsOf(this.#find(this.#query))) {
+      yield* documents as readonly T[];
+    }
+  }
+
+  async toArray(callback?: unknown): Promise<T[]> {
+    refuseCallback("toArray", callback);
+    this.#use();
+    return (await readAll(() => this.#find(this.#query))) as T[];
+  }
+
+  async first(callback?: unknown): Promise<T | undefined> {
+    refuseCallback("first", callback);
+    this.#use();
+    const { limit = 1 } = FIND_QUERY.read(this.#query);
+    // The database refuses an invalid limit, so it is passed on unchanged.
+    const isEnough = Number.isSafeInteger(limit);
+    const query = isEnough ? { ...this.#query, limit: 1 } : this.#query;
+    for await (const [document] of stepsOf(this.#find(query))) return document as T;
+    return undefined;
+  }
+
+  async count(callback?: unknown): Promise<number> {
+    refuseCallback("count", callback);
+    this.#use();
+    const request = { type: "count", collection: this.#collection, query: this.#query } as const;
+    return this.#executor.execute(request, this.#context);
+  }
+
+  async explain(): Promise<Explanation> {
+    this.#use();
+    const request = { type: "explain", collection: this.#collection, query: this.#query } as const;
+    return this.#executor.execute(request, this.#context);
+  }
+
+  hint(hint: Hint): this {
+    return this.#set({ hint });
+  }
+
+  maxTimeMS(maxTimeMS: number): this {
+    return this.#set({ maxTimeMS });
+  }
+
+  comment(comment: unknown): this {
+    return this.#set({ comment });
+  }
+
+  #set(options: FindQuery): this {
+    this.#requireUnused();
+    this.#query = { ...FIND_QUERY.read(this.#query), ...options };
+    return this;
+  }
+
+  /** @throws {KvsError} `BAD_OPTION` the second time. */
+  #use(): void {
+    this.#requireUnused();
+    this.#isUsed = true;
+  }
+
+  #requireUnused(): void {
+    if (this.#isUsed) throw protocolError("BAD_OPTION", "a cursor is used once; call find again");
+  }
+
+  /** Returns at once: after an `await`, later calls would be sent before the first step. */
+  #find(query: FindQuery): Batches<FoundDocument> {
+    const request = { type: "find", collection: this.#collection, query } as const;
+    return new OpenBatches(this.#executor.execute(request, this.#context));
+  }
+}
+
+/** All documents of a long answer. Restarts if the node goes away, since the caller has seen no results yet. */
+export async function readAll(open: () => Batches<FoundDocument>): Promise<DocumentObject[]> {
+  for (let restarts = 0; ; restarts++) {
+    const all: DocumentObject[] = [];
+    const found = open();
+    try {
+      for await (const documents of stepsOf(found)) {
+        for (const document of documents) all.push(document);
+      }
+      return all;
+    } catch (error) {
+      const isGone = isKvsError(error) && IS_CURSOR_GONE.has(error.code);
+      if (!isGone || found.isRepeatable !== true || restarts === RESTARTS_MAX) throw error;
+    }
+  }
+}
+
+/** The results of a query, in batches of at least one document. */
+async function* stepsOf(
+  found: Batches<FoundDocument>,
+): AsyncGenerator<readonly DocumentObject[], void, undefined> {
+  try {
+    for (let isEnd = false; !isEnd;) {
+      const batch = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      if (batch.items.length > 0) yield batch.items.map(objectOf);
+      isEnd = batch.isEnd;
+    }
+  } finally {
+    await found.close();
+  }
+}
