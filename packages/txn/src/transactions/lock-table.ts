@@ -308,7 +308,7 @@ export class LockTable {
   /** Rule 6. A free key needs no entry if it is in a set of the owner, or can be added to one. */
   #askAmongSets(request: LockRequest): Promise<void> | undefined {
     const { owner, key } = request;
-    if (holderOf(this.#locks.get(key)) === owner) return undefined;
+    if (holderOf(this.#locks.get(key)) === owner) return this.#ask(request);
     for (const set of this.#sets) {
       if (!set.keys.has(key)) continue;
       const isOwn = set.request.owner === owner;
@@ -355,7 +355,8 @@ export class LockTable {
     }
     const isLock = found instanceof Lock;
     const holder = isLock ? found.holder : found;
-    if (holder === owner) return undefined;
+    if (holder === owner)
+      return isLock && found.isGuarded ? this.#askOwn(found, request) : undefined;
     const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
     if (isAlone && holder.isPlaced === true && this.#mayFollow(owner, key)) {
       owner.follow!(key, holder);
@@ -367,6 +368,19 @@ export class LockTable {
     if (isLock) return this.#wait(found, request);
     const lock = new Lock(key, found);
     this.#locks.set(key, lock);
+    return this.#wait(lock, request);
+  }
+
+  /** A guardian asks for a key at which others wait for it: it goes first, unless another guards the key, too. */
+  #askOwn(lock: Lock, request: LockRequest): Promise<void> | undefined {
+    const other = this.#guards.guardianOf(lock.key, request.owner);
+    if (other === undefined) {
+      lock.isGuarded = false;
+      return undefined;
+    }
+    lock.holder = other;
+    this.#noteHeld(other, lock.key);
+    this.#searched = undefined;
     return this.#wait(lock, request);
   }
 
@@ -498,13 +512,15 @@ export class LockTable {
       this.#give(next.lock, next.owner);
       return;
     }
-    if (next.lock.queue.some(({ owner }) => owner === guardian)) {
+    const isAsking = next.lock.queue.some(({ owner }) => owner === guardian);
+    const holder = isAsking ? this.#guards.guardianOf(key, guardian) : guardian;
+    if (holder === undefined) {
       this.#give(next.lock, guardian);
       return;
     }
     next.lock.isGuarded = true;
-    next.lock.holder = guardian;
-    this.#noteHeld(guardian, key);
+    next.lock.holder = holder;
+    this.#noteHeld(holder, key);
   }
 
   #give(lock: Lock, next: LockOwner): void {

@@ -250,6 +250,39 @@ test("a wait for a guarded key that ends leaves nothing; guards move with the lo
   expect(table.heldByOthers(a!, { points: ["r1"], covers: undefined })).toBe("r1");
 });
 
+test("a guardian that takes a key which others wait for holds it like any other", async () => {
+  const [table] = makeTable();
+  const [guardian, waiter, third] = owners(table, 3);
+  table.guard(guardian!, guarded([]));
+  const waiting = waiter!.lock("r1");
+
+  expect(await guardian!.lock("r1")).toBe("held");
+
+  expect(table.heldByOthers(third!, guarded([]))).toBe("r1");
+  guardian!.end();
+  expect(await waiting).toBe("held");
+});
+
+test.each([1, 2])("a guardian waits for a key that %i others guard, too", async (count) => {
+  const [table] = makeTable();
+  const [guardian, waiter, ...others] = owners(table, 2 + count);
+  table.guard(guardian!, guarded([]));
+  for (const other of others) table.guard(other, guarded([]));
+  const order: string[] = [];
+
+  for (const owner of [waiter!, guardian!]) void owner.lock("r1").then(() => order.push(owner.id));
+  for (const other of others) {
+    await settled();
+    expect(order).toEqual([]);
+    other.end();
+  }
+
+  await settled();
+  guardian!.end();
+  await settled();
+  expect(order).toEqual(["T1", "T2"]);
+});
+
 test("a key is held by others only while another owner has its lock", async () => {
   const [table] = makeTable();
   const [a, b] = owners(table, 2);
