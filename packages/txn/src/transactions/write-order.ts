@@ -150,6 +150,7 @@ export class WriteOrder {
     this.#waitingBytes += held;
     return new Promise((resolve) => {
       proposing.onFirst = () => {
+        proposing.onFirst = undefined; // it may stay the first for some turns
         this.#waitingBytes -= held;
         resolve();
         return false;

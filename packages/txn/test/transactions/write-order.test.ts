@@ -5,6 +5,7 @@ import { expect, test, vi } from "vitest";
 import { type Mutation, type Store } from "../../src/index.ts";
 import { UNORDERED } from "../../src/transactions/single-writes.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
+import { WriteOrder } from "../../src/transactions/write-order.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
 
 /** The log takes a while, so that what is not durable yet can be seen. */
@@ -412,3 +413,15 @@ test("a write whose keys are named over several turns keeps its place", () =>
 
     expect(text((await store.get(key))!)).toBe("11");
   }));
+
+test("the bytes of a batch that has waited are given back once, however often the first looks again", async () => {
+  const order = new WriteOrder();
+  const [first, second, third] = [order.come(), order.come(), order.come()];
+  const isFirst = order.untilFirst(second, 64 << 20);
+  order.leave(first);
+  await isFirst;
+
+  order.lookAgain();
+
+  expect(() => order.untilFirst(third, 129 << 20)).toThrow(/^TXN_OVERLOADED/);
+});
