@@ -34,6 +34,7 @@ test("the package exports these names", () => {
       "UUID",
       "VARINT_MAX_BYTES",
       "WRITER_MAX_BYTES",
+      "adviceAgainst",
       "appendMembers",
       "bsonTypeOf",
       "checkDocument",

@@ -3,16 +3,23 @@ import {
   type DocumentObject,
   type DocumentValue,
   type Turns,
-  decodeDocument,
-  decodeDocumentInTurns,
+  decodeExact,
+  decodeExactInTurns,
+  documentOf,
+  entriesOf,
   hasValuesAtMost,
   isDate,
+  isDocument,
+  memberOf,
+  toExact,
+  toPlain,
 } from "@kvs/codec";
-import { KvsError, describeValue } from "@kvs/env";
-import type { FindQuery } from "./collection.ts";
+import { KvsError, describeValue, isKvsError } from "@kvs/env";
+import type { FindQuery } from "./cursor.ts";
 import { FIND_QUERY } from "./known-options.ts";
 import { QUERY_BYTES_MAX, QUERY_DEPTH_MAX, QUERY_VALUES_MAX } from "./limits.ts";
 import { protocolError } from "./protocol-error.ts";
+import { type GivenMember, givenMembers, plainLimit, sortPairs } from "./query-spelling.ts";
 
 /** Regular expressions of one query: as many as a filter has conditions. */
 const EXPRESSIONS_MAX = 10_000;
@@ -24,24 +31,44 @@ export const QUERY_LIMITS: DocumentLimits = {
 };
 
 /**
- * Encodes a query as FIND and COUNT carry it. Documents cannot hold regular expressions, so each is replaced by null
- * and listed in the member `expressions`, as `[path within the filter, source, flags]`.
+ * Encodes a query as FIND and COUNT carry it, so that a server of the first release answers rightly or fails:
+ *
+ * - Each `RegExp` of the filter is replaced by null and listed in the member `expressions`, as
+ *   `[path within the filter, source, flags]`.
+ * - Sort and limit are spelt as that server knows them.
+ * - That server ignores the member `collation`. So the filter then stands within `{ $collation: … }`, which it refuses.
  *
  * @throws {KvsError} `BAD_OPTION` for an unknown member. `QUERY_BAD_OPERAND` for what is `undefined` in a
  *   filter, sort or projection: a document leaves it out, and the query would find more than was asked for.
  *   `QUERY_TOO_DEEP`, also for a cycle; `QUERY_TOO_LARGE`.
  */
 export function queryDocument(query: FindQuery): DocumentObject {
-  const { filter, sort, skip, limit, projection } = FIND_QUERY.read(query);
+  const { filter, sort, skip, limit, projection, collation, hint, maxTimeMS, comment } =
+    FIND_QUERY.read(query);
   const expressions: DocumentValue[] = [];
+  const sent = new QueryWalk("filter", expressions).without(filter);
   const plain: DocumentObject = {
-    filter: new QueryWalk("filter", expressions).without(filter),
-    sort: new QueryWalk("sort").without(sort),
+    filter: collation === undefined ? sent : { $collation: sent },
+    sort: spellSort(new QueryWalk("sort").without(sort)),
     skip,
-    limit,
+    limit: plainLimit(limit),
+    collation: new QueryWalk("collation").without(collation),
     projection: new QueryWalk("projection").without(projection),
+    hint: hint === undefined ? hint : new QueryWalk("hint").without(hint),
+    maxTimeMS,
+    comment: comment as DocumentValue | undefined,
   };
   return expressions.length === 0 ? plain : { ...plain, expressions };
+}
+
+/** An object of 1 and -1 stays one; all else becomes pairs, which keep their order whatever their names. */
+function spellSort(sort: DocumentValue | undefined): DocumentValue | undefined {
+  if (sort === undefined || sort === null) return undefined;
+  const pairs = sortPairs(sort);
+  const isPlain =
+    Object.getPrototypeOf(sort) === Object.prototype &&
+    pairs.every(([name, direction]) => (sort as DocumentObject)[name] === direction);
+  return isPlain ? sort : pairs;
 }
 
 /**
@@ -52,10 +79,36 @@ export function queryDocument(query: FindQuery): DocumentObject {
  * @throws {KvsError} `BAD_OPTION` if an expression is invalid, or has no place in the filter.
  */
 export function readQueryDocument(document: DocumentObject): FindQuery {
-  const { filter, sort, skip, limit, projection, expressions } = document;
-  if (expressions !== undefined) placeExpressions(document, expressions);
-  const members = Object.entries({ filter, sort, skip, limit, projection });
-  return Object.fromEntries(members.filter(([, member]) => member !== undefined)) as FindQuery;
+  const { sort, projection, collation, hint, comment, expressions } = document;
+  const holder = { filter: document["filter"] };
+  if (collation !== undefined) {
+    if (
+      !isDocument(holder.filter) ||
+      entriesOf(holder.filter).some(([name]) => name !== "$collation")
+    ) {
+      throw protocolError(
+        "BAD_OPTION",
+        "the filter of a query with a collation stands within $collation",
+      );
+    }
+    holder.filter = memberOf(holder.filter, "$collation");
+  }
+  if (expressions !== undefined) placeExpressions(holder, expressions);
+  const [skip, limit, maxTimeMS] = ["skip", "limit", "maxTimeMS"].map(
+    (name) => document[name] && toPlain(document[name]),
+  );
+  const members = Object.entries({
+    ...holder,
+    sort,
+    skip,
+    limit,
+    projection,
+    collation,
+    hint,
+    maxTimeMS,
+    comment,
+  });
+  return Object.fromEntries(members.filter(([, member]) => member !== undefined));
 }
 
 /** `QUERY_BAD_OPERAND` for a filter of the wrong type, such as a function, an array or a string. */
@@ -72,13 +125,21 @@ export function noDocumentValue(at: string, value: unknown): KvsError {
   let advice = "write a JSON value, bytes or a date";
   if (what === "a promise") advice = "await it first";
   if (value instanceof Set) advice = "write [...it]";
-  if (value instanceof RegExp) advice = "a regular expression goes beside the field itself";
   if (value === undefined) {
     advice = at.startsWith("filter")
       ? "for a field without a value write null or {$exists: false}"
       : "leave the name out";
   }
   return badOperand(`at ${at}: ${what} is no value of documents; ${advice}`);
+}
+
+/** The exact value of an instance that is no document. @throws {KvsError} `QUERY_BAD_OPERAND` if no document can hold it. */
+export function givenScalar(instance: object, at: string): DocumentValue {
+  try {
+    return toExact(instance);
+  } catch (error) {
+    throw isKvsError(error) ? noDocumentValue(at, instance) : error;
+  }
 }
 
 function badOperand(message: string): KvsError {
@@ -89,7 +150,7 @@ function badOperand(message: string): KvsError {
 const NO_VALUES: ReadonlySet<string> = new Set(["undefined", "function", "symbol"]);
 
 /**
- * Decodes a received query. A query with too many values is refused before it is decoded.
+ * Decodes a received query, to exact values. A query with too many values is refused before it is decoded.
  *
  * @throws {KvsError} `QUERY_TOO_LARGE`, `PROTOCOL_BAD_REQUEST`, `BAD_OPTION`, `CODEC_…`.
  */
@@ -97,13 +158,13 @@ export function decodeQuery(bytes: Uint8Array): FindQuery {
   // Each value takes a byte at least.
   const isFar = bytes.length > QUERY_VALUES_MAX;
   if (isFar && !hasValuesAtMost(bytes, QUERY_VALUES_MAX, QUERY_LIMITS)) throw tooManyValues();
-  return toQuery(decodeDocument(bytes, QUERY_LIMITS));
+  return toQuery(decodeExact(bytes, QUERY_LIMITS));
 }
 
 /** As `decodeQuery`, over as many turns as it takes. */
 export async function decodeQueryInTurns(bytes: Uint8Array, turns: Turns): Promise<FindQuery> {
   const limits = { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX };
-  const document = await decodeDocumentInTurns(bytes, limits, turns);
+  const document = await decodeExactInTurns(bytes, limits, turns);
   if (document === undefined) throw tooManyValues();
   return toQuery(document);
 }
@@ -126,7 +187,7 @@ function tooManyValues(): Error {
 /** Checks every value of one member of a query before it is encoded. */
 class QueryWalk {
   readonly #member: string;
-  /** Where regular expressions are listed; `undefined`: they have no place in this member. */
+  /** Where regular expressions are listed; `undefined`: they are encoded as values. */
   readonly #expressions: DocumentValue[] | undefined;
   /** The path of the current value. */
   readonly #path: (string | number)[] = [];
@@ -147,7 +208,7 @@ class QueryWalk {
   /** The value itself if it holds no regular expression; else a copy. */
   #without(value: unknown): unknown {
     if (this.#left-- <= 0) throw tooManyValues();
-    if (NO_VALUES.has(typeof value)) throw this.#noValue(value);
+    if (NO_VALUES.has(typeof value)) throw noDocumentValue(this.#place(), value);
     return typeof value === "object" && value !== null ? this.#withoutWithin(value) : value;
   }
 
@@ -158,9 +219,11 @@ class QueryWalk {
       return null;
     }
     if (Array.isArray(value)) return this.#withoutIn(value);
-    if (isPlainObject(value)) return this.#withoutMembers(value);
     if (value instanceof Uint8Array || isDate(value)) return value;
-    throw this.#noValue(value);
+    const members = givenMembers(value);
+    if (members !== undefined) return this.#withoutMembers(value, members);
+    givenScalar(value, this.#place());
+    return value;
   }
 
   #withoutIn(values: readonly unknown[]): unknown {
@@ -172,13 +235,13 @@ class QueryWalk {
     return copy ?? values;
   }
 
-  #withoutMembers(object: Readonly<Record<string, unknown>>): unknown {
+  #withoutMembers(object: object, members: readonly GivenMember[]): unknown {
     let copy: Map<string, unknown> | undefined;
-    for (const name of Object.keys(object)) {
-      const kept = this.#step(name, object[name]);
-      if (kept !== object[name]) (copy ??= new Map(Object.entries(object))).set(name, kept);
+    for (const [name, member] of members) {
+      const kept = this.#step(name, member);
+      if (kept !== member) (copy ??= new Map(members)).set(name, kept);
     }
-    return copy === undefined ? object : Object.fromEntries(copy);
+    return copy === undefined ? object : documentOf(copy as Map<string, DocumentValue>);
   }
 
   #step(step: string | number, value: unknown): unknown {
@@ -188,21 +251,15 @@ class QueryWalk {
     return kept;
   }
 
-  #noValue(value: unknown): Error {
+  #place(): string {
     const steps = this.#path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`));
-    return noDocumentValue(`${this.#member}${steps.join("")}`, value);
+    return `${this.#member}${steps.join("")}`;
   }
 
   #tooDeep(): Error {
     const message = `the ${this.#member} nests deeper than any that is taken, or holds itself`;
     return new KvsError("QUERY_TOO_DEEP", message, { outcome: "none" });
   }
-}
-
-/** Accepts what the encoder does, including objects of another realm or without a prototype. */
-function isPlainObject(value: object): value is Readonly<Record<string, unknown>> {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function placeExpressions(document: DocumentObject, expressions: DocumentValue): void {
@@ -221,8 +278,18 @@ function placeExpressions(document: DocumentObject, expressions: DocumentValue):
 function place(root: DocumentObject, path: readonly DocumentValue[], expression: RegExp): void {
   let holder: unknown = root;
   for (const [depth, step] of path.entries()) {
+    if (holder instanceof Map && holder.has(step)) {
+      holder = depth < path.length - 1 ? holder.get(step) : holder.set(step, expression);
+      continue;
+    }
     const isStep = typeof step === "string" || typeof step === "number";
-    if (!isStep || typeof holder !== "object" || holder === null || !Object.hasOwn(holder, step)) {
+    if (
+      !isStep ||
+      typeof holder !== "object" ||
+      holder === null ||
+      !Object.hasOwn(holder, step) ||
+      !isContainer(holder)
+    ) {
       throw misplaced();
     }
     if (depth < path.length - 1) {
@@ -232,6 +299,10 @@ function place(root: DocumentObject, path: readonly DocumentValue[], expression:
       Object.defineProperty(holder, step, how);
     }
   }
+}
+
+function isContainer(value: object): boolean {
+  return Array.isArray(value) || isDocument(value);
 }
 
 /** The expression never runs here: the database translates it into one that takes linear time. */

@@ -1,4 +1,4 @@
-import { type DocumentObject, type DocumentValue, chunksOf } from "@kvs/codec";
+import { type AnyDocument, type DocumentObject, type DocumentValue, chunksOf } from "@kvs/codec";
 import { ElementStack, PAUSE_WORK } from "./element-stack.ts";
 import { isArray, isObject } from "./filter/value-kind.ts";
 import { queryError } from "./query-error.ts";
@@ -70,7 +70,7 @@ export function parsePath(text: string, at = "path"): DocumentPath {
 export type ValueQuestion = (value: DocumentValue | undefined) => boolean;
 
 /** A question about a document. */
-export type DocumentQuestion = (document: DocumentObject) => boolean;
+export type DocumentQuestion = (document: AnyDocument) => boolean;
 
 /**
  * What a path does with an array at its end: `elements` reaches each element, then the array;
@@ -95,10 +95,11 @@ export function compilePath(
     const search = new PathSearch(path, question, atLeaf);
     return (document) => search.isFoundInObject(document, 0);
   }
-  if (isInheritedName(name)) return (document) => atLeaf(readMember(document, name));
-  if (leafArrays === "whole") return (document) => question(document[name]);
+  if (isInheritedName(name) || leafArrays === "whole") {
+    return (document) => atLeaf(readMember(document, name));
+  }
   return (document) => {
-    const value = document[name];
+    const value = readUninherited(document, name);
     return isArray(value) ? isFoundInElements(value, question) : question(value);
   };
 }
@@ -108,7 +109,7 @@ export function compilePath(
  * What is missing is left out.
  */
 export function valuesAt(
-  document: DocumentObject,
+  document: AnyDocument,
   path: DocumentPath,
   leafArrays: LeafArrays = "elements",
 ): readonly DocumentValue[] {
@@ -129,7 +130,7 @@ const COPIED_ELEMENTS_MAX = 16;
  * Finding the next list is short work, so a list may be empty.
  */
 export function* reachedLists(
-  document: DocumentObject,
+  document: AnyDocument,
   path: DocumentPath,
   leafArrays: LeafArrays,
 ): Generator<readonly (DocumentValue | undefined)[], void, undefined> {
@@ -157,8 +158,16 @@ export function* reachedLists(
 }
 
 /** An object's own member, or `undefined`: what it inherits does not count. */
-export function readMember(object: DocumentObject, name: string): DocumentValue | undefined {
-  return isInheritedName(name) && !Object.hasOwn(object, name) ? undefined : object[name];
+export function readMember(object: AnyDocument, name: string): DocumentValue | undefined {
+  const isInherited =
+    !(object instanceof Map) && isInheritedName(name) && !Object.hasOwn(object, name);
+  return isInherited ? undefined : readUninherited(object, name);
+}
+
+function readUninherited(object: AnyDocument, name: string): DocumentValue | undefined {
+  return object instanceof Map
+    ? (object as ReadonlyMap<string, DocumentValue>).get(name)
+    : (object as DocumentObject)[name];
 }
 
 /** Names that a plain read would find on the prototype: `constructor`, `__proto__`, `toString`. */
@@ -209,7 +218,7 @@ class PathSearch {
     this.#atLeaf = atLeaf;
   }
 
-  isFoundInObject(start: DocumentObject, from: number): boolean {
+  isFoundInObject(start: AnyDocument, from: number): boolean {
     let object = start;
     const last = this.#names.length - 1;
     for (let at = from; at < last; at++) {
@@ -221,9 +230,9 @@ class PathSearch {
     return this.#atLeaf(this.#read(object, last));
   }
 
-  #read(object: DocumentObject, at: number): DocumentValue | undefined {
+  #read(object: AnyDocument, at: number): DocumentValue | undefined {
     const name = this.#names[at]!;
-    return this.#isPlain ? object[name] : readMember(object, name);
+    return this.#isPlain ? readUninherited(object, name) : readMember(object, name);
   }
 
   #isFoundInArray(array: readonly DocumentValue[], at: number): boolean {

@@ -10,12 +10,13 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `QUERY_BAD_PATH`: a dotted path has an empty part, or is not a well-formed text.
  * - `QUERY_BAD_REGEX`: a regular expression is invalid, too large, or needs what linear time does
  *   not allow: lookaround, back-references.
- * - `QUERY_BAD_PROJECTION`: a projection mixes inclusion and exclusion, or names a field twice.
+ * - `QUERY_BAD_PROJECTION`: a projection mixes inclusion and exclusion, or names a field twice; or its positional `$`
+ *   finds no element.
  * - `QUERY_UNSUPPORTED`: this part of MongoDB's query language is not available.
  * - `QUERY_TOO_DEEP`: a query nests deeper than the limit, perhaps in a cycle.
  * - `QUERY_TOO_LARGE`: a query exceeds a limit of values, conditions or fields; split it.
- * - `QUERY_TEXT_TOO_LONG`: a document has a text that is too long for the regular expression; the larger the
- *   expression, the shorter the text has to be.
+ * - `QUERY_TEXT_TOO_LONG`: a text is too long for a regular expression in a place where the search cannot pause, such as
+ *   `$regexMatch`; the larger the expression, the shorter the text has to be.
  * - `QUERY_SORT_PARALLEL_ARRAYS`: two fields of a sort meet different arrays in one document, so their values cannot
  *   be paired.
  * - `QUERY_SORT_TOO_LARGE`: a sort needs more space on disk than the limit, or the fields of one document are too long to

@@ -1,5 +1,6 @@
-import { type DocumentObject, type DocumentValue } from "@kvs/codec";
-import { AssertionFailure, unreachable } from "@kvs/env";
+import { type DocumentObject, type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { unreachable } from "@kvs/env";
+import { type Collation } from "../collation/collation.ts";
 import {
   type DocumentQuestion,
   type LeafArrays,
@@ -8,23 +9,35 @@ import {
   indexOfName,
   parsePath,
 } from "../document-path.ts";
+import {
+  type ExpressionScope,
+  compileExpression,
+  isTruthy,
+} from "../expression/compile-expression.ts";
+import { queryError } from "../query-error.ts";
+import { compileSchema } from "../schema/compile-schema.ts";
 import { compileComparison } from "./comparison.ts";
 import { type FilterNode, type ValueTest } from "./filter-node.ts";
+import { compileBits, compileMod } from "./integer-tests.ts";
 import { Membership } from "./membership.ts";
-import { typeNameOf } from "./type-names.ts";
 import { isArray, isObject, type MutableObject } from "./value-kind.ts";
 
 /**
  * Compiles a filter into a function from a document to whether it satisfies the filter. It closes
  * over what it needs; no code is made from text.
  *
- * The function keeps no state, never changes a document, and throws on one that `encodeDocument` would
- * take in one case: `QUERY_TEXT_TOO_LONG`, a text that is too long for a regular expression. Members named `__proto__` or `constructor` are data: only own members are read.
+ * The function keeps no state and never changes a document. Members named `__proto__` or `constructor` are data: only
+ * own members are read. It throws the errors of `$expr` and `$jsonSchema`, and `QUERY_TEXT_TOO_LONG` for a text that is
+ * too long to search within one turn. `needsExactValues` tells whether the documents may be plain.
  *
  * Cost: about 0.1 µs per document for two conditions on top-level fields.
  */
-export function compileFilter(node: FilterNode): DocumentQuestion {
-  const { matches, lists } = compileUnindexed(node);
+export function compileFilter(
+  node: FilterNode,
+  collation?: Collation,
+  scope?: ExpressionScope,
+): DocumentQuestion {
+  const { matches, lists } = compileUnindexed(node, collation, scope);
   for (const list of lists) list.index();
   return matches;
 }
@@ -37,29 +50,58 @@ export interface UnindexedFilter {
 }
 
 /** As `compileFilter`, and leaves the indexing of lists to the caller, who may take several turns for it. */
-export function compileUnindexed(node: FilterNode): UnindexedFilter {
+export function compileUnindexed(
+  node: FilterNode,
+  collation?: Collation,
+  scope: ExpressionScope = TIMELESS,
+): UnindexedFilter {
   const lists: Membership[] = [];
-  return { matches: compileNode(node, lists), lists };
+  return { matches: compileNode(node, { lists, collation, scope }), lists };
 }
 
-function compileNode(node: FilterNode, lists: Membership[]): DocumentQuestion {
+/** The scope of a filter that must always give the same answer, such as that of a partial index. */
+export const TIMELESS: ExpressionScope = {
+  get nowMs(): number {
+    throw queryError("QUERY_UNSUPPORTED", "$$NOW is not known here; write a date");
+  },
+};
+
+/** What all parts of one filter share. */
+export interface Compilation {
+  /** Takes the lists that are still to be indexed. */
+  readonly lists: Membership[];
+  readonly collation: Collation | undefined;
+  readonly scope: ExpressionScope;
+}
+
+/** The subject is a document, except for `element` nodes and the logic around them. */
+function compileNode(node: FilterNode, within: Compilation): ValueQuestion {
   switch (node.type) {
     case "and":
-      return every(node.filters.map((filter) => compileNode(filter, lists)));
+      return every(node.filters.map((filter) => compileNode(filter, within)));
     case "or":
-      return some(node.filters.map((filter) => compileNode(filter, lists)));
+      return some(node.filters.map((filter) => compileNode(filter, within)));
     case "nor":
-      return not(some(node.filters.map((filter) => compileNode(filter, lists))));
+      return not(some(node.filters.map((filter) => compileNode(filter, within))));
     case "not":
-      return not(compileNode(node.filter, lists));
+      return not(compileNode(node.filter, within));
     case "field":
       return compilePath(
         parsePath(node.path),
-        compileTest(node.test, lists),
+        compileTest(node.test, within),
         leafArraysOf(node.test),
-      );
+      ) as ValueQuestion;
     case "element":
-      throw new AssertionFailure("a test of elements stands within an elemMatch of values");
+      return compileTest(node.test, within);
+    case "expr": {
+      const { collation, scope } = within;
+      const expression = compileExpression(node.expression, "filter.$expr", { collation });
+      return (document) => isTruthy(expression.evaluate(document!, scope));
+    }
+    case "jsonSchema": {
+      const violationOf = compileSchema(node.schema, "filter.$jsonSchema");
+      return (document) => violationOf(document!) === undefined;
+    }
     default:
       return unreachable(node, "kind of filter");
   }
@@ -69,53 +111,42 @@ export function leafArraysOf({ type }: ValueTest): LeafArrays {
   return type === "size" || type === "elemMatch" ? "whole" : "elements";
 }
 
-export function compileTest(test: ValueTest, lists: Membership[]): ValueQuestion {
+export function compileTest(test: ValueTest, within: Compilation): ValueQuestion {
+  const { lists, collation } = within;
   switch (test.type) {
     case "compare":
-      return compileComparison(test);
+      return compileComparison(test, collation);
     case "in": {
-      const list = new Membership(test);
+      const list = new Membership(test, collation);
       lists.push(list);
       return list.has;
     }
     case "regex": {
       const list = new Membership({ type: "in", values: [], expressions: [test] });
       lists.push(list);
-      return (value) => typeof value === "string" && list.expressions[0]!.test(value);
+      return (value) =>
+        typeof value === "string"
+          ? list.expressions[0]!.test(value)
+          : list.expressions[0]!.equals(value);
     }
+    case "mod":
+      return compileMod(test);
+    case "bits":
+      return compileBits(test);
     case "exists":
       return (value) => value !== undefined;
     case "type": {
       const names = new Set(test.names);
-      return (value) => value !== undefined && names.has(typeNameOf(value));
+      return (value) => value !== undefined && names.has(bsonTypeOf(value));
     }
     case "size":
       return (value) => isArray(value) && value.length === test.size;
     case "elemMatch":
       return test.of === "values"
-        ? elemMatchValues(compileElement(test.filter, lists))
-        : elemMatchDocuments(compileNode(test.filter, lists));
+        ? elemMatchValues(compileNode(test.filter, within))
+        : elemMatchDocuments(compileNode(test.filter, within));
     default:
       return unreachable(test, "kind of test");
-  }
-}
-
-/** A filter on a value itself, as `$elemMatch` asks it of each element. */
-function compileElement(node: FilterNode, lists: Membership[]): ValueQuestion {
-  switch (node.type) {
-    case "and":
-      return every(node.filters.map((filter) => compileElement(filter, lists)));
-    case "or":
-      return some(node.filters.map((filter) => compileElement(filter, lists)));
-    case "not":
-      return not(compileElement(node.filter, lists));
-    case "element":
-      return compileTest(node.test, lists);
-    case "nor":
-    case "field":
-      throw new AssertionFailure("an elemMatch of values asks nothing of fields");
-    default:
-      return unreachable(node, "kind of filter");
   }
 }
 

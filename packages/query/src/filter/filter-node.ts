@@ -1,4 +1,4 @@
-import { type DocumentValue } from "@kvs/codec";
+import { type BsonType, type DocumentValue, bsonTypeOf } from "@kvs/codec";
 
 /**
  * A filter that was parsed and checked: what the planner reads, `explain` shows and `compileFilter`
@@ -8,6 +8,9 @@ import { type DocumentValue } from "@kvs/codec";
  * - `field`: the test holds for some value that the path reaches. So `{$gt: 1, $lt: 5}` on one path
  *   is two nodes, and two elements of an array may satisfy them in turn.
  * - `element`: the test holds for the value itself. It stands only within an `elemMatch` of values.
+ * - `expr`, `jsonSchema`: ask about the document as a whole.
+ *
+ * The values in it are exact, as `toExact` gives them.
  */
 export type FilterNode =
   | { readonly type: "and"; readonly filters: readonly FilterNode[] }
@@ -15,13 +18,24 @@ export type FilterNode =
   | { readonly type: "nor"; readonly filters: readonly FilterNode[] }
   | { readonly type: "not"; readonly filter: FilterNode }
   | { readonly type: "field"; readonly path: string; readonly test: ValueTest }
-  | { readonly type: "element"; readonly test: ValueTest };
+  | { readonly type: "element"; readonly test: ValueTest }
+  | ExpressionNode
+  | { readonly type: "jsonSchema"; readonly schema: DocumentValue };
+
+export interface ExpressionNode {
+  readonly type: "expr";
+  readonly expression: DocumentValue;
+  /** The top-level members that it reads. */
+  readonly fields: readonly string[] | "all";
+}
 
 /** A question about one value. Negations are `not` nodes: `$ne`, `$nin`, `$exists: false`. */
 export type ValueTest =
   | ComparisonTest
   | InTest
   | RegexTest
+  | ModTest
+  | BitsTest
   | { readonly type: "exists" }
   | { readonly type: "type"; readonly names: readonly TypeName[] }
   | { readonly type: "size"; readonly size: number }
@@ -47,27 +61,36 @@ export interface InTest {
   readonly expressions: readonly RegexTest[];
 }
 
-/** A text in which the expression finds a match. */
+/** A text in which the expression finds a match, or a stored expression that equals it. */
 export interface RegexTest {
   readonly type: "regex";
   /** In the syntax of RE2. */
   readonly pattern: string;
   /** Of `ims`, in this order. */
   readonly options: string;
+  /** Whether the text is also searched without a line feed at its end, as PCRE's `$` allows. */
+  readonly hasSoftEnd?: boolean;
+  /** As it was given, which is how a document would store it. */
+  readonly written?: { readonly pattern: string; readonly options: string } | undefined;
+}
+
+export interface ModTest {
+  readonly type: "mod";
+  readonly divisor: bigint;
+  readonly remainder: bigint;
+}
+
+export type BitsOperator = "$bitsAllClear" | "$bitsAllSet" | "$bitsAnyClear" | "$bitsAnySet";
+
+export interface BitsTest {
+  readonly type: "bits";
+  readonly operator: BitsOperator;
+  /** Ascending; 0 is the lowest bit. */
+  readonly positions: readonly number[];
 }
 
 /** Types as `$type` names them, of those that documents can hold. */
-export type TypeName =
-  | "array"
-  | "binData"
-  | "bool"
-  | "date"
-  | "double"
-  | "int"
-  | "long"
-  | "null"
-  | "object"
-  | "string";
+export type TypeName = BsonType;
 
 /** Conditions of a filter: what one request may cost to parse and, per document, to test. */
 export const FILTER_TESTS_MAX = 10_000;
@@ -77,3 +100,41 @@ export const FILTER_VALUES_MAX = 100_000;
 
 /** Logical operators and `$elemMatch` within each other; each level is a call deep per document. */
 export const FILTER_DEPTH_MAX = 100;
+
+/** The top-level members that a filter reads. */
+export function fieldsOf(node: FilterNode): ReadonlySet<string> | "all" {
+  const fields = new Set<string>();
+  const add = (part: FilterNode): boolean => {
+    if ("filters" in part) return part.filters.every(add);
+    if (part.type === "not") return add(part.filter);
+    if (part.type === "field") fields.add(part.path.split(".", 1)[0]!);
+    if (part.type !== "expr") return part.type !== "jsonSchema";
+    if (part.fields === "all") return false;
+    for (const field of part.fields) fields.add(field);
+    return true;
+  };
+  return add(node) ? fields : "all";
+}
+
+/** Whether a filter may answer otherwise for a plain document, which has lost the widths of numbers and the order of some names. */
+export function needsExactValues(part: FilterNode | ValueTest): boolean {
+  if ("filters" in part) return part.filters.some(needsExactValues);
+  if ("filter" in part) return needsExactValues(part.filter);
+  if ("test" in part) return needsExactValues(part.test);
+  if (part.type === "compare") return isChangedByPlain(part.value);
+  if (part.type === "in") return part.values.some(isChangedByPlain);
+  if (part.type !== "type") return part.type === "expr" || part.type === "jsonSchema";
+  return (
+    part.names.filter((name) => name === "int" || name === "long" || name === "double").length %
+      3 !==
+    0
+  );
+}
+
+/** Whether a value may compare otherwise once it is decoded plainly. */
+export function isChangedByPlain(value: DocumentValue): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  if (Array.isArray(value)) return value.some(isChangedByPlain);
+  const type = bsonTypeOf(value);
+  return type === "object" || type === "regex";
+}

@@ -1,8 +1,10 @@
-import { compareValues, type DocumentValue, type Turns } from "@kvs/codec";
+import { Decimal128, compareValues, type DocumentValue, type Turns } from "@kvs/codec";
+import { type Collation } from "../collation/collation.ts";
 import { type ValueQuestion } from "../document-path.ts";
 import { sortInTurns } from "../sort/sort-in-turns.ts";
-import { listed } from "./comparison.ts";
+import { compareWithOperand, operandOf, unwrapped } from "./comparison.ts";
 import { type InTest } from "./filter-node.ts";
+import { truncated } from "./integer-tests.ts";
 import { CompiledRegex } from "./regular-expression.ts";
 
 /** Values that are indexed between two looks at the clock. */
@@ -12,24 +14,30 @@ const SLICE_VALUES = 1024;
  * `$in`: equality with one of many values, or a text that one of the expressions finds. null among the values also
  * means missing. Call `index` or `indexInTurns` once, before `has`.
  *
- * Cost: one look-up for null, booleans, numbers and texts; a binary search for all else.
+ * Cost: one look-up for null, booleans, numbers and texts; a binary search for all else, and for decimals.
  */
 export class Membership {
   /** Filled when the list is indexed. */
   readonly expressions: CompiledRegex[] = [];
   readonly #test: InTest;
   readonly #scalars: Set<unknown> = new Set();
+  readonly #collation: Collation | undefined;
   #others: DocumentValue[] = [];
+  #hasDecimals = false;
 
-  constructor(test: InTest) {
+  constructor(test: InTest, collation?: Collation) {
     this.#test = test;
+    this.#collation = collation;
   }
 
   readonly has: ValueQuestion = (value) => {
-    if (value === undefined) return this.#scalars.has(null);
-    if (typeof value === "object" && value !== null) return isAmong(this.#others, value);
-    if (this.#scalars.has(canonical(value))) return true;
-    return typeof value === "string" && this.expressions.some((each) => each.test(value));
+    if (typeof value === "string") return this.#hasText(value);
+    const plain = typeof value === "number" ? value : unwrapped(value ?? null);
+    if (typeof plain !== "object" || plain === null) {
+      return this.#scalars.has(plain) || (this.#hasDecimals && this.#isAmongOthers(plain));
+    }
+    if (plain instanceof Decimal128 && this.#hasEqualOf(plain)) return true;
+    return this.#isAmongOthers(plain) || this.expressions.some((each) => each.equals(plain));
   };
 
   index(): void {
@@ -54,29 +62,37 @@ export class Membership {
   }
 
   #add(values: readonly DocumentValue[]): void {
-    for (const value of values) {
-      if (typeof value === "object" && value !== null) this.#others.push(listed(value));
-      else this.#scalars.add(canonical(value));
+    for (const given of values) {
+      const value = operandOf(unwrapped(given), this.#collation);
+      if (typeof value === "object" && value !== null) this.#others.push(value);
+      else this.#scalars.add(value);
+      this.#hasDecimals ||= value instanceof Decimal128;
     }
   }
-}
 
-/** A Set finds NaN by NaN and 0 by -0, but not 2^53 by its `bigint`. */
-function canonical(value: DocumentValue): DocumentValue {
-  if (typeof value !== "bigint") return value;
-  const asNumber = Number(value);
-  return BigInt(asNumber) === value ? asNumber : value;
-}
-
-function isAmong(sorted: readonly DocumentValue[], value: DocumentValue): boolean {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const order = compareValues(sorted[middle], value);
-    if (order === 0) return true;
-    if (order < 0) low = middle + 1;
-    else high = middle;
+  #hasText(text: string): boolean {
+    const isEqual = this.#scalars.size > 0 && this.#scalars.has(this.#collation?.key(text) ?? text);
+    return isEqual || this.expressions.some((each) => each.test(text));
   }
-  return false;
+
+  /** Only the nearest double, or the integer part, can equal a decimal. */
+  #hasEqualOf(decimal: Decimal128): boolean {
+    return [Number(decimal.toString()), truncated(decimal)?.integer].some(
+      (number) =>
+        number !== undefined && this.#scalars.has(number) && compareValues(number, decimal) === 0,
+    );
+  }
+
+  #isAmongOthers(value: DocumentValue): boolean {
+    let low = 0;
+    let high = this.#others.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const order = compareWithOperand(value, this.#others[middle]!, this.#collation);
+      if (order === 0) return true;
+      if (order > 0) low = middle + 1;
+      else high = middle;
+    }
+    return false;
+  }
 }

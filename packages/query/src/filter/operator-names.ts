@@ -4,9 +4,24 @@ import { queryError } from "../query-error.ts";
 /** Operators that combine whole filters. */
 export const LOGICAL_OPERATORS: readonly string[] = ["$and", "$or", "$nor"];
 
+/** Operators that stand in place of a field. */
+export const TOP_OPERATORS: readonly string[] = [
+  ...LOGICAL_OPERATORS,
+  "$comment",
+  "$expr",
+  "$jsonSchema",
+];
+
+/** The members of a DBRef: names of fields, though they begin with `$`. */
+export const REFERENCE_NAMES: readonly string[] = ["$ref", "$id", "$db"];
+
 /** Operators that stand beside a field. */
 export const FIELD_OPERATORS: readonly string[] = [
   "$all",
+  "$bitsAllClear",
+  "$bitsAllSet",
+  "$bitsAnyClear",
+  "$bitsAnySet",
   "$elemMatch",
   "$eq",
   "$exists",
@@ -15,6 +30,7 @@ export const FIELD_OPERATORS: readonly string[] = [
   "$in",
   "$lt",
   "$lte",
+  "$mod",
   "$ne",
   "$nin",
   "$not",
@@ -26,13 +42,13 @@ export const FIELD_OPERATORS: readonly string[] = [
 
 /** The error for a name that begins with `$` and is none of `known`, with the nearest of them. */
 export function unknownOperator(name: string, at: string, known: readonly string[]): Error {
-  const elsewhere = known === FIELD_OPERATORS ? LOGICAL_OPERATORS : FIELD_OPERATORS;
+  const elsewhere = known === FIELD_OPERATORS ? TOP_OPERATORS : FIELD_OPERATORS;
   const nearest = closestName(name, known);
   let advice = `known here are ${known.join(", ")}`;
   if (elsewhere.includes(name)) {
     advice =
       known === FIELD_OPERATORS
-        ? "it combines whole filters and stands outside of fields"
+        ? `it ${LOGICAL_OPERATORS.includes(name) ? "combines whole filters" : "concerns the whole document"} and stands outside of fields`
         : `it stands beside a field: {field: {${name}: …}}`;
   } else if (nearest !== undefined) {
     advice = `did you mean ${nearest}?`;
@@ -40,5 +56,6 @@ export function unknownOperator(name: string, at: string, known: readonly string
   return queryError(
     "QUERY_UNKNOWN_OPERATOR",
     `at ${at}: ${JSON.stringify(name.slice(0, 40))} is no operator here; ${advice}`,
+    { mongoCode: 2 },
   );
 }

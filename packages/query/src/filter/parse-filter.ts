@@ -1,11 +1,17 @@
-import { noFilter } from "@kvs/protocol";
+import { type GivenMember, givenMembers, noFilter } from "@kvs/protocol";
 import { parsePath } from "../document-path.ts";
+import { compileExpression } from "../expression/compile-expression.ts";
+import { compileSchema } from "../schema/compile-schema.ts";
 import { type FilterNode } from "./filter-node.ts";
-import { LOGICAL_OPERATORS, unknownOperator } from "./operator-names.ts";
-import { type OperandContext, parseOperators } from "./parse-operand.ts";
+import {
+  LOGICAL_OPERATORS,
+  REFERENCE_NAMES,
+  TOP_OPERATORS,
+  unknownOperator,
+} from "./operator-names.ts";
+import { type OperandContext, isReference, parseOperators } from "./parse-operand.ts";
 import { badOperand, QueryReader } from "./query-reader.ts";
-import { fromRegExp } from "./regular-expression.ts";
-import { isPlainObject } from "./value-kind.ts";
+import { fromExpression, isExpression } from "./regular-expression.ts";
 
 /**
  * Parses and checks a filter from outside, in MongoDB's query language: docs/query-language.md.
@@ -16,7 +22,7 @@ import { isPlainObject } from "./value-kind.ts";
  *   `QUERY_BAD_REGEX`, `QUERY_TOO_DEEP`, `QUERY_TOO_LARGE`; each says where in the filter.
  */
 export function parseFilter(filter: unknown): FilterNode {
-  return parseDocumentFilter(new QueryReader(), filter, "filter", 0);
+  return parseDocumentFilter(new QueryReader(), filter, TOP);
 }
 
 /** Checking a regular expression compiles it, which takes from 20 µs to milliseconds. */
@@ -24,42 +30,86 @@ const EXPRESSIONS_AT_ONCE = 4;
 
 /** As `parseFilter`, for `compileUnindexed`: all but the first regular expressions are checked when its lists are indexed. */
 export function parseFilterDeferring(filter: unknown): FilterNode {
-  return parseDocumentFilter(new QueryReader(EXPRESSIONS_AT_ONCE), filter, "filter", 0);
+  return parseDocumentFilter(new QueryReader(EXPRESSIONS_AT_ONCE), filter, TOP);
+}
+
+/** The operand of `$elemMatch` in a projection, as a test of an array. */
+export function parseElementCondition(
+  reader: QueryReader,
+  operand: unknown,
+  at: string,
+): FilterNode {
+  const context = contextOf(reader, 0, (test) => ({ type: "element", test }));
+  return parseOperators(context, [["$elemMatch", operand]], at)[0]!;
+}
+
+interface Place {
+  readonly at: string;
+  readonly depth: number;
+  readonly isInElement: boolean;
+}
+
+const TOP: Place = { at: "filter", depth: 0, isInElement: false };
+
+/** One member of a filter. */
+interface Member extends Place {
+  readonly name: string;
+  readonly operand: unknown;
 }
 
 function parseDocumentFilter(
   reader: QueryReader,
   filter: unknown,
-  at: string,
-  depth: number,
+  { at, depth, isInElement }: Place,
 ): FilterNode {
   reader.checkDepth(depth, at);
-  if (!isPlainObject(filter)) throw noFilter(at, filter);
-  const filters = Object.keys(filter).map((name) => {
-    const place = `${at}.${name}`;
-    return name.startsWith("$")
-      ? parseLogical(reader, { name, operand: filter[name], at: place, depth })
-      : parseField(reader, { name, operand: filter[name], at: place, depth });
-  });
+  const members = givenMembers(filter);
+  if (members === undefined) throw noFilter(at, filter);
+  const filters: FilterNode[] = [];
+  for (const [name, operand] of members) {
+    const member = { name, operand, at: `${at}.${name}`, depth, isInElement };
+    if (name === "$comment") reader.value(operand, member.at);
+    else if (!name.startsWith("$") || REFERENCE_NAMES.includes(name))
+      filters.push(parseField(reader, member));
+    else if (LOGICAL_OPERATORS.includes(name)) filters.push(parseLogical(reader, member));
+    else filters.push(parseWhole(reader, member));
+  }
   return conjunction(filters);
 }
 
-/** One member of a filter. */
-interface Member {
-  readonly name: string;
-  readonly operand: unknown;
-  readonly at: string;
-  readonly depth: number;
+function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
+  if (!TOP_OPERATORS.includes(name)) throw unknownOperator(name, at, TOP_OPERATORS);
+  if (isInElement && name === "$expr") {
+    throw badOperand(
+      at,
+      "$expr cannot stand within $elemMatch",
+      "move it out, and use $filter or $map in it",
+    );
+  }
+  reader.countWhole();
+  const value = reader.value(operand, at);
+  if (name === "$jsonSchema") {
+    compileSchema(value, at);
+    return { type: "jsonSchema", schema: value };
+  }
+  const { fields } = compileExpression(value, at);
+  return { type: "expr", expression: value, fields: fields === "all" ? fields : [...fields] };
 }
 
-function parseLogical(reader: QueryReader, { name, operand, at, depth }: Member): FilterNode {
-  if (!LOGICAL_OPERATORS.includes(name)) throw unknownOperator(name, at, LOGICAL_OPERATORS);
+function parseLogical(
+  reader: QueryReader,
+  { name, operand, at, depth, isInElement }: Member,
+): FilterNode {
   if (!Array.isArray(operand) || operand.length === 0) {
     throw badOperand(at, `${name} takes a list of at least one filter`, "write [{…}, {…}]");
   }
-  const filters = operand.map((filter: unknown, position) => {
+  const filters = Array.from(operand, (filter: unknown, position) => {
     reader.countTest();
-    return parseDocumentFilter(reader, filter, `${at}[${position}]`, depth + 1);
+    return parseDocumentFilter(reader, filter, {
+      at: `${at}[${position}]`,
+      depth: depth + 1,
+      isInElement,
+    });
   });
   if (name === "$and") return conjunction(filters);
   return { type: name === "$or" ? "or" : "nor", filters };
@@ -67,24 +117,30 @@ function parseLogical(reader: QueryReader, { name, operand, at, depth }: Member)
 
 function parseField(reader: QueryReader, { name, operand, at, depth }: Member): FilterNode {
   const path = parsePath(name, at).text;
-  const context: OperandContext = {
-    reader,
-    parseFilter: (filter, place) => parseDocumentFilter(reader, filter, place, depth + 1),
-    ask: (test) => ({ type: "field", path, test }),
-    depth,
-  };
-  if (isPlainObject(operand) && hasOperators(operand, at)) {
-    return conjunction(parseOperators(context, operand, at));
-  }
+  const context = contextOf(reader, depth, (test) => ({ type: "field", path, test }));
+  const members = givenMembers(operand);
+  if (members !== undefined && hasOperators(members, at))
+    return conjunction(parseOperators(context, members, at));
   reader.countTest();
-  if (operand instanceof RegExp)
-    return context.ask(reader.expression(() => fromRegExp(operand, at)));
+  if (isExpression(operand))
+    return context.ask(reader.expression(() => fromExpression(operand, at)));
   return context.ask({ type: "compare", operator: "$eq", value: reader.value(operand, at) });
 }
 
+function contextOf(reader: QueryReader, depth: number, ask: OperandContext["ask"]): OperandContext {
+  return {
+    reader,
+    parseFilter: (filter, at) =>
+      parseDocumentFilter(reader, filter, { at, depth: depth + 1, isInElement: true }),
+    ask,
+    depth,
+  };
+}
+
 /** Tells `{$gt: 1}` from a document to equal. */
-function hasOperators(operand: Readonly<Record<string, unknown>>, at: string): boolean {
-  const names = Object.keys(operand);
+function hasOperators(members: readonly GivenMember[], at: string): boolean {
+  if (isReference(members)) return false;
+  const names = members.map(([name]) => name);
   const operators = names.filter((name) => name.startsWith("$"));
   if (operators.length > 0 && operators.length < names.length) {
     throw badOperand(

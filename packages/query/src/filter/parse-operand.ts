@@ -1,16 +1,22 @@
-import { noDocumentValue } from "@kvs/protocol";
+import { type GivenMember, givenMembers, noDocumentValue } from "@kvs/protocol";
 import {
+  type BitsOperator,
   type ComparisonOperator,
   type FilterNode,
   type RegexTest,
-  type TypeName,
   type ValueTest,
 } from "./filter-node.ts";
-import { FIELD_OPERATORS, LOGICAL_OPERATORS, unknownOperator } from "./operator-names.ts";
+import { integerOf, parseBits, parseMod } from "./integer-tests.ts";
+import {
+  FIELD_OPERATORS,
+  REFERENCE_NAMES,
+  TOP_OPERATORS,
+  unknownOperator,
+} from "./operator-names.ts";
 import { badOperand, type QueryReader } from "./query-reader.ts";
-import { fromPattern, fromRegExp } from "./regular-expression.ts";
+import { fromExpression, fromPattern, isExpression } from "./regular-expression.ts";
 import { parseTypes } from "./type-names.ts";
-import { describeKind, isPlainObject } from "./value-kind.ts";
+import { describeKind } from "./value-kind.ts";
 
 /** What parsing the operators beside one field needs from around them. */
 export interface OperandContext {
@@ -22,7 +28,7 @@ export interface OperandContext {
   readonly depth: number;
 }
 
-type Operands = Readonly<Record<string, unknown>>;
+type Operands = readonly GivenMember[];
 type Parser = (
   context: OperandContext,
   operand: unknown,
@@ -38,22 +44,34 @@ export function parseOperators(
 ): readonly FilterNode[] {
   context.reader.checkDepth(context.depth, at);
   const filters: FilterNode[] = [];
-  for (const name of Object.keys(operators)) {
+  for (const [name, operand] of operators) {
     const parser = PARSERS.get(name);
     if (parser !== undefined) {
       context.reader.countTest();
-      filters.push(parser(context, operators[name], `${at}.${name}`, operators));
+      filters.push(parser(context, operand, `${at}.${name}`, operators));
     } else if (name !== "$options") {
       throw unknownOperator(name, `${at}.${name}`, FIELD_OPERATORS);
-    } else if (!Object.hasOwn(operators, "$regex")) {
+    } else if (!operators.some(([other]) => other === "$regex")) {
       throw badOperand(`${at}.$options`, "$options stands without $regex", "add a $regex");
     }
   }
   return filters;
 }
 
+const BITS_OPERATORS: readonly BitsOperator[] = [
+  "$bitsAllClear",
+  "$bitsAllSet",
+  "$bitsAnyClear",
+  "$bitsAnySet",
+];
+
 const PARSERS: ReadonlyMap<string, Parser> = new Map<string, Parser>([
   ["$all", parseAll],
+  ...BITS_OPERATORS.map((operator): [string, Parser] => [
+    operator,
+    ({ reader, ask }, operand, at) =>
+      ask(parseBits(reader, operator, reader.value(operand, at), at)),
+  ]),
   ["$elemMatch", parseElemMatch],
   ["$eq", (context, operand, at) => parseComparison(context, "$eq", operand, at)],
   ["$exists", parseExists],
@@ -62,12 +80,17 @@ const PARSERS: ReadonlyMap<string, Parser> = new Map<string, Parser>([
   ["$in", parseIn],
   ["$lt", (context, operand, at) => parseComparison(context, "$lt", operand, at)],
   ["$lte", (context, operand, at) => parseComparison(context, "$lte", operand, at)],
-  ["$ne", (context, operand, at) => negation(parseComparison(context, "$eq", operand, at))],
+  ["$mod", ({ reader, ask }, operand, at) => ask(parseMod(reader.value(operand, at), at))],
+  ["$ne", (context, operand, at) => negation(parseComparison(context, "$ne", operand, at))],
   ["$nin", (context, operand, at) => negation(parseIn(context, operand, at))],
   ["$not", parseNot],
   ["$regex", parseRegex],
   ["$size", parseSize],
-  ["$type", (context, operand, at) => parseType(context, operand, at)],
+  [
+    "$type",
+    ({ reader, ask }, operand, at) =>
+      ask({ type: "type", names: parseTypes(reader.value(operand, at), at) }),
+  ],
 ]);
 
 function negation(filter: FilterNode): FilterNode {
@@ -76,18 +99,22 @@ function negation(filter: FilterNode): FilterNode {
 
 function parseComparison(
   { reader, ask }: OperandContext,
-  operator: ComparisonOperator,
+  operator: ComparisonOperator | "$ne",
   operand: unknown,
   at: string,
 ): FilterNode {
-  if (operand instanceof RegExp) {
+  if (operator !== "$eq" && isExpression(operand)) {
     throw badOperand(
       at,
-      "documents hold no regular expressions to compare with",
+      `${operator} takes no regular expression`,
       "to search a text write $regex, $in, or $not",
     );
   }
-  return ask({ type: "compare", operator, value: reader.value(operand, at) });
+  return ask({
+    type: "compare",
+    operator: operator === "$ne" ? "$eq" : operator,
+    value: reader.value(operand, at),
+  });
 }
 
 function parseIn({ reader, ask }: OperandContext, operand: unknown, at: string): FilterNode {
@@ -96,9 +123,9 @@ function parseIn({ reader, ask }: OperandContext, operand: unknown, at: string):
   const elements = list(operand, at);
   for (let position = 0; position < elements.length; position++) {
     const element = elements[position];
-    if (element instanceof RegExp) {
+    if (isExpression(element)) {
       reader.countTest();
-      expressions.push(reader.expression(() => fromRegExp(element, `${at}[${position}]`)));
+      expressions.push(reader.expression(() => fromExpression(element, `${at}[${position}]`)));
     } else {
       refuseOperators(element, at, position);
       values.push(reader.element(element, at, position));
@@ -111,8 +138,9 @@ function parseIn({ reader, ask }: OperandContext, operand: unknown, at: string):
 function parseAll(context: OperandContext, operand: unknown, at: string): FilterNode {
   const elements = list(operand, at);
   if (elements.length === 0) return { type: "or", filters: [] };
-  const isElemMatch = elements.map(
-    (element) => isPlainObject(element) && Object.keys(element)[0] === "$elemMatch",
+  const isElemMatch = Array.from(
+    elements,
+    (element) => givenMembers(element)?.[0]?.[0] === "$elemMatch",
   );
   if (isElemMatch.includes(true) && isElemMatch.includes(false)) {
     throw badOperand(
@@ -121,12 +149,12 @@ function parseAll(context: OperandContext, operand: unknown, at: string): Filter
       "write only $elemMatch, or only values",
     );
   }
-  const filters = elements.flatMap((element, position) => {
+  const filters = Array.from(elements, (element, position) => {
     const place = `${at}[${position}]`;
-    if (isElemMatch[position]!) return parseLoneElemMatch(context, element as Operands, place);
+    if (isElemMatch[position]!) return parseLoneElemMatch(context, givenMembers(element)!, place);
     context.reader.countTest();
-    if (element instanceof RegExp)
-      return context.ask(context.reader.expression(() => fromRegExp(element, place)));
+    if (isExpression(element))
+      return context.ask(context.reader.expression(() => fromExpression(element, place)));
     refuseOperators(element, at, position);
     return parseComparison(context, "$eq", element, place);
   });
@@ -134,7 +162,7 @@ function parseAll(context: OperandContext, operand: unknown, at: string): Filter
 }
 
 function parseLoneElemMatch(context: OperandContext, element: Operands, at: string): FilterNode {
-  if (Object.keys(element).length > 1) {
+  if (element.length > 1) {
     throw badOperand(at, "$elemMatch stands beside other names", "write {$elemMatch: {…}} alone");
   }
   return parseOperators(context, element, at)[0]!;
@@ -142,9 +170,11 @@ function parseLoneElemMatch(context: OperandContext, element: Operands, at: stri
 
 /** `{$elemMatch: {$gt: 1}}` asks the elements themselves; all else asks documents in the array. */
 function parseElemMatch(context: OperandContext, operand: unknown, at: string): FilterNode {
-  if (!isPlainObject(operand)) throw wrongType("$elemMatch", "an object", operand, at);
-  const first = Object.keys(operand)[0];
-  const isOfValues = first?.startsWith("$") === true && !LOGICAL_OPERATORS.includes(first);
+  const members = givenMembers(operand);
+  if (members === undefined) throw wrongType("$elemMatch", "an object", operand, at);
+  const first = members[0]?.[0] ?? "";
+  const isOfValues =
+    first.startsWith("$") && !TOP_OPERATORS.includes(first) && !REFERENCE_NAMES.includes(first);
   if (!isOfValues) {
     const filter = context.parseFilter(operand, at);
     return context.ask({ type: "elemMatch", of: "documents", filter });
@@ -155,26 +185,30 @@ function parseElemMatch(context: OperandContext, operand: unknown, at: string): 
     ask: (test) => ({ type: "element", test }),
     depth: context.depth + 1,
   };
-  const filter: FilterNode = { type: "and", filters: parseOperators(inner, operand, at) };
+  const filter: FilterNode = { type: "and", filters: parseOperators(inner, members, at) };
   return context.ask({ type: "elemMatch", of: "values", filter });
 }
 
-function parseExists({ ask }: OperandContext, operand: unknown, at: string): FilterNode {
-  if (typeof operand !== "boolean" && operand !== 0 && operand !== 1) {
-    throw wrongType("$exists", "true or false", operand, at);
-  }
+function parseExists({ reader, ask }: OperandContext, operand: unknown, at: string): FilterNode {
+  const flag = typeof operand === "boolean" ? BigInt(operand) : integerIn(reader, operand, at);
+  if (flag !== 0n && flag !== 1n) throw wrongType("$exists", "true or false", operand, at);
   const exists = ask({ type: "exists" });
-  return operand === true || operand === 1 ? exists : negation(exists);
+  return flag === 1n ? exists : negation(exists);
+}
+
+function integerIn(reader: QueryReader, operand: unknown, at: string): bigint | undefined {
+  return operand === undefined ? undefined : integerOf(reader.value(operand, at));
 }
 
 function parseNot(context: OperandContext, operand: unknown, at: string): FilterNode {
-  if (operand instanceof RegExp)
-    return negation(context.ask(context.reader.expression(() => fromRegExp(operand, at))));
-  if (!isPlainObject(operand) || Object.keys(operand).length === 0) {
+  if (isExpression(operand))
+    return negation(context.ask(context.reader.expression(() => fromExpression(operand, at))));
+  const members = givenMembers(operand);
+  if (members === undefined || members.length === 0) {
     throw wrongType("$not", "an object of operators or a regular expression", operand, at);
   }
   const inner: OperandContext = { ...context, depth: context.depth + 1 };
-  const filters = parseOperators(inner, operand, at);
+  const filters = parseOperators(inner, members, at);
   return negation(filters.length === 1 ? filters[0]! : { type: "and", filters });
 }
 
@@ -184,47 +218,47 @@ function parseRegex(
   at: string,
   beside: Operands,
 ): FilterNode {
-  const options = Object.hasOwn(beside, "$options") ? beside["$options"] : "";
+  const [, options] = beside.find(([name]) => name === "$options") ?? ["", ""];
   if (typeof options !== "string") throw wrongType("$options", "a text", options, at);
   if (typeof operand === "string")
     return ask(reader.expression(() => fromPattern(operand, options, at)));
-  if (!(operand instanceof RegExp)) {
+  if (!isExpression(operand)) {
     throw wrongType("$regex", "a text or a regular expression", operand, at);
   }
-  if (options !== "") {
+  if (options !== "" && (operand instanceof RegExp ? operand.flags : operand.options) !== "") {
     throw badOperand(
       at,
       "$options stands beside a regular expression, which has flags of its own",
       "write the flags in one place",
     );
   }
-  return ask(reader.expression(() => fromRegExp(operand, at)));
+  return ask(reader.expression(() => fromExpression(operand, at, options || undefined)));
 }
 
-function parseSize({ ask }: OperandContext, operand: unknown, at: string): FilterNode {
-  const size = typeof operand === "bigint" ? Number(operand) : operand;
-  if (typeof size !== "number" || !Number.isSafeInteger(size) || size < 0) {
+function parseSize({ reader, ask }: OperandContext, operand: unknown, at: string): FilterNode {
+  const size = Number(integerIn(reader, operand, at));
+  if (!Number.isSafeInteger(size) || size < 0) {
     throw wrongType("$size", "an integer of at least 0", operand, at);
   }
   return ask({ type: "size", size });
 }
 
-function parseType({ ask }: OperandContext, operand: unknown, at: string): FilterNode {
-  const names: readonly TypeName[] = parseTypes(operand, at);
-  return ask({ type: "type", names });
-}
-
 function list(operand: unknown, at: string): readonly unknown[] {
   if (Array.isArray(operand)) return operand;
-  const isInstance = typeof operand === "object" && operand !== null && !isPlainObject(operand);
-  if (isInstance) throw noDocumentValue(at, operand);
+  if (operand instanceof Set || operand instanceof Promise) throw noDocumentValue(at, operand);
   throw badOperand(at, "a list is needed", "write […]");
+}
+
+/** Whether an object is a DBRef, which is a document to equal. */
+export function isReference(members: Operands): boolean {
+  return members.some(([name]) => name === "$ref") && members.some(([name]) => name === "$id");
 }
 
 /** MongoDB refuses them too: `{$in: [{$gt: 1}]}` never means what it seems to. */
 function refuseOperators(element: unknown, at: string, position: number): void {
-  if (!isPlainObject(element)) return;
-  const operator = Object.keys(element).find((name) => name.startsWith("$"));
+  const members = givenMembers(element);
+  if (members === undefined || isReference(members)) return;
+  const operator = members.find(([name]) => name.startsWith("$"))?.[0];
   if (operator === undefined) return;
   throw badOperand(
     `${at}[${position}]`,

@@ -1,6 +1,17 @@
-import { DOCUMENT_DEPTH_MAX, type DocumentValue } from "@kvs/codec";
-import { noDocumentValue } from "@kvs/protocol";
-import { QUERY_BYTES_MAX } from "@kvs/protocol";
+import {
+  Binary,
+  DOCUMENT_DEPTH_MAX,
+  type DocumentValue,
+  RegularExpression,
+  documentOf,
+} from "@kvs/codec";
+import {
+  type GivenMember,
+  QUERY_BYTES_MAX,
+  givenMembers,
+  givenScalar,
+  noDocumentValue,
+} from "@kvs/protocol";
 import { queryError } from "../query-error.ts";
 import {
   FILTER_DEPTH_MAX,
@@ -8,11 +19,15 @@ import {
   FILTER_VALUES_MAX,
   type RegexTest,
 } from "./filter-node.ts";
-import { copyDate, isDate, isPlainObject, type MutableObject, setMember } from "./value-kind.ts";
+import { copyDate, isDate } from "./value-kind.ts";
+
+/** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
+const WHOLE_TESTS_MAX = 100;
 
 /** Reads one query from outside: counts what it costs and copies its values. */
 export class QueryReader {
   #tests = 0;
+  #wholes = 0;
   #values = 0;
   #bytes = 0;
   #expressionsLeft: number;
@@ -33,20 +48,26 @@ export class QueryReader {
     if (this.#tests > FILTER_TESTS_MAX) throw tooLarge("conditions", FILTER_TESTS_MAX);
   }
 
+  /** As `countTest`, for `$expr` and `$jsonSchema`. */
+  countWhole(): void {
+    this.countTest();
+    if (++this.#wholes > WHOLE_TESTS_MAX) throw tooLarge("$expr and $jsonSchema", WHOLE_TESTS_MAX);
+  }
+
   /** @throws {KvsError} `QUERY_TOO_DEEP`. */
   checkDepth(depth: number, at: string): void {
     if (depth > FILTER_DEPTH_MAX) throw tooDeep(at, FILTER_DEPTH_MAX);
   }
 
   /**
-   * A deep copy of a value to compare with, so that a later change by the caller has no effect.
+   * An exact, deep copy of a value to compare with, so that a later change by the caller has no effect.
    * Storing leaves members out that are `undefined`; here that would ask for less than was meant.
    *
    * @throws {KvsError} `QUERY_BAD_OPERAND` for what no document can hold; `QUERY_TOO_DEEP`, also
    *   for a cycle; `QUERY_TOO_LARGE`.
    */
   value(value: unknown, at: string, depth = 0): DocumentValue {
-    this.#countValue();
+    this.countValue();
     if (depth > DOCUMENT_DEPTH_MAX) throw tooDeep(at, DOCUMENT_DEPTH_MAX);
     if (value === null || typeof value === "boolean" || typeof value === "number") return value;
     if (typeof value === "string") {
@@ -62,12 +83,13 @@ export class QueryReader {
   element(value: unknown, at: string, position: number): DocumentValue {
     const isText = typeof value === "string" && value.isWellFormed();
     if (!isText && typeof value !== "number") return this.value(value, `${at}[${position}]`);
-    this.#countValue();
+    this.countValue();
     if (isText) this.#countBytes(value.length);
     return value;
   }
 
-  #countValue(): void {
+  /** @throws {KvsError} `QUERY_TOO_LARGE`. */
+  countValue(): void {
     this.#values++;
     if (this.#values > FILTER_VALUES_MAX) throw tooLarge("values", FILTER_VALUES_MAX);
   }
@@ -91,20 +113,23 @@ export class QueryReader {
       if (Number.isNaN(value.getTime())) throw badOperand(at, "the date is invalid", "mend it");
       return copyDate(value);
     }
-    if (isPlainObject(value)) return this.#object(value, at, depth);
-    throw noDocumentValue(at, value);
+    const members = givenMembers(value);
+    if (members !== undefined) return this.#object(members, at, depth);
+    const scalar = givenScalar(value, at);
+    if (scalar instanceof Binary || scalar instanceof Uint8Array) {
+      this.#countBytes((scalar instanceof Binary ? scalar.bytes : scalar).length);
+    }
+    if (scalar instanceof RegularExpression) this.#countBytes(scalar.pattern.length);
+    return scalar;
   }
 
-  #object(
-    source: Readonly<Record<string, unknown>>,
-    at: string,
-    depth: number,
-  ): Readonly<MutableObject> {
-    const copy: MutableObject = {};
-    for (const name of Object.keys(source)) {
-      setMember(copy, text(name, at), this.value(source[name], `${at}.${name}`, depth + 1));
-    }
-    return copy;
+  #object(members: readonly GivenMember[], at: string, depth: number): DocumentValue {
+    return documentOf(
+      members.map(([name, member]) => [
+        text(name, at),
+        this.value(member, `${at}.${name}`, depth + 1),
+      ]),
+    );
   }
 }
 
@@ -125,6 +150,14 @@ class DeferredRegex implements RegexTest {
   get options(): string {
     return (this.#parsed ??= this.#parse()).options;
   }
+
+  get hasSoftEnd(): boolean {
+    return (this.#parsed ??= this.#parse()).hasSoftEnd === true;
+  }
+
+  get written(): RegexTest["written"] {
+    return (this.#parsed ??= this.#parse()).written;
+  }
 }
 
 function text(value: string, at: string): string {
@@ -132,10 +165,7 @@ function text(value: string, at: string): string {
   return value;
 }
 
-/** As documents store it: an integer that is safe becomes a number. */
 function integer(value: bigint, at: string): DocumentValue {
-  const asNumber = Number(value);
-  if (Number.isSafeInteger(asNumber)) return asNumber;
   if (BigInt.asIntN(64, value) !== value && BigInt.asUintN(64, value) !== value) {
     throw badOperand(at, "an integer has more than 64 bits", "write a number instead");
   }
@@ -144,7 +174,7 @@ function integer(value: bigint, at: string): DocumentValue {
 
 /** `QUERY_BAD_OPERAND` with the place in the query, what is wrong, and what to do. */
 export function badOperand(at: string, problem: string, advice: string): Error {
-  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; ${advice}`);
+  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; ${advice}`, { mongoCode: 2 });
 }
 
 function tooLarge(what: string, max: number): Error {

@@ -21,6 +21,7 @@ function kept(pattern: string, at: number): number {
       ? after(pattern, "\\E", at + 2)
       : Math.min(at + 2, pattern.length);
   }
+  if (pattern.startsWith("(?#", at)) return after(pattern, ")", at);
   if (character === "[") return classEnd(pattern, at);
   return character === "#" || /[ \t\n\v\f\r]/.test(character) ? at : at + 1;
 }

@@ -1,10 +1,12 @@
-import { type Turns } from "@kvs/codec";
+import { RegularExpression, type Turns } from "@kvs/codec";
 import { assert } from "@kvs/env";
+import { givenScalar } from "@kvs/protocol";
 import { RE2JS } from "re2js";
 import { queryError } from "../query-error.ts";
 import { type RegexTest } from "./filter-node.ts";
 import { badOperand } from "./query-reader.ts";
-import { classEnd, stripExtended } from "./regex-extended.ts";
+import { translatePcre } from "./pcre-syntax.ts";
+import { classEnd } from "./regex-extended.ts";
 
 /** Characters of a pattern: compiling takes milliseconds at this length. */
 export const REGEX_PATTERN_MAX = 4096;
@@ -16,18 +18,24 @@ export const REGEX_PATTERN_MAX = 4096;
 export const REGEX_INSTRUCTIONS_MAX = 1000;
 
 /**
- * Characters of a text times instructions of the pattern that is tried on it: a test
+ * Characters of a text times instructions of the pattern that is tried on it within one turn: a test
  * takes up to half a second at this bound, mostly a few milliseconds. A pattern of
- * ten instructions may be tried on 800,000 characters, the largest on 8,000.
+ * ten instructions may be tried on 800,000 characters, the largest on 8,000. A search in turns has no bound.
  */
 export const REGEX_WORK_MAX: number = 8 << 20;
 
 /**
- * A test from a pattern and its `$options`.
+ * A test from a pattern and its `$options`, in MongoDB's syntax.
  *
+ * @param isLiteral The pattern is the source of a `RegExp`.
  * @throws {KvsError} `QUERY_BAD_REGEX`; `QUERY_BAD_OPERAND` for an unknown option.
  */
-export function fromPattern(pattern: string, options: string, at: string): RegexTest {
+export function fromPattern(
+  pattern: string,
+  options: string,
+  at: string,
+  isLiteral = false,
+): RegexTest {
   for (const option of options) {
     if (!"imsxu".includes(option)) {
       throw badOperand(
@@ -37,20 +45,61 @@ export function fromPattern(pattern: string, options: string, at: string): Regex
       );
     }
   }
-  const plain = options.includes("x") ? stripExtended(pattern) : pattern;
-  return checked(plain, sortedOptions(options), at);
+  if (pattern.length > REGEX_PATTERN_MAX) throw tooLong(pattern, at);
+  if (!pattern.isWellFormed()) throw badRegex(at, "it has a lone surrogate", "mend it");
+  const translation = translatePcre(pattern, options, isLiteral);
+  return {
+    ...checked(translation.pattern, sortedOptions(options), at),
+    hasSoftEnd: translation.hasSoftEnd,
+    written: { pattern, options: new RegularExpression(pattern, options).options },
+  };
+}
+
+/** Whether a value in a query is a regular expression: a `RegExp`, a `RegularExpression`, or that of the package `bson`. */
+export function isExpression(value: unknown): value is RegExp | RegularExpression {
+  return (
+    value instanceof RegExp ||
+    (value as { _bsontype?: unknown } | null | undefined)?._bsontype === "BSONRegExp"
+  );
 }
 
 /**
- * A test from a regular expression of JavaScript: its source is translated, of its flags `i`, `m`
+ * A test from a regular expression in a query. As in MongoDB, the source of a `RegExp` is read as any other pattern;
+ * its flags `d`, `g` and `y` change nothing.
+ *
+ * @param options In place of its own.
+ */
+export function fromExpression(
+  expression: RegExp | RegularExpression,
+  at: string,
+  options?: string,
+): RegexTest {
+  if (!(expression instanceof RegExp)) {
+    const exact = givenScalar(expression, at) as RegularExpression;
+    return fromPattern(exact.pattern, options ?? exact.options, at);
+  }
+  refuseSetOperations(expression, at);
+  return fromPattern(
+    expression.source,
+    options ?? expression.flags.replaceAll(/[dgy]/gu, ""),
+    at,
+    true,
+  );
+}
+
+function refuseSetOperations({ flags }: RegExp, at: string): void {
+  if (flags.includes("v"))
+    throw badRegex(at, "the flag v is not supported", "write it without set operations, as u");
+}
+
+/**
+ * A test with the meaning that JavaScript gives an expression, as JSON Schema demands. Of its flags `i`, `m`
  * and `s` count, and `d`, `g`, `u` and `y` change nothing here.
  *
  * @throws {KvsError} `QUERY_BAD_REGEX`.
  */
 export function fromRegExp(expression: RegExp, at: string): RegexTest {
-  if (expression.flags.includes("v")) {
-    throw badRegex(at, "the flag v is not supported", "write it without set operations, as u");
-  }
+  refuseSetOperations(expression, at);
   const source = expression.source;
   if (source.length > REGEX_PATTERN_MAX) throw tooLong(source, at);
   const unsupported = findUnsupported(source, UNSUPPORTED_IN_JAVASCRIPT);
@@ -78,7 +127,7 @@ function plainEscapes(source: string, isUnicode: boolean): string {
 }
 
 /**
- * A parsed test, compiled: "does the text hold a match?". It throws `QUERY_TEXT_TOO_LONG` for
+ * A parsed test, compiled: "does the text hold a match?". Unless it may pause, it throws `QUERY_TEXT_TOO_LONG` for
  * a text beyond `REGEX_WORK_MAX`.
  *
  * Cost: time linear in the text, whatever the pattern; some 30 ns a character for most, 40 µs for the
@@ -90,8 +139,12 @@ export class CompiledRegex {
   readonly cost: number;
   readonly #expression: RE2JS;
   readonly #charactersMax: number;
+  readonly #hasSoftEnd: boolean;
+  readonly #written: RegexTest["written"];
 
-  constructor({ pattern, options }: RegexTest) {
+  constructor({ pattern, options, hasSoftEnd = false, written }: RegexTest) {
+    this.#hasSoftEnd = hasSoftEnd;
+    this.#written = written;
     this.#expression = compile(pattern, options);
     const instructions = this.#expression.programSize();
     this.#charactersMax = Math.floor(REGEX_WORK_MAX / instructions);
@@ -100,7 +153,28 @@ export class CompiledRegex {
 
   test(text: string): boolean {
     this.#checkLength(text);
-    return this.#expression.test(text);
+    return (
+      this.#expression.test(text) ||
+      (this.#hasLastLineFeed(text) && this.#expression.test(text.slice(0, -1)))
+    );
+  }
+
+  /** Whether a stored value is this expression. */
+  equals(value: unknown): boolean {
+    const written = this.#written;
+    if (written === undefined) return false;
+    if (value instanceof RegularExpression)
+      return value.pattern === written.pattern && value.options === written.options;
+    // A `RegExp` does not tell whether its slashes were escaped.
+    return (
+      value instanceof RegExp &&
+      value.flags === written.options &&
+      unescaped(value.source) === unescaped(written.pattern)
+    );
+  }
+
+  #hasLastLineFeed(text: string): boolean {
+    return this.#hasSoftEnd && text.endsWith("\n");
   }
 
   /** The size of the compiled pattern. */
@@ -109,14 +183,32 @@ export class CompiledRegex {
   }
 
   /** Finds where the matches and their groups are; each search is linear in the rest of the text. */
-  matcher(text: string): ReturnType<RE2JS["matcher"]> {
+  matcher(text: string): Matcher {
     this.#checkLength(text);
-    return this.#expression.matcher(text);
+    const whole = this.#expression.matcher(text);
+    if (!this.#hasLastLineFeed(text)) return whole;
+    const cut = this.#expression.matcher(text.slice(0, -1));
+    let found = whole;
+    return {
+      find(from) {
+        const [isInWhole, isInCut] = [whole.find(from), from < text.length && cut.find(from)];
+        found = isInCut && (!isInWhole || cut.start() < whole.start()) ? cut : whole;
+        return isInWhole || isInCut;
+      },
+      start: () => found.start(),
+      end: () => found.end(),
+      groupCount: () => found.groupCount(),
+      group: (group) => found.group(group),
+    };
   }
 
   /** As `test`, with pauses within the text. */
   async testInTurns(text: string, turns: Turns): Promise<boolean> {
-    this.#checkLength(text);
+    if (await this.#searchInTurns(text, turns)) return true;
+    return this.#hasLastLineFeed(text) && this.#searchInTurns(text.slice(0, -1), turns);
+  }
+
+  async #searchInTurns(text: string, turns: Turns): Promise<boolean> {
     const engine = this.#expression.re2() as Engine;
     if (engine.prefixComplete) return this.#expression.test(text);
     const literals: Literals = {
@@ -135,6 +227,19 @@ export class CompiledRegex {
   #checkLength({ length }: string): void {
     if (length > this.#charactersMax) throw textTooLong(length, this.#charactersMax);
   }
+}
+
+export interface Matcher {
+  find(from: number): boolean;
+  start(): number;
+  end(): number;
+  groupCount(): number;
+  group(group: number): string | null;
+}
+
+/** A pattern without the escapes that `RegExp` adds to its source. */
+function unescaped(pattern: string): string {
+  return pattern === "(?:)" ? "" : pattern.replaceAll("\\/", "/").replaceAll("\\n", "\n");
 }
 
 /** Building a state of the automaton costs this much at least, and this much for each instruction. */
@@ -237,7 +342,6 @@ function sortedOptions(options: string): string {
 }
 
 function checked(pattern: string, options: string, at: string): RegexTest {
-  if (pattern.length > REGEX_PATTERN_MAX) throw tooLong(pattern, at);
   if (!pattern.isWellFormed()) throw badRegex(at, "it has a lone surrogate", "mend it");
   let instructions: number;
   try {
@@ -270,7 +374,6 @@ const UNSUPPORTED: readonly Unsupported[] = [
   [/^\(\?>|^[*+?}]\+/, "an atomic or possessive group", "leave it plain: nothing backtracks here"],
   [/^\(\?(?:R|[0-9+]|&|P>)/, "recursion", "write the levels out"],
   [/^\(\?\(/, "a conditional", "write both cases with |"],
-  [/^\(\?#/, "a comment", "use the option x and # instead"],
 ];
 
 function findUnsupported(
@@ -291,6 +394,12 @@ function findUnsupported(
 /** The problem and what to do, from the pattern first: the library's own words name only RE2. */
 function problemOf(pattern: string, error: unknown): readonly [problem: string, advice: string] {
   const words = error instanceof Error ? error.message : "";
+  const property = /`\\[pP]\{(.{0,40})\}`/u.exec(words)?.[1];
+  if (property !== undefined)
+    return [
+      `the property ${property} is unknown`,
+      "name a category such as Lu, or a script such as Han",
+    ];
   const problem = /regexp: ([^:]*)/.exec(words)?.[1] ?? "it is not a regular expression of RE2";
   const advice = "see docs/query-language.md for the syntax";
   return findUnsupported(pattern, UNSUPPORTED) ?? [problem, advice];
@@ -315,5 +424,7 @@ function textTooLong(characters: number, charactersMax: number): Error {
 }
 
 function badRegex(at: string, problem: string, advice: string): Error {
-  return queryError("QUERY_BAD_REGEX", `at ${at}: the regular expression: ${problem}; ${advice}`);
+  return queryError("QUERY_BAD_REGEX", `at ${at}: the regular expression: ${problem}; ${advice}`, {
+    mongoCode: 51_091,
+  });
 }

@@ -1,13 +1,23 @@
 import {
-  type DocumentObject,
+  type AnyDocument,
   type DocumentValue,
   ListedObject,
   type Turns,
   chunksOf,
+  entriesOf,
 } from "@kvs/codec";
+import { COLLATION_COST, type Collation } from "../collation/collation.ts";
 import { type ValueQuestion, parsePath, reachedLists } from "../document-path.ts";
 import { PAUSE_WORK, workOf } from "../element-stack.ts";
-import { asDocument, compileTest, compileUnindexed, leafArraysOf } from "./compile-filter.ts";
+import { type ExpressionScope } from "../expression/compile-expression.ts";
+import { type CompiledSchema, compileSchema } from "../schema/compile-schema.ts";
+import {
+  TIMELESS,
+  asDocument,
+  compileTest,
+  compileUnindexed,
+  leafArraysOf,
+} from "./compile-filter.ts";
 import { type FilterNode, type ValueTest } from "./filter-node.ts";
 import { type Membership } from "./membership.ts";
 import { type CompiledRegex } from "./regular-expression.ts";
@@ -41,19 +51,53 @@ export class SlicedFilter {
   readonly #turns: Turns;
   readonly #compiledNodes = new Map<FilterNode, Part>();
   readonly #compiledTests = new Map<ValueTest, readonly Part[]>();
+  readonly #schemas = new Map<FilterNode, CompiledSchema>();
+  readonly #collation: Collation | undefined;
+  readonly #scope: ExpressionScope;
   #work = 0;
 
-  constructor(turns: Turns) {
+  constructor(turns: Turns, collation?: Collation, scope: ExpressionScope = TIMELESS) {
     this.#turns = turns;
+    this.#collation = collation;
+    this.#scope = scope;
   }
 
   /** @param bytes The encoded length of `subject`, if it is a whole document. */
   async matches(node: FilterNode, subject: Value, bytes: number = Infinity): Promise<boolean> {
     if (node.type === "not") return !(await this.matches(node.filter, subject, bytes));
     if (node.type === "element") return this.#holdsForAny(node.test, [subject]);
-    if (node.type === "field") return this.#matchesField(node, subject as DocumentObject);
+    if (node.type === "field") return this.#matchesField(node, subject as AnyDocument);
+    if (node.type === "expr" || node.type === "jsonSchema")
+      return this.#matchesWhole(node, subject!);
     const isDecided = await this.#anyAnswers(node.type !== "and", node.filters, subject, bytes);
     return isDecided === (node.type === "or");
+  }
+
+  /** The position of the first element that matches. @param subjectOf What to ask in place of an element, if anything. */
+  async firstMatching(
+    node: FilterNode,
+    array: readonly DocumentValue[],
+    subjectOf: (element: DocumentValue) => Value,
+  ): Promise<number | undefined> {
+    const { holds, cost } = this.#compiledNodes.get(node) ?? (await this.#compileNode(node));
+    for (let position = 0; position < array.length; position++) {
+      const subject = subjectOf(array[position]!);
+      if (this.#isDue(cost * workOf(subject))) await this.#turns.wait();
+      if (subject === undefined) continue;
+      const isQuick = cost <= ELEMENT_COST_MAX && countDown(subject, ELEMENT_VALUES_MAX) >= 0;
+      if (isQuick ? holds(subject) : await this.matches(node, subject)) return position;
+    }
+    return undefined;
+  }
+
+  /** An expression cannot pause; its own bound keeps it short. */
+  async #matchesWhole(node: FilterNode, document: DocumentValue): Promise<boolean> {
+    await this.#turns.wait();
+    if (node.type !== "jsonSchema")
+      return (this.#compiledNodes.get(node) ?? (await this.#compileNode(node))).holds(document);
+    const schema = this.#schemas.get(node) ?? compileSchema(node.schema, "filter.$jsonSchema");
+    this.#schemas.set(node, schema);
+    return (await schema.inTurns(document, this.#turns)) === undefined;
   }
 
   /** Whether one of the filters gives this answer. */
@@ -79,7 +123,7 @@ export class SlicedFilter {
 
   async #matchesField(
     { path, test }: Extract<FilterNode, { type: "field" }>,
-    document: DocumentObject,
+    document: AnyDocument,
   ): Promise<boolean> {
     const lists = reachedLists(document, parsePath(path), leafArraysOf(test));
     for (const values of lists) {
@@ -127,9 +171,9 @@ export class SlicedFilter {
   }
 
   async #compileNode(node: FilterNode): Promise<Part> {
-    const { matches, lists } = compileUnindexed(node);
+    const { matches, lists } = compileUnindexed(node, this.#collation, this.#scope);
     await this.#index(lists);
-    const part = { holds: matches as ValueQuestion, cost: costOf(node, lists) };
+    const part = { holds: matches as ValueQuestion, cost: costOf(node, lists, this.#collation) };
     this.#compiledNodes.set(node, part);
     return part;
   }
@@ -140,10 +184,10 @@ export class SlicedFilter {
     const parts: Part[] = [];
     for (const each of tests) {
       const lists: Membership[] = [];
-      const holds = compileTest(each, lists);
+      const holds = compileTest(each, { lists, collation: this.#collation, scope: this.#scope });
       await this.#index(lists);
       const expression = each.type === "regex" ? lists[0]!.expressions[0] : undefined;
-      parts.push({ holds, cost: costOf(each, lists), expression });
+      parts.push({ holds, cost: costOf(each, lists, this.#collation), expression });
     }
     this.#compiledTests.set(test, parts);
     return parts;
@@ -162,13 +206,21 @@ export class SlicedFilter {
 }
 
 /** What a filter may cost for each byte of a document, in plain conditions. Expressions count once their lists are indexed. */
-export function costOf(part: FilterNode | ValueTest, lists: readonly Membership[]): number {
-  let cost = conditionsOf(part);
+export function costOf(
+  part: FilterNode | ValueTest,
+  lists: readonly Membership[],
+  collation?: Collation,
+): number {
+  let cost = conditionsOf(part) * (collation === undefined ? 1 : COLLATION_COST);
   for (const list of lists) for (const expression of list.expressions) cost += expression.cost;
   return cost;
 }
 
+/** The work of `$expr` and `$jsonSchema` hardly depends on the document's length. At this cost a pause follows every few documents. */
+const WHOLE_DOCUMENT_COST = 256;
+
 function conditionsOf(part: FilterNode | ValueTest): number {
+  if (part.type === "expr" || part.type === "jsonSchema") return WHOLE_DOCUMENT_COST;
   if ("test" in part) return conditionsOf(part.test);
   if ("filter" in part) return Math.max(1, conditionsOf(part.filter));
   return "filters" in part
@@ -180,7 +232,7 @@ function conditionsOf(part: FilterNode | ValueTest): number {
 function countDown(value: Value, from: number): number {
   if (value instanceof ListedObject) return -1;
   if (!isArray(value) && !isObject(value)) return from;
-  const inner = isArray(value) ? value : Object.values(value);
+  const inner = isArray(value) ? value : entriesOf(value).map(([, member]) => member);
   let left = from - inner.length;
   for (let at = 0; at < inner.length && left >= 0; at++) left = countDown(inner[at], left);
   return left;

@@ -1,8 +1,10 @@
 import { type DocumentValue } from "@kvs/codec";
+import { isNumber } from "../expression/arithmetic.ts";
 import { queryError } from "../query-error.ts";
 import { type TypeName } from "./filter-node.ts";
+import { integerOf } from "./integer-tests.ts";
 import { badOperand } from "./query-reader.ts";
-import { describeKind, kindOf } from "./value-kind.ts";
+import { describeKind } from "./value-kind.ts";
 
 /** The number of each type in BSON, for `{$type: 2}`. */
 const TYPE_NUMBERS: ReadonlyMap<number, string> = new Map([
@@ -29,56 +31,35 @@ const TYPE_NUMBERS: ReadonlyMap<number, string> = new Map([
   [127, "maxKey"],
 ]);
 
-/** Of the types above, those that documents here can hold. */
-const HELD: ReadonlySet<string> = new Set<TypeName>([
-  "array",
-  "binData",
-  "bool",
-  "date",
-  "double",
-  "int",
-  "long",
-  "null",
-  "object",
-  "string",
+/** Of the types above, those that no document here can hold. */
+const NOT_HELD: ReadonlySet<string> = new Set([
+  "undefined",
+  "dbPointer",
+  "javascript",
+  "symbol",
+  "javascriptWithScope",
 ]);
 
 /** The operand of `$type`: a name, a number, or a list of these. */
-export function parseTypes(operand: unknown, at: string): readonly TypeName[] {
-  const wanted: readonly unknown[] = Array.isArray(operand) ? operand : [operand];
+export function parseTypes(operand: DocumentValue, at: string): readonly TypeName[] {
+  const wanted: readonly DocumentValue[] = Array.isArray(operand) ? operand : [operand];
   if (wanted.length === 0) throw badOperand(at, "$type takes at least one type", "name it");
   const names = wanted.flatMap((type, position) =>
     parseType(type, Array.isArray(operand) ? `${at}[${position}]` : at),
   );
-  // What no document can hold, such as objectId, is a type all the same: nothing has it.
-  return [...new Set(names)].filter((name): name is TypeName => HELD.has(name)).toSorted();
+  // What no document can hold, such as a symbol, is a type all the same: nothing has it.
+  return [...new Set(names)].filter((name): name is TypeName => !NOT_HELD.has(name)).toSorted();
 }
 
-function parseType(type: unknown, at: string): readonly string[] {
-  if (type === "number") return ["double", "int", "long"];
+function parseType(type: DocumentValue, at: string): readonly string[] {
+  if (type === "number") return ["decimal", "double", "int", "long"];
   if (typeof type === "string" && [...TYPE_NUMBERS.values()].includes(type)) return [type];
-  const name = typeof type === "number" ? TYPE_NUMBERS.get(type) : undefined;
+  const name = TYPE_NUMBERS.get(Number(integerOf(type)));
   if (name !== undefined) return [name];
   const known = `number, ${[...TYPE_NUMBERS.values()].join(", ")}`;
-  if (typeof type === "string" || typeof type === "number") {
+  if (typeof type === "string" || isNumber(type)) {
     throw queryError("QUERY_BAD_OPERAND", `at ${at}: no such type; known are ${known}`);
   }
-  throw badOperand(
-    at,
-    `$type takes names or numbers, not ${describeKind(type)}`,
-    `known are ${known}`,
-  );
-}
-
-/** The type of a value, as MongoDB's driver for JavaScript would store it. */
-export function typeNameOf(value: DocumentValue): TypeName {
-  const kind = kindOf(value);
-  if (kind === "number") return numberTypeName(value as number | bigint);
-  if (kind === "boolean") return "bool";
-  return kind === "bytes" ? "binData" : kind;
-}
-
-function numberTypeName(value: number | bigint): TypeName {
-  if (typeof value === "bigint") return "long";
-  return (value | 0) === value && !Object.is(value, -0) ? "int" : "double";
+  const problem = `$type takes names or numbers, not ${describeKind(type)}; known are ${known}`;
+  throw queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}`, { mongoCode: 14 });
 }

@@ -1,29 +1,4 @@
-import { type DocumentObject, type DocumentValue } from "@kvs/codec";
-
-/** The types that queries tell apart, each a bracket of its own in comparisons. */
-export type ValueKind =
-  | "null"
-  | "number"
-  | "string"
-  | "object"
-  | "array"
-  | "bytes"
-  | "boolean"
-  | "date";
-
-/** The kind of a value; a `bigint` is a number. */
-export function kindOf(value: DocumentValue): ValueKind {
-  if (typeof value === "string") return "string";
-  if (typeof value === "number" || typeof value === "bigint") return "number";
-  if (typeof value === "boolean") return "boolean";
-  return value === null ? "null" : objectKind(value);
-}
-
-function objectKind(value: object): ValueKind {
-  if (Array.isArray(value)) return "array";
-  if (value instanceof Uint8Array) return "bytes";
-  return isDate(value) ? "date" : "object";
-}
+import { type AnyDocument, type DocumentValue, isDocument } from "@kvs/codec";
 
 export function isDate(value: unknown): value is Date {
   // oxlint-disable-next-line eslint/no-restricted-globals -- Asks for the class, reads no clock.
@@ -40,9 +15,9 @@ export function isArray(value: unknown): value is readonly DocumentValue[] {
   return Array.isArray(value);
 }
 
-/** Whether a document's value is an embedded document: no array, bytes or date. */
-export function isObject(value: DocumentValue | undefined): value is DocumentObject {
-  return typeof value === "object" && value !== null && objectKind(value) === "object";
+/** Whether a value is an embedded document, plain or exact. */
+export function isObject(value: DocumentValue | undefined): value is AnyDocument {
+  return isDocument(value);
 }
 
 /**

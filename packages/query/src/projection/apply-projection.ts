@@ -1,10 +1,16 @@
-import { type DocumentObject, type DocumentValue } from "@kvs/codec";
-import { isArray, isObject, type MutableObject, setMember } from "../filter/value-kind.ts";
+import {
+  type AnyDocument,
+  type DocumentObject,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+} from "@kvs/codec";
+import { isArray, isObject } from "../filter/value-kind.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
 
 /**
  * The document as `projection` gives it: a new object, its members in the order of the document.
- * Values that are given whole are shared with the document.
+ * Values that are given whole are shared with the document. A projection that computes needs an exact document.
  *
  * A path goes on in every element of the arrays that it meets, nested ones too. Where it goes on
  * but the value has no members, an inclusion leaves the value out and an exclusion keeps it. Parts
@@ -12,40 +18,45 @@ import { type Projection, type ProjectionTree } from "./parse-projection.ts";
  *
  * Source: MongoDB, src/mongo/db/exec/projection_node.cpp.
  */
-export function applyProjection(projection: Projection, document: DocumentObject): DocumentObject {
-  const isInclusion = projection.type === "include";
-  const result: MutableObject = {};
-  for (const name of Object.keys(document)) {
-    const value = document[name];
-    if (value === undefined) continue;
-    const branch = projection.members.get(name);
-    if (name === "_id" && branch === undefined) {
-      if (projection.includesId) setMember(result, name, value);
-      continue;
+export function applyProjection(projection: Projection, document: DocumentObject): DocumentObject;
+export function applyProjection(projection: Projection, document: AnyDocument): AnyDocument;
+export function applyProjection(projection: Projection, document: AnyDocument): AnyDocument {
+  const { computed, type, members, includesId } = projection;
+  if (computed !== undefined)
+    return computed.apply(document, applyProjection(computed.selection, document));
+  return projectMembers(document, members, type === "include", includesId);
+}
+
+/** @param includesId Only at the top. */
+function projectMembers(
+  document: AnyDocument,
+  tree: ProjectionTree,
+  isInclusion: boolean,
+  includesId?: boolean,
+): AnyDocument {
+  const kept: [string, DocumentValue][] = [];
+  for (const entry of entriesOf(document)) {
+    const [name, value] = entry;
+    const branch = tree.get(name);
+    if (branch === undefined || branch === "all") {
+      if (isKept(name, branch, isInclusion, includesId)) kept.push(entry);
+    } else {
+      const part = projectValue(value, branch, isInclusion);
+      if (part !== undefined) kept.push([name, part]);
     }
-    project(result, name, value, { branch, isInclusion });
   }
-  return result;
+  return documentOf(kept);
 }
 
-/** What a projection says of one member. */
-interface Rule {
-  readonly branch: "all" | ProjectionTree | undefined;
-  readonly isInclusion: boolean;
-}
-
-function project(
-  result: MutableObject,
+/** Whether a member stays as a whole. */
+export function isKept(
   name: string,
-  value: DocumentValue,
-  { branch, isInclusion }: Rule,
-): void {
-  if (branch === undefined || branch === "all") {
-    if ((branch === "all") === isInclusion) setMember(result, name, value);
-    return;
-  }
-  const part = projectValue(value, branch, isInclusion);
-  if (part !== undefined) setMember(result, name, part);
+  branch: "all" | undefined,
+  isInclusion: boolean,
+  includesId: boolean | undefined,
+): boolean {
+  if (name === "_id" && branch === undefined && includesId !== undefined) return includesId;
+  return (branch === "all") === isInclusion;
 }
 
 /** The part of a value beneath which the projection names members, or `undefined` for none of it. */
@@ -59,12 +70,6 @@ export function projectValue(
       .map((element) => projectValue(element, tree, isInclusion))
       .filter((element) => element !== undefined);
   }
-  if (!isObject(value)) return isInclusion ? undefined : value;
-  const result: MutableObject = {};
-  for (const name of Object.keys(value)) {
-    const member = value[name];
-    if (member !== undefined)
-      project(result, name, member, { branch: tree.get(name), isInclusion });
-  }
-  return result;
+  if (!isObject(value)) return isInclusion && tree.hasComputed !== true ? undefined : value;
+  return projectMembers(value, tree, isInclusion);
 }

@@ -1,111 +1,222 @@
+import { type DocumentValue } from "@kvs/codec";
+import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { PATH_NAMES_MAX, parsePath } from "../document-path.ts";
-import { describeKind, isPlainObject } from "../filter/value-kind.ts";
+import { isNumber, toDouble } from "../expression/arithmetic.ts";
+import { isTruthy } from "../expression/compile-expression.ts";
+import { truncated } from "../filter/integer-tests.ts";
+import { REFERENCE_NAMES } from "../filter/operator-names.ts";
+import { parseElementCondition } from "../filter/parse-filter.ts";
+import { QueryReader } from "../filter/query-reader.ts";
+import { describeKind, isArray } from "../filter/value-kind.ts";
 import { queryError } from "../query-error.ts";
+import { ComputedFields, type FieldRule, type ProjectionContext } from "./computed-fields.ts";
 
-/** Which members of documents to give: only those named, or all but those named. */
+/** Which members of documents to give: only those named, or all but those named, and what to compute. */
 export interface Projection {
-  readonly type: "include" | "exclude";
+  /** `compute`: `computed` says what happens, and the other members are those of its `selection`. */
+  readonly type: "include" | "exclude" | "compute";
   /** Whether `_id` is given as a whole. If not, `members` may name parts of it. */
   readonly includesId: boolean;
   readonly members: ProjectionTree;
+  /** Present with `$slice`, `$elemMatch`, the positional `$` or an expression. */
+  readonly computed?: ComputedFields;
 }
 
 /** Names, and beneath each "all of it" or the names that follow it in a path. */
-export type ProjectionTree = ReadonlyMap<string, "all" | ProjectionTree>;
+export interface ProjectionTree extends ReadonlyMap<string, "all" | ProjectionTree> {
+  /** A field is computed beneath. A value without members then stays, to hold the place of the object that replaces it. */
+  readonly hasComputed?: boolean;
+}
 
 /** Fields named in one projection. */
 export const PROJECTION_FIELDS_MAX = 1000;
 
 /**
- * Parses and checks a projection: `{ name: 1, "address.city": 1 }`, `{ password: 0 }`, or nested
- * `{ address: { city: 1 } }`. `_id` is given unless it is set to 0. Nothing named: everything.
+ * Parses and checks a projection: `{ name: 1, "address.city": 1 }`, `{ password: 0 }`, nested `{ address: { city: 1 } }`,
+ * a list of names, or one with operators and expressions. `_id` is given unless it is set to 0. Nothing named: everything.
  *
- * @throws {KvsError} `QUERY_BAD_PROJECTION` for inclusion beside exclusion, or a path within
- *   another; `QUERY_UNSUPPORTED` for `$slice`, `$elemMatch`, `$meta`, positional `a.$` and computed
- *   fields; `QUERY_BAD_OPERAND`, `QUERY_BAD_PATH`, `QUERY_TOO_DEEP`, `QUERY_TOO_LARGE`.
+ * @throws {KvsError} `QUERY_BAD_PROJECTION` for inclusion beside exclusion, or a path within another;
+ *   `QUERY_UNSUPPORTED` for `$meta`; the errors of `parseFilter` and `compileExpression`.
  */
-export function parseProjection(projection: unknown): Projection {
-  if (!isPlainObject(projection)) {
+export function parseProjection(projection: unknown, context: ProjectionContext = {}): Projection {
+  const members = Array.isArray(projection) ? listedMembers(projection) : givenMembers(projection);
+  if (members === undefined)
     throw badOperand("projection", `${describeKind(projection)} is no projection`);
-  }
   const reader = new ProjectionReader();
-  reader.readMembers(projection, [], "projection");
-  return reader.finish();
+  reader.readMembers(members, [], "projection");
+  return reader.finish(context);
 }
 
-type MutableTree = Map<string, "all" | MutableTree>;
+/** As MongoDB's driver reads a list: an empty one gives `_id` alone. */
+function listedMembers(names: readonly unknown[]): readonly GivenMember[] {
+  return Array.from(new Set(names.length === 0 ? ["_id"] : names), (name) => {
+    if (typeof name === "string") return [name, 1];
+    throw badOperand(
+      `projection[${names.indexOf(name)}]`,
+      `${describeKind(name)} is no name of a field`,
+    );
+  });
+}
+
+interface MutableTree extends Map<string, "all" | MutableTree> {
+  hasComputed?: boolean;
+}
 
 class ProjectionReader {
+  /** Every path that is named. */
   readonly #members: MutableTree = new Map();
+  readonly #rules: FieldRule[] = [];
+  readonly #values = new QueryReader();
   #fields = 0;
   #type: "include" | "exclude" | undefined;
   #id: boolean | undefined;
 
-  readMembers(
-    members: Readonly<Record<string, unknown>>,
-    above: readonly string[],
-    at: string,
-  ): void {
-    for (const name of Object.keys(members)) {
+  readMembers(members: readonly GivenMember[], above: readonly string[], at: string): void {
+    for (const [name, value] of members) {
       const place = `${at}.${name.slice(0, 100)}`;
-      refuseOperator(name, place);
-      const names = [...above, ...parsePath(name, place).names];
+      const isPositional = name.endsWith(".$");
+      const names = [...above, ...parsePath(isPositional ? name.slice(0, -2) : name, place).names];
+      refuseOperator(names, place);
       if (names.length > PATH_NAMES_MAX) {
         throw queryError("QUERY_TOO_DEEP", "a projection nests deeper than documents can", {
           namesMax: PATH_NAMES_MAX,
         });
       }
-      this.#readMember(members[name], names, place);
+      if (isPositional) this.#readPositional(value, names, place);
+      else this.#readMember(value, names, place);
     }
   }
 
-  finish(): Projection {
-    const type = this.#type ?? (this.#id === true ? "include" : "exclude");
-    const hasIdParts = this.#members.has("_id");
-    const includesId = this.#id ?? !(type === "include" && hasIdParts);
-    return { type, includesId, members: this.#members };
-  }
-
-  #readMember(value: unknown, names: readonly string[], at: string): void {
-    if (isPlainObject(value)) {
-      if (Object.keys(value).length === 0) throw badOperand(at, "an empty object says nothing");
-      this.readMembers(value, names, at);
-      return;
-    }
-    this.#fields++;
-    if (this.#fields > PROJECTION_FIELDS_MAX) {
-      throw queryError(
-        "QUERY_TOO_LARGE",
-        `a projection names more than the ${PROJECTION_FIELDS_MAX} fields allowed`,
-        { fieldsMax: PROJECTION_FIELDS_MAX },
+  finish(context: ProjectionContext): Projection {
+    const has = (kind: FieldRule["type"]): boolean =>
+      this.#rules.some((rule) => rule.type === kind);
+    if (has("position") && has("elemMatch")) {
+      throw badProjection(
+        "projection",
+        "the positional $ stands beside $elemMatch; keep one of them",
+        31_255,
       );
     }
-    const isIncluded = parseFlag(value, at);
+    const type =
+      this.#type ??
+      (this.#id === true || (has("elemMatch") && !has("slice")) ? "include" : "exclude");
+    const hasIdParts = this.#members.has("_id");
+    const includesId = this.#id ?? !(type === "include" && hasIdParts);
+    const selection = { type, includesId, members: this.#members };
+    if (this.#rules.length === 0) return selection;
+    for (const rule of this.#rules) this.#leaveToRule(rule, type);
+    return {
+      ...selection,
+      type: "compute",
+      computed: new ComputedFields(selection, this.#rules, context),
+    };
+  }
+
+  #readMember(given: unknown, names: readonly string[], at: string): void {
+    const members = givenMembers(given);
+    if (members?.length === 0) throw badOperand(at, "an empty object says nothing");
+    if (members !== undefined && !isOperator(members[0]![0])) {
+      this.readMembers(members, names, at);
+      return;
+    }
+    this.#count();
+    if (members?.length === 1 && this.#readOperator(members[0]!, names, at)) return;
+    const value = this.#values.value(given, at);
+    if (typeof value === "boolean" || isNumber(value)) {
+      this.#readFlag(isTruthy(value), names, at);
+    } else {
+      this.#setType("include", at);
+      this.#addRule({ type: "expression", names, expression: value, at }, at);
+    }
+  }
+
+  /** @returns Whether it is an operator of projections, and not one of expressions. */
+  #readOperator([operator, operand]: GivenMember, names: readonly string[], at: string): boolean {
+    if (operator === "$meta") {
+      throw queryError(
+        "QUERY_UNSUPPORTED",
+        `at ${at}: $meta is not supported; leave the field out`,
+      );
+    }
+    if (operator === "$elemMatch") {
+      if (names.length > 1)
+        throw badProjection(at, "$elemMatch takes a top-level field; use $filter", 31_275);
+      this.#addRule(
+        { type: "elemMatch", names, condition: parseElementCondition(this.#values, operand, at) },
+        at,
+      );
+      return true;
+    }
+    const range =
+      operator === "$slice" ? rangeOf(this.#values.value(operand, `${at}.$slice`)) : undefined;
+    if (range !== undefined) this.#addRule({ type: "slice", names, ...range }, at);
+    return range !== undefined;
+  }
+
+  #readFlag(isIncluded: boolean, names: readonly string[], at: string): void {
     if (names.length === 1 && names[0] === "_id") {
       if (this.#id !== undefined || this.#members.has("_id")) throw collision(at);
       this.#id = isIncluded;
     } else {
-      this.#setType(isIncluded ? "include" : "exclude", at);
       this.#addPath(names, at);
+      this.#setType(isIncluded ? "include" : "exclude", at);
     }
+  }
+
+  #readPositional(given: unknown, names: readonly string[], at: string): void {
+    this.#count();
+    const value = this.#values.value(given, at);
+    if (!(typeof value === "boolean" || isNumber(value)) || !isTruthy(value)) {
+      throw badProjection(at, "the positional $ can only be included; write 1", 31_395);
+    }
+    if (this.#rules.some(({ type }) => type === "position")) {
+      throw badProjection(at, "a second positional $; keep one, or use $elemMatch", 31_276);
+    }
+    this.#setType("include", at);
+    this.#addRule({ type: "position", names }, at);
+  }
+
+  #count(): void {
+    if (++this.#fields <= PROJECTION_FIELDS_MAX) return;
+    throw queryError(
+      "QUERY_TOO_LARGE",
+      `a projection names more than the ${PROJECTION_FIELDS_MAX} fields allowed`,
+      { fieldsMax: PROJECTION_FIELDS_MAX },
+    );
   }
 
   #setType(type: "include" | "exclude", at: string): void {
     this.#type ??= type;
     if (this.#type === type) return;
-    throw queryError(
-      "QUERY_BAD_PROJECTION",
-      `at ${at}: inclusion and exclusion stand beside each other; ` +
-        "name only what to give, or only what to leave out; _id alone may differ",
-    );
+    const problem =
+      "inclusion and exclusion stand beside each other; name only what to give, or only what to leave out; _id alone may differ";
+    throw badProjection(at, problem, type === "exclude" ? 31_254 : 31_253);
+  }
+
+  #addRule(rule: FieldRule, at: string): void {
+    this.#addPath(rule.names, at);
+    this.#rules.push(rule);
+  }
+
+  /** The selection keeps what an operator cuts down, and the objects on the way to what is computed. */
+  #leaveToRule({ type, names }: FieldRule, selection: "include" | "exclude"): void {
+    const isComputed = type === "expression" || type === "elemMatch";
+    if (!isComputed && selection === "include") return;
+    let tree = this.#members;
+    for (const name of names.slice(0, -1)) {
+      tree = tree.get(name) as MutableTree;
+      if (isComputed) tree.hasComputed = true;
+    }
+    tree.delete(names.at(-1)!);
   }
 
   #addPath(names: readonly string[], at: string): void {
-    if (names[0] === "_id" && this.#id !== undefined) throw collision(at);
+    if (names[0] === "_id" && this.#id !== undefined)
+      throw collision(at, names.length > 1 ? 31_249 : 31_250);
     let tree = this.#members;
     for (const name of names.slice(0, -1)) {
-      const next = tree.get(name) ?? new Map<string, "all" | MutableTree>();
-      if (next === "all") throw collision(at);
+      const next: "all" | MutableTree = tree.get(name) ?? new Map<string, "all" | MutableTree>();
+      if (next === "all") throw collision(at, 31_249);
       tree.set(name, next);
       tree = next;
     }
@@ -115,34 +226,48 @@ class ProjectionReader {
   }
 }
 
-function parseFlag(value: unknown, at: string): boolean {
-  if (typeof value === "boolean") return value;
-  if (typeof value === "bigint") return value !== 0n;
-  if (typeof value === "number" && !Number.isNaN(value)) return value !== 0;
-  if (typeof value === "string" || Array.isArray(value)) {
-    throw queryError(
-      "QUERY_UNSUPPORTED",
-      `at ${at}: fields computed in a projection are not supported; write 1 or 0`,
-    );
-  }
-  throw badOperand(at, `${describeKind(value)} says neither yes nor no`);
+/** The operand of `$slice` as a count, or as a start and a count; `undefined` if it is the expression of that name. */
+function rangeOf(
+  operand: DocumentValue,
+): { readonly skip: number; readonly count: number } | undefined {
+  const [first, second] = (isArray(operand) ? operand : [operand]).map(countOf);
+  if (first === undefined) return undefined;
+  if (!isArray(operand)) return { skip: Math.min(first, 0), count: Math.abs(first) };
+  return operand.length === 2 && second !== undefined && second > 0
+    ? { skip: first, count: second }
+    : undefined;
 }
 
-function refuseOperator(name: string, at: string): void {
-  const operator = name.split(".").find((part) => part.startsWith("$"));
+function countOf(value: DocumentValue): number | undefined {
+  if (!isNumber(value)) return undefined;
+  return Number(truncated(value)?.integer ?? (Math.sign(toDouble(value)) * 2 ** 31 || 0));
+}
+
+function isOperator(name: string): boolean {
+  return name.startsWith("$") && !REFERENCE_NAMES.includes(name);
+}
+
+function refuseOperator(names: readonly string[], at: string): void {
+  const operator = names.find(isOperator);
   if (operator === undefined) return;
-  const what = operator === "$" ? "the positional $" : operator.slice(0, 40);
-  throw queryError(
-    "QUERY_UNSUPPORTED",
-    `at ${at}: ${what} is not supported in a projection; give the whole field`,
+  const advice =
+    operator === "$"
+      ? 'it ends a path, as in "items.$"'
+      : "an operator stands alone in the value of a field";
+  throw badProjection(at, `${operator.slice(0, 40)} is no name of a field; ${advice}`, 16_410);
+}
+
+/** MongoDB has 31249 for a path within an earlier one. */
+function collision(at: string, mongoCode = 31_250): Error {
+  return badProjection(
+    at,
+    "the path lies within another one or equals it; name only one of them",
+    mongoCode,
   );
 }
 
-function collision(at: string): Error {
-  return queryError(
-    "QUERY_BAD_PROJECTION",
-    `at ${at}: the path lies within another one or equals it; name only one of them`,
-  );
+function badProjection(at: string, problem: string, mongoCode: number): Error {
+  return queryError("QUERY_BAD_PROJECTION", `at ${at}: ${problem}`, { mongoCode });
 }
 
 function badOperand(at: string, problem: string): Error {

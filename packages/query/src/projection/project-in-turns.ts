@@ -1,32 +1,91 @@
 import {
+  type AnyDocument,
   ByteWriter,
+  MemberNames,
   MemberWalk,
   SHORT_DOCUMENT_BYTES,
   type Turns,
   appendMembers,
+  decodeExactInto,
+  decodeExactMembersInTurns,
+  entriesOf,
   encodeDocument,
   encodeDocumentInto,
   isEncodedArray,
   isEncodedObject,
 } from "@kvs/codec";
-import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { applyProjection, projectValue } from "./apply-projection.ts";
+import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
+import { applyProjection, isKept, projectValue } from "./apply-projection.ts";
+import { type ComputedFields } from "./computed-fields.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
+
+/** The encoded projection of a stored document, with the widths of its numbers and the order of its names. A promise only for a long one. */
+export function projectStored(
+  projection: Projection,
+  document: StoredDocument,
+  turns: Turns,
+): Uint8Array | Promise<Uint8Array> {
+  if (document.data.length > SHORT_DOCUMENT_BYTES)
+    return projectInTurns(projection, document, turns);
+  return encodeDocument(
+    applyProjection(projection, decodeExactInto(document.data, headOf(document))),
+  );
+}
 
 /**
  * As `applyProjection`, from bytes to bytes, over as many turns as it takes. Long objects and arrays are copied part by part;
- * only short values within them are decoded.
+ * only short values within them are decoded, and the members that something is computed from.
  */
 export async function projectInTurns(
   projection: Projection,
   { id, data }: StoredDocument,
   turns: Turns,
 ): Promise<Uint8Array> {
+  if (projection.computed !== undefined)
+    return computeInTurns(projection.computed, { id, data }, turns);
   const writer = new ByteWriter({ initialBytes: data.length });
   const projector = new Projector(writer, projection.type === "include", turns);
-  const count = await projector.members(data, projection.members);
-  const head = encodeDocument(applyProjection(projection, { _id: id }));
+  const count = await projector.members(data, projection.members, projection.includesId);
+  const head = encodeDocument(id === undefined ? {} : applyProjection(projection, { _id: id }));
   return appendMembers(head, count, [writer.view()]);
+}
+
+async function computeInTurns(
+  computed: ComputedFields,
+  document: StoredDocument,
+  turns: Turns,
+): Promise<Uint8Array> {
+  const { selection, reads, writes } = computed;
+  const selected = await projectInTurns(selection, document, turns);
+  const original: AnyDocument =
+    reads === "all"
+      ? await exactInTurns(document, turns)
+      : await decodeExactMembersInTurns(
+          document.data,
+          new MemberNames(reads),
+          turns,
+          headOf(document),
+        );
+  const names = new MemberNames(writes);
+  const before = new Map(entriesOf(await decodeExactMembersInTurns(selected, names, turns)));
+  const changed = new Map(entriesOf(await computed.applyInTurns(original, before, turns)));
+  const parts: Uint8Array[] = [];
+  const walk = new MemberWalk(selected, names);
+  const count = walk.count - before.size + changed.size;
+  const write = async (name: string): Promise<void> => {
+    await turns.wait();
+    if (changed.has(name)) parts.push(encodeDocument(name), encodeDocument(changed.get(name)!));
+    changed.delete(name);
+  };
+  let from = walk.to;
+  while (await walk.findInTurns(turns)) {
+    parts.push(selected.subarray(from, walk.memberFrom));
+    from = walk.to;
+    await write(walk.name());
+  }
+  parts.push(selected.subarray(from));
+  for (const name of changed.keys()) await write(name);
+  return appendMembers(encodeDocument({}), count, parts);
 }
 
 /** The bytes that a member or element counts as, beside its own. */
@@ -45,7 +104,7 @@ class Projector {
   }
 
   /** Writes the members that remain of an object, or the elements of an array, and returns their number. */
-  async members(bytes: Uint8Array, tree: ProjectionTree): Promise<number> {
+  async members(bytes: Uint8Array, tree: ProjectionTree, includesId?: boolean): Promise<number> {
     const writer = this.#writer;
     const walk = new MemberWalk(bytes);
     const hasNames = isEncodedObject(bytes);
@@ -62,7 +121,7 @@ class Projector {
             ? this.#shortValue(walk, branch)
             : await this.#longValue(bytes.subarray(walk.from, walk.to), branch);
         if (!remains) writer.truncate(before);
-      } else if ((branch === "all") === this.#isInclusion) {
+      } else if (isKept(walk.name(), branch, this.#isInclusion, includesId)) {
         writer.bytes(bytes.subarray(walk.memberFrom, walk.to));
       }
       if (writer.position > before) count++;
@@ -79,7 +138,7 @@ class Projector {
 
   /** Writes what remains of a value, and returns whether anything does. */
   #shortValue(walk: MemberWalk, tree: ProjectionTree): boolean {
-    const part = projectValue(walk.value(), tree, this.#isInclusion);
+    const part = projectValue(walk.exactValue(), tree, this.#isInclusion);
     if (part !== undefined) encodeDocumentInto(part, this.#writer);
     return part !== undefined;
   }
@@ -89,8 +148,9 @@ class Projector {
     if (isEncodedObject(bytes) || isEncodedArray(bytes)) {
       return this.#counted(bytes, () => this.members(bytes, tree));
     }
-    if (!this.#isInclusion) this.#writer.bytes(bytes);
-    return !this.#isInclusion;
+    const remains = !this.#isInclusion || tree.hasComputed === true;
+    if (remains) this.#writer.bytes(bytes);
+    return remains;
   }
 
   /** Copies the header of an object or array, and lowers its count to what `write` returns. */

@@ -275,9 +275,11 @@ function sizeOf(value: DocumentValue | SortKey): number {
   const lists = ListedObject.listsOf(value);
   if (lists !== undefined)
     return 64 * lists.names.length + sizeOfAll(lists.names) + sizeOfAll(lists.values);
-  const object = value as { readonly [name: string]: DocumentValue };
+  const members = value instanceof Map ? value : Object.entries(value);
   let bytes = 56;
-  for (const name of Object.keys(object)) bytes += 80 + name.length + sizeOf(object[name]!);
+  for (const [name, member] of members as Iterable<[string, DocumentValue]>) {
+    bytes += 80 + name.length + sizeOf(member);
+  }
   return bytes;
 }
 

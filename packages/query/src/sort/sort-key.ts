@@ -1,10 +1,12 @@
 import {
   compareStrings,
   compareValues,
-  type DocumentObject,
+  type AnyDocument,
   type DocumentValue,
+  MinKey,
   type Turns,
 } from "@kvs/codec";
+import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, readMember } from "../document-path.ts";
 import { ElementStack, PAUSE_WORK } from "../element-stack.ts";
 import { isArray, isObject } from "../filter/value-kind.ts";
@@ -17,7 +19,8 @@ import { type SortSpec } from "./sort-spec.ts";
  * - A missing field counts as null, so null and missing are equal.
  * - Of an array counts the element that comes first in the field's direction: the least when
  *   ascending, the greatest when descending. Nested arrays count as a whole.
- * - An empty array is `undefined` here and comes before null.
+ * - An empty array is `undefined` here and comes between `MinKey` and null.
+ * - Under a collation, texts are replaced by their keys.
  * - Fields that meet the same array take their values from the same element of it.
  *
  * Source: MongoDB, src/mongo/db/index/btree_key_generator.cpp and sort_key_generator.cpp.
@@ -29,22 +32,22 @@ export type SortKey = readonly (DocumentValue | undefined)[];
  *
  * @throws {KvsError} `QUERY_SORT_PARALLEL_ARRAYS` if two fields meet different arrays.
  */
-export function sortKeyOf(document: DocumentObject, sort: SortSpec): SortKey {
+export function sortKeyOf(document: AnyDocument, sort: SortSpec): SortKey {
   const key: (DocumentValue | undefined)[] = [];
-  for (const { path } of sort) {
+  for (const { path, collation } of sort) {
     let value: DocumentValue | undefined = document;
     for (const name of path.names) {
       value = isObject(value) ? readMember(value, name) : undefined;
       if (isArray(value)) return leastKey(document, sort);
     }
-    key.push(value ?? null);
+    key.push(collate(value ?? null, collation));
   }
   return key.slice(); // an array that has grown keeps room for 17 elements: 130 bytes for each document of a sort
 }
 
 /** As `sortKeyOf`, with pauses between the elements of arrays. */
 export async function sortKeyInTurns(
-  document: DocumentObject,
+  document: AnyDocument,
   sort: SortSpec,
   turns: Turns,
 ): Promise<SortKey> {
@@ -64,11 +67,7 @@ export function compareSortKeys(left: SortKey, right: SortKey, sort: SortSpec): 
 }
 
 /** Orders two documents; for many of them make the keys once and compare those. */
-export function compareDocuments(
-  left: DocumentObject,
-  right: DocumentObject,
-  sort: SortSpec,
-): number {
+export function compareDocuments(left: AnyDocument, right: AnyDocument, sort: SortSpec): number {
   return compareSortKeys(sortKeyOf(left, sort), sortKeyOf(right, sort), sort);
 }
 
@@ -84,19 +83,29 @@ export function compareSortValues(
   }
   if (typeof left === "string" && typeof right === "string") return compareStrings(left, right);
   if (left === undefined || right === undefined) {
-    return Number(left !== undefined) - Number(right !== undefined);
+    return besideEmptyArray(left) - besideEmptyArray(right);
   }
   return compareValues(left, right);
 }
 
+function besideEmptyArray(value: DocumentValue | undefined): number {
+  if (value === undefined) return 0;
+  return value instanceof MinKey ? -1 : 1;
+}
+
+/** An array that an index names counts as a whole, unless it is empty. */
+function namedByIndex(value: DocumentValue): DocumentValue | undefined {
+  return isArray(value) && value.length === 0 ? undefined : value;
+}
+
 /** The first of all keys that a document with arrays has. */
-function leastKey(document: DocumentObject, sort: SortSpec): SortKey {
+function leastKey(document: AnyDocument, sort: SortSpec): SortKey {
   return startSearch(document, sort, undefined).least();
 }
 
 /** With a stack, the search is complete once the caller has run it; without one, at once. */
 function startSearch(
-  document: DocumentObject,
+  document: AnyDocument,
   sort: SortSpec,
   stack: ElementStack | undefined,
 ): LeastValue | LeastKey {
@@ -124,18 +133,20 @@ class LeastValue {
   readonly #names: readonly string[];
   readonly #indexes: readonly number[];
   readonly #direction: number;
+  readonly #collation: Collation | undefined;
   readonly #stack: ElementStack | undefined;
   #least: DocumentValue | undefined;
   #isFound = false;
 
-  constructor({ path, direction }: SortSpec[number], stack: ElementStack | undefined) {
+  constructor({ path, direction, collation }: SortSpec[number], stack: ElementStack | undefined) {
+    this.#collation = collation;
     this.#stack = stack;
     this.#names = path.names;
     this.#indexes = path.names.map(indexOfName);
     this.#direction = direction;
   }
 
-  start(document: DocumentObject): void {
+  start(document: AnyDocument): void {
     this.#visit(document, 0);
   }
 
@@ -160,9 +171,9 @@ class LeastValue {
         isWhole = false;
       }
     }
-    if (!isArray(value) || isWhole) this.#offer(value);
+    if (!isArray(value) || isWhole) this.#offer(namedByIndex(collate(value, this.#collation)));
     else if (value.length === 0) this.#offer(undefined);
-    else visitEach(value, this.#stack, (element) => this.#offer(element));
+    else visitEach(value, this.#stack, (element) => this.#offer(collate(element, this.#collation)));
   }
 
   /** Elements that are no documents have no members; an array without elements has none either. */
@@ -202,7 +213,7 @@ class LeastKey {
     this.#stack = stack;
   }
 
-  start(document: DocumentObject): void {
+  start(document: AnyDocument): void {
     const place: Place = { value: document, at: 0 };
     this.#visit(this.#sort.map(() => place));
   }
@@ -212,11 +223,15 @@ class LeastKey {
   }
 
   #visit(from: readonly Place[]): void {
-    const places = from.map((place, field) => this.#follow(place, field));
+    const places = this.#followAll(from);
     const isOpen = places.map((place) => isArray(place.value) && place.isWhole !== true);
     const array = places[isOpen.indexOf(true)]?.value;
     if (!isArray(array)) {
-      this.#offer(places.map(({ value }) => value));
+      this.#offer(
+        places.map(({ value }, field) =>
+          value === undefined ? undefined : collate(value, this.#sort[field]!.collation),
+        ),
+      );
       return;
     }
     if (places.some((place, field) => isOpen[field] && place.value !== array)) {
@@ -231,31 +246,54 @@ class LeastKey {
     else visitEach(array, this.#stack, enter);
   }
 
+  /**
+   * Goes on along all paths until they end or meet an array to go through. An index into that same array waits until
+   * the array is entered: an array beyond it would else seem parallel to the one that holds it.
+   */
+  #followAll(from: readonly Place[]): readonly Place[] {
+    let places = from;
+    for (let hasMoved = true; hasMoved;) {
+      hasMoved = false;
+      const stopped = places.map((place, field) => this.#follow(place, field));
+      const indexed = stopped.map((place, field) => this.#byIndex(place, field));
+      places = stopped.map((place, field) => {
+        const isShared = (other: Place, at: number): boolean =>
+          other.value === place.value && indexed[at] === undefined && other.isWhole !== true;
+        if (indexed[field] === undefined || stopped.some(isShared)) return place;
+        hasMoved = true;
+        return indexed[field];
+      });
+    }
+    return places;
+  }
+
   /** Goes on along a path until it ends or meets an array. */
   #follow(place: Place, field: number): Place {
+    if (place.isWhole === true) return place;
     const { names } = this.#sort[field]!.path;
-    let { value, at, isWhole = false } = place;
-    while (at < names.length) {
-      if (isArray(value)) {
-        const index = indexOfName(names[at]!);
-        if (index < 0 || index >= value.length) return { value, at };
-        value = value[index];
-        isWhole = at + 1 === names.length;
-      } else {
-        value = isObject(value) ? readMember(value, names[at]!) : null;
-        isWhole = false;
-      }
-      value ??= null;
-      at++;
+    let { value, at } = place;
+    for (; at < names.length && !isArray(value); at++) {
+      value = (isObject(value) ? readMember(value, names[at]!) : null) ?? null;
     }
-    return { value, at, isWhole };
+    return { value, at };
+  }
+
+  /** The place behind the next name, if that is the index of an element. */
+  #byIndex({ value, at }: Place, field: number): Place | undefined {
+    const { names } = this.#sort[field]!.path;
+    const index = isArray(value) && at < names.length ? indexOfName(names[at]!) : -1;
+    const element = index < 0 ? undefined : (value as readonly DocumentValue[])[index];
+    if (element === undefined) return undefined;
+    const isWhole = at + 1 === names.length;
+    return { value: isWhole ? namedByIndex(element) : element, at: at + 1, isWhole };
   }
 
   /** Goes on in one element of an array. Elements that are no documents have no members. */
-  #enter({ at }: Place, field: number, element: DocumentValue | undefined): Place {
+  #enter(place: Place, field: number, element: DocumentValue | undefined): Place {
+    const { at } = place;
     const isEnd = at === this.#sort[field]!.path.names.length;
     if (isEnd) return { value: element, at, isWhole: true };
-    return { value: isObject(element) ? element : null, at };
+    return this.#byIndex(place, field) ?? { value: isObject(element) ? element : null, at };
   }
 
   #offer(key: SortKey): void {

@@ -1,13 +1,16 @@
 import {
+  type AnyDocument,
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
   SHORT_DOCUMENT_BYTES,
   type Turns,
-  decodeDocument,
-  decodeListedInTurns,
+  decodeExact,
+  decodeExactInTurns,
+  decodeExactListedInTurns,
   decodeUtf8,
   encodeDocument,
+  prependMember,
   utf8Length,
 } from "@kvs/codec";
 import { assert, isKvsError } from "@kvs/env";
@@ -17,12 +20,33 @@ import { type SortPlace } from "./document-sorter.ts";
 import { type SortKey } from "./sort-key.ts";
 import { type Comparator } from "./top-k.ts";
 
-/** A document as it is stored: encoded, without its `_id`. */
+/** A document as it is stored. */
 export interface StoredDocument {
-  readonly id: string;
+  /** Its `_id`, a text that is not empty; `undefined` if the `_id` is the first member of `data`. */
+  readonly id: string | undefined;
   readonly data: Uint8Array;
   /** The document as a whole, if it was decoded on the way. */
   readonly whole?: DocumentObject;
+}
+
+/** A new object to decode the members of a document into: it has the `_id`, unless that is among them. */
+export function headOf({ id }: StoredDocument): Record<string, DocumentValue> {
+  return id === undefined ? {} : { _id: id };
+}
+
+/** All of a long document with its `_id`, exact. */
+export async function exactInTurns(
+  { id, data }: StoredDocument,
+  turns: Turns,
+): Promise<AnyDocument> {
+  const writer = new ByteWriter();
+  if (id !== undefined) prependMember(writer, "_id", id, data);
+  const limits = { maxBytes: KEY_LIMITS.maxBytes, valuesMax: Number.MAX_SAFE_INTEGER };
+  return (await decodeExactInTurns(
+    id === undefined ? data : writer.view(),
+    limits,
+    turns,
+  )) as AnyDocument;
 }
 
 /** A document with what it is sorted by. */
@@ -59,7 +83,7 @@ export class SortedRuns {
     const writer = this.#writer;
     writer.reset();
     for await (const { key, sequence, document } of entries) {
-      const { id, data } = document;
+      const { id = "", data } = document;
       const encodedKey = encodeKey(key);
       if (encodedKey.length >= WRITE_BYTES) await turns.wait();
       writer.u32(encodedKey.length);
@@ -153,7 +177,7 @@ export class RunReader implements EntrySource {
   async take(): Promise<SortEntry> {
     assert(this.head !== undefined, "there is an entry to take");
     const { head } = this;
-    const id = decodeUtf8(await this.#read(this.#idBytes));
+    const id = this.#idBytes === 0 ? undefined : decodeUtf8(await this.#read(this.#idBytes));
     const data = (await this.#read(this.#dataBytes)).slice();
     await this.#next();
     return { ...head, document: { id, data } };
@@ -176,8 +200,8 @@ export class RunReader implements EntrySource {
     const encoded = await this.#read(keyBytes);
     const lists =
       keyBytes <= SHORT_DOCUMENT_BYTES
-        ? decodeDocument(encoded, KEY_LIMITS)
-        : await decodeListedInTurns(encoded, this.#turns);
+        ? decodeExact(encoded, KEY_LIMITS)
+        : await decodeExactListedInTurns(encoded, this.#turns);
     const key = (lists as DocumentValue[][]).map(([value]) => value);
     this.head = { key, first: key[0], sequence };
   }

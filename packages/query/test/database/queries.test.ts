@@ -53,7 +53,12 @@ function source(count: number, chunk = 7): Source {
   const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
     stored.find(({ id }) => id === asked);
   const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
-  const names = { database: "test", collection: "things", slowQueries: undefined };
+  const names = {
+    database: "test",
+    collection: "things",
+    slowQueries: undefined,
+    expressionScope: () => ({ nowMs: 0 }),
+  };
   const collection = new ExecutorCollection<DocumentObject>(
     executorOf({ ...names, byId, open, clock, turns: new TurnBudget(clock), sortSpace }),
     "things",
@@ -79,11 +84,14 @@ test("skip and limit cut at every place, also within a step of the walk", async 
     for (let limit = 0; limit < 25; limit++) {
       const { cursor } = source(20);
       const found = await cursor({ skip, limit }).toArray();
-      const expected = Array.from({ length: 20 }, (_, n) => n).slice(skip, skip + limit);
+      const expected = Array.from({ length: 20 }, (_, n) => n).slice(skip, skip + (limit || 20));
       expect(found.map(({ n }) => n)).toEqual(expected);
       expect(await cursor({ skip, limit }).count()).toBe(expected.length);
       const sorted = await collect(cursor({ skip, limit, sort: { n: -1 } }));
-      const reversed = Array.from({ length: 20 }, (_, n) => 19 - n).slice(skip, skip + limit);
+      const reversed = Array.from({ length: 20 }, (_, n) => 19 - n).slice(
+        skip,
+        skip + (limit || 20),
+      );
       expect(sorted.map(({ n }) => n)).toEqual(reversed);
     }
   }
@@ -99,9 +107,8 @@ test("a walk goes no further than it has to, and is let go", async () => {
   const left = source(1000);
   for await (const { n } of left.cursor({})) if (n === 20) break;
   expect([left.walked(), left.isReleased()]).toEqual([21, true]);
-  const none = source(1000);
-  expect(await none.cursor({ limit: 0 }).toArray()).toEqual([]);
-  expect(none.walked()).toBe(0);
+  const few = source(1000);
+  expect(await few.cursor({ limit: -2 }).toArray()).toHaveLength(2);
 });
 
 test("a filter with an _id asks for that document alone", async () => {

@@ -30,7 +30,7 @@ test("an operator that is misspelt is named, with what was meant", () => {
   expect(errorOf({ a: { $ni: [] } })).toContain("did you mean $in?");
   expect(errorOf({ $ro: [] })).toContain("did you mean $or?");
   expect(errorOf({ $where: "1" })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.$where: "$where" is no operator here; known here are $and, $or, $nor"`,
+    `"QUERY_UNKNOWN_OPERATOR: at filter.$where: "$where" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema"`,
   );
   expect(errorOf({ $gt: 1 })).toMatchInlineSnapshot(
     `"QUERY_UNKNOWN_OPERATOR: at filter.$gt: "$gt" is no operator here; it stands beside a field: {field: {$gt: …}}"`,
@@ -65,7 +65,18 @@ const REFUSED: readonly unknown[] = [
   "x",
   [],
   new Date(0),
-  new Map(),
+  new Map([[1, 1]]),
+  new Map([["a", undefined]]),
+  { $comment: undefined },
+  { $expr: { $eq: ["$a", undefined] } },
+  { $jsonSchema: { required: undefined } },
+  { a: { $elemMatch: { $or: [{ $expr: true }] } } },
+  { a: { $mod: [0.5, 0] } },
+  { a: { $mod: [4] } },
+  { a: { $mod: [Number.NaN, 1] } },
+  { a: { $bitsAllSet: -1 } },
+  { a: { $bitsAllSet: 2 ** 63 } },
+  { a: { $bitsAnySet: [1.5] } },
   { $or: [] },
   { $and: {} },
   { $or: [null] },
@@ -86,10 +97,8 @@ const REFUSED: readonly unknown[] = [
   { a: { $all: [{ $elemMatch: {}, b: 1 }] } },
   { a: { $in: [{ $gt: 1 }] } },
   { a: { $nin: null } },
-  { a: { $eq: /x/ } },
   { a: { $ne: /x/ } },
   { a: { $gt: /x/ } },
-  { a: [/x/] },
   { a: { $gt: undefined } },
   { a: [undefined] },
   { a: { b: undefined, c: 1 } },
@@ -179,7 +188,17 @@ test("a filter is a tree of plain nodes", () => {
       {
         type: "or",
         filters: [
-          { type: "field", path: "b", test: { type: "regex", pattern: "x", options: "i" } },
+          {
+            type: "field",
+            path: "b",
+            test: {
+              type: "regex",
+              pattern: "x",
+              options: "i",
+              hasSoftEnd: false,
+              written: { pattern: "x", options: "i" },
+            },
+          },
           { type: "field", path: "c.d", test: { type: "compare", operator: "$eq", value: null } },
         ],
       },

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileFilter, parseFilter, REGEX_PATTERN_MAX, REGEX_WORK_MAX } from "../../src/index.ts";
 import { stripExtended } from "../../src/filter/regex-extended.ts";
-import { CompiledRegex } from "../../src/filter/regular-expression.ts";
+import { CompiledRegex, fromPattern } from "../../src/filter/regular-expression.ts";
 
 function isFound(pattern: string | RegExp, text: string, options?: string): boolean {
   const operand =
@@ -67,7 +67,7 @@ test("what linear time does not allow is named", () => {
   expect(problem("a++")).toContain("an atomic or possessive group is not supported");
   expect(problem("(a(?R)?b)")).toContain("recursion is not supported");
   expect(problem("(?(1)a|b)")).toContain("a conditional is not supported");
-  expect(problem("a(?#x)")).toContain("a comment is not supported");
+  expect(problem("\\p{Script=Elvish}")).toContain("the property Elvish is unknown");
 });
 
 test("what is no regular expression is refused", () => {
@@ -92,7 +92,7 @@ test("patterns have limits of length and of what they compile to", () => {
   expect(problem("(".repeat(2000))).toContain("QUERY_BAD_REGEX");
 });
 
-test("regular expressions of JavaScript keep their meaning", () => {
+test("regular expressions may have the syntax of JavaScript", () => {
   expect(isFound(/^\u0041\x42\/$/, "AB/")).toBe(true);
   expect(isFound(/a.c/s, "a\nc")).toBe(true);
   expect(isFound(/a.c/, "a\nc")).toBe(false);
@@ -102,8 +102,7 @@ test("regular expressions of JavaScript keep their meaning", () => {
   expect(isFound(/^.$/u, "😀")).toBe(true);
   expect(isFound(/^[\ud83d\ude00]$/u, "😀")).toBe(true);
   expect(isFound(/^\ud83d\ude00$/, "😀")).toBe(true);
-  // oxlint-disable-next-line eslint/no-useless-escape -- Without the flag u these are letters.
-  expect(isFound(/^\A\z\Q\\\p$/, "AzQ\\p")).toBe(true);
+  expect(isFound(new RegExp(String.raw`\A\y[^]\z`), "y\n")).toBe(true);
   const sticky = /x/gy;
   sticky.lastIndex = 5;
   expect(isFound(sticky, "axa")).toBe(true);
@@ -144,7 +143,8 @@ test("simple patterns find what JavaScript's own engine finds", () => {
   const text = fc.array(fc.constantFrom("a", "b", "1", " ", "\n", "é"), { maxLength: 6 });
   fc.assert(
     fc.property(pattern, text, (source, characters) => {
-      const subject = characters.join("");
+      // PCRE's $ also holds before a line feed at the end.
+      const subject = characters.join("").replace(/\n$/u, "\n.");
       expect(isFound(source, subject)).toBe(new RegExp(source).test(subject));
       expect(isFound(new RegExp(source), subject)).toBe(new RegExp(source).test(subject));
     }),
@@ -181,7 +181,39 @@ test("a search in turns keeps its place when the cache of states overflows", asy
   const turns = { wait: () => undefined };
 
   expect(await regex.testInTurns(`x${noise}a${"b".repeat(900)}c`, turns)).toBe(true);
-  await expect(regex.testInTurns("a".repeat(10_000), turns)).rejects.toMatchObject({
-    code: "QUERY_TEXT_TOO_LONG",
-  });
+  expect(await regex.testInTurns("a".repeat(10_000), turns)).toBe(false);
+});
+
+/** Pattern, options, texts in which MongoDB 8.3 finds it, and texts in which it does not. */
+const AS_PCRE: readonly (readonly [string, string, readonly string[], readonly string[]])[] = [
+  ["a$", "", ["a", "a\n"], ["a\n\n", "a\nb"]],
+  ["a\\Z", "", ["a", "a\n"], ["a\nb"]],
+  ["a\\z|b$", "", ["a", "b\n"], ["a\n"]],
+  ["^\\s", "", ["\v"], ["\u00A0"]],
+  ["[^\\Sa]", "", ["\v"], ["a"]],
+  ["\\v", "", ["\n", "\u0085"], [" "]],
+  ["^\\h\\R\\N", "", ["\u00A0\r\na"], ["\n\na"]],
+  ["\\w", "i", ["K"], ["\u017F", "\u212A"]],
+  ["(?i)[\\wé]", "", ["É"], ["\u017F"]],
+  ["[^\\da-k]", "i", ["L"], ["B", "1"]],
+  ["\\p{Lu}", "i", ["A"], ["a"]],
+  ["[[:upper:]]", "i", ["a"], ["\u017F"]],
+  ["\\p{Script=Han}", "", ["漢"], ["a"]],
+  ["(?x) a (?#b) \\o{142}\\cJ", "", ["ab\n"], ["a b\n"]],
+];
+
+test.each(AS_PCRE)("/%s/%s means what it does in MongoDB", (pattern, options, found, notFound) => {
+  expect([...found, ...notFound].filter((text) => isFound(pattern, text, options))).toEqual(found);
+});
+
+test("a match before the last line feed does not include it", () => {
+  const matcher = new CompiledRegex(fromPattern("(b)$", "", "regex")).matcher("b\nb\n");
+
+  expect([matcher.find(0), matcher.start(), matcher.end(), matcher.group(1)]).toEqual([
+    true,
+    2,
+    3,
+    "b",
+  ]);
+  expect(matcher.find(3)).toBe(false);
 });

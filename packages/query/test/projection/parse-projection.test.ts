@@ -33,22 +33,25 @@ test("a path within another is refused", () => {
   expect(errorOf({ "a.b": 1, a: { c: 1 } })).toBe("no error");
 });
 
-test("what is not supported is named", () => {
-  expect(errorOf({ a: { $slice: 5 } })).toMatchInlineSnapshot(
-    `"QUERY_UNSUPPORTED: at projection.a.$slice: $slice is not supported in a projection; give the whole field"`,
-  );
-  expect(errorOf({ a: { $elemMatch: { b: 1 } } })).toContain("$elemMatch is not supported");
-  expect(errorOf({ "a.$": 1 })).toContain("the positional $ is not supported");
+test("operators that cannot stand where they do are named", () => {
   expect(errorOf({ a: { $meta: "textScore" } })).toContain("$meta is not supported");
-  expect(errorOf({ a: "$b" })).toContain("computed in a projection are not supported");
-  expect(errorOf({ a: [1] })).toContain("QUERY_UNSUPPORTED");
+  expect(errorOf({ "a.b": { $elemMatch: { c: 1 } } })).toContain("takes a top-level field");
+  expect(errorOf({ "a.$": 0 })).toContain("can only be included");
+  expect(errorOf({ "a.$.b": 1 })).toContain("it ends a path");
+  expect(errorOf({ "a.$": 1, "b.$": 1 })).toContain("a second positional $");
+  expect(errorOf({ "a.$": 1, b: { $elemMatch: {} } })).toContain("beside $elemMatch");
+  expect(errorOf({ a: 0, b: "$c" })).toContain("inclusion and exclusion");
+  expect(errorOf({ a: { $slice: 1 }, "a.b": 1 })).toContain("lies within another");
 });
 
 test("what is no projection is refused", () => {
-  for (const projection of [null, 5, "a", [], new Map(), { a: null }, { a: {} }, { a: NaN }]) {
+  for (const projection of [null, 5, "a", [1], [undefined], { a: {} }, { a: Symbol("x") }]) {
     expect(errorOf(projection)).toContain("QUERY_BAD_OPERAND");
   }
-  expect(errorOf({ a: undefined })).toContain("undefined says neither yes nor no");
+  expect(errorOf({ a: undefined })).toContain("at projection.a: undefined");
+  expect(errorOf({ a: { $slice: [1, undefined] } })).toContain(
+    "at projection.a.$slice[1]: undefined",
+  );
   expect(errorOf({ "a..b": 1 })).toContain("QUERY_BAD_PATH");
   expect(errorOf({ a: 5n, b: 2.5 })).toBe("no error");
 });

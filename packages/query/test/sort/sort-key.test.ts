@@ -246,3 +246,14 @@ test.each([{ "a.b": -1 }, { "a.c": 1 }, { "a.b": 1, "a.c": -1 }])(
     expect(pauses).toBeGreaterThan(10);
   },
 );
+
+test("an empty array that an index names comes before null", () => {
+  expect(sortKeyOf({ a: [[]] }, parseSort("a.0"))).toEqual([undefined]);
+  expect(sortKeyOf({ a: [[]] }, parseSort(["a.0", "b"]))).toEqual([undefined, null]);
+});
+
+test("an array within an element is not parallel to the array that holds the element", () => {
+  expect(sortKeyOf({ a: [{ x: [2, 1], y: 5 }, { y: 3 }] }, parseSort(["a.0.x", "a.y"]))).toEqual([
+    1, 3,
+  ]);
+});

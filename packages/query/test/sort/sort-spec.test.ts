@@ -23,22 +23,46 @@ test("a sort names fields and directions, in the order that counts", () => {
   expect(fields(JSON.parse('{"__proto__": 1}'))).toEqual([["__proto__", 1]]);
 });
 
+test("a sort has every spelling of MongoDB's driver", () => {
+  for (const sort of [
+    "a",
+    ["a"],
+    [["a"]],
+    ["a", "ASC"],
+    { a: "ascending" },
+    { a: 1n },
+    { a: "1" },
+  ]) {
+    expect(fields(sort)).toEqual([["a", 1]]);
+  }
+  expect(fields(["a", "desc"])).toEqual([["a", -1]]);
+  expect(fields(["b", "a"]).join()).toBe("b,1,a,1");
+  expect(
+    fields(
+      new Map([
+        ["b", "descending"],
+        ["7", "asc"],
+      ]),
+    ).join(),
+  ).toBe("b,-1,7,1");
+});
+
 test("what is no sort is refused", () => {
   const refused = [
     null,
     5,
-    "a",
-    new Map(),
     { a: 0 },
-    { a: "1" },
+    { a: "up" },
+    { a: undefined },
     { a: null },
     { $a: 1 },
     { a: true },
   ];
   for (const sort of [
     ...refused,
-    ["a"],
-    [["a"]],
+    ["a", undefined],
+    [["a", undefined]],
+    ["a", ["b", 1]],
     [["a", 1, 2]],
     [[1, 1]],
     [

@@ -272,7 +272,7 @@ export const FIND_CASES: readonly ConformanceCase[] = [
     async run(database) {
       const things = database.collection("things");
       await things.insertMany(DOCUMENTS);
-      for (const query of [{ skip: -1 }, { skip: 0.5 }, { limit: -1 }, { limit: Number.NaN }]) {
+      for (const query of [{ skip: -1 }, { skip: 0.5 }, { limit: 0.5 }, { limit: Number.NaN }]) {
         await expectError("BAD_OPTION", () => things.find(query).toArray());
         await expectError("BAD_OPTION", () => things.find(query).count());
       }

@@ -1,0 +1,120 @@
+/** The ways in which a caller may write the parts of a query. Client and database read them alike. */
+import { type DocumentValue, adviceAgainst } from "@kvs/codec";
+import { KvsError, describeValue } from "@kvs/env";
+
+export type SortDirection = 1 | -1 | "asc" | "desc" | "ascending" | "descending";
+
+/** Fields to sort by, the first one first, in any spelling of MongoDB's driver. A name alone ascends. */
+export type Sort =
+  | Readonly<Record<string, SortDirection>>
+  | ReadonlyMap<string, SortDirection>
+  | readonly (readonly [string, SortDirection])[]
+  | readonly [string, SortDirection]
+  | readonly string[]
+  | string;
+
+/** Field → 1 (keep these), 0 (leave these out), an operator or an expression; or the names of the fields to keep. */
+export type ProjectionSpec =
+  | Readonly<Record<string, DocumentValue | object>>
+  | ReadonlyMap<string, DocumentValue | object>
+  | readonly string[];
+
+/** How texts compare: docs/query-language.md. */
+export interface CollationOptions {
+  /** Such as `en`; `simple` compares by bytes. */
+  readonly locale: string;
+  /** 1: letters only; 2: accents too; 3, the default: case too; 4: shifted punctuation too; 5: every code point. */
+  readonly strength?: number;
+  /** Whether a run of digits compares as its number. */
+  readonly numericOrdering?: boolean;
+  readonly caseLevel?: boolean;
+  readonly caseFirst?: "upper" | "lower" | "off";
+  readonly alternate?: "non-ignorable" | "shifted";
+  readonly maxVariable?: "punct" | "space";
+  readonly backwards?: boolean;
+  readonly normalization?: boolean;
+}
+
+export type GivenMember = readonly [name: string, value: unknown];
+
+/**
+ * The members of what would be stored as a document: a plain object, a `Map` or an instance of a class of the caller's.
+ * Those that are `undefined` are among them, so that a query can refuse them. `undefined` for any other value.
+ */
+export function givenMembers(value: unknown): readonly GivenMember[] | undefined {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return Object.entries(value);
+  if (!(value instanceof Map))
+    return adviceAgainst(value) === undefined ? Object.entries(value) : undefined;
+  const members = [...(value as ReadonlyMap<string, unknown>)];
+  return members.every(([name]) => typeof name === "string") ? members : undefined;
+}
+
+const DIRECTIONS: ReadonlyMap<string, 1 | -1> = new Map([
+  ["1", 1],
+  ["asc", 1],
+  ["ascending", 1],
+  ["-1", -1],
+  ["desc", -1],
+  ["descending", -1],
+]);
+
+/**
+ * The names and directions of a `Sort`. The names are not checked here.
+ *
+ * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_UNSUPPORTED`.
+ */
+export function sortPairs(sort: unknown): readonly (readonly [name: string, direction: 1 | -1])[] {
+  return sortMembers(sort).map(([name, given]) => {
+    const direction = directionOf(given);
+    if (direction !== undefined) return [name, direction];
+    const at = `sort.${name.slice(0, 100)}`;
+    if (givenMembers(given) === undefined) {
+      throw badSort(
+        at,
+        `${describeValue(given)} is no direction; write 1 to ascend, -1 to descend`,
+      );
+    }
+    const message = `at ${at}: a sort by an expression, such as $meta, is not supported; sort by a field`;
+    throw new KvsError("QUERY_UNSUPPORTED", message, { outcome: "none" });
+  });
+}
+
+function sortMembers(sort: unknown): readonly GivenMember[] {
+  if (typeof sort === "string") return [[sort, 1]];
+  if (!Array.isArray(sort)) {
+    const members = givenMembers(sort);
+    if (members !== undefined) return members;
+    throw badSort("sort", `${describeValue(sort)} is no sort; write {field: 1} or [[field, 1]]`);
+  }
+  const isPair = sort.length === 2 && directionOf(sort[1]) !== undefined;
+  const hasPairs = isPair || Array.isArray(sort[0]);
+  return Array.from(isPair ? [sort] : sort, (field: unknown, position) => {
+    const pair: unknown = hasPairs ? field : [field];
+    if (Array.isArray(pair) && typeof pair[0] === "string" && pair.length <= 2) {
+      return [pair[0], pair.length === 1 ? 1 : pair[1]];
+    }
+    const wanted = hasPairs ? "pair; write [field, 1]" : "name; write names only, or pairs only";
+    throw badSort(`sort[${position}]`, `${describeValue(field)} is no ${wanted}`);
+  });
+}
+
+/** Like the driver, it goes by the text of a value, so numbers of every type count. */
+function directionOf(given: unknown): 1 | -1 | undefined {
+  const hasText =
+    typeof given === "object" ? given !== null && "_bsontype" in given : given !== undefined;
+  return hasText
+    ? DIRECTIONS.get((given as { toString(): string }).toString().toLowerCase())
+    : undefined;
+}
+
+function badSort(at: string, problem: string): Error {
+  return new KvsError("QUERY_BAD_OPERAND", `at ${at}: ${problem}`, { outcome: "none" });
+}
+
+/** A limit as MongoDB's driver takes it: 0 is none, and the sign does not count. What is no integer stays as it is. */
+export function plainLimit(limit: number | undefined): number | undefined {
+  if (!Number.isSafeInteger(limit)) return limit;
+  return limit === 0 ? undefined : Math.abs(limit!);
+}

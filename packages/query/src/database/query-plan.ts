@@ -1,0 +1,111 @@
+import { type DocumentValue, MemberNames, isDocument } from "@kvs/codec";
+import { FIND_QUERY, type FindQuery, checkInteger, plainLimit } from "@kvs/protocol";
+import { type Collation, parseCollation } from "../collation/collation.ts";
+import { parsePath } from "../document-path.ts";
+import { type ExpressionScope } from "../expression/compile-expression.ts";
+import { type UnindexedFilter, compileUnindexed } from "../filter/compile-filter.ts";
+import {
+  type FilterNode,
+  type ValueTest,
+  fieldsOf,
+  needsExactValues,
+} from "../filter/filter-node.ts";
+import { parseFilterDeferring } from "../filter/parse-filter.ts";
+import { costOf } from "../filter/sliced-filter.ts";
+import { type Hint, parseHint } from "../plan/hint.ts";
+import { type Projection, parseProjection } from "../projection/parse-projection.ts";
+import { type SortSpec, parseSort } from "../sort/sort-spec.ts";
+
+/** A query that is parsed, checked and compiled. */
+export interface QueryPlan extends UnindexedFilter {
+  /** Members that filter and sort look at. A text `_id` is in no stored document, so it is not found there. */
+  readonly names: MemberNames;
+  /** Which values the filter must be given. `whole`: exact ones of every member, whatever `names` says. */
+  readonly decoding: "plain" | "exact" | "whole";
+  readonly filter: FilterNode;
+  readonly collation: Collation | undefined;
+  /** What its expressions know beside the document. The first execution fills it, so `$$NOW` is one moment. */
+  readonly scope: { -readonly [Name in keyof ExpressionScope]: ExpressionScope[Name] };
+  readonly testCost: number;
+  /** The only `_id` that can match, if the filter names one. */
+  readonly id: DocumentValue | undefined;
+  readonly sort: SortSpec;
+  readonly skip: number;
+  readonly limit: number;
+  readonly projection: Projection | undefined;
+  readonly hint: Hint | undefined;
+  /** 0 for no limit. */
+  readonly maxTimeMS: number;
+  readonly comment: unknown;
+}
+
+/** @throws {KvsError} `QUERY_…`, `BAD_OPTION`. */
+export function planOf(query: FindQuery): QueryPlan {
+  const { filter, sort, skip, limit, projection, hint, maxTimeMS, comment, ...options } =
+    FIND_QUERY.read(query);
+  const parsed = parseFilterDeferring(filter ?? {});
+  const collation = parseCollation(options.collation);
+  const order = parseSort(sort ?? {}, collation);
+  const scope = { nowMs: Number.NaN };
+  const names = new Set(order.map(({ path }) => path.names[0]!));
+  const nested = new Set(order.flatMap(({ path }) => path.names.slice(1)));
+  addNames(parsed, names, nested);
+  const isExact = needsExactValues(parsed);
+  const { matches, lists } = compileUnindexed(parsed, collation, scope);
+  return {
+    matches,
+    lists,
+    names: new MemberNames(names, nested),
+    decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
+    filter: parsed,
+    collation,
+    scope,
+    testCost: costOf(parsed, lists, collation),
+    id: idIn(parsed, collation),
+    sort: order,
+    skip: countOf("skip", skip, 0),
+    limit: countOf("limit", plainLimit(limit), Number.POSITIVE_INFINITY),
+    projection:
+      projection === undefined || projection === null
+        ? undefined
+        : parseProjection(projection, { filter: parsed, collation, scope }),
+    hint: parseHint(hint),
+    maxTimeMS: countOf("maxTimeMS", maxTimeMS, 0),
+    comment,
+  };
+}
+
+/** Adds the names of the members that a filter looks at, and the names that it reads within them. */
+function addNames(part: FilterNode | ValueTest, names: Set<string>, nested: Set<string>): void {
+  if (part.type === "field") {
+    for (const [at, name] of parsePath(part.path).names.entries())
+      (at === 0 ? names : nested).add(name);
+  }
+  if (part.type === "expr" && part.fields !== "all")
+    for (const name of part.fields) names.add(name);
+  if ("test" in part) addNames(part.test, nested, nested);
+  else if ("filter" in part) addNames(part.filter, names, nested);
+  else if ("filters" in part) for (const filter of part.filters) addNames(filter, names, nested);
+}
+
+function idIn(filter: FilterNode, collation: Collation | undefined): DocumentValue | undefined {
+  if (filter.type === "and")
+    return filter.filters.map((each) => idIn(each, collation)).find((id) => id !== undefined);
+  if (filter.type !== "field" || filter.path !== "_id") return undefined;
+  const { test } = filter;
+  if (test.type !== "compare" || test.operator !== "$eq") return undefined;
+  // Under a collation several ids may equal a text, or a document with texts in it.
+  const isAmbiguous =
+    collation !== undefined && (typeof test.value === "string" || isDocument(test.value));
+  return isAmbiguous ? undefined : test.value;
+}
+
+function countOf(name: string, value: number | undefined, absent: number): number {
+  checkInteger(name, value, 0);
+  return value ?? absent;
+}
+
+/** Tells a plan from what a caller gave as a query. */
+export function isPlan(query: FindQuery | QueryPlan): query is QueryPlan {
+  return (query as Partial<QueryPlan> | null)?.names instanceof MemberNames;
+}
