@@ -1,6 +1,5 @@
 /** The options of `collection()`: what they ask for, and the executor that sees to it before the first call. */
 import { compareBytes, encodeDocument, toExact } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
 import { badArgument, describeGiven } from "./arguments.ts";
 import type { Collection, CollectionOptions } from "./collection.ts";
 import type { Encoded } from "./encoded.ts";
@@ -10,7 +9,7 @@ import { type IndexDefinition, type IndexDescription, indexDefinition } from "./
 import { COLLECTION_OPTIONS } from "./known-options.ts";
 import { checkCollectionName } from "./names.ts";
 import type { AnswerTo, DataRequest } from "./requests.ts";
-import { checkAgainst, encodeRules } from "./schema-rules.ts";
+import { checkAgainst, encodeRules, withOutcome } from "./schema-rules.ts";
 import { checkFlag } from "./write-options.ts";
 
 /** A handle of a collection in a database. @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`, `CODEC_…`. */
@@ -26,6 +25,7 @@ export function openCollection<T extends object, Id>(
   const [rules, indexes] = [rulesOf(given), indexesOf(given)];
   if (rules === undefined && indexes.length === 0) return plain;
   const { onSchemaChange } = given;
+  let isReportDue = false;
   const setUp = async (): Promise<void> => {
     const stored = rules && (await executor.execute({ type: "schema", collection }, PLAIN));
     if (
@@ -33,7 +33,12 @@ export function openCollection<T extends object, Id>(
       (stored === undefined || compareBytes(stored.data, rules.bytes) !== 0)
     ) {
       await executor.execute({ type: "setSchema", collection, rules }, PLAIN);
-      await onSchemaChange?.(await checkAgainst(executor, collection, rules));
+      isReportDue = onSchemaChange !== undefined;
+    }
+    if (isReportDue) {
+      const report = await checkAgainst<string>(executor, collection, rules!);
+      isReportDue = false;
+      onSchemaChange!(report); // not awaited: it may call this handle, which waits for the setup
     }
     const existing = indexes.length === 0 ? [] : await plain.indexes();
     for (const index of indexes) {
@@ -93,7 +98,7 @@ interface Waiting {
 /**
  * Holds requests back until the collection is set up, and then passes them on in their order, within one turn.
  *
- * 1. If the setup fails, the requests that waited fail with its error, and the next one tries again.
+ * 1. If the setup fails, the requests that waited fail with its error and without an effect, and the next one tries again.
  * 2. `drop` needs no setup, and undoes it.
  */
 class SetupExecutor implements Executor {
@@ -131,7 +136,10 @@ class SetupExecutor implements Executor {
         continue;
       }
       let failure: { readonly error: unknown } | undefined;
-      await this.#setUp().catch((error: unknown) => (failure = { error: withoutEffect(error) }));
+      await this.#setUp().catch(
+        (error: unknown) =>
+          (failure = { error: withOutcome(error, "none", "while the collection was set up") }),
+      );
       this.#isSetUp = failure === undefined;
       const drop = waiting.findIndex(({ request }) => request.type === "drop");
       for (const each of waiting.splice(0, drop < 0 ? waiting.length : drop)) {
@@ -148,14 +156,6 @@ class SetupExecutor implements Executor {
       reject(error);
     }
   }
-}
-
-/** Whatever became of the setup, the request that waited for it was never sent. */
-function withoutEffect(error: unknown): unknown {
-  if (!isKvsError(error) || error.outcome === "none") return error;
-  const { code, retryable, details } = error;
-  const message = `while the collection was set up: ${error.message.slice(code.length + 2)}`;
-  return new KvsError(code, message, { outcome: "none", retryable, details, cause: error });
 }
 
 /** The request without the caller's objects, which may change while it waits. */

@@ -35,7 +35,7 @@ export interface CollectionOptions<_T extends object, Id = string> extends Valid
   /** A zod schema or a JSON Schema, which replaces the stored one if it differs. Default: the collection keeps what it has. */
   readonly schema?: JsonSchema;
   /** Is called if this handle has changed the schema. Without it, the stored documents are not checked. */
-  readonly onSchemaChange?: (report: SchemaReport<Id>) => unknown;
+  readonly onSchemaChange?: (report: SchemaReport<Id>) => void;
   /** Those that are missing are created. Others stay. */
   readonly indexes?: readonly (IndexOptions & { readonly key: IndexFields })[];
   /** Has the compiler check filters and updates against the type argument, as it does with a zod schema. Default: false. */

@@ -1,5 +1,6 @@
 import type { Clock, Random } from "@kvs/env";
 import { openCollection } from "./collection-setup.ts";
+import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./document-types.ts";
 import { type DatabaseExecutor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
@@ -139,8 +140,8 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   /** The overloads of `HasCollections` differ only in their types. */
-  collection(name: string, options?: object): never {
-    return openCollection(this.executor, name, options) as never;
+  collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
+    return openCollection(this.executor, name, options);
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {

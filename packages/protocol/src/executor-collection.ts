@@ -54,6 +54,7 @@ import {
   type ValidationOptions,
   checkAgainst,
   encodeRules,
+  withOutcome,
 } from "./schema-rules.ts";
 import {
   BULK_OPTIONS,
@@ -331,7 +332,9 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     this.#refuseTransaction("a schema is not set");
     const rules = encodeRules(schema, VALIDATION_OPTIONS.read(options));
     await this.#executor.execute({ type: "setSchema", collection: this.name, rules }, PLAIN);
-    return checkAgainst(this.#executor, this.name, rules);
+    return checkAgainst<Id>(this.#executor, this.name, rules).catch((error: unknown) => {
+      throw withOutcome(error, "applied", "the schema is set, and its report failed");
+    });
   }
 
   async schema(options?: ReadOptions): Promise<SchemaRules | undefined> {

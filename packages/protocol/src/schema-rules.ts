@@ -7,6 +7,7 @@ import {
   isDocument,
   toPlain,
 } from "@kvs/codec";
+import { KvsError, type Outcome, isKvsError } from "@kvs/env";
 import type { AnswerFormat } from "./answer-formats.ts";
 import { badArgument, describeGiven } from "./arguments.ts";
 import { Encoded } from "./encoded.ts";
@@ -118,6 +119,14 @@ export async function checkAgainst<Id>(
     from = part.next;
   } while (from !== undefined);
   return report;
+}
+
+/** The error of one step of a call, with what is known of the effect of the whole call. */
+export function withOutcome(error: unknown, outcome: Outcome, when: string): unknown {
+  if (!isKvsError(error) || error.outcome === outcome) return error;
+  const { code, retryable, details } = error;
+  const message = `${when}: ${error.message.slice(code.length + 2)}`;
+  return new KvsError(code, message, { outcome, retryable, details, cause: error });
 }
 
 /** checked, invalid, next, [id, path, rule, message …] */

@@ -1,6 +1,7 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { checkSavepoint } from "./arguments.ts";
+import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./document-types.ts";
 import { ExecutorCollection } from "./executor-collection.ts";
 import { PLAIN, type TransactionExecutor } from "./executor.ts";
@@ -159,9 +160,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   }
 
   /** The options only give types: a transaction changes no schema and no index. */
-  collection(name: string): never {
+  collection<T extends object, Id = string>(name: string): Collection<T, Id> {
     checkCollectionName(name);
-    return new ExecutorCollection(this.executor, name, true) as never;
+    return new ExecutorCollection<T, Id>(this.executor, name, true);
   }
 
   async savepoint(): Promise<Savepoint> {
