@@ -45,7 +45,7 @@ export interface CompiledSchema {
   ): SchemaViolation | undefined | Promise<SchemaViolation | undefined>;
 }
 
-/** An encoded schema. Its longest `enum` is compiled in some 10 ms. */
+/** An encoded schema. Its longest `enum` is compiled in some 50 ms. */
 export const SCHEMA_MAX_BYTES: number = 128 << 10;
 
 /**

@@ -5,7 +5,7 @@ import { showValue } from "../show-value.ts";
 import { type PatternSyntax, SchemaPattern } from "./schema-pattern.ts";
 import { type Keyword, SchemaNode } from "./validation.ts";
 
-/** Subschemas of one schema: compiling so many takes a few milliseconds. */
+/** Subschemas of one schema: compiling so many takes up to 0.1 s, without a pause. */
 export const SUBSCHEMAS_MAX = 4096;
 /** Instructions of all different patterns of one schema: ten of the largest, or fifty such as zod writes for a time. */
 export const SCHEMA_INSTRUCTIONS_MAX = 10_000;

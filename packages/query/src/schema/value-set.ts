@@ -65,8 +65,17 @@ function* hashOf(value: DocumentValue, validation: Validation): Pausing<number> 
       hash =
         (hash + mix(yield* hashOf(name, validation), yield* hashOf(values[at]!, validation))) | 0;
     }
-  } else hash = crc32(encodeValueKey(value)) | 0;
+  } else hash = crc32(encodeValueKey(hashedPart(value))) | 0;
   return hash;
+}
+
+/** Hashing 16 MiB would take 25 ms in one step. */
+const HASHED_LENGTH = 65_536;
+
+function hashedPart(value: DocumentValue): DocumentValue {
+  if (value instanceof Uint8Array) return value.subarray(0, HASHED_LENGTH);
+  const isLong = typeof value === "string" && value.length > HASHED_LENGTH;
+  return isLong ? value.slice(0, HASHED_LENGTH).toWellFormed() : value;
 }
 
 function mix(first: number, second: number): number {
