@@ -6,6 +6,7 @@ import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
+import { SCHEMA_CASES } from "./cases/schema-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
 import { HERMITAGE_CASES } from "./cases/hermitage-cases.ts";
 import { TRANSACTION_CASES } from "./cases/transaction-cases.ts";
@@ -23,6 +24,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...FIND_CASES,
   ...WRITE_CASES,
   ...INDEX_CASES,
+  ...SCHEMA_CASES,
   ...PLAN_CASES,
   ...INPUT_CASES,
   ...DATABASE_CASES,

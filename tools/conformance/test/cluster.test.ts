@@ -27,6 +27,9 @@ testSubject({
   newStore: async (caseNumber) => {
     if (caseNumber >= KILL_BEFORE && !isLeaderDead) {
       isLeaderDead = true;
+      // A format is raised only while every node answers, and no case before may have needed it.
+      await using database = await cluster.connect("format");
+      await database.collection("things").setSchema({});
       await cluster.killLeader();
     }
     return {

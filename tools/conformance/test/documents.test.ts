@@ -86,6 +86,13 @@ test("the program of the README does what it says", async () => {
 
 test("the examples of docs/transactions.md run", () => run("docs/transactions.md"));
 
+test("the examples of docs/schemas.md print what they say", async () => {
+  const program = (await readExamples("docs/schemas.md")).join("\n");
+  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
+  expect(await readOutput("schemas", program)).toEqual(printed);
+  expect(printed.length).toBeGreaterThan(3);
+});
+
 test("the examples of docs/api.md print what they say, in this process and on a server", async () => {
   for (const [position, { source, printed, isCommon }] of (await readApiExamples()).entries()) {
     const name = `api-${position}`;
