@@ -48,7 +48,7 @@ export function queryDocument(query: FindQuery): DocumentObject {
   const expressions: DocumentValue[] = [];
   const sent = new QueryWalk("filter", expressions).without(filter);
   const plain: DocumentObject = {
-    filter: collation === undefined ? sent : { $collation: sent },
+    filter: collation === undefined ? sent : { $collation: sent ?? {} },
     sort: spellSort(new QueryWalk("sort").without(sort)),
     skip,
     limit: plainLimit(limit),

@@ -32,8 +32,8 @@ export const mutants = [
     id: "query.collation-ignored-by-release",
     breaks: "a server that knows no collations refuses a query with one",
     file: "packages/protocol/src/query-document.ts",
-    find: "collation === undefined ? sent : { $collation: sent }",
-    replace: "sent",
+    find: "{ $collation: sent ?? {} }",
+    replace: "{ $collation: sent }",
     tests: { "packages/query/test/database/query-plan.test.ts": "that ignores the collation" },
   },
   {

@@ -104,6 +104,26 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
     }
   });
 
+  test("a released server answers a new query rightly, or refuses it", async () => {
+    const server = await ServerProcess.start({ dataDir: folder, program: [releasedServer] });
+    onTestFinished(() => endAll([server]));
+    const database = await connect(server.url, { timeoutMs: PATIENCE_MS });
+    const things = database.collection("things");
+    await things.insertMany([{ _id: "a" }, { _id: "B" }]);
+
+    for (const query of [
+      { collation: { locale: "en" }, sort: "_id" },
+      { filter: { _id: { $ne: new ObjectId("0".repeat(24)) } } },
+      { projection: { copy: "$_id" } },
+    ]) {
+      await expect(things.find(query).toArray()).rejects.toMatchObject({ outcome: "none" });
+    }
+
+    const found = await things.find({ sort: ["_id", "desc"], limit: 0 }).toArray();
+    expect(found).toEqual([{ _id: "a" }, { _id: "B" }]);
+    await database.close();
+  });
+
   test("clients and servers of both understand each other, and open each other's data", async () => {
     const today = { dataDir: join(folder, "today") };
     const before = { dataDir: join(folder, "released") };

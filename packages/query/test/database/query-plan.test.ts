@@ -8,6 +8,7 @@ import {
   ObjectId,
   RegularExpression,
   SHORT_DOCUMENT_BYTES,
+  decodeDocument,
   encodeDocument,
 } from "@kvs/codec";
 import { type Collection, type FindQuery, decodeQuery, queryDocument } from "@kvs/protocol";
@@ -179,7 +180,8 @@ test("a collation holds for filters, sorts and distinct, on _id too", () =>
   }));
 
 test("a server that ignores the collation finds an unknown operator in the filter", () => {
-  const { filter } = queryDocument({ sort: "a", collation: { locale: "en" } });
+  const bytes = encodeDocument(queryDocument({ sort: "a", collation: { locale: "en" } }));
+  const { filter } = decodeDocument(bytes) as { readonly filter: object };
 
   expect(() => parseFilter(filter)).toThrow('"$collation" is no operator');
 });

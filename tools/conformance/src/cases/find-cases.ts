@@ -74,6 +74,9 @@ const FILTERS: readonly (readonly [object, string])[] = [
   [{ _id: { $gt: "d" } }, "ef"],
   [{ $or: [{ _id: "a" }, { _id: "f" }] }, "af"],
   [{ _id: 5 }, ""],
+  [{ n: { $mod: [7, 2], $bitsAllSet: [2] }, $comment: "30" }, "f"],
+  [{ $expr: { $eq: ["$at.city", "Bern"] } }, "a"],
+  [{ $jsonSchema: { required: ["big"], properties: { big: { bsonType: "long" } } } }, "e"],
 ];
 
 const BAD_QUERIES: readonly (readonly [FindQuery, string])[] = [
@@ -212,7 +215,7 @@ export const FIND_CASES: readonly ConformanceCase[] = [
           const found = await things.find({ ...query, skip, limit }).toArray();
           assert.deepEqual(
             found.map(({ _id }) => _id),
-            order.slice(skip, skip + limit),
+            order.slice(skip, limit === 0 ? undefined : skip + limit),
           );
           assert.equal(await things.find({ ...query, skip, limit }).count(), found.length);
           const first = await things.find({ ...query, skip, limit }).first();
@@ -265,6 +268,20 @@ export const FIND_CASES: readonly ConformanceCase[] = [
         await expectError("QUERY_BAD_OPERAND", () => things.count(part));
       }
       await expectError("QUERY_BAD_OPERAND", () => things.find({ sort: 5 as never }).toArray());
+    },
+  },
+  {
+    name: "a collation orders and compares texts, and a projection computes",
+    async run(database) {
+      const things = database.collection("things");
+      await things.insertMany([{ _id: "b10" }, { _id: "B9" }, { _id: "Á" }]);
+      const collation = { locale: "en", strength: 1, numericOrdering: true };
+      const projection = { _id: 0, name: { $toLower: "$_id" } };
+      const filter = { _id: { $ne: "a" } };
+      const found = await things
+        .find({ filter, sort: "_id", projection, collation, limit: 0 })
+        .toArray();
+      assert.deepEqual(found, [{ name: "b9" }, { name: "b10" }]);
     },
   },
   {
