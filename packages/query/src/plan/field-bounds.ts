@@ -44,7 +44,6 @@ export class FieldSearch {
 
   /** @param above The path of the array whose elements the node is about, with a dot behind it. */
   #of(node: FilterNode, above: string): FieldBounds | undefined {
-    if (!this.#values.spend(1)) return undefined;
     if (node.type === "field") return this.#ofField(above + node.path, node.test, above !== "");
     if (node.type === "and") return this.#all(node.filters, above, []);
     if (node.type === "or") return this.#any(node.filters, above);
@@ -94,6 +93,7 @@ export class FieldSearch {
   ): FieldBounds | undefined {
     let all: FieldBounds | undefined;
     for (const node of nodes) {
+      if (!this.#values.spend(1)) break;
       const next = this.#of(node, above);
       if (next === undefined) continue;
       if (all !== undefined && this.#canIntersect(all, next)) {
@@ -119,7 +119,7 @@ export class FieldSearch {
     const parts = new Alternatives();
     for (const node of nodes) {
       const bounds = this.#of(node, above);
-      const isKnown = bounds !== undefined && this.#values.spend(bounds.intervals.length);
+      const isKnown = bounds !== undefined && this.#values.spend(1 + bounds.intervals.length);
       if (!parts.add(isKnown ? bounds : undefined)) return undefined;
     }
     return parts.bounds(union(parts.intervals));

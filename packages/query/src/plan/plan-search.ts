@@ -202,7 +202,7 @@ class IndexBounds {
   readonly #values: ValueBounds;
   readonly #used: (FieldBounds | undefined)[] = [];
   /** The conditions that the bounds decide. */
-  readonly #decided: FilterNode[] = [];
+  readonly #decided = new Set<FilterNode>();
   /** Of the longest key that the ranges begin or end with. */
   #keyBytes = 0;
 
@@ -216,7 +216,7 @@ class IndexBounds {
   boundAll(conditions: readonly FilterNode[]): boolean {
     const { fields, partial, collation } = this.index;
     while (this.bounds.length < fields.length) this.#boundNext(conditions);
-    let open = conditions.length > this.#decided.length ? this.#undecided(conditions) : [];
+    let open = conditions.filter((node) => !this.#decided.has(node));
     if (partial !== undefined) {
       const implication = new Implication(this.#values, collation);
       if (!implication.holds({ type: "and", filters: conditions }, partial.filter)) return false;
@@ -259,11 +259,6 @@ class IndexBounds {
     return this.index.fields.findIndex(({ path }) => path.text === wanted);
   }
 
-  #undecided(conditions: readonly FilterNode[]): readonly FilterNode[] {
-    const decided = new Set(this.#decided);
-    return conditions.filter((node) => !decided.has(node));
-  }
-
   #boundNext(conditions: readonly FilterNode[]): void {
     const field = this.bounds.length;
     const { path, order } = this.index.fields[field]!;
@@ -283,7 +278,7 @@ class IndexBounds {
     this.rangeFields ||= 1;
     if (!used) return;
     this.isPresent ||= found.isPresent;
-    for (const node of decided) if (!this.#decided.includes(node)) this.#decided.push(node);
+    for (const node of decided) this.#decided.add(node);
   }
 
   /** Two fields within one array have an entry for each element, and their conditions may hold for different ones. */

@@ -5,7 +5,7 @@ import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { summaryOf } from "../../src/plan/describe-plan.ts";
-import { codeIs, newStorage } from "../database/fixture.ts";
+import { newStorage } from "../database/fixture.ts";
 
 type Things = Collection<DocumentObject>;
 
@@ -108,9 +108,9 @@ test("each kind of query looks at no more than its plan needs", () =>
     expect(logged()).toMatchObject({ keysExamined: 100, documentsExamined: 0 });
     expect(await things.distinct("group")).toHaveLength(10);
     expect(logged()).toMatchObject({ keysExamined: 10, documentsExamined: 0 });
-    await expect(things.find({ hint: "rare_1" }).count()).rejects.toMatchObject(
-      codeIs("QUERY_BAD_HINT"),
-    );
+    await expect(things.find({ hint: "rare_1" }).count()).rejects.toMatchObject({
+      code: "QUERY_BAD_HINT",
+    });
   }));
 
 test("bounds respect arrays: conditions may hold for different elements, unless $elemMatch ties them", () =>
@@ -166,9 +166,9 @@ test("a query that cannot remember more ids finds the rest by a scan, unless the
       expect([ids.length, new Set(ids).size, await things.find(query).count()]).toEqual([
         1800, 1800, 1800,
       ]);
-      await expect(things.find({ ...query, sort: { group: 1 } }).toArray()).rejects.toMatchObject(
-        codeIs("QUERY_TOO_LARGE"),
-      );
+      await expect(things.find({ ...query, sort: { group: 1 } }).toArray()).rejects.toMatchObject({
+        code: "QUERY_TOO_LARGE",
+      });
       expect(memory.usedBytes).toBe(0);
     },
     new MemoryBudget(150_000),
@@ -231,8 +231,8 @@ test("a slow query is logged without its values, and ends at its time limit", ()
       documentsReturned: 0,
       timeMs: expect.any(Number),
     });
-    await expect(things.find().maxTimeMS(2).toArray()).rejects.toMatchObject(
-      codeIs("QUERY_TIME_LIMIT"),
-    );
+    await expect(things.find().maxTimeMS(2).toArray()).rejects.toMatchObject({
+      code: "QUERY_TIME_LIMIT",
+    });
     expect((await database.stats()).openCursors).toBe(0);
   }));
