@@ -1,7 +1,7 @@
 import type { Clock, Random } from "@kvs/env";
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
-import type { HasCollections } from "./document-types.ts";
+import type { HasCollections } from "./typed-collection.ts";
 import { type DatabaseExecutor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";

@@ -35,7 +35,7 @@ export {
   type SortOf,
   type TypedCollection,
   type Update,
-} from "./document-types.ts";
+} from "./typed-collection.ts";
 export {
   type JsonSchema,
   REPORTED_VIOLATIONS_MAX,
@@ -92,6 +92,7 @@ export {
   type RequestMethods,
   type TransactionExecutor,
 } from "./executor.ts";
+export { RequestCode, type RequestKind } from "./request-kind.ts";
 export {
   type Access,
   type AnswerTo,
@@ -104,9 +105,7 @@ export {
   REQUEST_FORMATS,
   REQUEST_KINDS,
   type RemoveRequest,
-  RequestCode,
   type RequestFormat,
-  type RequestKind,
   type RequestOf,
   type RequestType,
   type UpdateRequest,

@@ -2,7 +2,7 @@ import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { checkSavepoint } from "./arguments.ts";
 import type { Collection } from "./collection.ts";
-import type { HasCollections } from "./document-types.ts";
+import type { HasCollections } from "./typed-collection.ts";
 import { ExecutorCollection } from "./executor-collection.ts";
 import { PLAIN, type TransactionExecutor } from "./executor.ts";
 import { Encoded } from "./encoded.ts";

@@ -7,7 +7,8 @@ import { readError, writeError } from "../src/error-message.ts";
 import { FrameReader } from "../src/frame-reader.ts";
 import { FrameWriter } from "../src/frame-writer.ts";
 import { helloDocument, readHello } from "../src/handshake.ts";
-import { REQUEST_KINDS, RequestCode } from "../src/requests.ts";
+import { RequestCode } from "../src/request-kind.ts";
+import { REQUEST_KINDS } from "../src/requests.ts";
 import { fromHex, toHex } from "./hex.ts";
 
 const page = await readFile(join(import.meta.dirname, "../../../docs/formats/wire.md"), "utf8");

@@ -5,7 +5,7 @@ import { FrameReader } from "../src/frame-reader.ts";
 import { FrameWriter } from "../src/frame-writer.ts";
 import { checkFrame } from "../src/frame-scan.ts";
 import { FRAME_MESSAGES_MAX } from "../src/limits.ts";
-import { RequestCode } from "../src/requests.ts";
+import { RequestCode } from "../src/request-kind.ts";
 import { fromHex } from "./hex.ts";
 
 /** A frame with every kind of field. */

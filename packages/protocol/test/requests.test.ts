@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { REQUEST_KINDS, RequestCode, requestKind } from "../src/requests.ts";
+import { RequestCode } from "../src/request-kind.ts";
+import { REQUEST_KINDS, requestKind } from "../src/requests.ts";
 
 test("every code has a kind, and every kind a code of its own", () => {
   const codes = Object.values(RequestCode);

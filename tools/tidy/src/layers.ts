@@ -76,6 +76,7 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
   codec: ["bson", "msgpackr"],
   node: ["ws"],
   level: ["@keyv/test-suite", "abstract-level", "keyv", "keyv-5", "tape"],
+  protocol: ["zod"],
   query: ["bson", "mingo"],
 };
 

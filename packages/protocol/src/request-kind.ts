@@ -1,0 +1,71 @@
+/**
+ * The second field of a request: what is asked. A number never changes its meaning.
+ *
+ *    0– 9  connection and database      10–15  keys             16–19  cursors
+ *   20–29  collections                  30–39  transactions     40–49  the cluster
+ *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
+ */
+export const RequestCode = {
+  HELLO: 0,
+  PING: 1,
+  STATS: 2,
+  CHECKPOINT: 3,
+  COPY: 4,
+  GET: 10,
+  PUT: 11,
+  DELETE: 12,
+  BATCH: 13,
+  SCAN: 14,
+  CURSOR_NEXT: 16,
+  CURSOR_CLOSE: 17,
+  INSERT: 20,
+  FETCH: 21,
+  FETCH_ENVELOPE: 22,
+  UPDATE: 23,
+  REMOVE: 24,
+  FIND: 25,
+  COUNT: 26,
+  DROP: 27,
+  DISTINCT: 28,
+  EXPLAIN: 29,
+  BEGIN: 30,
+  WITHIN: 31,
+  GET_FOR_UPDATE: 32,
+  SAVEPOINT: 33,
+  ROLLBACK_TO: 34,
+  COMMIT: 35,
+  ROLLBACK: 36,
+  PREPARE: 37,
+  DECIDE_PREPARED: 38,
+  IN_DOUBT: 39,
+  CLUSTER_STATUS: 40,
+  CLUSTER_TRANSFER: 41,
+  CLUSTER_ADD: 42,
+  CLUSTER_JOIN: 43,
+  CLUSTER_REMOVE: 44,
+  OPEN_SESSION: 50,
+  ONCE: 51,
+  OUTCOME: 52,
+  RELAXED: 53,
+  MODIFY: 60,
+  CREATE_INDEX: 61,
+  AWAIT_INDEX: 62,
+  DROP_INDEX: 63,
+  INDEXES: 64,
+  SET_SCHEMA: 65,
+  SCHEMA: 66,
+  CHECK_SCHEMA: 69,
+} as const;
+
+export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode];
+
+/** What is known of one kind of request. */
+export interface RequestKind {
+  readonly code: RequestCode;
+  /** Its name in metrics and messages. */
+  readonly name: string;
+  /** Whether it changes data: then its outcome matters, and it is repeated only if it is `none`. */
+  readonly isWrite: boolean;
+  /** Whether it is valid on one connection only, and so is never retried on another. */
+  readonly isBound: boolean;
+}
