@@ -1,0 +1,103 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Ending, ServerProcess } from "@kvs/server-app/testing";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { WarmKvsctl } from "./warm-kvsctl.ts";
+
+// The machine may be busy.
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
+
+let folder: string;
+let server: ServerProcess;
+let kvsctl: WarmKvsctl;
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), "kvsctl-"));
+  kvsctl = new WarmKvsctl();
+  server = await ServerProcess.start({ dataDir: join(folder, "data") });
+});
+
+afterAll(async () => {
+  await Promise.all([server.stop(), kvsctl.stop()]);
+  rmSync(folder, { recursive: true, force: true });
+});
+
+function run(...words: string[]): Promise<Ending> {
+  return kvsctl.run(words, { cwd: folder, variables: { KVS_URL: server.url } });
+}
+
+/** The lines that a command prints which is expected to succeed. */
+async function lines(...words: string[]): Promise<string[]> {
+  const ending = await run(...words);
+  expect(ending).toMatchObject({ exitCode: 0, stderr: "" });
+  return ending.stdout.trimEnd().split("\n");
+}
+
+async function values(...words: string[]): Promise<unknown[]> {
+  return (await lines(...words)).map((line) => JSON.parse(line) as unknown);
+}
+
+test("indexes are created, listed and dropped", async () => {
+  await lines("insert", "indexed", '{"a":1}');
+
+  expect(
+    await values("index", "create", "indexed", '{"a":-1,"7":1}', "--unique", "--json"),
+  ).toEqual([{ name: "a_-1_7_1" }]);
+  await lines(
+    "index",
+    "create",
+    "indexed",
+    "at",
+    "--name",
+    "old",
+    "--expire-after",
+    "60",
+    "--filter",
+    '{"a":2}',
+  );
+
+  expect((await values("index", "list", "indexed", "--json")).slice(1)).toMatchObject([
+    { name: "a_-1_7_1", unique: true, state: "ready" },
+    { name: "old", key: { at: 1 }, expireAfterSeconds: 60, partialFilter: { a: 2 } },
+  ]);
+  expect(await lines("index", "drop", "indexed", "old")).toEqual(["index old is dropped"]);
+  expect((await lines("index", "list", "indexed")).join("\n")).toMatch(/a_-1_7_1.*unique.*ready/u);
+  expect(await run("index", "drop", "indexed", "old")).toMatchObject({ exitCode: 1 });
+});
+
+test("a schema is checked, set, printed and dropped", async () => {
+  await lines("insert", "shaped", '{"_id":"a"}');
+  const schema = {
+    $defs: { text: { type: "string" } },
+    properties: { name: { $ref: "#/$defs/text" } },
+    required: ["name"],
+  };
+  writeFileSync(join(folder, "shape.json"), JSON.stringify({ $jsonSchema: schema }));
+
+  expect(await run("schema", "check", "shaped", "shape.json")).toMatchObject({
+    exitCode: 1,
+    stdout:
+      '"a": name is missing, and must be present (required)\ndocuments that break the schema: 1 of 1\n',
+  });
+  expect(
+    await values(
+      "schema",
+      "set",
+      "shaped",
+      JSON.stringify(schema),
+      "--level",
+      "moderate",
+      "--json",
+    ),
+  ).toMatchObject([{ invalidCount: 1, violations: [{ id: "a", rule: "required" }] }]);
+
+  expect((await run("insert", "shaped", '{"name":1}')).stderr).toContain(
+    "name is 1, and must be of type string",
+  );
+  expect(await values("schema", "get", "shaped")).toEqual([
+    { schema, validationLevel: "moderate", validationAction: "error" },
+  ]);
+  await lines("schema", "drop", "shaped");
+  expect(await run("schema", "get", "shaped")).toMatchObject({ exitCode: 1, stdout: "" });
+});
