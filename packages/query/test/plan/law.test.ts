@@ -117,7 +117,7 @@ class Twins {
     expect(found.map((each) => sortKey(each, query))).toEqual(
       expected.map((each) => sortKey(each, query)),
     );
-    const ids = new Set(found.map(({ _id }) => keyOf(_id!)));
+    const ids = new Set(found.map(({ _id }) => keyOf(_id)));
     expect(sorted(found)).toEqual(sorted(matching.filter(({ _id }) => ids.has(keyOf(_id!)))));
     expect(await things.find(query).count()).toBe(expected.length);
     if (projection !== undefined && limit === Infinity) {
