@@ -355,8 +355,7 @@ export class LockTable {
     }
     const isLock = found instanceof Lock;
     const holder = isLock ? found.holder : found;
-    if (holder === owner)
-      return isLock && found.isGuarded ? this.#askOwn(found, request) : undefined;
+    if (holder === owner) return this.#askOwn(found, request);
     const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
     if (isAlone && holder.isPlaced === true && this.#mayFollow(owner, key)) {
       owner.follow!(key, holder);
@@ -371,8 +370,9 @@ export class LockTable {
     return this.#wait(lock, request);
   }
 
-  /** A guardian asks for a key at which others wait for it: it goes first, unless another guards the key, too. */
-  #askOwn(lock: Lock, request: LockRequest): Promise<void> | undefined {
+  /** A guardian may ask for a key at which others wait for it: it goes first, unless another guards the key, too. */
+  #askOwn(lock: LockOwner | Lock, request: LockRequest): Promise<void> | undefined {
+    if (!(lock instanceof Lock) || !lock.isGuarded) return undefined;
     const other = this.#guards.guardianOf(lock.key, request.owner);
     if (other === undefined) {
       lock.isGuarded = false;
