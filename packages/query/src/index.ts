@@ -33,6 +33,7 @@ export {
   type ProjectionTree,
   parseProjection,
 } from "./projection/parse-projection.ts";
+export { checkIndexes } from "./indexes/check-indexes.ts";
 export { type IndexErrorCode } from "./indexes/index-error.ts";
 export { type QueryErrorCode } from "./query-error.ts";
 export { DocumentSorter, SORT_MAX_BYTES, type SorterOptions } from "./sort/document-sorter.ts";

@@ -42,6 +42,7 @@ test("its engine exports these names", () => {
       "SORT_MAX_BYTES",
       "TopK",
       "applyProjection",
+      "checkIndexes",
       "compareDocuments",
       "compareSortKeys",
       "compileFilter",

@@ -251,7 +251,8 @@ function otherHolder({ entry, change }: Claim, value: Uint8Array): Uint8Array | 
   return compareBytes(holder, keyOfRow(change.key)) === 0 ? undefined : holder;
 }
 
-function markerKeys(index: Index, { arrays, isCut }: Markers): Uint8Array[] {
+/** The rows that these markers are. */
+export function markerKeys(index: Index, { arrays, isCut }: Markers): Uint8Array[] {
   if (arrays === 0 && !isCut) return [];
   const keys = index.fields.flatMap((_, field) =>
     (arrays >>> field) & 1 ? [arrayMarker(index, field)] : [],
