@@ -87,7 +87,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#spaces = new SpaceList(this.#rows);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
-    this.#indexes = new IndexService(this.#rows, this.#spaces);
+    this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
   }
 
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */

@@ -1,5 +1,5 @@
 import { ByteWriter, DATE_MAX_MS, MemberNames, toDate } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { type TestHooks, isKvsError } from "@kvs/env";
 import { type Entry, type Evaluated, type Mutation, type ScanRange, UNORDERED } from "@kvs/txn";
 import { mutationsFor } from "../database/mutations-for.ts";
 import { type RowStore } from "../database/row-store.ts";
@@ -12,8 +12,12 @@ import { idKeyOfEntry, progressKey, writeFieldKey } from "./index-rows.ts";
 /** The rows of one step. Their documents are locked for one commit: some 10 ms. */
 const SLICE_ROWS = 1000;
 const SLICE_BYTES: number = 1 << 20;
+/** In simulations, so that a small collection takes many steps. */
+const SHORT_SLICE_ROWS = 5;
 /** How often expired documents are looked for. */
 const EXPIRY_MS = 1000;
+/** The pause after a catalog was found that is not durable. */
+const DOUBT_MS = 10;
 /** Failed builds that a catalog remembers. */
 const FAILURES_MAX = 8;
 
@@ -32,10 +36,12 @@ export class CollectionUpkeep {
   readonly #rows: RowStore;
   readonly #catalogs: Catalogs;
   readonly #space: number;
+  readonly #hooks: TestHooks;
   /** Up to where a dropped index is empty. Starting at its head each time would pass all that was removed. */
   #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
 
-  constructor(rows: RowStore, catalogs: Catalogs, space: number) {
+  constructor(rows: RowStore, catalogs: Catalogs, space: number, hooks: TestHooks) {
+    this.#hooks = hooks;
     this.#rows = rows;
     this.#catalogs = catalogs;
     this.#space = space;
@@ -44,24 +50,44 @@ export class CollectionUpkeep {
   /** As `Chore` takes it. */
   async step(): Promise<number | undefined> {
     await this.#rows.budget.wait();
-    const { indexes } = await this.#catalogs.current(this.#space);
+    const { indexes, version } = await this.#catalogs.current(this.#space);
+    if (version > this.#rows.publishedTs) {
+      // A full disk has left the catalog in doubt, and walks do not see the rows that were written just before it.
+      await this.#rows.write([], () => [], undefined, UNORDERED); // ends when they are durable, or says why not
+      return DOUBT_MS;
+    }
     const building = indexes.find(({ state }) => state === "building");
     const dropping = indexes.find(({ state }) => state === "dropping");
-    if (building !== undefined) await this.#buildOrFail(building);
-    else if (dropping !== undefined) await this.#remove(dropping);
+    // A build may be waiting for a lock, or for the room that a dropped index takes.
+    if (dropping !== undefined) await this.#remove(dropping);
+    else if (building !== undefined) await this.#buildOrFail(building);
     if ((building ?? dropping) !== undefined) return 0;
     const expiring = indexes.filter(
       ({ definition }) => definition.expireAfterSeconds !== undefined,
     );
     let isBehind = false;
-    for (const index of expiring) isBehind = (await this.#expire(index)) || isBehind;
+    for (const index of expiring) {
+      if (await this.#fitting((count) => this.#expire(index, count))) isBehind = true;
+    }
     if (isBehind) return 0;
     return expiring.length > 0 ? EXPIRY_MS : undefined;
   }
 
+  /** Few bytes of documents can have more entries than a commit holds: then it takes fewer of them. */
+  async #fitting<T>(writeSlice: (count: number) => Promise<T>): Promise<T> {
+    const first = this.#hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
+    for (let count = first; ; count = Math.ceil(count / 4)) {
+      try {
+        return await writeSlice(count);
+      } catch (error) {
+        if (count === 1 || !isKvsError(error, "TXN_TOO_LARGE")) throw error;
+      }
+    }
+  }
+
   async #buildOrFail(index: Index): Promise<void> {
     try {
-      await this.#build(index);
+      await this.#fitting((count) => this.#build(index, count));
     } catch (error) {
       if (
         !isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "TXN_TOO_LARGE", "MEMORY_LIMIT")
@@ -87,13 +113,14 @@ export class CollectionUpkeep {
     }
   }
 
-  async #build(index: Index): Promise<void> {
+  async #build(index: Index, count: number): Promise<void> {
     const rows = this.#rows;
     const progress = progressKey(index);
     const done = await rows.readForWrite(progress);
     const { gte, lt } = rowRange(this.#space, undefined, undefined);
     const slice = await this.#slice(
       done === undefined ? { gte, lt } : { gt: rowKey(this.#space, done.value), lt },
+      count,
     );
     const keys = slice.map(({ key }) => key);
     if (keys.length === 0) {
@@ -143,10 +170,10 @@ export class CollectionUpkeep {
   }
 
   /** Removes a slice of the documents that have expired. Returns whether there were any. */
-  async #expire(index: Index): Promise<boolean> {
+  async #expire(index: Index, count: number): Promise<boolean> {
     const rows = this.#rows;
     const latestMs = Math.floor(rows.nowMs() - 1000 * index.definition.expireAfterSeconds!);
-    const entries = await this.#slice(datesUpTo(index, latestMs));
+    const entries = await this.#slice(datesUpTo(index, latestMs), count);
     if (entries.length === 0) return false;
     const keys = entries.map((entry) => rowKey(this.#space, idKeyOfEntry(entry)));
     await rows.write(keys, async (): Promise<Evaluated> => {
@@ -169,10 +196,10 @@ export class CollectionUpkeep {
     return true;
   }
 
-  async #slice(range: ScanRange): Promise<Entry[]> {
+  async #slice(range: ScanRange, limit = SLICE_ROWS): Promise<Entry[]> {
     const slice: Entry[] = [];
     let bytes = 0;
-    for await (const rows of this.#rows.walk({ ...range, limit: SLICE_ROWS })) {
+    for await (const rows of this.#rows.walk({ ...range, limit })) {
       for (const row of rows) {
         slice.push(row);
         if ((bytes += row.value.length) > SLICE_BYTES) return slice;

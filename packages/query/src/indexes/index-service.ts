@@ -6,7 +6,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, type TestHooks, isKvsError } from "@kvs/env";
 import {
   type Answers,
   type IndexDescription,
@@ -39,13 +39,15 @@ export class IndexService {
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
   readonly #catalogs: Catalogs;
+  readonly #hooks: TestHooks;
   /** By the space of the collection. */
   readonly #chores = new Map<number, Chore>();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   #isStopped = false;
 
-  constructor(rows: RowStore, spaces: SpaceList) {
+  constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
+    this.#hooks = hooks;
     this.#rows = rows;
     this.#spaces = spaces;
     this.#catalogs = spaces.catalogs;
@@ -181,7 +183,7 @@ export class IndexService {
     if (this.#isStopped) return;
     let chore = this.#chores.get(space);
     if (chore === undefined) {
-      const upkeep = new CollectionUpkeep(this.#rows, this.#catalogs, space);
+      const upkeep = new CollectionUpkeep(this.#rows, this.#catalogs, space, this.#hooks);
       chore = new Chore(this.#rows.clock, () => upkeep.step());
       this.#chores.set(space, chore);
     }

@@ -1,6 +1,7 @@
-import { type Random, createRandom, isKvsError, sleep } from "@kvs/env";
-import { expect, test } from "vitest";
-import { rowRange } from "../../src/database/rows.ts";
+import { encodeValueKey } from "@kvs/codec";
+import { KvsError, type Random, createRandom, isKvsError, sleep } from "@kvs/env";
+import { expect, test, vi } from "vitest";
+import { FIRST_SPACE, rowKey, rowRange } from "../../src/database/rows.ts";
 import { progressKey } from "../../src/indexes/index-rows.ts";
 import { codeIs, collect, newStorage } from "../database/fixture.ts";
 import { type Opened, type Things, catalogOf, expectIndexesWhole, withThings } from "./fixture.ts";
@@ -179,3 +180,60 @@ test("documents expire when their time has come, also after a restart, unless th
     await expectIndexesWhole(store);
   });
 });
+
+test("a dropped index is freed while a build cannot go on", () =>
+  withThings(newStorage(), async ({ things, database, store, environment: { clock } }) => {
+    await fill(things, 10);
+    await things.createIndex("a");
+    await using holder = await database.begin();
+    await holder.collection<object, number>("things").update(0, {});
+    things.createIndex("u").catch(() => undefined);
+    while ((await things.indexes()).length < 3) await sleep(clock, 1);
+
+    await things.dropIndex("a_1");
+    await sleep(clock, 20_000);
+
+    expect((await catalogOf(store)).indexes.map(({ state }) => state)).toEqual(["building"]);
+  }));
+
+test("builds and expiry take fewer documents at a time where their entries exceed a commit", () =>
+  withThings(newStorage(), async ({ things, store, environment: { clock } }) => {
+    await things.insertMany(Array.from({ length: 40 }, (_, _id) => ({ _id, at: new Date(0) })));
+    const propose = store.propose.bind(store);
+    const refusal = new KvsError("TXN_TOO_LARGE", "a small store", { outcome: "none" });
+    vi.spyOn(store, "propose").mockImplementation((batch, ...rest) =>
+      batch.length > 400 ? Promise.reject(refusal) : propose(batch, ...rest),
+    );
+
+    await things.createIndex("at", { expireAfterSeconds: 0 });
+    await sleep(clock, 5000);
+
+    expect(await things.count()).toBe(0);
+  }));
+
+test("a build has the documents that a full disk left in doubt when it began", () =>
+  withThings(newStorage(), async ({ things, engine, store, log, environment: { clock } }) => {
+    await things.insertMany([{ _id: "a" }, { _id: "z" }]);
+    const [ofCatalog, ofDocument] = [engine.transactions.begin(), engine.transactions.begin()];
+    await ofCatalog.lock((await catalogOf(store)).key);
+    await ofDocument.lock(rowKey(FIRST_SPACE, encodeValueKey("a")));
+    const created = things.createIndex("u");
+    while (engine.transactionFigures().waits === 0) await sleep(clock, 1);
+
+    log.isFull = true;
+    const told = await Promise.allSettled([
+      things.insert({ _id: "m" }),
+      created,
+      ofCatalog.rollback(),
+    ]);
+    await sleep(clock, 100);
+    log.isFull = false;
+    await sleep(clock, 2000);
+    await ofDocument.rollback();
+    await things.createIndex("u");
+
+    const inDoubt = { reason: { outcome: "unknown" } };
+    expect(told.slice(0, 2)).toMatchObject([inDoubt, inDoubt]);
+    expect(await things.count()).toBe(3);
+    await expectIndexesWhole(store);
+  }));

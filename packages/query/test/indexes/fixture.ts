@@ -28,11 +28,14 @@ export interface Opened {
   readonly engine: DatabaseEngine;
   readonly store: Store;
   readonly environment: Environment;
+  /** While it is full, commits are applied and do not become durable. */
+  readonly log: { isFull: boolean };
 }
 
 /** Commits take time, so that timers fire while writers are busy. */
-function delayLog({ operation }: DiskCall): DiskVerdict | undefined {
-  return operation === "writeDurableAt" ? { type: "delay", micros: 2000 } : undefined;
+function delayLog({ operation }: DiskCall, { isFull }: Opened["log"]): DiskVerdict | undefined {
+  if (operation !== "writeDurableAt") return undefined;
+  return isFull ? { type: "error", code: "DISK_FULL" } : { type: "delay", micros: 2000 };
 }
 
 /** Runs a body with a store open, in virtual time; the process is killed when it is done. */
@@ -41,10 +44,11 @@ export async function withThings<T>(
   body: (opened: Opened) => Promise<T>,
   seed = 1,
 ): Promise<T> {
+  const log = { isFull: false };
   const world = new InstantWorld(storage, {
     random: createRandom(seed),
     answers: "in-turn",
-    disk: { onCall: delayLog },
+    disk: { onCall: (call) => delayLog(call, log) },
     limitMs: 10_000_000,
     turnsMax: 300_000,
   });
@@ -56,7 +60,14 @@ export async function withThings<T>(
         segmentBytes: 256 << 10,
       });
       const database = engine.database("default");
-      return body({ things: database.collection("things"), database, engine, store, environment });
+      return body({
+        things: database.collection("things"),
+        database,
+        engine,
+        store,
+        environment,
+        log,
+      });
     });
   } finally {
     storage.processDied(world.environment.disk);
