@@ -24,12 +24,17 @@ export async function modifyInParts(
 ): Promise<ModifyAnswer> {
   const total = { matched: 0, modified: 0, deleted: 0 };
   const { filter, hint: _hint, ...query } = operation.query;
+  // Under a collation, `$in` also finds the ids that equal one of a part. Sorted, they follow its last: leave them out.
+  const isCollated = query.collation !== undefined;
+  let written: readonly DocumentValue[] = [];
   const write = async (ids: readonly DocumentValue[]): Promise<void> => {
     try {
-      const part = { ...query, filter: { $and: [{ _id: { $in: ids } }, filter] } };
+      const _id = isCollated ? { $in: ids, $nin: written } : { $in: ids };
+      const part = { ...query, filter: { $and: [{ _id }, filter] } };
       const answer = await target.modify({ ...operation, query: part, upsert: false });
       for (const name of ["matched", "modified", "deleted"] as const)
         total[name] += answer[name] ?? 0;
+      written = ids.slice(-1);
     } catch (error) {
       if (!isKvsError(error, "TXN_TOO_LARGE") || ids.length === 1) throw error;
       await write(ids.slice(0, ids.length >> 1));
@@ -39,7 +44,9 @@ export async function modifyInParts(
   try {
     const ids: DocumentValue[] = [];
     let count = 0;
-    for await (const id of target.ids(operation.query)) {
+    const whole: FindQuery = operation.query;
+    const finding: FindQuery = isCollated ? { ...whole, sort: { _id: 1 } } : whole;
+    for await (const id of target.ids(finding)) {
       ids.push(id);
       if (++count % PART_DOCUMENTS === 0) await write(ids.splice(0));
     }

@@ -77,11 +77,12 @@ export class ModifyDocuments {
     const [only] = operations;
     if (only === undefined) return {};
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
-      return this.#runList();
+      return this.#counted(() => this.#runList());
     const compiling = WriteOperation.of(only, this.#documents.rows.budget, returns);
     const finding = this.#documents.space(collection, only.upsert === true);
     const isKnown = typeof finding === "number" && !(compiling instanceof Promise);
-    return isKnown ? this.#runOne(finding, compiling) : this.#runWhenKnown(finding, compiling);
+    if (isKnown) return this.#runOne(finding, compiling);
+    return this.#counted(() => this.#runWhenKnown(finding, compiling));
   }
 
   /** A write of one `_id` keeps the place of its call meanwhile. */
@@ -111,6 +112,22 @@ export class ModifyDocuments {
     const key = keyOf(space, operation);
     if (key !== undefined)
       return this.#write({ documents, space, operation, keys: [key], isLast: true, call });
+    return this.#counted(() => this.#runByFilter(space, operation));
+  }
+
+  /** Closing the database waits for a write from its call on, also while it only looks for its documents. */
+  async #counted(body: () => Promise<ModifyAnswer>): Promise<ModifyAnswer> {
+    const { rows } = this.#documents;
+    const call = rows.begin(false);
+    try {
+      return await body();
+    } finally {
+      rows.end(call);
+    }
+  }
+
+  async #runByFilter(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
+    const documents = this.#documents;
     const { isMany, upsert } = operation.given;
     const isAny = isMany !== true && operation.given.ifVersion === undefined && !operation.isSorted;
     for (let looks = isAny ? LOOKS_MAX : 0; looks > 0; looks--) {
@@ -369,7 +386,8 @@ export class ModifyDocuments {
     return {
       nowMs: (this.#nowMs ??= Math.floor(rows.nowMs())),
       turns: rows.budget,
-      random: rows.random, timeZones: rows.timeZones,
+      random: rows.random,
+      timeZones: rows.timeZones,
     };
   }
 }

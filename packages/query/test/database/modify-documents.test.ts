@@ -4,7 +4,7 @@ import { type ModifyRequest, type NumberedWrite } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { SPACE_ANSWERS, rowRange } from "../../src/database/rows.ts";
 import { type LocalDatabase } from "../../src/index.ts";
-import { type Opened, withThings } from "../indexes/fixture.ts";
+import { type Opened, type Things, withThings } from "../indexes/fixture.ts";
 import { codeIs, collect, newStorage } from "./fixture.ts";
 
 test("updateMany commits on a collection whose other writers never pause", () =>
@@ -48,6 +48,33 @@ test("closing waits for an updateMany that has begun", async () => {
 
   await withThings(storage, async ({ things }) => expect(await things.count({ n: 1 })).toBe(600));
 });
+
+test.each<[string, (things: Things) => Promise<unknown>]>([
+  ["updateOne by a filter", (things) => things.updateOne({ n: 0 }, { $set: { n: 1 } })],
+  ["bulkWrite", (things) => things.bulkWrite([{ insertOne: { document: { n: 1 } } }])],
+])("closing waits for %s that has begun", (_name, write) =>
+  withThings(newStorage(), async ({ things, engine, store }) => {
+    await things.insert({ n: 0 });
+    const before = store.publishedTs;
+
+    const written = write(things);
+    await engine.close();
+
+    expect(store.publishedTs).toBeGreaterThan(before);
+    await written;
+  }),
+);
+
+test("an update in several commits meets each document once, though the collation takes their ids for equal", () =>
+  withThings(newStorage(), async ({ things }) => {
+    const ids = ["B", ...Array.from({ length: 999 }, (_, at) => `a${at}`), "b"];
+    await things.insertMany(ids.map((_id) => ({ _id, n: 0 })));
+    const options = { atomic: false, collation: { locale: "en", strength: 2 } } as const;
+
+    const { modifiedCount } = await things.updateMany({}, { $inc: { n: 1 } }, options);
+
+    expect([modifiedCount, await things.count({ n: 1 })]).toEqual([1001, 1001]);
+  }));
 
 test("an update of many that moves documents within its index meets each once", () =>
   withThings(newStorage(), async ({ things }) => {
