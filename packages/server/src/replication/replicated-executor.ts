@@ -1,4 +1,5 @@
 import { type DocumentValue, MemberNames, MemberWalk, toExact } from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type Answers,
@@ -23,6 +24,7 @@ import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { type ReplicaAccess } from "./replica-access.ts";
 import { type Recall, type WriteAnswers } from "./repeat-write.ts";
+import { toClientError } from "./replication-error.ts";
 
 /**
  * Answers requests to a cluster's database on one of its nodes.
@@ -147,8 +149,24 @@ class ReplicatedBatches<T> implements Batches<T> {
  * @param again Asks the database for the answer of the write that took effect under a version.
  */
 export function answersOf(request: DataRequest, again: Recall<unknown>): WriteAnswers<unknown> {
-  return (ANSWERS[request.type]?.(request as never, again as never) ??
+  const recall: Recall<unknown> = async (version) => {
+    try {
+      return await again(version);
+    } catch (error) {
+      throw afterEffect(error);
+    }
+  };
+  return (ANSWERS[request.type]?.(request as never, recall as never) ??
     UNPROVEN) as WriteAnswers<unknown>;
+}
+
+/** The write took effect, so failing to read its answer must not say that it had none, unless the client asks again. */
+function afterEffect(error: unknown): unknown {
+  const told = toClientError(error, undefined);
+  if (!isKvsError(told) || told.retryable || told.outcome !== "none") return error;
+  const { code, message, details } = told;
+  const text = `the write took effect, and its answer cannot be told: ${message.slice(code.length + 2)}`;
+  return new KvsError(code, text, { outcome: "applied", details, cause: error });
 }
 
 const VERSION: WriteAnswers<Timestamp> = { isProof: isAlways, recall: (version) => version };

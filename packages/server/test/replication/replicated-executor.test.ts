@@ -16,6 +16,17 @@ test("every write has a row in ANSWERS, unless repeating it gives the same answe
   expect(missing).toEqual(["decidePrepared"]);
 });
 
+test.each([
+  ["DISK_IO", "applied"],
+  ["TXN_CLOSED", "none"],
+])("a repeated write whose stored answer meets %s has the outcome %s", async (code, outcome) => {
+  const again = () => Promise.reject(new KvsError(code, "it cannot be read", { outcome: "none" }));
+
+  const recalled = answersOf({ type: "modify" } as DataRequest, again).recall!(1);
+
+  await expect(recalled).rejects.toMatchObject({ code, outcome });
+});
+
 function readClosedStore(): never {
   throw new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
 }
