@@ -1,5 +1,5 @@
 import { KvsError } from "@kvs/env";
-import { FrameReader, notLeader, writeError } from "@kvs/protocol";
+import { FrameReader, RequestCode, notLeader, writeError } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { idOf, message, welcome } from "./script.ts";
@@ -48,6 +48,49 @@ test("an answer with other fields than its kind has: the write was applied", asy
   expect(put).toMatchObject({ code: "PROTOCOL_MALFORMED", outcome: "applied" });
   expect(get).toMatchObject({ code: "DEADLINE_EXCEEDED", outcome: "none" });
 });
+
+function isForSession(frame: Uint8Array): boolean {
+  const reader = new FrameReader(frame);
+  reader.next();
+  return reader.code === RequestCode.OPEN_SESSION;
+}
+
+function session(id: number): Uint8Array {
+  return message((writer) => {
+    writer.beginResponse(1, id);
+    writer.uint(7);
+    writer.end();
+  });
+}
+
+test.each([
+  [1, "unknown"],
+  [0, "none"],
+])(
+  "a write that an older node cannot read, after %i copies without an answer, has the outcome %s",
+  async (lostCount, outcome) => {
+    const unreadable = new KvsError("PROTOCOL_UNKNOWN_CODE", "no such request", {
+      outcome: "none",
+    });
+    let copies = 0;
+    let failure: unknown;
+
+    await withScript(
+      (connection, frame, count) => {
+        if (count === 0) connection.send(welcome(frame, 1, true));
+        else if (isForSession(frame)) connection.send(session(idOf(frame)));
+        else if (copies++ < lostCount) connection.send(new Uint8Array([0xc1]));
+        else connection.send(message((writer) => writeError(writer, idOf(frame), unreadable)));
+      },
+      async (environment) => {
+        const db = await connectWith(environment, SERVER_URL);
+        failure = await failureOf(db.collection("things").deleteMany({}));
+      },
+    );
+
+    expect([copies, failure]).toMatchObject([lostCount + 1, { outcome }]);
+  },
+);
 
 test("answers to what nobody asked are ignored", async () => {
   const answer = (): Uint8Array =>

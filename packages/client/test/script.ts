@@ -1,12 +1,12 @@
 import { FrameReader, FrameWriter, welcomeDocument } from "@kvs/protocol";
 
 /** The answer to the HELLO in a frame. */
-export function welcome(frame: Uint8Array, version = 1): Uint8Array {
+export function welcome(frame: Uint8Array, version = 1, hasSessions = false): Uint8Array {
   const reader = new FrameReader(frame);
   reader.next();
   const writer = new FrameWriter();
   writer.beginResponse(1, reader.id);
-  writer.document(welcomeDocument({ version, nodeId: "n1" }));
+  writer.document(welcomeDocument({ version, nodeId: "n1", hasSessions }));
   writer.end();
   return writer.take();
 }
