@@ -23,7 +23,8 @@ function show(value: DocumentValue | undefined, levels: number): string {
       `${show(name, 0)}: ${show(each, levels - 1)}`;
     return `{${showSome(entriesOf(value), levels, member)}}`;
   }
-  return `${bsonTypeOf(value)} ${(value as { toString(): string }).toString()}`;
+  const text = (value as { toString(): string }).toString();
+  return text === "[object Object]" ? bsonTypeOf(value) : `${bsonTypeOf(value)} ${text}`;
 }
 
 function showSome<T>(items: readonly T[], levels: number, showOne: (item: T) => string): string {

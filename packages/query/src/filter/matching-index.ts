@@ -89,7 +89,7 @@ export class PositionFinder {
     const [own, others]: [Candidate[], Candidate[]] = [[], []];
     for (const [position, { path, test }] of this.#conditions.entries()) {
       const names = path.split(".");
-      const { array, depth } = firstArray(document, names);
+      const { array, depth } = firstArray(document, names, test.type === "elemMatch");
       if (array === undefined || (test.type === "size" && depth === names.length)) continue;
       const rest = names.slice(depth).join(".");
       const key = `${position} ${depth}`;
@@ -108,16 +108,22 @@ export class PositionFinder {
   }
 }
 
-/** The first array on a path that the path does not leave by an index, and the number of names that lead to it. */
+/**
+ * The first array on a path that the path does not leave by an index, and the number of names that lead to it.
+ *
+ * @param entersLast Whether the condition looks into the value at the end of the path, as `$elemMatch` does.
+ */
 function firstArray(
   document: AnyDocument,
   names: readonly string[],
+  entersLast: boolean,
 ): { array: readonly DocumentValue[] | undefined; depth: number } {
   let value: DocumentValue | undefined = document;
+  const indexesEnd = entersLast ? names.length : names.length - 1;
   let depth = 0;
   for (; depth < names.length; depth++) {
     if (isObject(value)) value = readMember(value, names[depth]!);
-    else if (isArray(value) && indexOfName(names[depth]!) >= 0 && depth + 1 < names.length)
+    else if (isArray(value) && indexOfName(names[depth]!) >= 0 && depth < indexesEnd)
       value = value[indexOfName(names[depth]!)];
     else break;
   }

@@ -234,13 +234,14 @@ function sizeOf(node: UpdateNode): number {
   return size;
 }
 
-function blocked({ operator, path }: Operation, place: Place, value: Uint8Array): Error {
+function blocked({ operator, path, effect }: Operation, place: Place, value: Uint8Array): Error {
+  const isRenamedIntoArray = operator === "$rename" && effect === "write" && isEncodedArray(value);
   const advice = isEncodedArray(value)
     ? "name its elements by a position, $, $[] or $[name]"
     : "$set it to an object first, or $unset it";
   return updateError(
     "UPDATE_WRONG_TYPE",
-    Mongo.PATH_NOT_VIABLE,
+    isRenamedIntoArray ? Mongo.BAD_VALUE : Mongo.PATH_NOT_VIABLE,
     `${operator} cannot reach ${JSON.stringify(path)}: the document has ${describeEncoded(value)} at ` +
       `${JSON.stringify(pathOf(place))}; ${advice}`,
   );
