@@ -3,7 +3,6 @@ import { isNumber } from "../expression/arithmetic.ts";
 import { queryError } from "../query-error.ts";
 import { type TypeName } from "./filter-node.ts";
 import { integerOf } from "./integer-tests.ts";
-import { badOperand } from "./query-reader.ts";
 import { describeKind } from "./value-kind.ts";
 
 /** The number of each type in BSON, for `{$type: 2}`. */
@@ -43,7 +42,10 @@ const NOT_HELD: ReadonlySet<string> = new Set([
 /** The operand of `$type`: a name, a number, or a list of these. */
 export function parseTypes(operand: DocumentValue, at: string): readonly TypeName[] {
   const wanted: readonly DocumentValue[] = Array.isArray(operand) ? operand : [operand];
-  if (wanted.length === 0) throw badOperand(at, "$type takes at least one type", "name it");
+  if (wanted.length === 0) {
+    const message = `at ${at}: $type takes at least one type; name it`;
+    throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 9 });
+  }
   const names = wanted.flatMap((type, position) =>
     parseType(type, Array.isArray(operand) ? `${at}[${position}]` : at),
   );
