@@ -55,7 +55,8 @@ export class Mongod {
   async stop(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     const server = this.#process;
     if (server.exitCode === null && server.signalCode === null) {
-      await Promise.all([once(server, "exit"), server.kill(signal)]);
+      server.kill(signal);
+      await once(server, "exit");
     }
   }
 }

@@ -1,0 +1,142 @@
+/** Asks KVS, through its public `Collection` alone. */
+import { type DocumentValue } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import { BulkWriteError, type Collection } from "@kvs/protocol";
+import {
+  type Answer,
+  type Call,
+  type Failure,
+  bulkEntry,
+  countsOf,
+  isSingleWrite,
+  thenById,
+  updateResultOf,
+} from "./scenario.ts";
+
+const EXACT = { exact: true };
+
+/** One collection of KVS, for one scenario. */
+export class KvsSide {
+  readonly #collection: Collection<object, DocumentValue>;
+  /** For each index, whether it has every document. */
+  readonly #indexes = new Map<string, boolean>();
+
+  constructor(collection: Collection<object, DocumentValue>) {
+    this.#collection = collection;
+  }
+
+  /** The hints under which a read must give the same answer; `undefined` lets the planner choose. */
+  get hints(): readonly (DocumentValue | undefined)[] {
+    return this.#indexes.size > 0
+      ? [undefined, { $natural: 1 }, ...this.#indexes.keys()]
+      : [undefined];
+  }
+
+  /** Whether KVS has refused the hint for a sparse or partial index, as it must if that may lack a match. */
+  isUnfit(hint: DocumentValue | undefined, { errors }: Answer): boolean {
+    return (
+      this.#indexes.get(hint as string) === false &&
+      errors?.[0]!.message.startsWith("QUERY_BAD_HINT") === true
+    );
+  }
+
+  /** Replaces what the collection holds. */
+  async load(documents: readonly DocumentValue[]): Promise<void> {
+    await this.#collection.deleteMany({});
+    if (documents.length > 0) await this.#collection.insertMany(documents as object[]);
+  }
+
+  read(call: Call, hint: DocumentValue | undefined): Promise<Answer> {
+    return this.#valueOf(call, hint).then((value) => ({ value }), failed);
+  }
+
+  async write(call: Call): Promise<Answer> {
+    const answer = await this.#resultOf(call).then((value) => ({ value }), failed);
+    if (call.method === "createIndex") return answer;
+    const { value, errors } = await this.read({ method: "find" }, undefined);
+    return { ...answer, after: Array.isArray(value) ? value : [value ?? errors![0]!.message] };
+  }
+
+  async #valueOf(call: Call, hint: DocumentValue | undefined): Promise<DocumentValue> {
+    const filter = (call.filter ?? {}) as object;
+    const options = { ...call.options, ...(hint !== undefined && { hint: hint as never }) };
+    if (call.method === "countDocuments") return this.#collection.countDocuments(filter, options);
+    if (call.method === "distinct") {
+      const values = await this.#collection.distinct(call.operand as string, filter, {
+        ...options,
+        ...EXACT,
+      });
+      return values;
+    }
+    return this.#collection.find({ filter, ...options }, EXACT).toArray();
+  }
+
+  async #resultOf(call: Call): Promise<DocumentValue> {
+    const collection = this.#collection;
+    const { method } = call;
+    const [filter, operand] = [call.filter ?? {}, call.operand] as [never, never];
+    if (method === "createIndex") return this.#createIndex(call);
+    // Without `ordered`, KVS inserts all or none.
+    const listOptions = { ordered: true, ...call.options };
+    if (method === "insertMany")
+      return { insertedCount: (await collection.insertMany(operand, listOptions)).length };
+    if (method === "bulkWrite") {
+      const entries = call.operations!.map((each) => bulkEntry(each, this.#writeOptions(each)));
+      return countsOf(await collection.bulkWrite(entries as never, listOptions));
+    }
+    return this.#writeByFilter(method, [filter, operand], this.#writeOptions(call));
+  }
+
+  async #writeByFilter(
+    method: string,
+    [filter, operand]: [never, never],
+    options: object,
+  ): Promise<DocumentValue> {
+    const collection = this.#collection;
+    if (method.startsWith("findOneAnd")) {
+      const found = await (method === "findOneAndDelete"
+        ? collection[method](filter, { ...options, ...EXACT })
+        : collection[method as "findOneAndUpdate"](filter, operand, { ...options, ...EXACT }));
+      return found ?? null;
+    }
+    if (method.startsWith("delete"))
+      return countsOf(await collection[method as "deleteOne"](filter, options));
+    return updateResultOf(await collection[method as "updateOne"](filter, operand, options));
+  }
+
+  async #createIndex({ operand, options = {} }: Call): Promise<string> {
+    const name = await this.#collection.createIndex(operand as never, options);
+    const isComplete =
+      options["sparse"] !== true && options["partialFilterExpression"] === undefined;
+    this.#indexes.set(name, isComplete);
+    return name;
+  }
+
+  /** Through an index another document may be the first, so `_id` decides where the call leaves it open. */
+  #writeOptions(call: Call): object {
+    const { sort, ...options } = call.options ?? {};
+    if (sort === undefined && !(this.#indexes.size > 0 && isSingleWrite(call))) return options;
+    return { ...options, sort: thenById(sort) };
+  }
+}
+
+/** The answer for an error. One that is no `KvsError` is a bug, and equals no answer of MongoDB. */
+function failed(error: unknown): Answer {
+  if (error instanceof BulkWriteError) {
+    const errors = error.writeErrors.map((each) => ({ ...failureOf(each), index: each.index }));
+    return { value: countsOf(error.result), errors };
+  }
+  return isKvsError(error)
+    ? { errors: [failureOf(error)] }
+    : { value: `a bug: ${(error as Error).stack}` };
+}
+
+function failureOf({
+  message,
+  details,
+}: {
+  readonly message: string;
+  readonly details: object;
+}): Failure {
+  return { code: (details as { mongoCode?: number }).mongoCode, message };
+}

@@ -1,0 +1,98 @@
+/** What is asked of both databases, and what they answer. All of it is exact document values, so it can be stored and shrunk. */
+import {
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  toExact,
+  toPlain,
+} from "@kvs/codec";
+
+/** Calls on one collection, in their order. */
+export type Scenario = {
+  /** What the collection holds at first. Each has an `_id`. */
+  readonly documents: readonly DocumentValue[];
+  readonly calls: readonly Call[];
+};
+
+export type Method =
+  | "find"
+  | "countDocuments"
+  | "distinct"
+  | "createIndex"
+  | "insertMany"
+  | "bulkWrite"
+  | `${"update" | "delete"}${"One" | "Many"}`
+  | "replaceOne"
+  | `findOneAnd${"Update" | "Replace" | "Delete"}`;
+
+/** A call of a method that both databases have under this name. */
+export type Call = {
+  readonly method: Method;
+  readonly filter?: DocumentValue;
+  /** The update or replacement, the documents to insert, the field of `distinct`, or the fields of an index. */
+  readonly operand?: DocumentValue;
+  /** Of `bulkWrite`; `insertMany` stands for `insertOne` there. */
+  readonly operations?: readonly Call[];
+  readonly options?: Options;
+};
+
+export type Options = Readonly<Record<string, DocumentValue>>;
+
+export type Answer = {
+  /** Absent after an error, except for what a list of writes has done. */
+  readonly value?: DocumentValue;
+  /** One error, or one for each operation of a list that failed. */
+  readonly errors?: readonly Failure[];
+  /** What the collection holds after a write, in the order of `_id`. */
+  readonly after?: readonly DocumentValue[];
+  /**
+   * MongoDB's, where a `find` leaves the order open: all matches before `skip` and `limit`, in groups that the sort does
+   * not tell apart.
+   */
+  readonly ties?: readonly (readonly DocumentValue[])[];
+};
+
+export type Failure = {
+  /** MongoDB's number. */
+  readonly code?: number | undefined;
+  readonly message: string;
+  /** The place of the operation in its list. */
+  readonly index?: number;
+};
+
+/** A scenario with MongoDB's answer to each call. */
+export type Recording = Scenario & { readonly answers: readonly Answer[] };
+
+export function isRead({ method }: Call): boolean {
+  return method === "find" || method === "countDocuments" || method === "distinct";
+}
+
+/** Whether a call writes only the first document that it finds. */
+export function isSingleWrite({ method }: Call): boolean {
+  return method.includes("One");
+}
+
+/** The entry of `bulkWrite` for a call. Both databases spell it alike. */
+export function bulkEntry({ method, filter, operand }: Call, options: object): object {
+  if (method === "insertMany") return { insertOne: { document: operand } };
+  const change = method === "replaceOne" ? { replacement: operand } : { update: operand };
+  return { [method]: { filter, ...(operand !== undefined && change), ...options } };
+}
+
+/** The members that are compared of the result of a write. */
+export function countsOf(result: object): Record<string, number> {
+  const counts = Object.entries(result).filter(([name]) => name.endsWith("Count"));
+  return Object.fromEntries(counts.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** The counts and the id of an update. The width of the id is compared with the documents, not here. */
+export function updateResultOf(result: { readonly upsertedId?: unknown }): DocumentValue {
+  const id = toPlain(toExact(result.upsertedId ?? null));
+  return { ...countsOf(result), upsertedId: typeof id === "bigint" ? Number(id) : id };
+}
+
+/** A sort that leaves no order open. */
+export function thenById(sort: DocumentValue | undefined, order = 1): DocumentValue {
+  return documentOf([...(isDocument(sort) ? entriesOf(sort) : []), ["_id", order]]);
+}
