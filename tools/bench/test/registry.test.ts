@@ -85,6 +85,20 @@ test("the rows that others ask for by name are there", () => {
       "server.latency-put.1@redis",
       "server.cpu-micros-get",
       "server.cpu-micros-put",
+      ...[
+        "get.64",
+        "equality.64",
+        "insert.64",
+        "update.64",
+        "scan",
+        "read-all",
+        "import",
+        "range-sort",
+        "count",
+        "index-build",
+      ].map((row) => `documents.${row}@mongodb`),
+      "documents.import-indexed",
+      "documents.find-10x",
       "cluster.get.64@etcd",
       "cluster.get.512@etcd",
       "cluster.put.64@etcd",
@@ -100,7 +114,11 @@ test("the rows that others ask for by name are there", () => {
 });
 
 /** The suites that start servers or fill stores, in groups that take about as long. One group runs, and all other suites. */
-const GROUPS = [["embedded", "recovery"], ["server"], ["cluster", "failover"]];
+const GROUPS = [
+  ["embedded", "recovery"],
+  ["server", "documents"],
+  ["cluster", "failover"],
+];
 const leftOut = GROUPS.filter((_, at) => !hasTurn(at, GROUPS.length)).flat();
 
 test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
