@@ -148,6 +148,17 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: refusesWith(/^QUERY_UNSUPPORTED: .* a conversion from/),
   },
   {
+    name: "split-by-pattern",
+    reason: "these operators take texts only",
+    documented: [
+      "expressions.md",
+      "`$split`, `$replaceOne` and `$replaceAll` take no regular expressions",
+    ],
+    explains: refusesWith(
+      /\$(split|replaceOne|replaceAll) needs a text and got a value of type regex/,
+    ),
+  },
+  {
     name: "timestamp-as-text",
     reason: "MongoDB writes a timestamp in the format of its logs",
     documented: ["expressions.md", "`$toLower` and its kin refuse a timestamp"],
