@@ -103,7 +103,12 @@ async function compareWith({ url, version }: Mongod): Promise<Report> {
   };
   const recordings: Recording[] = [];
   await using ours = await open(":memory:");
-  await using client = await MongoClient.connect(url, { maxPoolSize: 4, ignoreUndefined: true });
+  // MongoDB may cut a character in two, also in the message of an error.
+  await using client = await MongoClient.connect(url, {
+    maxPoolSize: 4,
+    ignoreUndefined: true,
+    enableUtf8Validation: false,
+  });
   const limits = isGolden
     ? { share: GOLDEN.share, comparisons: Infinity, cases: Infinity }
     : { ...given, share: 1 };
