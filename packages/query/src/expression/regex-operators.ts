@@ -1,6 +1,11 @@
 /** Operators that search by regular expressions, with the engine of filters. */
 import { type DocumentValue, RegularExpression, toExact } from "@kvs/codec";
-import { CompiledRegex, REGEX_PATTERN_MAX, fromPattern } from "../filter/regular-expression.ts";
+import {
+  CompiledRegex,
+  REGEX_PATTERN_MAX,
+  fromPattern,
+  wideRangesOf,
+} from "../filter/regular-expression.ts";
 import { type Evaluation, type Value, isNullish } from "./evaluation.ts";
 import { type Call, type Operator, type Operators } from "./operator.ts";
 import { codePointsIn } from "./text-operators.ts";
@@ -93,16 +98,13 @@ class LastRegex {
   }
 }
 
-/** The library folds the case of a range character by character: 5 ms for the widest, and a pattern may have hundreds. */
+/** What a wide range and a class of Unicode cost to compile. */
 const WIDE_RANGE_STEPS = 100_000;
 const UNICODE_CLASS_STEPS = 5000;
 
 function stepsOfClasses(pattern: string, options: string): number {
   const start = pattern.slice(0, REGEX_PATTERN_MAX);
-  const isFolded = options.includes("i") || /\(\?[a-zU]{0,4}i/.test(start);
-  const ranges = isFolded
-    ? (start.match(/-(?:\\?[\u1000-\uFFFF]|\\u|\\x\{\w{4})/g)?.length ?? 0)
-    : 0;
+  const ranges = wideRangesOf(start, options);
   return ranges * WIDE_RANGE_STEPS + (start.match(/\\p/gi)?.length ?? 0) * UNICODE_CLASS_STEPS;
 }
 

@@ -341,8 +341,21 @@ function sortedOptions(options: string): string {
   return ["i", "m", "s"].filter((option) => options.includes(option)).join("");
 }
 
+/** The library folds the case of a range character by character: 5 ms for the widest, and a pattern has room for 600. */
+const WIDE_RANGES_MAX = 16;
+
+/** The ranges of a pattern that may be slow to compile. */
+export function wideRangesOf(pattern: string, options: string): number {
+  const isFolded = options.includes("i") || /\(\?[a-zU]{0,4}i/.test(pattern);
+  return isFolded ? (pattern.match(/-(?:\\?[\u1000-\uFFFF]|\\u|\\x\{\w{4})/g)?.length ?? 0) : 0;
+}
+
 function checked(pattern: string, options: string, at: string): RegexTest {
   if (!pattern.isWellFormed()) throw badRegex(at, "it has a lone surrogate", "mend it");
+  if (wideRangesOf(pattern, options) > WIDE_RANGES_MAX) {
+    const problem = `it ignores case in more than ${WIDE_RANGES_MAX} ranges that reach beyond U+1000`;
+    throw badRegex(at, problem, "use a class such as \\p{L}, or leave out the option i");
+  }
   let instructions: number;
   try {
     instructions = compile(pattern, options).programSize();
