@@ -212,7 +212,9 @@ test("documents are inserted, found, replaced, counted and removed", async () =>
     expect(await failureOf(people.find({ limit: 0.5 }).first())).toMatchObject({
       code: "BAD_OPTION",
     });
-    expect(await people.find({ ...query, limit: 0 }).first()).toEqual(await people.find(query).first());
+    expect(await people.find({ ...query, limit: 0 }).first()).toEqual(
+      await people.find(query).first(),
+    );
     expect(await people.find({ filter: { age: 999 } }).first()).toBeUndefined();
     expect(await people.find({ ...query, skip: 1 }).count()).toBe(2);
     expect([

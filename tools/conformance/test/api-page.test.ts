@@ -25,7 +25,9 @@ type Opaque = kvs.Savepoint | NonNullable<kvs.ClusterStatus["founding"]>;
 /** Names of the arguments that may be left out member by member: options. */
 type Options<F> = F extends (...all: infer A) => unknown ? Weak<A[0]> | Weak<A[1]> | Weak<A[2]> : never;
 type Weak<T> = T extends Plain | readonly unknown[] | ((...all: never) => unknown)
-  ? never : {} extends T ? keyof T & string : never;
+  ? never : {} extends T ? Named<keyof T> : never;
+/** Without the names of a record, which the program chooses. */
+type Named<K> = K extends string ? ({} extends Record<K, 1> ? never : K) : never;
 
 /** Names in what a call returns, at any depth; objects with methods have sections of their own. */
 type Results<F> = F extends (...all: never) => infer R ? Fields<Awaited<R>> : never;
@@ -34,7 +36,7 @@ type Fields<T> = T extends Plain ? never
   : T extends AsyncIterable<infer E> ? Fields<E>
   : T extends { [Name in keyof T]: unknown }
     ? Extract<T[keyof T], (...all: never) => unknown> extends never
-      ? (keyof T & string) | { [Name in keyof T]-?: Fields<T[Name]> }[keyof T] : never
+      ? Named<keyof T> | { [Name in keyof T]-?: Fields<T[Name]> }[keyof T] : never
   : never;
 
 declare function none<T extends never>(): T;

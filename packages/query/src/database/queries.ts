@@ -56,9 +56,13 @@ export const QUERIES: Queries = {
     return new FoundDocuments(execution, distinctValues(execution, path, source.sortSpace), false);
   },
   count: ({ query }, source, { signal }) =>
-    whileAwaited(new QueryExecution(query, source, false), signal, (execution) => execution.count()),
+    whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
+      execution.count(),
+    ),
   explain: ({ query }, source, { signal }) =>
-    whileAwaited(new QueryExecution(query, source, false), signal, (execution) => execution.explain()),
+    whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
+      execution.explain(),
+    ),
 };
 
 type Steps = AsyncGenerator<readonly StoredDocument[], void, undefined>;
@@ -114,11 +118,20 @@ class FoundDocuments implements Batches<FoundDocument> {
     if (projection === undefined) return document;
     const { data } = document;
     if (this.#decodes && projection.computed === undefined) {
-      return { data, whole: applyProjection(projection, document.whole ?? decodeObjectInto(data, headOf(document))) };
+      return {
+        data,
+        whole: applyProjection(
+          projection,
+          document.whole ?? decodeObjectInto(data, headOf(document)),
+        ),
+      };
     }
-    const project = (): Uint8Array | Promise<Uint8Array> => projectStored(projection, document, this.#execution);
+    const project = (): Uint8Array | Promise<Uint8Array> =>
+      projectStored(projection, document, this.#execution);
     const decodesMuch = projection.computed !== undefined && data.length > SHORT_DOCUMENT_BYTES;
-    const bytes = decodesMuch ? this.#execution.withDecoded([data], async () => project()) : project();
+    const bytes = decodesMuch
+      ? this.#execution.withDecoded([data], async () => project())
+      : project();
     return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
   }
 }
@@ -158,7 +171,9 @@ async function* distinctValues(
     for (const v of elementsAt(members, path.names, 0)) {
       if (seen.has(v)) continue;
       if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
-      await sorter.add({ id: undefined, data: encodeDocument({ v }) }, [collate(v, execution.plan.collation)]);
+      await sorter.add({ id: undefined, data: encodeDocument({ v }) }, [
+        collate(v, execution.plan.collation),
+      ]);
       if (++added % PAUSE_VALUES === 0) await execution.wait();
     }
   };

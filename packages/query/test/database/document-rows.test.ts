@@ -5,7 +5,7 @@ import { Encoded, hostedExecutor } from "@kvs/protocol";
 import { openDatabase } from "../../src/index.ts";
 import { SMALL, codeIs, newStorage, withDatabase } from "./fixture.ts";
 
-test("what is no plain object is refused, whatever its type says", async () => {
+test("what has no names and values is refused, whatever its type says", async () => {
   await withDatabase(newStorage(), async (database) => {
     const things = database.collection<object>("things");
     class Own {
@@ -17,8 +17,7 @@ test("what is no plain object is refused, whatever its type says", async () => {
       5,
       "x",
       [1],
-      new Own(),
-      new Map(),
+      Promise.resolve({}),
       new Date(0),
       new Uint8Array(1),
     ];
@@ -28,8 +27,9 @@ test("what is no plain object is refused, whatever its type says", async () => {
       await expect(things.insertMany([{}, document])).rejects.toMatchObject(refused);
       await expect(things.update("a", document)).rejects.toMatchObject(refused);
     }
-    await things.insert(Object.create(null) as object);
-    expect(await things.count()).toBe(1);
+    await things.insertMany([Object.create(null) as object, new Own(), new Map([["_id", "map"]])]);
+    expect(await things.count()).toBe(3);
+    expect(await things.get("map")).toEqual({ _id: "map" });
   });
 });
 
@@ -37,7 +37,7 @@ test("_ids are checked before anything is made", async () => {
   await withDatabase(newStorage(), async (database) => {
     const things = database.collection<object>("things");
     const refused = codeIs("QUERY_BAD_ID") as object;
-    for (const id of ["", "é".repeat(257), 5 as unknown as string]) {
+    for (const id of ["é".repeat(512), [5] as unknown as string]) {
       await expect(things.insert({ _id: id })).rejects.toMatchObject(refused);
       await expect(things.get(id)).rejects.toMatchObject(refused);
       await expect(things.getDocument(id)).rejects.toMatchObject(refused);
@@ -114,7 +114,7 @@ test("documents that come encoded are inserted as others are, all or none", asyn
       ["DUPLICATE_ID", encoded[3]!],
       ["DUPLICATE_ID", fresh],
       ["BAD_OPTION", encodeDocument([1])],
-      ["QUERY_BAD_ID", encodeDocument({ _id: "" })],
+      ["QUERY_BAD_ID", encodeDocument({ _id: [] })],
       ["CODEC_MALFORMED", new Uint8Array([0xc1])],
     ] as const;
     for (const [code, bytes] of table) {

@@ -106,7 +106,7 @@ test("hostile rows give a row or a typed error", () => {
   for (const bytes of [[], [2], [1], [1, 0, 0, 0]]) {
     expect(() => decodeValueRow(Uint8Array.from(bytes))).toThrow(/QUERY_DAMAGED_ROW/);
   }
-  for (const bytes of [[], [1, 1], [0], [0, 255]]) {
+  for (const bytes of [[], [2, 1], [0], [0, 255]]) {
     expect(() => decodeDocumentRow(Uint8Array.from(bytes))).toThrow(/QUERY_DAMAGED_ROW/);
   }
   expect(() => readExpiryKey(new Uint8Array(11))).toThrow(/QUERY_DAMAGED_ROW/);
