@@ -5,7 +5,7 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { type FindQuery } from "../src/collection.ts";
+import { type FindQuery } from "../src/cursor.ts";
 import { QUERY_VALUES_MAX } from "../src/limits.ts";
 import {
   decodeQuery,

@@ -56,6 +56,7 @@ export async function withRows<T>(
         pipe: store,
         transactions,
         sortSpace,
+        enable: ({ format }) => store.raiseFormat(format),
       });
       return body(rows, store, environment);
     });

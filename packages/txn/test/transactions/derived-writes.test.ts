@@ -2,7 +2,7 @@ import { type Environment, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { type Evaluated, type Store, type WriteBasis } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
-import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
+import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
 interface Parts {
   readonly store: Store;
@@ -103,7 +103,7 @@ test.each(BOTH)(
 
       await claim(parts, "a");
 
-      await expect(transaction.commit()).rejects.toMatchObject(codeIs("TXN_CONFLICT"));
+      await expect(transaction.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
     }),
 );
 
@@ -161,7 +161,7 @@ test("a write with more further keys than are locked one by one has them all in 
       further,
     }));
 
-    await expect(transaction.commit()).rejects.toMatchObject(codeIs("TXN_CONFLICT"));
+    await expect(transaction.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
   }));
 
 test.each(["read-committed", "snapshot", "serializable"] as const)(
@@ -177,10 +177,10 @@ test.each(["read-committed", "snapshot", "serializable"] as const)(
 
       basis.isCurrent = false;
 
-      await expect(one.commit()).rejects.toMatchObject(codeIs("TXN_CONFLICT"));
-      await expect(transactions.prepared.prepare(other, "g", "")).rejects.toMatchObject(
-        codeIs("TXN_CONFLICT"),
-      );
+      await expect(one.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
+      await expect(transactions.prepared.prepare(other, "g", "")).rejects.toMatchObject({
+        code: "TXN_CONFLICT",
+      });
       expect(await store.get(bytes(one.id))).toBeUndefined();
     }),
 );
