@@ -1,42 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Ending, ServerProcess } from "@kvs/server-app/testing";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { WarmKvsctl } from "./warm-kvsctl.ts";
+import { expect, test } from "vitest";
+import { servedKvsctl } from "./served-kvsctl.ts";
 
-// The machine may be busy.
-vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
-
-let folder: string;
-let server: ServerProcess;
-let kvsctl: WarmKvsctl;
-
-beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), "kvsctl-"));
-  kvsctl = new WarmKvsctl();
-  server = await ServerProcess.start({ dataDir: join(folder, "data") });
-});
-
-afterAll(async () => {
-  await Promise.all([server.stop(), kvsctl.stop()]);
-  rmSync(folder, { recursive: true, force: true });
-});
-
-function run(...words: string[]): Promise<Ending> {
-  return kvsctl.run(words, { cwd: folder, variables: { KVS_URL: server.url } });
-}
-
-/** The lines that a command prints which is expected to succeed. */
-async function lines(...words: string[]): Promise<string[]> {
-  const ending = await run(...words);
-  expect(ending).toMatchObject({ exitCode: 0, stderr: "" });
-  return ending.stdout.trimEnd().split("\n");
-}
-
-async function values(...words: string[]): Promise<unknown[]> {
-  return (await lines(...words)).map((line) => JSON.parse(line) as unknown);
-}
+const { folder, run, lines, values } = servedKvsctl();
 
 test("indexes are created, listed and dropped", async () => {
   await lines("insert", "indexed", '{"a":1}');

@@ -72,7 +72,7 @@ export { type HexdumpNote, type HexdumpOptions, hexdump } from "./hexdump.ts";
 export { type Key, type KeyPart, compareKeys } from "./key.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";
 export { ListedObject } from "./listed-object.ts";
-export { usesNewTypes, usesNewTypesInTurns } from "./new-types.ts";
+export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
 export { rewriteCount } from "./rewrite-count.ts";

@@ -376,6 +376,6 @@ function random(call: Call): Evaluator {
   };
 }
 
-export function isNotANumber(value: NumberValue): boolean {
+function isNotANumber(value: NumberValue): boolean {
   return value instanceof Decimal128 ? value.toParts().kind === "nan" : Number.isNaN(value);
 }

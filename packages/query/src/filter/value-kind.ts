@@ -24,7 +24,7 @@ export function isObject(value: DocumentValue | undefined): value is AnyDocument
  * Whether something from outside is an object literal: its prototype is null or one that has none,
  * as `Object.prototype` of any realm. Instances of classes are not, arrays neither.
  */
-export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
+function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
@@ -32,20 +32,6 @@ export function isPlainObject(value: unknown): value is Readonly<Record<string, 
 
 /** An object that is being built. */
 export type MutableObject = Record<string, DocumentValue>;
-
-/** Gives `object` a member of its own, whatever its name: an assignment to `__proto__` would not. */
-export function setMember(object: MutableObject, name: string, value: DocumentValue): void {
-  if (name === "__proto__") {
-    Object.defineProperty(object, name, {
-      value,
-      writable: true,
-      enumerable: true,
-      configurable: true,
-    });
-  } else {
-    object[name] = value;
-  }
-}
 
 /** A type as messages name it; never the value itself. */
 export function describeKind(value: unknown): string {

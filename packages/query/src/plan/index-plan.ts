@@ -42,7 +42,7 @@ export interface IndexPlan {
 /** The documents that any of the plans finds, each once. Most queries have one plan. */
 export type Plans = readonly IndexPlan[];
 
-export const ID_INDEX_NAME = "_id_";
+const ID_INDEX_NAME = "_id_";
 const ID_FIELDS: readonly IndexField[] = [{ path: parsePath("_id"), order: 1 }];
 
 /** The documents of a collection, as an index. */

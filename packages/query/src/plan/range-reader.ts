@@ -269,7 +269,7 @@ class SkippingReader implements RowReader {
 const NULL_TAG = 0x10;
 
 /** Where the first fields of an entry's key end. */
-export function fieldsEnd(key: Uint8Array, { index }: IndexPlan, count: number): number {
+function fieldsEnd(key: Uint8Array, { index }: IndexPlan, count: number): number {
   let at = SPACE_BYTES;
   for (let field = 0; field < count; field++)
     at = valueKeyEnd(key, at, index.fields[field]!.order === -1);

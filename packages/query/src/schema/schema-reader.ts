@@ -8,7 +8,7 @@ import { type Keyword, SchemaNode } from "./validation.ts";
 /** Subschemas of one schema: compiling so many takes up to 0.1 s, without a pause. */
 export const SUBSCHEMAS_MAX = 4096;
 /** Instructions of all different patterns of one schema: ten of the largest, or fifty such as zod writes for a time. */
-export const SCHEMA_INSTRUCTIONS_MAX = 10_000;
+const SCHEMA_INSTRUCTIONS_MAX = 10_000;
 
 /** Reads some keywords of a subschema, and adds their rules to its node. */
 export type KeywordGroup = (schema: SchemaReader) => void;

@@ -49,9 +49,9 @@ export class SchemaNode {
 }
 
 /** Steps for one document where others can have turns meanwhile: some ten seconds. A step is one subschema on one value. */
-export const SCHEMA_STEPS_MAX: number = 1 << 26;
+const SCHEMA_STEPS_MAX: number = 1 << 26;
 /** The same where they cannot. */
-export const SCHEMA_STEPS_AT_ONCE_MAX: number = 1 << 20;
+const SCHEMA_STEPS_AT_ONCE_MAX: number = 1 << 20;
 /** Subschemas that are applied within each other: five for each level of the deepest document. The stack holds thousands. */
 const NESTING_MAX = 640;
 /** Steps between two looks at the clock. */

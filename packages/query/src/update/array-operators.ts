@@ -24,7 +24,7 @@ import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, updateError } from "./update-error.ts";
 
 /** Elements that are held in memory to be sorted or looked up; each takes about 150 bytes besides its value. */
-export const UPDATE_SORTED_MAX = 1_000_000;
+const UPDATE_SORTED_MAX = 1_000_000;
 /** Fields of a `$sort`: each is read from every element. */
 const SORT_FIELDS_MAX = 32;
 

@@ -19,7 +19,7 @@ import { Mongo, malformed, updateError } from "./update-error.ts";
 export type ElementTest = (rewrite: Rewrite, element: Uint8Array) => Steps<boolean>;
 
 /** Array filters of one update: each is tried on every element of the arrays that name it. */
-export const ARRAY_FILTERS_MAX: number = FILTER_TESTS_MAX / 10;
+const ARRAY_FILTERS_MAX: number = FILTER_TESTS_MAX / 10;
 
 /** The field under which a condition on a value sees it. */
 const ELEMENT = "element";

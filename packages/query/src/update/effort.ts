@@ -51,9 +51,9 @@ export function* awaited<T>(promise: Promise<T>): Steps<T> {
 }
 
 /** The work for one document, in visited bytes times the cost of each: some ten seconds. */
-export const UPDATE_WORK_MAX: number = 2 ** 32;
+const UPDATE_WORK_MAX: number = 2 ** 32;
 /** The heap that decoded values of one document may take: a byte of a document can decode to over a hundred. */
-export const UPDATE_DECODED_BYTES_MAX: number = 256 << 20;
+const UPDATE_DECODED_BYTES_MAX: number = 256 << 20;
 /** What a visit to one member or element counts as, besides its bytes. */
 export const STEP_WORK = 64;
 

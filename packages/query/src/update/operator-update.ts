@@ -48,7 +48,7 @@ import {
 } from "./update-tree.ts";
 
 /** Names in all paths of one update: compiling cannot pause, and takes up to a microsecond for each. */
-export const UPDATE_NAMES_MAX = 20_000;
+const UPDATE_NAMES_MAX = 20_000;
 
 /** Up to this work, the position of `$` is found at once. It is low because regular expressions are not counted in it. */
 const POSITION_WORK_MAX = 8192;

@@ -19,9 +19,9 @@ import { Rewrite, tooLarge } from "./rewrite.ts";
 import { Mongo, malformed, updateError } from "./update-error.ts";
 
 /** Stages of one pipeline, as in MongoDB. */
-export const PIPELINE_STAGES_MAX = 1000;
+const PIPELINE_STAGES_MAX = 1000;
 /** Top-level members that a pipeline may see decoded: a stage lists them all in one turn. */
-export const PIPELINE_MEMBERS_MAX = 100_000;
+const PIPELINE_MEMBERS_MAX = 100_000;
 
 const EMPTY_OBJECT = encodeDocument({});
 

@@ -14,7 +14,7 @@ import {
 } from "./update-tree.ts";
 
 /** Nulls that one path may add to an array before its element, as in MongoDB. */
-export const UPDATE_PADDING_MAX = 1_500_000;
+const UPDATE_PADDING_MAX = 1_500_000;
 
 /** So many names are searched faster than a set of them is made. */
 const FEW_NAMES = 8;

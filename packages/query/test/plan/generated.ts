@@ -9,7 +9,7 @@ import {
 import { type Random, pick } from "@kvs/env";
 import { type FindQuery, type IndexOptions, type IndexOrder } from "@kvs/protocol";
 
-export const IGNORING_CASE = { locale: "en", strength: 2 };
+const IGNORING_CASE = { locale: "en", strength: 2 };
 
 const COMMON: readonly DocumentValue[] = [null, 0, 1, 2, 3, -1, "a", "A", "ab", "b"];
 const RARE: readonly DocumentValue[] = [

@@ -48,7 +48,7 @@ export function stored(document: object): Uint8Array {
 }
 
 /** An exact value in a form that `toEqual` compares with its types and the order of its members. */
-export function shown(value: DocumentValue): unknown {
+function shown(value: DocumentValue): unknown {
   if (Array.isArray(value)) return value.map(shown);
   return isDocument(value)
     ? { members: entriesOf(value).map(([name, member]) => [name, shown(member)]) }
