@@ -1,5 +1,6 @@
 import { type Scenario } from "./scenario.ts";
 import { clusterScenario } from "./scenarios/cluster.ts";
+import { documentsScenario } from "./scenarios/documents.ts";
 import { envScenario } from "./scenarios/env.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { storageScenario } from "./scenarios/storage.ts";
@@ -10,6 +11,7 @@ export const scenarios: readonly Scenario[] = [
   envScenario,
   storageScenario,
   transactionsScenario,
+  documentsScenario,
   raftScenario,
   clusterScenario,
 ];

@@ -36,12 +36,12 @@ export class CollectionUpkeep {
   readonly #rows: RowStore;
   readonly #catalogs: Catalogs;
   readonly #space: number;
-  readonly #hooks: TestHooks;
+  readonly #sliceRows: number;
   /** Up to where a dropped index is empty. Starting at its head each time would pass all that was removed. */
   #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
 
   constructor(rows: RowStore, catalogs: Catalogs, space: number, hooks: TestHooks) {
-    this.#hooks = hooks;
+    this.#sliceRows = hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
     this.#rows = rows;
     this.#catalogs = catalogs;
     this.#space = space;
@@ -75,8 +75,7 @@ export class CollectionUpkeep {
 
   /** Few bytes of documents can have more entries than a commit holds: then it takes fewer of them. */
   async #fitting<T>(writeSlice: (count: number) => Promise<T>): Promise<T> {
-    const first = this.#hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
-    for (let count = first; ; count = Math.ceil(count / 4)) {
+    for (let count = this.#sliceRows; ; count = Math.ceil(count / 4)) {
       try {
         return await writeSlice(count);
       } catch (error) {

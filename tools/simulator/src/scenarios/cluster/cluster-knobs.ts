@@ -38,6 +38,8 @@ export interface ClusterKnobs {
   readonly diskBytes: number | undefined;
   /** What the requests of each server may hold of its memory; `undefined`: what they need. Then nothing long is written. */
   readonly requestBytes: number | undefined;
+  /** Whether clients also write to collections with indexes, which is then most of what they do. */
+  readonly hasIndexes: boolean;
 }
 
 /** What a directed run sets, whatever the seed would draw. */
@@ -60,6 +62,7 @@ export function drawClusterKnobs(random: Random): ClusterKnobs {
     ? (7 << 20) + 4 * tightSegment + random.below(2 << 20)
     : undefined;
   const memory = random.split("memory");
+  const hasIndexes = random.split("index").chance(0.25);
   const nodes = names("n", pick(random, SIZES));
   return {
     nodes,
@@ -81,7 +84,7 @@ export function drawClusterKnobs(random: Random): ClusterKnobs {
     safetyMs: pick(random, [2000, 4000, 8000]),
     registers: names("register-", 1 + random.below(4)),
     readShare: pick(random, [0.2, 0.5, 0.8]),
-    thinkMs: pick(random, [5, 20, 50]),
+    thinkMs: pick(random, [hasIndexes ? 20 : 5, 20, 50]), // their steps cost more
     pauseMs: pick(random, [0.3, 3, 30]),
     timeoutMs: pick(random, [500, 2000, 10_000]),
     canTransfer: random.chance(0.4),
@@ -89,6 +92,7 @@ export function drawClusterKnobs(random: Random): ClusterKnobs {
     cutsMs: random.chance(0.4) ? pick(random, [30, 100, 500]) : undefined,
     losesMounts: random.split("mounts").chance(0.25) && nodes.length > 1 && diskBytes === undefined,
     canMove: random.split("addresses").chance(0.25),
+    hasIndexes,
     diskBytes,
     requestBytes:
       diskBytes === undefined && memory.chance(0.2)

@@ -1,4 +1,4 @@
-import { isKvsError, type TestHooks } from "@kvs/env";
+import { isKvsError, type KvsError, type TestHooks } from "@kvs/env";
 
 /** A run with so many violations need not go on. */
 const VIOLATIONS_MAX = 5;
@@ -30,15 +30,15 @@ export interface NotedWorld {
 /** What a run has counted and found. */
 export class ClusterNotes {
   readonly #world: NotedWorld;
-  readonly #readsDisk: boolean;
+  readonly #isExpected: (error: KvsError) => boolean;
   readonly violations: string[] = [];
   /** Told, at once, of each write that was answered. */
   onAcknowledged: (key: string, version: number) => void = () => undefined;
 
-  /** @param readsDisk Whether what clients read is often on the disk only, and they are told if that fails. */
-  constructor(world: NotedWorld, readsDisk = false) {
+  /** @param isExpected What else clients may be told in this run, such as that the disk has failed. */
+  constructor(world: NotedWorld, isExpected: (error: KvsError) => boolean = () => false) {
     this.#world = world;
-    this.#readsDisk = readsDisk;
+    this.#isExpected = isExpected;
   }
 
   probe(state: string): void {
@@ -61,7 +61,7 @@ export class ClusterNotes {
   refused(error: unknown): void {
     if (!isKvsError(error)) throw error;
     if (error.outcome !== "none") this.probe("left-in-doubt");
-    const isExpected = EXPECTED.has(error.code) || (this.#readsDisk && error.code === "DISK_IO");
+    const isExpected = EXPECTED.has(error.code) || this.#isExpected(error);
     if (isExpected) this.probe(`told.${error.code}`);
     else this.broke("clients are told what happened", `${error.code}: ${error.message}`);
   }

@@ -13,6 +13,7 @@ import { type Nemesis, QUIET_LINK, Simulation, startNemesis, type TraceLine } fr
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace } from "../disk-space.ts";
+import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads.ts";
 import { connect } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
@@ -59,9 +60,10 @@ export class ClusterRun {
       void this.#trace.push(JSON.stringify(event));
     this.#random = createRandom(seed).split("cluster");
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
-    const { diskBytes, requestBytes } = knobs;
+    const { diskBytes, requestBytes, hasIndexes } = knobs;
     this.#workloads = [
-      ...createWorkloads(),
+      // Their prepared transactions are decided before the last of the others looks for any.
+      ...createWorkloads().toSpliced(1, 0, ...(hasIndexes ? createIndexedWorkloads() : [])),
       ...(requestBytes === undefined ? [] : [new LongValues()]),
     ];
     this.simulation = new Simulation({
@@ -76,7 +78,8 @@ export class ClusterRun {
     });
     const { simulation } = this;
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
-    this.notes = new ClusterNotes(simulation, requestBytes !== undefined); // long values leave no room in the cache
+    const readsDisk = requestBytes !== undefined || hasIndexes; // these leave no room in the cache
+    this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
     this.#history = new ClusterHistory(() => simulation.nowMicros);
     this.fleet = new ClusterFleet({
       knobs,

@@ -1,5 +1,6 @@
 import { type Environment, MemoryBudget } from "@kvs/env";
 import { ReplicatedNode, Server } from "@kvs/server";
+import { auditIndexes } from "../documents/audit-indexes.ts";
 import { runWorkers } from "./worker.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 
@@ -45,6 +46,7 @@ export async function runNode(
     limits: { transactionTimeoutMsMax: TRANSACTION_TIMEOUT_MS },
   });
   fleet.opened(name, node);
+  if (knobs.hasIndexes) void auditIndexes(node.store, fleet.parts.notes, true); // what recovery has left
   fleet.stops.set(name, stopped.resolve);
   runWorkers(fleet, world, { database: await node.open(DATABASE), count: knobs.residents });
   await stopped.promise;

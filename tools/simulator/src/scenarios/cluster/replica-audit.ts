@@ -1,4 +1,5 @@
 import { type Clock, sleep } from "@kvs/env";
+import { auditIndexes } from "../documents/audit-indexes.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 import { DATABASE } from "./node-process.ts";
 import { findDifference, rowsOf } from "./replica-rows.ts";
@@ -15,6 +16,7 @@ export async function auditReplicas(fleet: ClusterFleet, clock: Clock): Promise<
   const { notes } = fleet.parts;
   for (const node of fleet.nodes.values()) {
     for (const { message } of await node.store.check()) notes.broke("stores are sound", message);
+    if (fleet.parts.knobs.hasIndexes) await auditIndexes(node.store, notes);
   }
   for (;;) {
     const before = placesOf(fleet);

@@ -51,7 +51,11 @@ export async function takeStep(
   }
 }
 
-function drawWorkload(workloads: readonly Workload[], random: Environment["random"]): Workload {
+/** One of them, by its weight. */
+export function drawWorkload(
+  workloads: readonly Workload[],
+  random: Environment["random"],
+): Workload {
   const total = workloads.reduce((sum, { weight }) => sum + weight, 0);
   let left = random.below(total);
   return workloads.find(({ weight }) => (left -= weight) < 0)!;

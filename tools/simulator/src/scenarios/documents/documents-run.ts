@@ -1,0 +1,236 @@
+/**
+ * One seed: a database in one process, through many lives.
+ *
+ *   safety  clients work; the power fails at a drawn disk call, the disk fails and is full; each recovery is checked
+ *   audit   all is healed: the database is opened once more, and all is read and compared
+ */
+import { type Environment, type Random, createRandom, isKvsError, pick, sleep } from "@kvs/env";
+import { openEngine } from "@kvs/query/engine";
+import {
+  NO_FAULTS,
+  type SimHost,
+  Simulation,
+  type TraceLine,
+  drawFaultPlan,
+  startNemesis,
+} from "@kvs/sim";
+import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { ClusterClient } from "../cluster/cluster-client.ts";
+import { ClusterHistory } from "../cluster/cluster-history.ts";
+import { ClusterNotes } from "../cluster/cluster-notes.ts";
+import { drawWorkload } from "../cluster/worker.ts";
+import { isDiskFailure } from "../transactions/transactions-life.ts";
+import { auditIndexes } from "./audit-indexes.ts";
+import { createIndexedWorkloads } from "./workloads/indexed-workloads.ts";
+
+/** The fault of a log that has no room for a while: commits are left in doubt. */
+export const FULL_LOG_FAULT = "disk.log-full";
+/** Steps of all clients in one run. */
+const STEPS = 500;
+/** Faults end after so long, or so many processes, if the steps have not run out before. */
+const SAFETY_MS = 60_000;
+const LIVES_MAX = 30;
+/** A step ends within this time, whatever it waits for: each of its waits has a timeout of seconds. */
+const STEP_MS_MAX = 120_000;
+const AUDIT_MS = 120_000;
+const SUPERVISOR_MS = 50;
+
+export class DocumentsRun {
+  readonly #options: SeedOptions;
+  readonly #random: Random;
+  readonly #simulation: Simulation;
+  readonly #host: SimHost;
+  readonly #notes: ClusterNotes;
+  readonly #history: ClusterHistory;
+  readonly #knobs: DocumentKnobs;
+  readonly #workloads = createIndexedWorkloads();
+  readonly #trace: string[] = [];
+  #steps = 0;
+  #callsToCrash = 0;
+  #fullUntilMicros = 0;
+  #isHealed = false;
+  #isDone = false;
+
+  constructor(seed: number, options: SeedOptions) {
+    this.#options = options;
+    this.#random = createRandom(seed).split("documents");
+    this.#knobs = drawKnobs(this.#random.split("knobs"));
+    const onTrace = (line: TraceLine): void => void this.#trace.push(JSON.stringify(line));
+    const simulation = new Simulation({
+      seed,
+      onHostFailure: (_host, error) => this.#failed(error),
+      ...(options.wantsTrace === true && { onTrace }),
+    });
+    this.#simulation = simulation;
+    this.#notes = new ClusterNotes(simulation, isDiskFailure);
+    this.#history = new ClusterHistory(() => simulation.nowMicros);
+    this.#host = simulation.addHost("n1", {
+      onDiskCall: ({ operation }) => {
+        if (this.#isHealed) return undefined;
+        if (--this.#callsToCrash === 0) simulation.after(0, () => this.#crash());
+        const isFull = operation === "writeDurableAt" && this.#isLogFull();
+        return isFull ? { type: "error", code: "DISK_FULL" } : undefined;
+      },
+    });
+  }
+
+  async run(): Promise<SeedResult> {
+    const random = this.#random.split("plan");
+    const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.2), canCrashAll: false });
+    const calls = { ...plan.disk.calls, syncFailed: 0 }; // the machine would have to start anew
+    this.#host.start((environment) => this.#live(environment));
+    await this.#until(SAFETY_MS, () => this.#steps > 0); // the scenario `storage` breaks the making of a store
+    const nemesis = startNemesis(this.#simulation, {
+      ...plan,
+      network: NO_FAULTS.network,
+      disk: { ...plan.disk, calls },
+    });
+    await this.#until(SAFETY_MS, () => this.#host.generation > LIVES_MAX);
+    nemesis.heal();
+    this.#isHealed = true;
+    if (!(await this.#until(STEP_MS_MAX)))
+      this.#notes.broke("whoever waits is answered", "somebody is not");
+    if (this.#notes.violations.length > 0) return this.#result();
+    this.#isDone = false;
+    this.#host.crash();
+    this.#host.restart((environment) => this.#audit(environment));
+    if (!(await this.#until(AUDIT_MS)))
+      this.#notes.broke("a healthy store answers", "the audit does not end");
+    return this.#result();
+  }
+
+  async #until(withinMs: number, isOver = () => false): Promise<boolean> {
+    const end = await this.#simulation.run({
+      untilMs: this.#simulation.nowMicros / 1000 + withinMs,
+      until: () => this.#isDone || this.#notes.violations.length > 0 || isOver(),
+    });
+    return end === "until";
+  }
+
+  get #hasSteps(): boolean {
+    return this.#steps < STEPS && !this.#isHealed;
+  }
+
+  /** One process. It opens the database again if its disk has failed. */
+  async #live(environment: Environment): Promise<void> {
+    const { crashCalls, clients, store: options } = this.#knobs;
+    this.#callsToCrash = crashCalls === undefined ? 0 : 1 + this.#random.below(crashCalls);
+    const { engine, store } = await openEngine(environment, options);
+    await auditIndexes(store, this.#notes, true);
+    const database = engine.database("default");
+    const work = (_: unknown, at: number): Promise<void> =>
+      this.#work(this.#client(environment, database, `client-${at}`));
+    await Promise.all(Array.from({ length: clients }, work));
+    this.#isDone = true;
+  }
+
+  async #work(client: ClusterClient): Promise<void> {
+    const { environment, random } = client;
+    while (this.#hasSteps) {
+      await sleep(environment.clock, 2 * this.#knobs.thinkMs * random.nextFloat());
+      this.#steps++;
+      try {
+        await drawWorkload(this.#workloads, random).step(client);
+      } catch (error) {
+        if (isKvsError(error, "TXN_POISONED")) throw error;
+        this.#notes.refused(error);
+      }
+    }
+  }
+
+  async #audit(environment: Environment): Promise<void> {
+    const opened = await openEngine(environment, this.#knobs.store);
+    const { engine, store } = opened;
+    await auditIndexes(store, this.#notes);
+    const client = this.#client(environment, engine.database("default"), "auditor");
+    for (const workload of this.#workloads) {
+      for (const problem of await workload.audit(client))
+        this.#notes.broke("all is there", problem);
+    }
+    await auditIndexes(store, this.#notes);
+    await opened.close();
+    this.#isDone = true;
+  }
+
+  #client(
+    environment: Environment,
+    database: ClusterClient["database"],
+    name: string,
+  ): ClusterClient {
+    const knobs = { registers: [], readShare: 0, pauseMs: this.#knobs.pauseMs, timeoutMs: 2000 };
+    const random = environment.random.split(name);
+    const [history, notes] = [this.#history, this.#notes];
+    return new ClusterClient({ environment, database, history, notes, knobs, random });
+  }
+
+  #isLogFull(): boolean {
+    const { nowMicros } = this.#simulation;
+    if (nowMicros < this.#fullUntilMicros) return true;
+    if (!this.#random.chance(this.#knobs.fullShare)) return false;
+    this.#simulation.countFault(FULL_LOG_FAULT);
+    this.#fullUntilMicros = nowMicros + this.#random.below(40_000);
+    return true;
+  }
+
+  #crash(): void {
+    if (this.#isHealed) return;
+    this.#simulation.countFault("process.crash");
+    this.#host.crash(this.#random.chance(0.3) ? "worst-case" : undefined);
+    this.#restartLater();
+  }
+
+  #failed(error: unknown): "fail" | "kill" {
+    if (!isDiskFailure(error)) return "fail"; // a bug, not a fault
+    this.#restartLater();
+    return "kill";
+  }
+
+  #restartLater(): void {
+    this.#simulation.after(SUPERVISOR_MS, () => {
+      if (!this.#host.isAlive) this.#host.restart();
+    });
+  }
+
+  #result(): SeedResult {
+    const { hash, simulatedSeconds, faults, probes, buggifySites } = this.#simulation.result();
+    const sites = Object.entries(buggifySites);
+    return {
+      violations: this.#notes.violations,
+      simulatedSeconds,
+      operations: this.#steps,
+      faults: new Map(Object.entries(faults)),
+      probes: new Map(Object.entries(probes)),
+      buggifySites: new Map(sites.map(([name, { firedCount }]) => [name, firedCount])),
+      hash,
+      ...(this.#options.wantsTrace === true && { trace: this.#trace }),
+    };
+  }
+}
+
+interface DocumentKnobs {
+  readonly store: Parameters<typeof openEngine>[1];
+  readonly clients: number;
+  /** Mean pause of a client between two steps, and the longest within a transaction. */
+  readonly thinkMs: number;
+  readonly pauseMs: number;
+  /** The power fails within so many disk calls of each process; `undefined`: only when the nemesis says so. */
+  readonly crashCalls: number | undefined;
+  /** Of the writes of the log, those with which it becomes full. */
+  readonly fullShare: number;
+}
+
+function drawKnobs(random: Random): DocumentKnobs {
+  return {
+    store: {
+      path: "data",
+      memoryBytes: 4096 * pick(random, [24, 64, 256]),
+      segmentBytes: pick(random, [1 << 16, 1 << 20]),
+      checkpointLogBytes: pick(random, [1 << 16, 1 << 20]),
+    },
+    clients: 2 + random.below(7),
+    thinkMs: pick(random, [0.1, 2, 20]),
+    pauseMs: pick(random, [0.3, 3, 30]),
+    crashCalls: pick(random, [undefined, 300, 1500]),
+    fullShare: pick(random, [0, 0, 0.01]),
+  };
+}
