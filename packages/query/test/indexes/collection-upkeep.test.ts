@@ -3,7 +3,7 @@ import { KvsError, type Random, createRandom, isKvsError, sleep } from "@kvs/env
 import { expect, test, vi } from "vitest";
 import { FIRST_SPACE, rowKey, rowRange } from "../../src/database/rows.ts";
 import { progressKey } from "../../src/indexes/index-rows.ts";
-import { codeIs, collect, newStorage } from "../database/fixture.ts";
+import { collect, newStorage } from "../database/fixture.ts";
 import { type Opened, type Things, catalogOf, expectIndexesWhole, withThings } from "./fixture.ts";
 
 function fill(things: Things, count: number): Promise<unknown> {
@@ -117,7 +117,7 @@ test("dropping an index cancels its build, and frees all its rows", () =>
 
     expect(await things.dropIndex("u_1")).toBe(true);
 
-    await expect(built).rejects.toMatchObject(codeIs("INDEX_DROPPED"));
+    await expect(built).rejects.toMatchObject({ code: "INDEX_DROPPED" });
     while ((await catalogOf(store)).indexes.length > 0) await sleep(environment.clock, 1);
     expect(await collect(store.scan(rowRange(space, undefined, undefined)))).toEqual([]);
   }));
@@ -147,7 +147,7 @@ test("an index waits for a prepared transaction that wrote without it, also afte
   });
 
   await withThings(storage, async ({ things, database, store, environment }) => {
-    await expect(things.createIndex("u")).rejects.toMatchObject(codeIs("TXN_LOCK_TIMEOUT"));
+    await expect(things.createIndex("u")).rejects.toMatchObject({ code: "TXN_LOCK_TIMEOUT" });
     const built = things.createIndex("u");
     await sleep(environment.clock, 100);
     await database.commitPrepared("g");
@@ -236,4 +236,43 @@ test("a build has the documents that a full disk left in doubt when it began", (
     expect(told.slice(0, 2)).toMatchObject([inDoubt, inDoubt]);
     expect(await things.count()).toBe(3);
     await expectIndexesWhole(store);
+  }));
+
+test("a transaction that wrote before an index was created does not commit", () =>
+  withThings(newStorage(), async ({ things, database }) => {
+    const tx = await database.begin("read-committed");
+    await tx.collection("things").insert({ u: 1 });
+
+    await things.createIndex("u");
+
+    await expect(tx.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
+  }));
+
+test("a build waits for a transaction that has changed a document of its slice", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, database, store, environment } = opened;
+    await fill(things, 2100);
+    const { built } = await beginBuild(opened);
+    const tx = await database.begin("read-committed");
+
+    await tx.collection<object, number>("things").update(2099, { u: "moved" });
+    await sleep(environment.clock, 1000);
+    await tx.commit();
+    await built;
+
+    await expectIndexesWhole(store);
+  }));
+
+test("a document stays whose date is moved while expiry waits for it", () =>
+  withThings(newStorage(), async ({ things, database, engine, environment: { clock } }) => {
+    await things.createIndex("at", { expireAfterSeconds: 0 });
+    await things.insert({ _id: "a", at: new Date(clock.wallMs() + 1000) });
+    const tx = await database.begin();
+    await tx.collection("things").update("a", { at: "never" });
+    while (engine.transactionFigures().waits === 0) await sleep(clock, 100);
+
+    await tx.commit();
+    await sleep(clock, 3000);
+
+    expect(await things.count()).toBe(1);
   }));

@@ -273,4 +273,27 @@ export const mutants = [
     seeds: { transactions: 1 },
     shows: /before both stores show it/,
   },
+  {
+    id: "txn.skip-further-locks",
+    breaks: "two writes both find a key free that only their evaluation named",
+    file: "packages/txn/src/transactions/single-writes.ts",
+    find: "const waiting = write.lockFurther(name);",
+    replace: "const waiting = undefined;",
+    tests: {
+      "packages/txn/test/transactions/derived-writes.test.ts":
+        "of writes that find the same further key, one gets it",
+    },
+    seeds: { documents: 1 },
+  },
+  {
+    id: "txn.propose-on-old-basis",
+    breaks: "a write is proposed though its basis changed while it waited for its turn",
+    file: "packages/txn/src/transactions/single-writes.ts",
+    find: "while (ready === undefined || ready.basis?.isCurrent === false) {",
+    replace: "while (ready === undefined) {",
+    tests: {
+      "packages/txn/test/transactions/derived-writes.test.ts":
+        "a write whose basis changes while it waits for its turn",
+    },
+  },
 ];

@@ -1,0 +1,96 @@
+const UPKEEP = "packages/query/test/indexes/collection-upkeep.test.ts";
+const WHILE_WRITING = { [UPKEEP]: "indexes that are built while all kinds of writes go on" };
+
+/** Deliberate bugs of indexes, catalogs and stored answers, and the tests and seeds that notice them. */
+export const mutants = [
+  {
+    id: "indexes.keep-old-entry",
+    breaks: "the entry of a value stays when the document no longer has it",
+    file: "packages/query/src/indexes/index-changes.ts",
+    find: "if (was !== undefined && !isSameKey) this.#remove({ index, entry: was, change });",
+    replace: "",
+    tests: WHILE_WRITING,
+    seeds: { documents: 1 },
+  },
+  {
+    id: "indexes.skip-marker",
+    breaks: "an index does not note that a field has held an array",
+    file: "packages/query/src/indexes/index-changes.ts",
+    find: 'this.#note({ type: "put", key, value: NOTHING });',
+    replace: ";",
+    tests: WHILE_WRITING,
+    seeds: { documents: 1 },
+  },
+  {
+    id: "indexes.share-unique-key",
+    breaks: "a document takes the key of a unique index that another has",
+    file: "packages/query/src/indexes/index-changes.ts",
+    find: "if (other !== undefined) throw await this.#duplicate(claim, other, taken.get(name));",
+    replace: "",
+    tests: WHILE_WRITING,
+    seeds: { documents: 1 },
+  },
+  {
+    id: "indexes.free-key-of-twin",
+    breaks: "a document that a build has not reached gives up the key of another",
+    file: "packages/query/src/indexes/index-changes.ts",
+    find: "} else if (other === undefined) freed.set(name, key);",
+    replace: "} else freed.set(name, key);",
+    tests: { [UPKEEP]: "a document that the build has not reached gives up no key of another" },
+  },
+  {
+    id: "indexes.build-without-locks",
+    breaks: "a build writes the entries of documents that others change meanwhile",
+    file: "packages/query/src/indexes/collection-upkeep.ts",
+    find: "await rows.write(keys, async (): Promise<Evaluated> => {\n      const basis",
+    replace: "await rows.write([], async (): Promise<Evaluated> => {\n      const basis",
+    tests: { [UPKEEP]: "a build waits for a transaction that has changed a document of its slice" },
+    seeds: { documents: 3 },
+  },
+  {
+    id: "indexes.build-in-doubt",
+    breaks: "a build begins before the documents that precede it can be seen",
+    file: "packages/query/src/indexes/collection-upkeep.ts",
+    find: "if (version > this.#rows.publishedTs) {",
+    replace: "if (false) {",
+    tests: { [UPKEEP]: "a build has the documents that a full disk left in doubt" },
+  },
+  {
+    id: "indexes.expire-moved",
+    breaks: "a document expires whose date was moved while expiry waited for it",
+    file: "packages/query/src/indexes/collection-upkeep.ts",
+    find: "entry?.version === entries[at]!.version",
+    replace: "true",
+    tests: { [UPKEEP]: "a document stays whose date is moved while expiry waits for it" },
+    seeds: { documents: 3 },
+  },
+  {
+    id: "indexes.keep-old-catalog",
+    breaks: "a write that knew the old indexes is committed after the catalog has changed",
+    file: "packages/query/src/indexes/catalog.ts",
+    find: "if (current !== undefined) current.isCurrent = false;",
+    replace: "",
+    tests: { [UPKEEP]: "a transaction that wrote before an index was created does not commit" },
+    seeds: { documents: 2 },
+  },
+  {
+    id: "indexes.pass-prepared",
+    breaks: "an index is built while a prepared transaction writes without it",
+    file: "packages/query/src/indexes/catalog.ts",
+    find: "if (prepared === undefined) break;",
+    replace: "break;",
+    tests: { [UPKEEP]: "an index waits for a prepared transaction that wrote without it" },
+  },
+  {
+    id: "indexes.forget-answer",
+    breaks: "a repeated write is told that it changed one document, whatever it did",
+    file: "packages/query/src/database/modify-documents.ts",
+    find: "return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer));",
+    replace: "return [];",
+    tests: {
+      "packages/query/test/database/modify-documents.test.ts":
+        "an answer is removed once the client has it",
+    },
+    seeds: { cluster: 12 },
+  },
+];
