@@ -153,10 +153,11 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
   },
   // Errors have MongoDB's numbers.
   {
-    documents: [{ _id: 1, a: [], b: 1 }],
+    documents: [{ _id: 1, a: [], b: 1, d: [1] }],
     calls: [
       { method: "updateOne", filter: {}, operand: { $rename: { b: "a.b" } } },
       { method: "updateOne", filter: {}, operand: { $rename: { "a.b": "c" } } },
+      { method: "updateOne", filter: {}, operand: { $rename: { b: "d.0.a" } } },
       ...[0.5, -1, "1"].map(($bitsAnySet) => find({ a: { $bitsAnySet } })),
       ...[
         { a: 1, "a.b": 1 },

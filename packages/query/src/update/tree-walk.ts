@@ -235,7 +235,8 @@ function sizeOf(node: UpdateNode): number {
 }
 
 function blocked({ operator, path, effect }: Operation, place: Place, value: Uint8Array): Error {
-  const isRenamedIntoArray = operator === "$rename" && effect === "write" && isEncodedArray(value);
+  const isRenamedIntoArray =
+    operator === "$rename" && effect === "write" && (isEncodedArray(value) || isInArray(place));
   const advice = isEncodedArray(value)
     ? "name its elements by a position, $, $[] or $[name]"
     : "$set it to an object first, or $unset it";
@@ -245,6 +246,10 @@ function blocked({ operator, path, effect }: Operation, place: Place, value: Uin
     `${operator} cannot reach ${JSON.stringify(path)}: the document has ${describeEncoded(value)} at ` +
       `${JSON.stringify(pathOf(place))}; ${advice}`,
   );
+}
+
+function isInArray(place: Place | undefined): boolean {
+  return place !== undefined && (typeof place.name === "number" || isInArray(place.parent));
 }
 
 function notArray(node: ElementsNode, place: Place, found: string): Error {
