@@ -159,6 +159,17 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     ),
   },
   {
+    name: "nan-as-length",
+    reason: "MongoDB takes a decimal NaN as an integer here",
+    documented: [
+      "expressions.md",
+      "`$substrBytes` refuses a position or length that is a decimal NaN",
+    ],
+    explains: refusesWith(
+      /\$substr(Bytes)? needs a number that fits a long and got the decimal NaN/,
+    ),
+  },
+  {
     name: "timestamp-as-text",
     reason: "MongoDB writes a timestamp in the format of its logs",
     documented: ["expressions.md", "`$toLower` and its kin refuse a timestamp"],
@@ -203,11 +214,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     name: "sign-of-power",
-    reason: "MongoDB takes an odd exponent beyond 2^53 as even",
+    reason:
+      "MongoDB loses the sign of a decimal zero, and takes an odd exponent beyond 2^53 as even",
     documented: ["expressions.md", "`$pow` of a negative decimal"],
     explains: ({ call, ours, theirs }, kind) =>
       kind === "result" &&
-      /\$pow: .*"\$long/.test(show(call)) &&
+      show(call).includes("$pow:") &&
       show(ours.value).replace(/-(Infinity|0)\S*m/, "$1m") ===
         show(theirs.value).replace(/0E-\d+m/, "0m"),
   },
