@@ -256,14 +256,31 @@ async function createFiles(
     );
   }
   await makeDirectory(environment, options.path);
-  // The log goes first: a log without a page file would look like a loss.
   await disk.makeDirectory(log);
+  const header = newHeader(random);
+  if (found !== undefined) await replacePageFile(environment, options.path, header);
   for (const name of leftovers) await disk.unlink(`${log}/${name}`);
   await disk.syncDirectory(log);
-  if (found !== undefined) await disk.unlink(pages);
-  const header = newHeader(random);
-  await createPageFile(environment, pages, header);
+  if (found === undefined) await createPageFile(environment, pages, header);
   return header;
+}
+
+/**
+ * Replaces the page file before its log is cleared, and in one step. The old one may have a header that names a catalog
+ * and could not be read this time. That file without its log would look like a loss, and so would a log alone.
+ */
+async function replacePageFile(
+  environment: Environment,
+  directory: string,
+  header: PageFileHeader,
+): Promise<void> {
+  const { disk } = environment;
+  const { pages } = storePaths(directory);
+  const next = `${pages}.next`;
+  if ((await disk.stat(next)) !== undefined) await disk.unlink(next);
+  await createPageFile(environment, next, header);
+  await disk.rename(next, pages);
+  await disk.syncDirectory(directory);
 }
 
 /** The header of a store that is not complete: it names no catalog. */

@@ -1,5 +1,5 @@
 import { isKvsError } from "@kvs/env";
-import { type DiskCall } from "@kvs/sim";
+import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
@@ -46,4 +46,40 @@ test("a power cut takes no directory away that was made for a store, however dee
     async (opened) => expect(await contentOf(opened)).toEqual({ key: "value" }),
     { store },
   );
+});
+
+test("a creation that starts over, since it cannot read its newer header, may fail at any call", async () => {
+  const isHeader = ({ path, position }: DiskCall): boolean =>
+    path.endsWith("pages.kvs") && position! < 8192;
+  const open = (storage: SimStorage, onCall: (call: DiskCall) => boolean): Promise<boolean> => {
+    const verdict = (call: DiskCall) =>
+      onCall(call) ? ({ type: "error", code: "DISK_IO" } as const) : undefined;
+    const opened = withStore(storage, () => Promise.resolve(true), {
+      world: { disk: { onCall: verdict } },
+    });
+    return opened.catch(() => false);
+  };
+
+  for (let last = 0, isOpen = false; !isOpen; last++) {
+    const storage = newStorage();
+    // Only the first copy of the header names a catalog.
+    const onCall = (call: DiskCall) =>
+      isHeader(call) && call.operation.startsWith("write") && call.position! > 0
+        ? ({ type: "halt" } as const)
+        : undefined;
+    await withStore(storage, () => Promise.resolve(), { world: { disk: { onCall } } }).catch(
+      () => undefined,
+    );
+    storage.crash("worst-case");
+    let reads = 0;
+    isOpen = await open(
+      storage,
+      (call) => call.index >= last || (isHeader(call) && call.position === 0 && reads++ === 0),
+    );
+
+    await withStore(storage, async (store) => {
+      await store.batch([put("key", "value")]);
+      await expectSound(store);
+    });
+  }
 });
