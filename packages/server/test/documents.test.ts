@@ -76,9 +76,9 @@ test.each<[string, number, DocumentValue[], string]>([
     ["c", [doc({ _id: "x" }), doc({ _id: "x" })]],
     "DUPLICATE_ID",
   ],
-  ["an _id that is a number", RequestCode.INSERT, ["c", [doc({ _id: 1 })]], "QUERY_BAD_ID"],
+  ["an _id that is a list", RequestCode.INSERT, ["c", [doc({ _id: [1] })]], "QUERY_BAD_ID"],
   ["a bad name of a collection", RequestCode.INSERT, ["$c", [doc({})]], "QUERY_BAD_NAME"],
-  ["an id that is a document", RequestCode.FETCH, ["c", doc({ $gt: "" })], "PROTOCOL_BAD_REQUEST"],
+  ["an id that is an operator", RequestCode.FETCH, ["c", doc({ $gt: "" })], "QUERY_BAD_ID"],
   ["a query that is no object", RequestCode.FIND, ["c", doc("x"), 1], "PROTOCOL_BAD_REQUEST"],
   [
     "a filter that is no object",

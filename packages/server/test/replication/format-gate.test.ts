@@ -8,6 +8,7 @@ import { grow, join, roleOf } from "./growth.ts";
 
 /** A feature that only tests know. */
 const FEATURE = { name: "tested things", format: newestFormat(noTestHooks) + 1 };
+const RAISED = [FEATURE.format, FEATURE.format, FEATURE.format];
 
 test("a feature stays off while a member does not know it, and the error names that one", async () => {
   const newer = new Set(["n1", "n2"]);
@@ -26,8 +27,8 @@ test("a feature stays off while a member does not know it, and the error names t
     await restart("n3");
     await node(await leader()).enable(FEATURE);
 
-    expect(formatsOf(world)).toEqual([2, 2, 2]);
-    expect(["n1", "n2", "n3"].map((name) => node(name).store.format)).toEqual([2, 2, 2]);
+    expect(formatsOf(world)).toEqual(RAISED);
+    expect(["n1", "n2", "n3"].map((name) => node(name).store.format)).toEqual(RAISED);
   });
 });
 
@@ -74,7 +75,7 @@ test("whatever a crash breaks off, a feature is on only where every node's data 
 
       await node(await leader()).enable(FEATURE);
 
-      expect(formatsOf(world)).toEqual([2, 2, 2]);
+      expect(formatsOf(world)).toEqual(RAISED);
     });
   }
 });
@@ -91,7 +92,7 @@ test("who joins later must know the format, a witness too", async () => {
       await join(world, "n3");
       await world.until(() => roleOf(world, "n1", "n3") === "witness");
 
-      expect(formatsOf(world)).toEqual([2, 2, 2]);
+      expect(formatsOf(world)).toEqual(RAISED);
       await expect(join(world, "n4")).rejects.toMatchObject({ code: "CLUSTER_VERSION" });
     },
   );

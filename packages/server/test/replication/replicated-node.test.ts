@@ -50,7 +50,7 @@ test("unknown options are refused in the program that holds a node, too", async 
     await expect(notes.getDocument("a", unknown)).rejects.toMatchObject(refused);
     await expect(notes.count({}, unknown)).rejects.toMatchObject(refused);
     expect(() => notes.find({}, unknown)).toThrow("consistency");
-    expect(() => database.collection("notes", { schema: {} })).toThrow("BAD_OPTION");
+    expect(() => database.collection("notes", { shema: {} } as object)).toThrow("BAD_OPTION");
   });
 });
 
