@@ -86,6 +86,15 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       show(mapDeep(ours.after!, unorderedIfLong)) === show(mapDeep(theirs.after!, unorderedIfLong)),
   },
   {
+    name: "stable-push-sliced",
+    reason: "after such a sort, a `$slice` keeps other elements",
+    documented: ["updates.md", "MongoDB may reorder them in a longer array"],
+    explains: ({ call, before }, kind) =>
+      kind === "documents" &&
+      ["$sort:", "$slice:"].every((clause) => show(call).includes(clause)) &&
+      longestArray(before) + longestArray(call.operand) > 16,
+  },
+  {
     name: "covered-order",
     reason:
       "an index entry does not tell the order of the document's names; MongoDB's covered queries differ from its scans, too",
@@ -456,6 +465,13 @@ function mapDeep(
 /** Of an array that MongoDB does not sort stably, only the elements and not their order. */
 function unorderedIfLong(value: DocumentValue): DocumentValue {
   return Array.isArray(value) && value.length > 16 ? value.map(show).toSorted() : value;
+}
+
+function longestArray(value: DocumentValue | undefined): number {
+  if (Array.isArray(value)) return Math.max(value.length, ...value.map(longestArray));
+  return isDocument(value)
+    ? Math.max(0, ...entriesOf(value).map(([, member]) => longestArray(member)))
+    : 0;
 }
 
 function withSortedNames(value: DocumentValue): DocumentValue {
