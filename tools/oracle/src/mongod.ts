@@ -22,17 +22,17 @@ export class Mongod {
   }
 
   /**
-   * Starts the program that `KVS_MONGOD` names, or `mongod` from the path, and waits until it listens.
+   * Starts the program that `MONGOD_PROGRAM` names, or `mongod` from the path, and waits until it listens.
    *
    * @param folder For its data; made if absent.
    * @param more Further arguments of the program.
    * @returns Why there is none, if the program is missing.
    */
   static async start(folder: string, ...more: readonly string[]): Promise<Mongod | string> {
-    const program = process.env["KVS_MONGOD"] ?? "mongod";
+    const program = process.env["MONGOD_PROGRAM"] ?? "mongod";
     const version = /v(\d\S+)/.exec(String(spawnSync(program, ["--version"]).stdout))?.[1];
     if (version === undefined) {
-      return `"${program}" does not run: put MongoDB 8 on the path or name its mongod in KVS_MONGOD (micromamba create -p DIR -c conda-forge mongodb)`;
+      return `"${program}" does not run: put MongoDB 8 on the path or name its mongod in MONGOD_PROGRAM (micromamba create -p DIR -c conda-forge mongodb)`;
     }
     mkdirSync(folder, { recursive: true });
     const port = await freePort();

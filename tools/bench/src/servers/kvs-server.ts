@@ -38,8 +38,6 @@ export class KvsServer {
     const flags = [...NODE_FLAGS, "--import", PROBE];
     const server = startChild(process.execPath, [...flags, PROGRAM, ...parameters, ...more], {
       stdio: ["ignore", "pipe", "inherit", "ipc"],
-      // The server refuses every variable `KVS_…` that is none of its settings.
-      env: { ...process.env, KVS_MONGOD: undefined },
     });
     try {
       return new KvsServer(server, await readyPort(server));
