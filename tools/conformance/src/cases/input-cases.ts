@@ -231,7 +231,7 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
       await expectBadOption("readOnly", () => database.begin(loose({ readonly: true })));
       await expectBadOption("isolation", () => database.transaction(body, loose({ isolated: 1 })));
       await expectBadOption("attempts", () => database.transaction(body, loose({ attempt: 1 })));
-      await expectBadOption("schema", () => database.collection("notes", loose({ schema: {} })));
+      await expectBadOption("schema", () => database.collection("notes", loose({ shema: {} })));
       assert.equal(await database.transaction(async () => 7, { attempts: 3, deadlineMs: 9000 }), 7);
     },
   },
