@@ -45,6 +45,13 @@ export {
   type ValidationOptions,
   decodeRules,
 } from "./schema-rules.ts";
+export {
+  CALLER_LIMIT_NAMES,
+  type CallerLimits,
+  QUERY_MEMORY_BYTES_MIN,
+  checkCallerLimits,
+  retryAfterMsOf,
+} from "./caller-limits.ts";
 export { ExecutorCollection } from "./executor-collection.ts";
 export {
   CHANGE_LIMITS,

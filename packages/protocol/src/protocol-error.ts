@@ -15,6 +15,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * Of a server and its clients:
  *
  * - `OVERLOADED` (retryable): too many requests are waiting; repeat this one later.
+ * - `RATE_LIMITED` (retryable): the user, key or address has reached a limit of requests, bytes or connections; nothing
+ *   happened. Repeat it after `details.retryAfterMs`.
  * - `SHUTTING_DOWN` (retryable): the server is shutting down and begins no new request; nothing happened.
  * - `NOT_LEADER` (retryable): only the leader of a cluster executes this request; nothing happened.
  * - `SESSION_EXPIRED`: the cluster has forgotten the session of a write, or a write that is so old. With the outcome
@@ -60,6 +62,7 @@ export type ProtocolErrorCode =
   | "PROTOCOL_UNKNOWN_CODE"
   | "PROTOCOL_BAD_REQUEST"
   | "OVERLOADED"
+  | "RATE_LIMITED"
   | "SHUTTING_DOWN"
   | "NOT_LEADER"
   | "SESSION_EXPIRED"
@@ -88,6 +91,7 @@ export type ProtocolErrorCode =
 
 const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([
   "OVERLOADED",
+  "RATE_LIMITED",
   "SHUTTING_DOWN",
   "NOT_LEADER",
   "CLUSTER_CHANGING",
