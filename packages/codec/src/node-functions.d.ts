@@ -8,7 +8,13 @@ declare module "node:buffer" {
   // As the default alone: an export called Buffer would take the place of Node's own type of that name.
   const functions: {
     isUtf8(input: Uint8Array): boolean;
-    readonly Buffer: { byteLength(text: string): number };
+    readonly Buffer: {
+      byteLength(text: string): number;
+      from(
+        source: Uint8Array | string,
+        encoding?: "base64" | "base64url",
+      ): Uint8Array & { toString(encoding: "base64" | "base64url"): string };
+    };
   };
   export default functions;
 }

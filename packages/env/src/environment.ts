@@ -2,6 +2,7 @@ import { type Ciphers } from "./ciphers.ts";
 import { type Clock } from "./clock.ts";
 import { type Compressors } from "./compressors.ts";
 import { type Disk } from "./disk.ts";
+import { type Hashes } from "./hashes.ts";
 import { type MemoryBudget } from "./memory-budget.ts";
 import { type Network } from "./network.ts";
 import { type Random } from "./random.ts";
@@ -26,6 +27,8 @@ export interface Environment {
   readonly compressors: Compressors;
   readonly trace: Trace;
   readonly hooks: TestHooks;
+  /** Absent: nobody can log in. `hashesOf` says so. */
+  readonly hashes?: Hashes;
   /** Absent: expressions take offsets from UTC, and refuse names of zones. */
   readonly timeZones?: TimeZones;
   /** The memory that all requests in this process share. Absent: they take what they need. */

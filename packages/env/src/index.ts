@@ -28,6 +28,7 @@ export {
   writeFullyAt,
 } from "./disk.ts";
 export { type Environment } from "./environment.ts";
+export { type Hashes, hashesOf } from "./hashes.ts";
 export { type KeyProvider, type KeyProviderErrorCode, type WrappedKey } from "./key-provider.ts";
 export { FreshMap } from "./fresh-map.ts";
 export {

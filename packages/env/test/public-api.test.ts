@@ -27,6 +27,7 @@ test("the package exports these names", () => {
       "closestName",
       "createRandom",
       "describeValue",
+      "hashesOf",
       "isKvsError",
       "noTestHooks",
       "noTrace",

@@ -10,6 +10,7 @@ import { nodeCiphers } from "./node-ciphers.ts";
 import { NodeClock } from "./node-clock.ts";
 import { nodeCompressors } from "./node-compressors.ts";
 import { NodeDisk } from "./node-disk.ts";
+import { createNodeHashes } from "./node-hashes.ts";
 import { NodeRandom } from "./node-random.ts";
 import { NodeTimeZones } from "./node-time-zones.ts";
 import { WsNetwork } from "./ws-network.ts";
@@ -40,6 +41,7 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
     network: new WsNetwork(trace),
     ciphers: nodeCiphers,
     compressors: nodeCompressors,
+    hashes: createNodeHashes(),
     timeZones: new NodeTimeZones(),
     trace,
     hooks: options.hooks ?? noTestHooks,

@@ -1,5 +1,6 @@
-import type { CancelSignal, Connection } from "@kvs/env";
+import type { CancelSignal } from "@kvs/env";
 import type { NumberedWrite } from "./numbered-write.ts";
+import type { Principal } from "./principal.ts";
 import type { ReadOptions } from "./read-options.ts";
 import type { AnswerTo, Answers, DataRequest, RequestOf, RequestType } from "./requests.ts";
 import type { TransactionOptions } from "./transaction.ts";
@@ -39,13 +40,6 @@ export interface RequestContext {
 
 /** The context of a request that needs nothing special. */
 export const PLAIN: RequestContext = {};
-
-/** The client of a connection. Clients do not log in, so only the connection identifies them. */
-export interface Principal {
-  readonly type: "anonymous";
-  /** The connection as the server's log names it. */
-  readonly connection: Connection["id"];
-}
 
 export interface ReadConsistency extends ReadOptions {
   /** The data are not older than this version. */

@@ -93,7 +93,6 @@ export {
   type DatabaseExecutor,
   type Executor,
   OpenBatches,
-  type Principal,
   type ReadConsistency,
   type RequestContext,
   type RequestMethods,
@@ -285,3 +284,18 @@ export {
   transactionOptionsDocument,
 } from "./transaction-options.ts";
 export { UuidSource } from "./uuid.ts";
+export type { Principal } from "./principal.ts";
+export {
+  SCRAM_ITERATIONS,
+  SCRAM_ITERATIONS_MAX,
+  SCRAM_ITERATIONS_MIN,
+  SCRAM_SALT_BYTES,
+  ScramClient,
+  type ScramSalting,
+  ScramServer,
+  type ScramVerifier,
+  saltPassword,
+  scramKeys,
+  scramNonce,
+  scramVerifier,
+} from "./scram.ts";

@@ -26,6 +26,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `TOO_MANY_CURSORS` (retryable): the connection has 100 cursors open; end some, for example by leaving their loops.
  * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 transactions open; commit some, or roll them back.
  * - `BATCH_TOO_LARGE`: a request has too many operations or documents; split it.
+ * - `UNAUTHENTICATED`: the server needs a login, and the credentials are missing, wrong, expired or revoked; or the
+ *   client could not trust the server with them. Nothing happened. See docs/operating/login.md.
  * - `FORBIDDEN`: the server's option `authorize` refused the request; the message names the access that it needs.
  * - `INTERNAL`: the server failed in an unexpected way; its log says more.
  *
@@ -71,6 +73,7 @@ export type ProtocolErrorCode =
   | "TOO_MANY_CURSORS"
   | "TOO_MANY_TRANSACTIONS"
   | "BATCH_TOO_LARGE"
+  | "UNAUTHENTICATED"
   | "FORBIDDEN"
   | "INTERNAL"
   | "BAD_JOIN_TOKEN"

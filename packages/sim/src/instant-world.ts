@@ -18,6 +18,7 @@ import { macrotask } from "./macrotask.ts";
 import { type SimErrorCode } from "./sim-error.ts";
 import { toyCiphers } from "./toy-ciphers.ts";
 import { toyCompressors } from "./toy-compressors.ts";
+import { toyHashes } from "./toy-hashes.ts";
 import { toyTimeZones } from "./toy-time-zones.ts";
 
 /** How an instant world differs from an honest one. */
@@ -87,6 +88,7 @@ export class InstantWorld {
       },
       ciphers: toyCiphers,
       compressors: toyCompressors,
+      hashes: toyHashes,
       timeZones: toyTimeZones,
       trace,
       hooks: {

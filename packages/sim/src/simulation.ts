@@ -22,6 +22,7 @@ import { type BuggifySiteReport, SimHooks, sortedRecord } from "./sim-hooks.ts";
 import { SimTrace, type TraceLine } from "./sim-trace.ts";
 import { toyCiphers } from "./toy-ciphers.ts";
 import { toyCompressors } from "./toy-compressors.ts";
+import { toyHashes } from "./toy-hashes.ts";
 import { toyTimeZones } from "./toy-time-zones.ts";
 import { hashText } from "./trace-hash.ts";
 
@@ -292,6 +293,7 @@ export class Simulation {
       network: this.network.attach(incarnation),
       ciphers: this.#options.ciphers ?? toyCiphers,
       compressors: this.#options.compressors ?? toyCompressors,
+      hashes: toyHashes,
       timeZones: toyTimeZones,
       trace: new SimTrace({
         incarnation,

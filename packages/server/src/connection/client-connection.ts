@@ -381,7 +381,13 @@ export class ClientConnection {
       this.#exchange = new Exchange({
         executor: authorize === undefined ? executor : authorized(executor, name, authorize),
         replica,
-        principal: { type: "anonymous", connection: this.#connection.id },
+        principal: {
+          type: "anonymous",
+          name: "",
+          method: "none",
+          connection: this.#connection.id,
+          address: this.#connection.remote.host,
+        },
         limits,
         admission,
         metrics,

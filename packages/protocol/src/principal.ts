@@ -1,0 +1,22 @@
+import type { Connection } from "@kvs/env";
+
+/** Who asks. The handshake makes one for each connection, before a database is opened. */
+export interface Principal {
+  readonly type: "anonymous" | "user" | "key" | "jwt" | "node";
+  /** Of the user, the API key, the subject of the JWT or the node. Empty if anonymous. */
+  readonly name: string;
+  /** How it was proven. */
+  readonly method: "none" | "password" | "certificate" | "key" | "jwt" | "token" | "setup" | "join";
+  /** The connection as the server's log names it; 0 for a request over HTTP. */
+  readonly connection: Connection["id"];
+  /** The host of the other side. An IPv4 address that is mapped into IPv6 appears as IPv4. */
+  readonly address: string;
+  /** Of an API key: its id. */
+  readonly keyId?: string;
+  /** The stamp of the account when it was proven. The principal is void once the account has another. */
+  readonly stamp?: string;
+  /** Of a JWT: the roles that it claims. Those of users and keys are read from their accounts. */
+  readonly roles?: readonly string[];
+  /** Of a JWT or an API key: when it ends, by the wall clock. */
+  readonly expiresAtMs?: number;
+}
