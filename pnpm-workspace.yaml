@@ -47,6 +47,7 @@ catalog:
   fast-check: 4.10.2
   hdr-histogram-js: 3.0.1
   ioredis: 6.0.0
+  ipaddr.js: 2.5.0
   jose: 6.3.1
   knip: 6.44.2
   lmdb: 3.5.6

@@ -55,7 +55,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     areas: [wiring("env", "codec", "txn", "protocol")],
   }),
   server: pure(["env", "codec", "txn", "raft", "query", "protocol"], {
-    externals: ["zod/mini", "jose"],
+    externals: ["zod/mini", "ipaddr.js", "jose"],
   }),
   client: pure(["env", "codec", "protocol"], {
     testImports: [...ABOVE_SIM, "query", "server"],
