@@ -144,7 +144,11 @@ export { FrameReader } from "./frame-reader.ts";
 export { checkFrame } from "./frame-scan.ts";
 export { FrameWriter } from "./frame-writer.ts";
 export {
+  type Credentials,
   type Hello,
+  type Identity,
+  type Login,
+  type Setup,
   type Welcome,
   chooseVersion,
   helloDocument,
@@ -299,3 +303,12 @@ export {
   scramNonce,
   scramVerifier,
 } from "./scram.ts";
+export {
+  type AccountAction,
+  type AccountChange,
+  type ApiKeyDescription,
+  type Grant,
+  type RoleDescription,
+  type UserDescription,
+} from "./accounts.ts";
+export { type ApiKeyParts, makeApiKey, parseApiKey } from "./api-key.ts";

@@ -7,7 +7,7 @@ import {
   TurnBudget,
   assert,
 } from "@kvs/env";
-import { HELLO_BYTES_MAX, WIRE_PATH } from "@kvs/protocol";
+import { HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
 import {
   ServerMetrics,
   addClusterMetrics,
@@ -89,11 +89,12 @@ export class Server implements AsyncDisposable {
     const { limits, nodeId } = this.#settings;
     this.#databases = new OpenDatabases(options.databases, limits.databasesMax);
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
+    const { authorize } = options;
     this.#host = {
       environment,
       nodeId,
       cluster: options.clusterControl ?? new SoleNode(nodeId, () => this.#address()),
-      authorize: options.authorize,
+      guards: [authorize && ((inner, { database }) => authorized(inner, database, authorize))],
       limits,
       databases: this.#databases,
       admission: this.#admission,

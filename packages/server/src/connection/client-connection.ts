@@ -25,12 +25,11 @@ import {
   type TurnBudget,
 } from "@kvs/env";
 import {
-  type Authorize,
   FrameReader,
   HELLO_BYTES_MAX,
   type Hello,
+  type Principal,
   RequestCode,
-  authorized,
   chooseVersion,
   hostedExecutor,
   protocolError,
@@ -48,6 +47,7 @@ import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
 import { Exchange, shuttingDown } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
+import { type Caller, type Guard, guarded } from "./guard.ts";
 import { type AnswerFlusher, Outbox } from "./outbox.ts";
 import { toHex } from "../hex.ts";
 
@@ -56,7 +56,8 @@ export interface ConnectionHost {
   readonly environment: Environment;
   readonly nodeId: string;
   readonly cluster: ClusterControl;
-  readonly authorize?: Authorize | undefined;
+  /** From the wire inwards. */
+  readonly guards: readonly (Guard | undefined)[];
   readonly limits: ServerLimits;
   readonly databases: OpenDatabases;
   readonly admission: Admission;
@@ -89,6 +90,8 @@ export class ClientConnection {
   #state: "hello" | "opening" | "open" | "ending" | "closed" = "hello";
   #exchange: Exchange | undefined;
   #lease: DatabaseLease | undefined;
+  /** What guards release when the connection is over. */
+  readonly #releases: (() => void)[] = [];
   /** A frame that is not read to its end, and when it came. */
   #held: FrameReader | undefined;
   #heldSinceMs = 0;
@@ -368,26 +371,28 @@ export class ClientConnection {
   async #open(id: number, hello: Hello, version: number): Promise<void> {
     const { database: name, takesNotes, suspects = [] } = hello;
     const { databases, nodeId, environment, admission, metrics, limits } = this.#host;
+    const principal: Principal = {
+      type: "anonymous",
+      name: "",
+      method: "none",
+      connection: this.#connection.id,
+      address: this.#connection.remote.host,
+    };
     try {
+      const caller = this.#callerOf(principal, hello);
       const lease = await databases.acquire(name);
       if (this.#state !== "opening") {
         lease.release();
         return;
       }
       this.#lease = lease;
-      const { cluster, authorize } = this.#host;
+      const { cluster, guards } = this.#host;
       const { replica } = lease.database;
       const executor = withCluster(hostedExecutor(lease.database), cluster);
       this.#exchange = new Exchange({
-        executor: authorize === undefined ? executor : authorized(executor, name, authorize),
+        executor: guarded(executor, guards, caller),
         replica,
-        principal: {
-          type: "anonymous",
-          name: "",
-          method: "none",
-          connection: this.#connection.id,
-          address: this.#connection.remote.host,
-        },
+        principal,
         limits,
         admission,
         metrics,
@@ -416,6 +421,16 @@ export class ClientConnection {
       if (error instanceof AssertionFailure) this.#host.crash(error);
       else this.#refuseHello(id, toKvsError(error, "none"));
     }
+  }
+
+  #callerOf(principal: Principal, { database, client }: Hello): Caller {
+    return {
+      principal,
+      database,
+      client,
+      end: (error) => this.end(error),
+      onEnd: (release) => (this.#isOver ? release() : void this.#releases.push(release)),
+    };
   }
 
   #refuseHello(id: number, error: KvsError): void {
@@ -484,6 +499,7 @@ export class ClientConnection {
     if (this.#state !== "closed" || this.inFlightCount > 0 || this.#isOver) return;
     this.#isOver = true;
     this.#lease?.release();
+    for (const release of this.#releases.splice(0)) release();
     this.#host.over(this);
   }
 }

@@ -1,0 +1,29 @@
+import { type KvsError } from "@kvs/env";
+import { type DatabaseExecutor, type Principal } from "@kvs/protocol";
+
+/**
+ * Wraps the executor of one connection, to watch its requests or to refuse them. If it throws, the handshake is refused
+ * with that error.
+ */
+export type Guard = (inner: DatabaseExecutor, caller: Caller) => DatabaseExecutor;
+
+/** A connection whose client has proven who it is. */
+export interface Caller {
+  readonly principal: Principal;
+  readonly database: string;
+  /** What the client calls its software. Any text. */
+  readonly client: string;
+  /** Sends the reason and closes the connection, which ends its cursors and transactions. */
+  end(error: KvsError): void;
+  /** Calls `release` once, when the connection is closed and has no request in flight, even if the handshake failed. */
+  onEnd(release: () => void): void;
+}
+
+/** @param guards From the wire inwards, which is the order in which they see a request. They are made in reverse. */
+export function guarded(
+  inner: DatabaseExecutor,
+  guards: readonly (Guard | undefined)[],
+  caller: Caller,
+): DatabaseExecutor {
+  return guards.reduceRight((executor, guard) => guard?.(executor, caller) ?? executor, inner);
+}
