@@ -29,7 +29,12 @@ export {
 } from "./disk.ts";
 export { type Environment } from "./environment.ts";
 export { type Hashes, hashesOf } from "./hashes.ts";
-export { type KeyProvider, type KeyProviderErrorCode, type WrappedKey } from "./key-provider.ts";
+export {
+  type KeyContext,
+  type KeyProvider,
+  type KeyProviderErrorCode,
+  type WrappedKey,
+} from "./key-provider.ts";
 export { FreshMap } from "./fresh-map.ts";
 export {
   type ErrorDetails,
@@ -42,6 +47,8 @@ export { MemoryBudget } from "./memory-budget.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export { Mutex } from "./mutex.ts";
 export {
+  type Arrival,
+  type CertificateChain,
   type ClientTls,
   type CloseReason,
   type ConnectOptions,
@@ -62,6 +69,7 @@ export {
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
   type ServerTls,
+  type TlsCredentials,
 } from "./network.ts";
 export { NonceSequence } from "./nonce-sequence.ts";
 export { type Random, type Seed, createRandom, pick, shuffle } from "./random.ts";

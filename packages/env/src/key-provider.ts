@@ -10,16 +10,25 @@ export interface KeyProvider {
    * Seals a data key under the newest master key.
    *
    * @param dataKey `KEY_BYTES` long; not kept.
+   * @param context A provider may bind the result to it: `unwrap` is given the same.
    * @throws {KvsError} `KEY_UNAVAILABLE`.
    */
-  wrap(dataKey: Uint8Array): Promise<WrappedKey>;
+  wrap(dataKey: Uint8Array, context?: KeyContext): Promise<WrappedKey>;
   /**
    * Opens what `wrap` made, under whichever master key it names.
    *
    * @returns `KEY_BYTES` fresh bytes, the caller's to wipe.
    * @throws {KvsError} `KEY_UNKNOWN_MASTER`, `KEY_REFUSED`, `KEY_UNAVAILABLE`.
    */
-  unwrap(wrapped: WrappedKey): Promise<Uint8Array>;
+  unwrap(wrapped: WrappedKey, context?: KeyContext): Promise<Uint8Array>;
+}
+
+/** Which data key is meant. It is no secret, and stays the same in copies of the store. */
+export interface KeyContext {
+  /** The id of the store or of the cluster's log, as 16 hexadecimal digits. */
+  readonly storeId: string;
+  /** The key's number there. */
+  readonly keyId: number;
 }
 
 /** A data key, sealed. It tells nothing without the master key that it names. */

@@ -3,3 +3,4 @@ export { createStderrTrace } from "./stderr-trace.ts";
 export { fileKeyProvider } from "./file-key-provider.ts";
 export { newMasterKeyLine } from "./master-key-provider.ts";
 export { variableKeyProvider } from "./variable-key-provider.ts";
+export { type KeySource, keyProvider, parseKeySource } from "./key-source.ts";

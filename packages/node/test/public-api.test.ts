@@ -7,7 +7,9 @@ test("the package exports these names", () => {
       "createNodeEnvironment",
       "createStderrTrace",
       "fileKeyProvider",
+      "keyProvider",
       "newMasterKeyLine",
+      "parseKeySource",
       "variableKeyProvider",
     ]
   `);

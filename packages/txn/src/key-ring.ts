@@ -3,6 +3,7 @@ import {
   type DataKeys,
   type Environment,
   KEY_BYTES,
+  type KeyContext,
   type KeyProvider,
   Mutex,
   NonceSequence,
@@ -152,7 +153,7 @@ export class KeyRing implements DataKeys {
       if (live.length >= LIVE_KEYS_MAX) throw tooManyKeys(live.length);
       const { random, ciphers, clock } = this.#environment;
       const key = random.fill(new Uint8Array(KEY_BYTES));
-      const wrapped = await this.#options.provider.wrap(key);
+      const wrapped = await this.#options.provider.wrap(key, this.#contextOf(id));
       const cipher = ciphers.aes256Gcm(key);
       key.fill(0);
       const retired = entries.map((entry) =>
@@ -211,9 +212,13 @@ export class KeyRing implements DataKeys {
           entries.push(entry);
           continue;
         }
-        const key = await provider.unwrap(entry.wrapped);
-        entries.push({ ...entry, wrapped: await provider.wrap(key) });
-        key.fill(0);
+        const context = this.#contextOf(entry.id);
+        const key = await provider.unwrap(entry.wrapped, context);
+        try {
+          entries.push({ ...entry, wrapped: await provider.wrap(key, context) });
+        } finally {
+          key.fill(0);
+        }
         count++;
       }
       await this.#replace({ ...this.#content, entries }, this.#currentId);
@@ -221,12 +226,17 @@ export class KeyRing implements DataKeys {
     });
   }
 
+  #contextOf(keyId: number): KeyContext {
+    const words = this.#options.storeId.map((word) => word.toString(16).padStart(8, "0"));
+    return { storeId: words.join(""), keyId };
+  }
+
   async #take(content: RingContent, seal: RingSeal): Promise<void> {
     const { provider, directory } = this.#options;
     const { ciphers } = this.#environment;
     for (const { id, state, wrapped } of content.entries) {
       if (wrapped === undefined) continue;
-      const key = await provider.unwrap(wrapped);
+      const key = await provider.unwrap(wrapped, this.#contextOf(id));
       this.#ciphers.set(id, ciphers.aes256Gcm(key));
       key.fill(0);
       if (state === "current") this.#currentId = id;

@@ -1,0 +1,162 @@
+/**
+ * AWS KMS, by `Encrypt` and `Decrypt` of the official SDK, which also finds the credentials. The SDK is twenty-four
+ * packages that few users need, so KVS does not depend on it: it is loaded at the first call.
+ */
+import { type KeyProvider, type KvsError, type WrappedKey, isKvsError } from "@kvs/env";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import {
+  KEY_TIMEOUT_MS,
+  badSource,
+  keyError,
+  quoted,
+  serviceAddress,
+  serviceKeyProvider,
+  strangeAnswer,
+} from "./key-service.ts";
+
+/** A symmetric key of AWS KMS. It needs the package `@aws-sdk/client-kms`. */
+export interface AwsKeySource {
+  readonly type: "aws-kms";
+  /** The key's id or ARN, or `alias/NAME`. */
+  readonly key: string;
+  /** Default: that of an ARN, else as the SDK finds it. */
+  readonly region?: string;
+  /** Default: that of the region. */
+  readonly endpoint?: string;
+  /** A folder in which the SDK was installed. Default: it is installed beside KVS. */
+  readonly sdkDir?: string;
+  /** Of one call, with the SDK's retries and its search for credentials. Default: 10,000. */
+  readonly timeoutMs?: number;
+}
+
+const SDK = "@aws-sdk/client-kms";
+const PREFIX = "aws-kms:";
+
+/** What is used of the SDK. */
+interface Sdk {
+  readonly KMSClient: new (config: object) => {
+    send(command: object, options: { abortSignal: AbortSignal }): Promise<Answer>;
+    destroy(): void;
+  };
+  readonly EncryptCommand: new (input: object) => object;
+  readonly DecryptCommand: new (input: object) => object;
+}
+
+interface Answer {
+  readonly KeyId?: string;
+  readonly CiphertextBlob?: Uint8Array;
+  readonly Plaintext?: Uint8Array;
+}
+
+/** @throws {KvsError} `KEY_UNAVAILABLE`, not retryable, if the source is described wrongly. */
+export function awsKeyProvider(source: AwsKeySource): KeyProvider {
+  const { key: KeyId, endpoint, sdkDir, timeoutMs = KEY_TIMEOUT_MS } = source;
+  if (!/^[\w:/-]{1,2048}$/.test(KeyId)) {
+    throw badSource("a key of AWS KMS is named by its id, its ARN, or alias/NAME");
+  }
+  const region = source.region ?? /^arn:[^:]+:kms:([^:]+):/.exec(KeyId)?.[1];
+  const config = {
+    ...(region !== undefined && { region }),
+    ...(endpoint !== undefined && { endpoint: serviceAddress("the endpoint of KMS", endpoint) }),
+  };
+  const name = `AWS KMS (key ${KeyId})`;
+  const kms = { name, config, sdkDir, timeoutMs };
+  return serviceKeyProvider({
+    name,
+    prefix: PREFIX,
+    async encrypt(Plaintext, EncryptionContext): Promise<WrappedKey> {
+      const answer = await call(kms, "EncryptCommand", { KeyId, Plaintext, EncryptionContext });
+      const id = /:key\/([\w-]+)$/.exec(answer.KeyId ?? "")?.[1];
+      if (id === undefined || answer.CiphertextBlob === undefined) throw strangeAnswer(name);
+      return { masterKeyName: `${PREFIX}${id}`, bytes: new Uint8Array(answer.CiphertextBlob) };
+    },
+    async decrypt({ bytes: CiphertextBlob }, EncryptionContext): Promise<Uint8Array> {
+      // Without `KeyId`, KMS would use the key that the stored bytes name, which may be of another account.
+      const input = { KeyId, CiphertextBlob, EncryptionContext };
+      const { Plaintext } = await call(kms, "DecryptCommand", input);
+      if (Plaintext === undefined) throw strangeAnswer(name);
+      const dataKey = new Uint8Array(Plaintext);
+      Plaintext.fill(0);
+      return dataKey;
+    },
+  });
+}
+
+interface Kms {
+  readonly name: string;
+  readonly config: object;
+  readonly sdkDir: string | undefined;
+  readonly timeoutMs: number;
+}
+
+/** Each call has a client of its own: calls are rare, and a provider has no end at which to close sockets. */
+async function call(
+  kms: Kms,
+  command: "EncryptCommand" | "DecryptCommand",
+  input: object,
+): Promise<Answer> {
+  const { name, config, timeoutMs } = kms;
+  const sdk = loadSdk(kms);
+  const patience = new AbortController();
+  // The SDK's search for credentials does not look at the signal.
+  const late = Promise.withResolvers<never>();
+  const timer = setTimeout(() => {
+    const what = `has not answered within ${timeoutMs} ms; check the network and the credentials`;
+    late.reject(keyError("KEY_UNAVAILABLE", name, what));
+    patience.abort();
+  }, timeoutMs);
+  let client: InstanceType<Sdk["KMSClient"]> | undefined;
+  try {
+    client = new sdk.KMSClient(config);
+    const answer = client.send(new sdk[command](input), { abortSignal: patience.signal });
+    return await Promise.race([answer, late.promise]);
+  } catch (error) {
+    throw isKvsError(error) ? error : explain(name, error as NodeJS.ErrnoException);
+  } finally {
+    clearTimeout(timer);
+    client?.destroy();
+  }
+}
+
+function loadSdk({ name, sdkDir }: Kms): Sdk {
+  const from = sdkDir === undefined ? import.meta.url : resolve(sdkDir, "package.json");
+  try {
+    return createRequire(from)(SDK) as Sdk;
+  } catch (error) {
+    const { code = "unknown" } = error as NodeJS.ErrnoException;
+    const where = sdkDir === undefined ? "where kvsdb is installed" : `in ${sdkDir}`;
+    const what = `needs the SDK of AWS, which cannot be loaded (${code}); run ${where}: npm install ${SDK}`;
+    throw keyError("KEY_UNAVAILABLE", name, what);
+  }
+}
+
+/** Errors whose messages name keys and roles only. Others may repeat the signed request, with its session token. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ["AccessDeniedException", "allow kms:Encrypt and kms:Decrypt with the key"],
+  ["DisabledException", "enable the key"],
+  ["KMSInvalidStateException", "enable the key, or cancel its deletion"],
+  ["NotFoundException", "check the key and the region"],
+  ["InvalidKeyUsageException", "use a symmetric key for encryption"],
+  ["ThrottlingException", "try again"],
+]);
+
+function explain(name: string, error: NodeJS.ErrnoException): KvsError {
+  const reason = quoted(error.name === "Error" ? (error.code ?? error.name) : error.name);
+  const details = { reason };
+  if (reason === "IncorrectKeyException") {
+    const what = `is not the key that the data are sealed under (${reason}); "kvsctl keys list" shows that one: name it as the other source`;
+    return keyError("KEY_UNKNOWN_MASTER", name, what, details);
+  }
+  if (reason === "InvalidCiphertextException") {
+    const what = `has not wrapped this data key for this store (${reason}); check the key and the region`;
+    return keyError("KEY_REFUSED", name, what, details);
+  }
+  const advice = ADVICE.get(reason);
+  let what = `cannot be used (${reason}); check endpoint, region, credentials and this machine's clock`;
+  if (advice !== undefined) what = `refuses (${reason}: ${quoted(error.message)}); ${advice}`;
+  else if (reason === "CredentialsProviderError") {
+    what = "needs credentials, and the SDK finds none; give the process a role or AWS_PROFILE";
+  } else if (error.message.includes("Region is missing")) what = "needs a region; name it";
+  return keyError("KEY_UNAVAILABLE", name, what, details);
+}
