@@ -39,6 +39,12 @@ export interface Listener {
   readonly port: number;
   /** Sockets that were closed since they did not ask for anything in time. Missing where nobody counts them. */
   readonly silentCount?: number;
+  /**
+   * Replaces the certificates of a listener that was opened with `tls`. Open connections go on.
+   *
+   * @throws {KvsError} `NET_TLS`; the earlier ones stay in use.
+   */
+  renewTls?(tls: ServerTls): void;
   /** Stops accepting, closes every connection it made, waits until they are closed. */
   close(): Promise<void>;
 }
@@ -57,8 +63,17 @@ export interface ListenOptions {
   readonly maxFirstFrameBytes?: number;
   /** Connections at once; the next is refused with HTTP status 503. Default 10,000. */
   readonly connectionsMax?: number;
-  /** Until a socket has asked for a connection, or sent the head of a request. Default: 10,000. */
+  /**
+   * Until a socket has asked for a connection, or sent the head of a request. A whole request with its answer may take
+   * three times as long. Default: 10,000.
+   */
   readonly handshakeTimeoutMs?: number;
+  /**
+   * Decides about each socket by the address of its peer, before anything is read from it. It returns a function that
+   * is called once when the socket has closed, or `undefined` to refuse it: the peer then sees `NET_REFUSED`. In a
+   * simulation, the socket of an HTTP request closes at once. Default: all are admitted.
+   */
+  readonly admitSocket?: (host: string) => (() => void) | undefined;
   /** Whether a connection may be opened at this path. Default: every path. */
   readonly acceptsPath?: (path: string) => boolean;
   /**
@@ -66,10 +81,26 @@ export interface ListenOptions {
    * lower case. A simulated network has none, and does not ask. Default: all are accepted.
    */
   readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>) => boolean;
+  /**
+   * Why a request, or a request for a connection, is refused; `undefined` if it is not. The peer gets status 403 and
+   * this text, in `details.reason` or as the body. Asked before a body is read.
+   */
+  readonly refusalOf?: (arrival: Arrival) => string | undefined;
   /** Called for each new connection; must call `connection.start` before it returns. */
   readonly connection: (connection: Connection) => void;
   /** Answers plain HTTP requests; without it they get status 404. */
   readonly http?: HttpHandler;
+}
+
+/** Who asks a listener for what. */
+export interface Arrival {
+  readonly type: "connection" | "request";
+  readonly path: string;
+  readonly remote: { readonly host: string; readonly port: number };
+  readonly isEncrypted: boolean;
+  readonly identity: PeerIdentity | undefined;
+  /** Why the certificate that the peer showed was not verified, such as "the certificate has expired". */
+  readonly certificateProblem: string | undefined;
 }
 
 export interface ConnectOptions {
@@ -87,6 +118,8 @@ export interface ServerTls {
   readonly authority?: string;
   /** Refuse clients without a certificate by `authority`. Default: false. */
   readonly requireClientCertificate?: boolean;
+  /** Serve peers without TLS on the same port. Default: false; they get status 426. */
+  readonly acceptsPlain?: boolean;
 }
 
 export interface ClientTls {
@@ -96,6 +129,40 @@ export interface ClientTls {
   readonly key?: string;
   /** The name to check the server's certificate against, if not the host of the URL. */
   readonly serverName?: string;
+  /** Lists of revoked certificates. */
+  readonly revoked?: string;
+  /**
+   * Replaces the check of the name: says why a server with a verified certificate is refused, or gives `undefined`.
+   * Asked before anything is sent.
+   */
+  readonly refusalOf?: (server: PeerIdentity) => string | undefined;
+}
+
+/** All that a server shows and believes, read and checked. */
+export interface TlsCredentials {
+  readonly certificate: string;
+  readonly key: string;
+  readonly authority?: string;
+  /** Of `certificate`. */
+  readonly identity: PeerIdentity & { readonly chain: CertificateChain };
+  /** When `certificate` begins to be valid, by the wall clock. */
+  readonly validFromMs: number;
+  /** Why a node that believes `authority` would refuse `certificate` as a client's or a server's. */
+  readonly peerProblem?: string;
+  /** The authorities, as `CertificateChain.authority` names them. */
+  readonly authorities: ReadonlySet<string>;
+  /** The revoked certificates, as `CertificateChain.serials` names them. */
+  readonly revoked: ReadonlySet<string>;
+}
+
+/** What the validity of a verified certificate depends on, so that it can be checked again later. */
+export interface CertificateChain {
+  /** The fingerprint of the authority at the top. */
+  readonly authority: string;
+  /** For each certificate of the chain, a text that stands for its issuer and serial number. */
+  readonly serials: readonly string[];
+  /** When the first of them expires, by the wall clock. */
+  readonly expiresAtMs: number;
 }
 
 /** Who the peer's certificate says it is; only of a certificate that was verified. */
@@ -105,6 +172,8 @@ export interface PeerIdentity {
   readonly alternativeNames: readonly string[];
   /** SHA-256 of the certificate, as colon-separated upper-case hex. */
   readonly fingerprint: string;
+  /** Missing where the network does not tell. */
+  readonly chain?: CertificateChain;
 }
 
 export interface Connection {
@@ -114,6 +183,8 @@ export interface Connection {
   /** The path it was opened at. */
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
+  /** Whether it runs over TLS. Missing counts as false. */
+  readonly isEncrypted?: boolean;
   /** Bytes given to `send` that the system has not taken yet. */
   readonly bufferedBytes: number;
   /**
@@ -196,6 +267,8 @@ export interface HttpRequest {
   readonly body: Uint8Array;
   readonly remote: { readonly host: string; readonly port: number };
   readonly identity: PeerIdentity | undefined;
+  /** Whether it came over TLS. Missing counts as false. */
+  readonly isEncrypted?: boolean;
 }
 
 export interface HttpResponse {
@@ -203,6 +276,8 @@ export interface HttpResponse {
   readonly status: number;
   readonly headers?: ReadonlyMap<string, string>;
   readonly body?: Uint8Array;
+  /** Of an answer that came over TLS: the server that gave it. */
+  readonly identity?: PeerIdentity;
 }
 
 export interface HttpRequestOptions {
@@ -227,7 +302,8 @@ export const HTTP_BODY_MAX_BYTES: number = 16 << 20;
  * - `NET_REFUSED` (retryable): nobody listens at this address.
  * - `NET_UNREACHABLE` (retryable): there is no route to the host, or its name is unknown.
  * - `NET_TIMEOUT` (retryable): there was no answer in time.
- * - `NET_TLS`: a certificate or key is invalid, or the two sides cannot agree on TLS.
+ * - `NET_TLS`: a certificate or key is invalid, or the two sides cannot agree on TLS; `details.isPlainPort` if the
+ *   server speaks none.
  * - `NET_REJECTED`: the server answered, but refused the connection; `details.status` has the HTTP status.
  * - `NET_TOO_LARGE`: the body of an answer is longer than the caller's limit.
  */

@@ -2,7 +2,7 @@
  * One port: connections, and plain HTTP beside them.
  *
  * What a hostile peer can hold: a socket until its request's headers are complete
- * (`HEADERS_TIMEOUT_MS`), its request is read (`REQUEST_TIMEOUT_MS`) or it was idle between requests
+ * (`HEADERS_TIMEOUT_MS`), its request is answered (`exchangeTimeoutMs`) or it was idle between requests
  * (`IDLE_TIMEOUT_MS`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`); and of all these at most
  * `PLAIN_SOCKETS_MAX`. A connection, once open, is in the hands of its protocol.
  */
@@ -17,6 +17,7 @@ import { nodeHttp } from "./http-client.ts";
 import { headerMap, splitTarget } from "./http-message.ts";
 import { HttpService } from "./http-service.ts";
 import { fromSocketError, networkError } from "./network-error.ts";
+import { admitSockets, answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
 import { serverTlsOptions } from "./tls-options.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
 
@@ -25,7 +26,6 @@ const CONNECTIONS_MAX = 10_000;
 const PLAIN_SOCKETS_MAX = 1024;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const HEADERS_TIMEOUT_MS = 10_000;
-const REQUEST_TIMEOUT_MS = 30_000;
 const IDLE_TIMEOUT_MS = 5000;
 /**
  * A peer that was silent for so long is asked for a sign of life by the system, and not by its program, which may be
@@ -73,7 +73,7 @@ function makeServer(options: ListenOptions, target: string): http.Server {
   const { handshakeTimeoutMs = HEADERS_TIMEOUT_MS } = options;
   const bounds = {
     headersTimeout: handshakeTimeoutMs,
-    requestTimeout: Math.max(REQUEST_TIMEOUT_MS, handshakeTimeoutMs),
+    requestTimeout: exchangeTimeoutMs(handshakeTimeoutMs),
     keepAliveTimeout: IDLE_TIMEOUT_MS,
     connectionsCheckingInterval: Math.min(OVERDUE_CHECK_MS, handshakeTimeoutMs),
     noDelay: true,
@@ -113,6 +113,7 @@ class WsListener implements Listener {
     this.#context = context;
     this.#webSockets = new WebSocketServer({
       noServer: true,
+      autoPong: false,
       clientTracking: false,
       maxPayload: frameLimit(options.maxFrameBytes),
       perMessageDeflate: false,
@@ -125,6 +126,8 @@ class WsListener implements Listener {
         if ("code" in error && error.code === "ERR_HTTP_REQUEST_TIMEOUT") this.silentCount++;
       });
     });
+    admitSockets(server, options);
+    boundExchanges(server, exchangeTimeoutMs(options.handshakeTimeoutMs ?? HEADERS_TIMEOUT_MS));
     server.on("request", (message, response) => void service.serve(message, response));
     server.on("upgrade", (message, socket, head) => this.#upgrade(message, socket, head));
   }
@@ -178,6 +181,7 @@ class WsListener implements Listener {
       path,
       maxFirstFrameBytes: this.#options.maxFirstFrameBytes,
     });
+    answerPings(webSocket);
     this.#connections.add(connection);
     void connection.whenClosed.then(() => this.#forget(connection));
     this.#options.connection(connection);

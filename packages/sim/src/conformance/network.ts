@@ -380,8 +380,33 @@ function listenCases(): NetworkCase[] {
   ];
 }
 
+function socketCase(): NetworkCase {
+  return {
+    name: "a socket may be refused before anything is read; one that was admitted is released once",
+    run: async (subject) => {
+      const { client, clock, host } = subject;
+      let open = 0;
+      const admitSocket = (): (() => void) | undefined => {
+        if (open > 0) return undefined;
+        open++;
+        return () => void open--;
+      };
+      const listener = await listenAt(subject, { admitSocket });
+      const address = `${host}:${listener.port}/`;
+      const first = new Side(await client.connect(`ws://${address}`));
+      await checkFails({ code: "NET_REFUSED" }, () => client.connect(`ws://${address}`));
+      first.connection.close();
+      await checkSoon(clock, "the socket is released", () => open === 0);
+      await client.request(`http://${address}`);
+      await listener.close();
+      await checkSoon(clock, "that of the request is released", () => open === 0);
+    },
+  };
+}
+
 function admissionCases(): NetworkCase[] {
   return [
+    socketCase(),
     {
       name: "a path may be refused",
       run: async (subject) => {

@@ -71,7 +71,13 @@ export class NetworkPort implements Network {
     const target = this.#resolve(address, ["ws", "wss"]);
     if (!("url" in target)) return this.#reject(target);
     const attempt = this.#attempt<Connection>(target, options.timeoutMs, "none");
-    attempt.reach(HANDSHAKE_BYTES, (listener) => this.#accept(attempt, options, listener));
+    attempt.reach(HANDSHAKE_BYTES, (listener) => {
+      const release = this.#admit(attempt, listener);
+      if (release === undefined) return;
+      const serving = this.#accept(attempt, options, listener);
+      if (serving === undefined) release();
+      else listener.onForget(serving, release);
+    });
     return attempt.promise;
   }
 
@@ -81,6 +87,9 @@ export class NetworkPort implements Network {
     const attempt = this.#attempt<HttpResponse>(target, options.timeoutMs, "unknown");
     const bytes = HTTP_HEADER_BYTES + (options.body?.length ?? 0);
     attempt.reach(bytes, (listener) => {
+      const release = this.#admit(attempt, listener);
+      if (release === undefined) return;
+      release();
       const hands = shakeHands(listener.options.tls, options.tls, target.url);
       if (hands.type === "failed") {
         this.#refuse(attempt, "NET_TLS", hands.reason);
@@ -128,21 +137,33 @@ export class NetworkPort implements Network {
     return listener;
   }
 
-  /** Runs in the listening process: makes both sides of a connection, or says no. */
-  #accept(attempt: Attempt<Connection>, options: ConnectOptions, listener: SimListener): void {
+  /** Runs in the listening process. Returns what to call when the socket closes; `undefined` if it is refused. */
+  #admit<T>(attempt: Attempt<T>, { options }: SimListener): (() => void) | undefined {
+    if (options.admitSocket === undefined) return () => undefined;
+    const release = options.admitSocket(attempt.incarnation.host.name);
+    if (release === undefined) this.#refuse(attempt, "NET_REFUSED", "the server hung up at once");
+    return release;
+  }
+
+  /** Runs in the listening process: makes both sides of a connection and returns its own, or says no. */
+  #accept(
+    attempt: Attempt<Connection>,
+    options: ConnectOptions,
+    listener: SimListener,
+  ): SimConnection | undefined {
     const { url } = attempt;
     const hands = shakeHands(listener.options.tls, options.tls, url);
     if (hands.type === "failed") {
       this.#refuse(attempt, "NET_TLS", hands.reason);
-      return;
+      return undefined;
     }
     if (listener.isFull) {
       this.#refuse(attempt, "NET_REJECTED", "the server has too many connections", 503);
-      return;
+      return undefined;
     }
     if (listener.options.acceptsPath?.(url.path) === false) {
       this.#refuse(attempt, "NET_REJECTED", "the server opens no connections at this path", 404);
-      return;
+      return undefined;
     }
     const serving = this.#makeServing(attempt, listener, hands.ofClient);
     const asking = this.#makeAsking(attempt, options, hands.ofServer);
@@ -156,6 +177,7 @@ export class NetworkPort implements Network {
       else attempt.succeed(asking);
     });
     listener.options.connection(serving);
+    return serving;
   }
 
   #makeServing(
@@ -169,6 +191,7 @@ export class NetworkPort implements Network {
       remote: { host: attempt.incarnation.host.name, port: this.#network.ephemeralPort() },
       path: attempt.url.path,
       identity,
+      isEncrypted: attempt.url.isSecure,
       maxFrameBytes: listener.options.maxFrameBytes ?? FRAME_MAX_BYTES,
       maxFirstFrameBytes: listener.options.maxFirstFrameBytes,
       forget: (connection) => {
@@ -189,6 +212,7 @@ export class NetworkPort implements Network {
       remote: { host: attempt.host, port: attempt.url.port },
       path: attempt.url.path,
       identity,
+      isEncrypted: attempt.url.isSecure,
       maxFrameBytes: options.maxFrameBytes ?? FRAME_MAX_BYTES,
       maxFirstFrameBytes: undefined,
       forget: (connection) => this.#network.untrack(connection),

@@ -14,6 +14,8 @@ export class SimListener implements Listener {
   readonly options: ListenOptions;
   readonly incarnation: Incarnation;
   readonly #connections = new Set<SimConnection>();
+  /** What to call when a connection has closed. */
+  readonly #sockets = new Map<SimConnection, () => void>();
   readonly #release: () => void;
   #isOpen = true;
   #closing: (() => void)[] = [];
@@ -44,7 +46,15 @@ export class SimListener implements Listener {
     this.#connections.add(connection);
   }
 
+  /** Calls back when the connection has closed. */
+  onForget(connection: SimConnection, call: () => void): void {
+    if (this.#connections.has(connection)) this.#sockets.set(connection, call);
+    else call();
+  }
+
   forget(connection: SimConnection): void {
+    this.#sockets.get(connection)?.();
+    this.#sockets.delete(connection);
     this.#connections.delete(connection);
     if (this.#connections.size === 0) this.#settleClosing();
   }
