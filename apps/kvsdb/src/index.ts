@@ -75,6 +75,7 @@ export {
   type AddNodeOptions,
   type ClientEvent,
   type ClientOptions,
+  type TlsOptions,
   type Cluster,
   type ConnectedDatabase,
 } from "@kvs/client";

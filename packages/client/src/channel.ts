@@ -7,6 +7,7 @@
  */
 import {
   type CloseReason,
+  type ClientTls,
   type Connection,
   type Environment,
   KvsError,
@@ -40,6 +41,8 @@ export const HELLO_ID = 0xffff_ffff;
 
 export interface ChannelTarget {
   readonly address: HostAddress;
+  /** Gives `undefined` for a plain connection. */
+  readonly tls: () => ClientTls | undefined;
   readonly database: string;
   readonly clientName: string;
   readonly timeoutMs: number;
@@ -76,7 +79,9 @@ export async function openChannel(
   let connection: Connection;
   try {
     const { timeoutMs } = target;
-    connection = await environment.network.connect(wireUrl(target.address), { timeoutMs });
+    const tls = target.tls();
+    const url = wireUrl(target.address, tls !== undefined);
+    connection = await environment.network.connect(url, { timeoutMs, ...(tls && { tls }) });
   } catch (cause) {
     throw connectionFailed(address, cause);
   }

@@ -18,7 +18,7 @@ const URL_CHARACTERS_MAX = 200;
 /** `BAD_URL`, saying what is wrong with the URL. */
 export function badUrl(url: string, what: string): KvsError<ClientErrorCode> {
   // Messages end up in logs, so the password is removed.
-  const safe = url.replace(/\/\/.*@/, "//…@");
+  const safe = url.replace(/\/\/.*@/s, "//…@");
   const isLong = safe.length > URL_CHARACTERS_MAX;
   const shown = JSON.stringify(isLong ? `${safe.slice(0, URL_CHARACTERS_MAX)}…` : safe);
   const message = `${shown}: ${what}; write kvs://host:port/database`;
@@ -65,7 +65,17 @@ function explain(address: string, cause: unknown): string {
       return `no way leads to ${address}; check the name of the host, and the network`;
     case "NET_TIMEOUT":
       return `${address} did not answer in time; check host and port, and firewalls between`;
+    case "NET_TLS":
+      return cause.details["isPlainPort"] === true
+        ? `the server at ${address} does not speak TLS; write kvs://, or turn its network.encryption on`
+        : `no TLS with ${address}: ${cause.details["reason"] ?? cause.message}`;
     case "NET_REJECTED":
+      if (cause.details["status"] === 426) {
+        return `the server at ${address} takes only TLS; write kvss:// in place of kvs://`;
+      }
+      if (cause.details["reason"] !== undefined) {
+        return `the server at ${address} refused the connection: ${cause.details["reason"]}`;
+      }
       return cause.details["status"] === 503
         ? `the server at ${address} has as many connections as it takes; try again later`
         : `what answers at ${address} is no KVS server, or is just closing; check host and port`;

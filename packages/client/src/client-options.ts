@@ -1,4 +1,5 @@
 import { type ClientEvent } from "./client-status.ts";
+import { type TlsOptions } from "./client-tls.ts";
 import {
   KnownOptions,
   type ReadOptions,
@@ -32,10 +33,12 @@ export interface ClientOptions extends ReadOptions {
   readonly requestsMax?: number;
   /** The most bytes of pending requests. Default: 256 MiB. */
   readonly bytesMax?: number;
+  /** For a `kvss://` URL. A function is called for each new connection, so that certificates can be renewed. */
+  readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
 }
 
 /** The options with every default filled in. */
-export type ClientSettings = Required<Omit<ClientOptions, "onEvent" | keyof ReadOptions>> &
+export type ClientSettings = Required<Omit<ClientOptions, "onEvent" | "tls" | keyof ReadOptions>> &
   ReadOptions;
 
 const CONNECTIONS_MAX = 16;
@@ -51,6 +54,7 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     name: true,
     requestsMax: true,
     bytesMax: true,
+    tls: true,
     consistency: true,
     maxStalenessMs: true,
   },

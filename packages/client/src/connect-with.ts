@@ -1,13 +1,14 @@
 import { type Environment } from "@kvs/env";
 import { type Database, ExecutorDatabase } from "@kvs/protocol";
 import { type ClientOptions, resolveClientOptions } from "./client-options.ts";
+import { tlsSource } from "./client-tls.ts";
 import { parseConnectionUrl } from "./connection-url.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { type Cluster, RemoteCluster } from "./remote-cluster.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 
 /**
- * Connects to the database that a URL names: `kvs://host:port,host:port/database`.
+ * Connects to the database that a URL names: `kvs://host:port,host:port/database`, or `kvss://…` for TLS.
  *
  * The client tries each host once, in order. Later it reopens lost connections, and requests wait for that until their
  * deadline. In a cluster, requests go to the leader. The nodes report the leader and the members, so one reachable host
@@ -23,7 +24,13 @@ export async function connectWith(
 ): Promise<ConnectedDatabase> {
   const target = parseConnectionUrl(url);
   const settings = resolveClientOptions(options);
-  const dispatcher = new Dispatcher(environment, { target, settings, onEvent: options.onEvent });
+  const tls = tlsSource(target.isEncrypted, options.tls);
+  const dispatcher = new Dispatcher(environment, {
+    target,
+    settings,
+    tls,
+    onEvent: options.onEvent,
+  });
   await dispatcher.open();
   return new RemoteDatabase(environment, dispatcher, target.database);
 }

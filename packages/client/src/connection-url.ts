@@ -6,6 +6,10 @@ export interface ConnectionTarget {
   /** At least one; tried in this order. */
   readonly hosts: readonly HostAddress[];
   readonly database: string;
+  /** Whether every connection uses TLS, also to nodes that the URL does not name. */
+  readonly isEncrypted: boolean;
+  readonly user?: string;
+  readonly password?: string;
 }
 
 export interface HostAddress {
@@ -18,29 +22,43 @@ export interface HostAddress {
 const HOSTS_MAX = 100;
 
 /**
- * Parses `kvs://host[:port][,host[:port]…][/database]`. The port is 5000 and the database `default` unless given; an
- * IPv6 address is written in brackets.
+ * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database]`, or the same with `kvss://` for TLS. The port
+ * is 5000 and the database `default` unless given; an IPv6 address is written in brackets. User and password are
+ * percent-encoded.
  *
  * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`.
  */
 export function parseConnectionUrl(given: string): ConnectionTarget {
   const url = textOf(given);
   if (FOLDER.test(url)) throw folderGiven(url);
-  const match = /^kvs:\/\/([^/?#]*)(?:\/([^/?#]*))?$/.exec(url);
-  if (match === null) throw badUrl(url, reasonFor(url));
-  const [, authority = "", path = ""] = match;
-  if (authority.includes("@")) throw badUrl(url, "there is no login yet");
+  const match = /^(kvss?):\/\/(?:([^/?#]*)@)?([^/?#@]*)(?:\/([^/?#]*))?$/.exec(url);
+  // Otherwise the part of a password before its slash would be shown as a host.
+  if (match === null || match[4]?.includes("@") === true) throw badUrl(url, reasonFor(url));
+  const [, scheme, login, authority = "", path = ""] = match;
   const names = authority.split(",");
   if (names.length > HOSTS_MAX) throw badUrl(url, `more than ${HOSTS_MAX} hosts`);
   const hosts = names.map((name) => parseHost(name, url));
   const database = path === "" ? DEFAULT_DATABASE : path;
   checkDatabaseName(database);
-  return { hosts, database };
+  const credentials = login === undefined ? {} : parseLogin(login, url);
+  return { hosts, database, isEncrypted: scheme === "kvss", ...credentials };
+}
+
+function parseLogin(text: string, url: string): Pick<ConnectionTarget, "user" | "password"> {
+  const colon = text.indexOf(":");
+  if (text === "" || colon === 0) throw badUrl(url, "the name of a user is missing before the @");
+  try {
+    if (colon === -1) return { user: decodeURIComponent(text) };
+    const user = decodeURIComponent(text.slice(0, colon));
+    return { user, password: decodeURIComponent(text.slice(colon + 1)) };
+  } catch {
+    throw badUrl(url, "a % in user or password is written %25");
+  }
 }
 
 /** The WebSocket URL of a host. */
-export function wireUrl({ host, port }: HostAddress): string {
-  return `ws://${host.includes(":") ? `[${host}]` : host}:${port}${WIRE_PATH}`;
+export function wireUrl(address: HostAddress, isEncrypted: boolean = false): string {
+  return `${isEncrypted ? "wss" : "ws"}://${describeHost(address)}${WIRE_PATH}`;
 }
 
 /** Formats an address as `host:port`. */
@@ -84,6 +102,8 @@ function textOf(given: unknown): string {
 }
 
 function reasonFor(url: string): string {
-  if (url.startsWith("kvs://")) return "the URL has parts that have no meaning here";
-  return "the URL of a database begins with kvs://";
+  if (!/^kvss?:\/\//.test(url))
+    return "the URL of a database begins with kvs://, or kvss:// for TLS";
+  if (/\/\/.*[/?#].*@/s.test(url)) return "in user and password, write / ? # as %2F %3F %23";
+  return "the URL has parts that have no meaning here";
 }

@@ -1,5 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type Channel, type ChannelHandlers, openChannel } from "./channel.ts";
+import { type TlsSource } from "./client-tls.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
 
 /** The most dead connections reported in one handshake. Losing more than that has another cause. */
@@ -13,13 +14,15 @@ export class Dialer {
   readonly #environment: Environment;
   readonly #database: string;
   readonly #clientName: string;
+  readonly #tls: TlsSource;
   /** Ids of connections that broke, by address. */
   readonly #broken = new Map<string, readonly string[]>();
 
-  constructor(environment: Environment, database: string, clientName: string) {
+  constructor(environment: Environment, database: string, clientName: string, tls: TlsSource) {
     this.#environment = environment;
     this.#database = database;
     this.#clientName = clientName;
+    this.#tls = tls;
   }
 
   /**
@@ -35,7 +38,7 @@ export class Dialer {
     const name = describeHost(address);
     const replaces = this.#broken.get(name) ?? [];
     const [database, clientName] = [this.#database, this.#clientName];
-    const target = { address, database, clientName, timeoutMs, replaces, suspects };
+    const target = { address, tls: this.#tls, database, clientName, timeoutMs, replaces, suspects };
     const channel = await openChannel(this.#environment, target, {
       ...handlers,
       lost: (lost, cause) => {

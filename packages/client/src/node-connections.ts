@@ -5,6 +5,7 @@ import { anotherLeads, noMember } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientEvent, createNotifier } from "./client-status.ts";
 import { ConnectionPool, type PoolHandlers } from "./connection-pool.ts";
+import { type TlsSource } from "./client-tls.ts";
 import { type ConnectionTarget, type HostAddress } from "./connection-url.ts";
 import { Dialer } from "./dialer.ts";
 import { LeaderScout } from "./leader-scout.ts";
@@ -26,6 +27,7 @@ export interface NodeHandlers extends PoolHandlers {
 export interface NodeOptions {
   readonly target: ConnectionTarget;
   readonly settings: ClientSettings;
+  readonly tls: TlsSource;
   readonly onEvent: ((event: ClientEvent) => void) | undefined;
 }
 
@@ -52,7 +54,7 @@ export class NodeConnections {
     const { clock } = environment;
     const topology = new Topology(hosts);
     const notify = createNotifier((call) => clock.defer(call), onEvent);
-    const dialer = new Dialer(environment, database, settings.name);
+    const dialer = new Dialer(environment, database, settings.name, options.tls);
     this.#topology = topology;
     this.#handlers = handlers;
     this.pool = new ConnectionPool(environment, { topology, dialer, settings, notify }, handlers);

@@ -19,8 +19,26 @@ test.each([
   expect(parseConnectionUrl(url)).toEqual({
     hosts: hosts.map(([host, port]) => ({ host, port })),
     database,
+    isEncrypted: false,
   });
 });
+
+test.each([
+  ["kvss://n1/app", { isEncrypted: true }],
+  ["kvss://ann@n1/app", { isEncrypted: true, user: "ann" }],
+  ["kvs://ann:@n1/app", { isEncrypted: false, user: "ann", password: "" }],
+  ["kvss://a%40b:p:q@r%2F@n1/app", { isEncrypted: true, user: "a@b", password: "p:q@r/" }],
+])("%s names encryption and login", (url, expected) => {
+  const hosts = [{ host: "n1", port: 5000 }];
+  expect(parseConnectionUrl(url)).toStrictEqual({ hosts, database: "app", ...expected });
+});
+
+test.each(["ann:sec/ret", "ann:sec?ret", "ann:sec%ret", ":secret", "ann:sec\nret/"])(
+  "the login %j is refused and not shown",
+  (login) => {
+    expect(() => parseConnectionUrl(`kvss://${login}@n1`)).toThrow(/^BAD_URL: (?!.*sec)/s);
+  },
+);
 
 test.each([
   ["http://localhost:5000/app", "the URL of a database begins with kvs://"],
@@ -34,7 +52,7 @@ test.each([
   [":memory:", 'write open(":memory:")'],
   ["kvs://localhost/app/more", "parts that have no meaning here"],
   ["kvs://localhost/app?x=1", "parts that have no meaning here"],
-  ["kvs://user:secret@localhost/app", "there is no login yet"],
+  ["kvs://@localhost/app", "the name of a user is missing"],
   ["kvs:///app", '"" is no host'],
   ["kvs://a,,b/app", '"" is no host'],
   ["kvs://a b/app", '"a b" is no host'],
@@ -65,5 +83,6 @@ test("a bad name of a database is refused as such", () => {
 test("hosts are written as URLs and as people do", () => {
   expect(wireUrl({ host: "n1", port: 5000 })).toBe("ws://n1:5000/v1");
   expect(wireUrl({ host: "::1", port: 5001 })).toBe("ws://[::1]:5001/v1");
+  expect(wireUrl({ host: "n1", port: 5000 }, true)).toBe("wss://n1:5000/v1");
   expect(describeHost({ host: "::1", port: 5001 })).toBe("[::1]:5001");
 });

@@ -14,5 +14,6 @@ export { connect } from "./connect.ts";
 export { type ClientErrorCode } from "../src/client-error.ts";
 export { type ClientOptions } from "../src/client-options.ts";
 export { type ClientEvent } from "../src/client-status.ts";
+export { type TlsOptions } from "../src/client-tls.ts";
 export { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
 export { type AddNodeOptions, type Cluster } from "../src/remote-cluster.ts";

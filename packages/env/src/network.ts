@@ -149,7 +149,7 @@ export interface TlsCredentials {
   readonly validFromMs: number;
   /** Why a node that believes `authority` would refuse `certificate` as a client's or a server's. */
   readonly peerProblem?: string;
-  /** The authorities, as `CertificateChain.authority` names them. */
+  /** The authorities, as `CertificateChain.keys` names them. */
   readonly authorities: ReadonlySet<string>;
   /** The revoked certificates, as `CertificateChain.serials` names them. */
   readonly revoked: ReadonlySet<string>;
@@ -157,9 +157,9 @@ export interface TlsCredentials {
 
 /** What the validity of a verified certificate depends on, so that it can be checked again later. */
 export interface CertificateChain {
-  /** The fingerprint of the authority at the top. */
-  readonly authority: string;
-  /** For each certificate of the chain, a text that stands for its issuer and serial number. */
+  /** For each certificate, from this one up to its authority, a text that stands for its public key. */
+  readonly keys: readonly string[];
+  /** For each of them, a text that stands for its issuer and serial number. */
   readonly serials: readonly string[];
   /** When the first of them expires, by the wall clock. */
   readonly expiresAtMs: number;

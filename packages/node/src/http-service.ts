@@ -16,7 +16,7 @@ import {
 } from "@kvs/env";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { headerMap, joinBytes, splitTarget } from "./http-message.ts";
-import { identityOf } from "./tls-options.ts";
+import { identityOf, isTlsSocket } from "./tls-options.ts";
 
 /** Requests being read or handled at once; the next is answered with status 503. */
 const REQUESTS_MAX = 1024;
@@ -125,6 +125,7 @@ function requestOf(message: IncomingMessage, body: Body): HttpRequest {
     body: joinBytes(body.chunks, body.heldBytes),
     remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
     identity: identityOf(socket),
+    isEncrypted: isTlsSocket(socket),
   };
 }
 

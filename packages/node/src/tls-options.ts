@@ -73,7 +73,8 @@ export function identityOf(socket: object): PeerIdentity | undefined {
   };
 }
 
-function isTlsSocket(socket: object): socket is TLSSocket {
+/** Whether a socket speaks TLS. */
+export function isTlsSocket(socket: object): socket is TLSSocket {
   return "encrypted" in socket && "getPeerCertificate" in socket;
 }
 

@@ -32,7 +32,7 @@ import { randomFillSync } from "node:crypto";
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { FrameHeads, maskedFrame } from "./frame-heads.ts";
-import { identityOf } from "./tls-options.ts";
+import { identityOf, isTlsSocket } from "./tls-options.ts";
 
 /** How long a peer that broke a rule has to read why, before its socket is destroyed. */
 const FAULT_GRACE_MS = 1000;
@@ -75,6 +75,7 @@ export class WsConnection implements Connection {
   readonly remote: { readonly host: string; readonly port: number };
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
+  readonly isEncrypted: boolean;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #isClient: boolean;
@@ -109,6 +110,7 @@ export class WsConnection implements Connection {
     this.path = parts.path;
     this.remote = { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
     this.identity = identityOf(socket);
+    this.isEncrypted = isTlsSocket(socket);
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#isClient = parts.isClient === true;

@@ -83,6 +83,7 @@ function prepare(arrival: HttpArrival): {
     body: options.body?.slice() ?? NO_BODY,
     remote: { host: attempt.incarnation.host.name, port: arrival.remotePort },
     identity: arrival.identity,
+    isEncrypted: attempt.url.isSecure,
   };
   const isTooLarge = request.body.length > HTTP_BODY_MAX_BYTES;
   return { handler: isTooLarge ? undefined : listener.options.http, request };

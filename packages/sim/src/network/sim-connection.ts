@@ -49,6 +49,7 @@ export interface SimConnectionOptions {
   readonly remote: { readonly host: string; readonly port: number };
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
+  readonly isEncrypted: boolean;
   readonly maxFrameBytes: number;
   readonly maxFirstFrameBytes: number | undefined;
   /** Called when the connection is over, before `handlers.closed`. */
@@ -60,6 +61,7 @@ export class SimConnection implements Connection, StreamReceiver, StreamSender {
   readonly remote: { readonly host: string; readonly port: number };
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
+  readonly isEncrypted: boolean;
   readonly incarnation: Incarnation;
   readonly #options: SimConnectionOptions;
   #outgoing: Stream | undefined;
@@ -86,6 +88,7 @@ export class SimConnection implements Connection, StreamReceiver, StreamSender {
     this.remote = options.remote;
     this.path = options.path;
     this.identity = options.identity;
+    this.isEncrypted = options.isEncrypted;
     this.incarnation = options.incarnation;
     this.#options = options;
     this.#frameBytesMax = options.maxFirstFrameBytes ?? options.maxFrameBytes;

@@ -1,0 +1,66 @@
+import { decodeUtf8 } from "@kvs/codec";
+import { type ClientTls } from "@kvs/env";
+import { KnownOptions, badArgument } from "@kvs/protocol";
+
+/** How a client verifies servers at a `kvss://` URL, and what it shows them. Files are PEM, as text or as bytes. */
+export interface TlsOptions {
+  /** The authorities that sign the servers' certificates. Default: those that Node.js trusts. */
+  readonly authority?: string | Uint8Array | undefined;
+  /** The client's own certificate; it needs `key`. */
+  readonly certificate?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  /** Lists of revoked certificates; a server that shows one of these is refused. */
+  readonly revoked?: string | Uint8Array | undefined;
+  /** The name that every server's certificate must have. Default: the host at which the server is reached. */
+  readonly serverName?: string | undefined;
+}
+
+/** Gives the TLS settings for the next connection; `undefined` for a plain one. */
+export type TlsSource = () => ClientTls | undefined;
+
+const TLS_OPTIONS: KnownOptions<TlsOptions> = new KnownOptions(
+  "tls",
+  { authority: true, certificate: true, key: true, revoked: true, serverName: true },
+  (name) => (name === "ca" ? "write authority" : undefined),
+);
+const FILES = ["authority", "certificate", "key", "revoked"] as const;
+
+/**
+ * Checks the option `tls` against the URL. A function is called now, and again for each connection.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function tlsSource(
+  isEncrypted: boolean,
+  given: TlsOptions | (() => TlsOptions) | undefined,
+): TlsSource {
+  if (!isEncrypted) {
+    if (given === undefined) return () => undefined;
+    throw badArgument("tls", "a kvs:// URL is not encrypted; write kvss://, or leave tls out");
+  }
+  const first = readTls(typeof given === "function" ? given() : given);
+  return typeof given === "function" ? () => readTls(given()) : () => first;
+}
+
+/** The messages show no value, which might be a key. */
+function readTls(given: TlsOptions | undefined): ClientTls {
+  const options = TLS_OPTIONS.read(given);
+  const tls: { -readonly [Name in (typeof FILES)[number] | "serverName"]?: string } = {};
+  for (const name of FILES) {
+    const value = options[name];
+    if (value === undefined) continue;
+    const text = value instanceof Uint8Array ? decodeUtf8(value) : value;
+    if (typeof text !== "string") throw badArgument("tls", `tls.${name} is a text or bytes`);
+    if (/^[^\n]*\.(?:pem|crt|cer|key|crl)$/i.test(text)) {
+      throw badArgument("tls", `tls.${name} is the content of a PEM file, not its name`);
+    }
+    tls[name] = text;
+  }
+  if ((tls.certificate === undefined) !== (tls.key === undefined)) {
+    throw badArgument("tls", "tls.certificate and tls.key belong together; give both");
+  }
+  const { serverName } = options;
+  if (serverName === undefined) return tls;
+  if (typeof serverName === "string" && serverName !== "") return { ...tls, serverName };
+  throw badArgument("tls", "tls.serverName is the name of a host");
+}
