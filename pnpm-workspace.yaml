@@ -68,6 +68,8 @@ catalog:
   pino: 10.4.0
   yaml: 2.9.1
   zod: 4.6.7
+  "@peculiar/x509": 3.1.0
+  reflect-metadata: 0.2.2
   cli-table3: 0.6.5
   cli-progress: 3.12.0
   "@types/cli-progress": 3.11.6

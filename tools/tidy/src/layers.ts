@@ -84,7 +84,15 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
 export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod", "zod/mini"],
   // bson is for its tests.
-  "apps/kvsctl": ["bson", "cli-progress", "cli-table3", "commander", "node:*"],
+  "apps/kvsctl": [
+    "@peculiar/x509",
+    "reflect-metadata/lite",
+    "bson",
+    "cli-progress",
+    "cli-table3",
+    "commander",
+    "node:*",
+  ],
   // Its tests hold programs of users.
   "apps/kvsdb": ["kvsdb", "kvsdb/keyv", "kvsdb/level", "node:*"],
   "tools/bench": [
