@@ -57,6 +57,7 @@ export async function warmUp(
       environment,
       nodeId: "warm-up",
       cluster: new SoleNode("warm-up", () => ""),
+      guards: [],
       limits: DEFAULT_LIMITS,
       databases: new OpenDatabases(databases, 1),
       admission: new Admission(DEFAULT_LIMITS.requestsMax, DEFAULT_LIMITS.bytesMax),
