@@ -539,7 +539,9 @@ function offline(command: Command): Command {
 function keyOptions(command: Command): Command {
   return command
     .option("--key-file <file>", "file with the master keys, if it is encrypted")
-    .option("--key-variable <name>", "variable with the master keys, if it is encrypted");
+    .option("--key-variable <name>", "variable with the master keys, if it is encrypted")
+    .option("--key-source <source>", '"command PROGRAM …", "vault address=… …", "aws-kms key=… …"')
+    .option("--other-key-source <source>", "opens the data keys that the first source cannot");
 }
 
 /** They may stand before the command and behind it. */

@@ -104,6 +104,23 @@ test("keys are listed, wrapped anew, and rotated", async () => {
   expect((await run("get", "canary")).stdout).toBe("yellow-bird\n");
 });
 
+test("data move from a key file to a command", async () => {
+  const [old, fresh] = [await keyFile("old"), await keyFile("new")];
+  const command = `command cat '${fresh}'`;
+  await makeData("--encryption-key-file", old);
+  expect((await run("check", "--key-source", command)).stderr).toContain("the master key old");
+  expect((await run("check", "--other-key-source", command)).stderr).toContain("wraps no keys");
+
+  const sources = ["--key-source", command, "--other-key-source", "file old.keys"];
+  const moved = await run("keys", "rewrap", ...sources);
+  rmSync(old);
+
+  expect(moved.stdout).toBe("2 keys are wrapped with the master key new\n");
+  const flags = ["--encryption-key-source", command];
+  server = await ServerProcess.start({ dataDir: join(folder, "kvs-data"), flags });
+  expect((await run("get", "canary")).stdout).toBe("yellow-bird\n");
+});
+
 test("plain data are copied and restored, and have no keys", async () => {
   await makeData();
   expect((await run("keys", "list")).stdout).toBe("./kvs-data is not encrypted\n");

@@ -5,7 +5,8 @@
 import { type ClientOptions, type ConnectedDatabase } from "@kvs/client";
 import { type KeyProvider } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
-import { type OpenOptions } from "@kvs/query";
+import type * as Query from "@kvs/query";
+import { type KeySource, type OpenOptions } from "@kvs/query";
 
 /**
  * Opens a database in this process.
@@ -49,11 +50,25 @@ export async function connect(url: string, options?: ClientOptions): Promise<Con
  * line, the newest last. `kvsctl keys new` prints such a line.
  */
 export function fileKeyProvider(path: string): KeyProvider {
-  const load = async (): Promise<KeyProvider> => (await import("@kvs/query")).fileKeyProvider(path);
+  return lazily(`the key file ${path}`, (query) => query.fileKeyProvider(path));
+}
+
+/**
+ * Master keys for `open(path, { encryption: { provider } })`, from a file, a variable, a command, HashiCorp Vault or
+ * AWS KMS. A source that is described wrongly fails when the database is opened.
+ *
+ * @param other Opens the data keys that `source` cannot, and wraps none: for a move from one source to another.
+ */
+export function keyProvider(source: KeySource, other?: KeySource): KeyProvider {
+  return lazily("the key source", (query) => query.keyProvider(source, other));
+}
+
+function lazily(name: string, make: (query: typeof Query) => KeyProvider): KeyProvider {
+  const load = async (): Promise<KeyProvider> => make(await import("@kvs/query"));
   return {
-    name: `the key file ${path}`,
-    wrap: async (dataKey) => (await load()).wrap(dataKey),
-    unwrap: async (wrapped) => (await load()).unwrap(wrapped),
+    name,
+    wrap: async (dataKey, context) => (await load()).wrap(dataKey, context),
+    unwrap: async (wrapped, context) => (await load()).unwrap(wrapped, context),
   };
 }
 
@@ -70,7 +85,7 @@ export {
   UUID,
 } from "@kvs/codec";
 export { type ErrorDetails, KvsError, type Outcome, isKvsError } from "@kvs/env";
-export { type KeyProvider, type WrappedKey } from "@kvs/env";
+export { type KeyContext, type KeyProvider, type WrappedKey } from "@kvs/env";
 export {
   type AddNodeOptions,
   type ClientEvent,
@@ -79,7 +94,7 @@ export {
   type Cluster,
   type ConnectedDatabase,
 } from "@kvs/client";
-export { type OpenOptions } from "@kvs/query";
+export { type KeySource, type OpenOptions } from "@kvs/query";
 export {
   type BulkOperation,
   type BulkOptions,

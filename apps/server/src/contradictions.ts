@@ -9,9 +9,7 @@ export function contradictions(config: ServerConfig): string[] {
   const refuse: Refuse = (names, why) => {
     mistakes.push(`${names.map((name) => SETTINGS[name].path).join(" and ")}: ${why}`);
   };
-  if (config.keyFile !== "" && config.keyVariable !== "") {
-    refuse(["keyFile", "keyVariable"], "the master keys are in one place, name that alone");
-  }
+  checkKeys(config, refuse);
   if (config.electionTimeout < 2 * config.heartbeatInterval) {
     refuse(["electionTimeout", "heartbeatInterval"], "the first is twice the second or more");
   }
@@ -21,6 +19,15 @@ export function contradictions(config: ServerConfig): string[] {
 }
 
 type Refuse = (names: readonly SettingName[], why: string) => void;
+
+function checkKeys(config: ServerConfig, refuse: Refuse): void {
+  const isGiven = (name: SettingName): boolean => (config[name] ?? "") !== "";
+  const given = (["keyFile", "keyVariable", "keySource"] as const).filter(isGiven);
+  if (given.length > 1) refuse(given, "the master keys are in one place, name that alone");
+  if (given.length === 0 && isGiven("otherKeySource")) {
+    refuse(["otherKeySource"], `it wraps no keys; name ${SETTINGS.keySource.path}, too`);
+  }
+}
 
 function checkMode({ mode, clusterNodes, join }: ServerConfig, refuse: Refuse): void {
   if (clusterNodes !== "" && join !== "") {

@@ -42,7 +42,7 @@ const OTHER_VARIABLES = new Set(["KVS_CONFIG", "KVS_URL", "KVS_REWRITE", "KVS_MA
 export function loadConfig(sources: ConfigSources): ServerConfig {
   const mistakes: string[] = [];
   const inFile = sources.file === undefined ? new Map() : readFile(sources.file, mistakes);
-  checkVariables(sources.variables, find("keyVariable", sources, inFile)?.value, mistakes);
+  checkVariables(sources.variables, keyVariables(sources, inFile), mistakes);
   const entries = names().map((name) => {
     const setting = SETTINGS[name];
     const found = find(name, sources, inFile);
@@ -143,15 +143,23 @@ function withoutLineEnd(value: string): string {
   return value.endsWith("\r") && !existsSync(value) ? value.trimEnd() : value;
 }
 
+/** The words in the settings of master keys. Some name variables, which may have our prefix. */
+function keyVariables(sources: ConfigSources, inFile: ReadonlyMap<string, Found>): string[] {
+  return (["keyVariable", "keySource", "otherKeySource"] as const).flatMap((name) => {
+    const value = find(name, sources, inFile)?.value;
+    return typeof value === "string" ? value.split(/[\s="']/) : [];
+  });
+}
+
 function checkVariables(
   variables: ConfigSources["variables"],
-  keyVariable: unknown,
+  ofKeys: readonly string[],
   mistakes: string[],
 ): void {
   const known = new Set<string>(names().map((name) => SETTINGS[name].variable));
   for (const variable of Object.keys(variables)) {
     if (!variable.startsWith("KVS_") || known.has(variable)) continue;
-    if (OTHER_VARIABLES.has(variable) || variable === keyVariable) continue;
+    if (OTHER_VARIABLES.has(variable) || ofKeys.includes(variable)) continue;
     mistakes.push(`${variable}: there is no such setting${suggest(variable, [...known])}`);
   }
 }

@@ -1,6 +1,5 @@
 import { connect } from "@kvs/client";
-import { type Environment, type KeyProvider, isKvsError } from "@kvs/env";
-import { fileKeyProvider, variableKeyProvider } from "@kvs/node";
+import { type Environment, isKvsError } from "@kvs/env";
 import { CLUSTER_VERSION, type Invitation, type JoinRequest, protocolError } from "@kvs/protocol";
 import {
   type ClusterOptions,
@@ -11,6 +10,7 @@ import {
   parseClusterNodes,
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
+import { encryptionOf } from "./key-settings.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 
 /** Length of a tick of Raft: times of elections and heartbeats are rounded to it. */
@@ -103,15 +103,6 @@ function timingOf(config: ServerConfig): NonNullable<ReplicatedNodeOptions["timi
     heartbeatTicks: Math.floor(config.heartbeatInterval / TICK_MS),
     ...(config.leaseReads && { lease: { tickMs: TICK_MS, driftBound: DRIFT_BOUND } }),
   };
-}
-
-/** Where the settings say that the master keys are. */
-function encryptionOf({ keyFile, keyVariable }: ServerConfig): {
-  readonly encryption?: { readonly provider: KeyProvider };
-} {
-  if (keyFile !== "") return { encryption: { provider: fileKeyProvider(keyFile) } };
-  if (keyVariable === "") return {};
-  return { encryption: { provider: variableKeyProvider(keyVariable) } };
 }
 
 /** How long a joining node waits for a leader to admit it. */

@@ -1,5 +1,6 @@
 import { type TraceLevel } from "@kvs/env";
 import type * as z from "zod/mini";
+import { keySource } from "./key-settings.ts";
 import {
   choice,
   duration,
@@ -50,6 +51,10 @@ export interface ServerConfig {
   readonly keyFile: string;
   /** Environment variable with the master keys; "" for none. */
   readonly keyVariable: string;
+  /** A command or service with the master keys, as docs/operating/encryption.md writes it; "" for none. */
+  readonly keySource?: string;
+  /** A source that only opens data keys; "" for none. */
+  readonly otherKeySource?: string;
   readonly compressValues: boolean;
   readonly compressLog: boolean;
   /** Whether the server is a node of a cluster: as it is told, never, or always. */
@@ -197,6 +202,22 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     flag: "--encryption-key-variable <name>",
     description: "environment variable with the master keys: data are encrypted",
     schema: text(0, 255),
+    fallback: "",
+  },
+  keySource: {
+    path: "storage.encryption.key_source",
+    variable: "KVS_ENCRYPTION_KEY_SOURCE",
+    flag: "--encryption-key-source <source>",
+    description: 'master keys from "command PROGRAM …", "vault address=… …" or "aws-kms key=… …"',
+    schema: keySource(),
+    fallback: "",
+  },
+  otherKeySource: {
+    path: "storage.encryption.other_key_source",
+    variable: "KVS_ENCRYPTION_OTHER_KEY_SOURCE",
+    flag: "--encryption-other-key-source <source>",
+    description: "opens the data keys that the first source cannot, during a move",
+    schema: keySource(),
     fallback: "",
   },
   compressValues: {

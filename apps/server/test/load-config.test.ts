@@ -23,6 +23,8 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   checkpointInterval: ["5m", 300_000, "5 fortnights"],
   keyFile: ["/etc/kvs/master.keys", "/etc/kvs/master.keys", "[]"],
   keyVariable: ["MASTER", "MASTER", "{}"],
+  keySource: ["command pass show kvs", "command pass show kvs", "vault"],
+  otherKeySource: ["file old.keys", "file old.keys", "old.keys"],
   compressValues: ["true", true, "a little"],
   compressLog: ["true", true, "1"],
   mode: ["single", "single", "double"],
@@ -44,6 +46,11 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   logFormat: ["text", "text", "xml"],
   logDir: ["/var/log/kvs", "/var/log/kvs", "{}"],
   slowQuery: ["2s", 2000, "soon"],
+};
+
+/** Settings without which another one is a mistake. */
+const NEEDS: { readonly [Name in SettingName]?: ConfigSources["flags"] } = {
+  otherKeySource: { keyFile: "master.keys" },
 };
 
 const NAMES = Object.keys(SETTINGS) as SettingName[];
@@ -77,12 +84,11 @@ test("without any source, every setting has its default", () => {
 
 test.each(NAMES)("%s is read from the file, the environment and the flags", (name) => {
   const [good, wanted] = SAMPLES[name];
+  const flags = NEEDS[name] ?? {};
 
-  expect(loadConfig(fileWith(name, good))[name]).toBe(wanted);
-  expect(loadConfig({ ...NOTHING, variables: { [SETTINGS[name].variable]: good } })[name]).toBe(
-    wanted,
-  );
-  expect(loadConfig({ ...NOTHING, flags: { [name]: good } })[name]).toBe(wanted);
+  expect(loadConfig({ ...fileWith(name, good), flags })[name]).toBe(wanted);
+  expect(loadConfig({ flags, variables: { [SETTINGS[name].variable]: good } })[name]).toBe(wanted);
+  expect(loadConfig({ ...NOTHING, flags: { ...flags, [name]: good } })[name]).toBe(wanted);
 });
 
 test.each(NAMES)("a bad %s is refused, with its name and its line", (name) => {
@@ -98,6 +104,18 @@ test("master keys are in one place, and their variable is no unknown setting", (
   const flags = { keyVariable: "KVS_SECRETS" };
   expect(loadConfig({ variables, flags }).keyVariable).toBe("KVS_SECRETS");
   expect(mistakeOf({ variables, flags: {} })).toContain("KVS_SECRETS: there is no such setting");
+});
+
+test("a key source may name variables, stands alone, and is not repeated when it is wrong", () => {
+  const keySource = "vault address=https://vault.test key=kvs token_variable=KVS_VAULT";
+  const variables = { KVS_VAULT: "…", KVS_OLD: "…" };
+  const flags = { keySource, otherKeySource: "variable KVS_OLD" };
+  expect(loadConfig({ variables, flags })).toMatchObject(flags);
+  expect(mistakeOf({ variables, flags: { ...flags, keyFile: "keys" } })).toContain("in one place");
+  expect(mistakeOf({ ...NOTHING, flags: { otherKeySource: "file keys" } })).toContain("wraps no");
+  const wrong = mistakeOf({ ...NOTHING, flags: { keySource: `${keySource} token=hidden` } });
+  expect(wrong).toMatch(/--encryption-key-source: .* takes only address, key, /);
+  expect(wrong).not.toContain("hidden");
 });
 
 test("a bad value is refused by the name of its variable or flag", () => {

@@ -16,6 +16,7 @@ test("the package exports these names", () => {
       "Timestamp",
       "UUID",
       "fileKeyProvider",
+      "keyProvider",
       "open",
       "openEngine",
     ]

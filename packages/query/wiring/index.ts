@@ -10,7 +10,7 @@ export {
   Timestamp,
   UUID,
 } from "@kvs/codec";
-export { fileKeyProvider } from "@kvs/node";
+export { type KeySource, fileKeyProvider, keyProvider } from "@kvs/node";
 export { open } from "./open.ts";
 export { type OpenOptions, type OpenedStore, openEngine } from "../src/database/open-database.ts";
 export { type QueryErrorCode } from "../src/query-error.ts";

@@ -1,4 +1,4 @@
-import { type Cipher, type Ciphers, type Environment, createRandom } from "@kvs/env";
+import { type Cipher, type Ciphers, type Environment, KvsError, createRandom } from "@kvs/env";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
@@ -222,6 +222,33 @@ test("a master key is replaced without touching the data", async () => {
   );
   const second = { encryption: { provider: testProvider({ second: 2 }) } };
   await withStore(storage.worstCase(), expectSound, { store: second });
+});
+
+test("a provider that is down or slow holds up no write, and leaves the keys as they were", async () => {
+  const [storage, sound] = [newStorage(), testProvider()];
+  const down = new KvsError("KEY_UNAVAILABLE", "it is down", { outcome: "none" });
+  let answer: Promise<void> = Promise.reject(down);
+  const wrap = (key: Uint8Array) => answer.then(() => sound.wrap(key));
+  const options = { store: { encryption: { provider: { ...sound, wrap } } } };
+  answer.catch(() => undefined);
+  await expect(withStore(storage, expectSound, options)).rejects.toBe(down);
+  answer = Promise.resolve();
+
+  const change = async (store: Store): Promise<void> => {
+    const slow = Promise.withResolvers<void>();
+    answer = slow.promise;
+    const changes = Promise.allSettled([store.rewrapKeys(), store.rotateKeys()]);
+    await sing(store, 3);
+    await store.checkpoint();
+    slow.reject(down);
+    expect(await changes).toMatchObject([{ reason: down }, { reason: down }]);
+    expect(store.keys()).toMatchObject([{ id: 1, state: "current" }]);
+    await sing(store, 3);
+  };
+  await withStore(storage, change, options);
+
+  await withStore(storage.worstCase(), expectSound, { store: SEALED });
+  expectSilence(storage);
 });
 
 /** Notes every nonce that a key seals with, and complains about the second use. */

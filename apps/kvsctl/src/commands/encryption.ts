@@ -1,5 +1,5 @@
 import type { DataKeys, Environment, KeyProvider } from "@kvs/env";
-import { fileKeyProvider, variableKeyProvider } from "@kvs/node";
+import { type KeySource, keyProvider, parseKeySource } from "@kvs/node";
 import type { StoppedNode } from "@kvs/server";
 import { KeyRing, type StoreOptions, dataKeysOf, listKeys } from "@kvs/txn";
 import { CommandFailure, callersPath } from "../invocation.ts";
@@ -11,16 +11,29 @@ export interface OfflineFlags {
   readonly keyFile?: string;
   /** Variable with the master keys. */
   readonly keyVariable?: string;
+  /** A command or service with the master keys. */
+  readonly keySource?: string;
+  /** A source that only opens data keys. */
+  readonly otherKeySource?: string;
 }
+
+/** For messages: the flags that say where the master keys are. */
+export const KEY_FLAGS = "--key-source, --key-file or --key-variable";
 
 /** Where the flags say that the master keys are; `undefined` if they say nothing. */
 export function providerOf(flags: OfflineFlags): KeyProvider | undefined {
-  const { keyFile, keyVariable } = flags;
-  if (keyFile !== undefined && keyVariable !== undefined) {
-    throw new CommandFailure("the master keys are in one place: --key-file or --key-variable");
+  const { keyFile, keyVariable, keySource, otherKeySource } = flags;
+  const sources: KeySource[] = [];
+  if (keyFile !== undefined) sources.push({ type: "file", path: callersPath(keyFile) });
+  if (keyVariable !== undefined) sources.push({ type: "variable", name: keyVariable });
+  if (keySource !== undefined) sources.push(parseKeySource(keySource, callersPath));
+  if (sources.length > 1)
+    throw new CommandFailure(`the master keys are in one place: ${KEY_FLAGS}`);
+  if (otherKeySource === undefined) return sources[0] && keyProvider(sources[0]);
+  if (sources[0] === undefined) {
+    throw new CommandFailure(`--other-key-source wraps no keys, and needs ${KEY_FLAGS}`);
   }
-  if (keyFile !== undefined) return fileKeyProvider(callersPath(keyFile));
-  return keyVariable === undefined ? undefined : variableKeyProvider(keyVariable);
+  return keyProvider(sources[0], parseKeySource(otherKeySource, callersPath));
 }
 
 /** The options with which the flags want a store to be opened. */
@@ -50,7 +63,7 @@ export async function keysOf(
   if (provider === undefined) {
     if ((await listKeys(environment, path)) === undefined) return {};
     const message = "the data are encrypted; say where their master keys are";
-    throw new CommandFailure(`${message}: --key-file or --key-variable`);
+    throw new CommandFailure(`${message}: ${KEY_FLAGS}`);
   }
   const keys = await dataKeysOf(environment, path, provider);
   return keys === undefined ? {} : { keys };

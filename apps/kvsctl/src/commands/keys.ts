@@ -5,7 +5,7 @@ import { findStoppedNode } from "@kvs/server";
 import { type KeyRing, Store, listKeys } from "@kvs/txn";
 import { checkWal } from "@kvs/wal";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
-import { type OfflineFlags, encryptionOf, logKeysOf, providerOf } from "./encryption.ts";
+import { KEY_FLAGS, type OfflineFlags, encryptionOf, logKeysOf, providerOf } from "./encryption.ts";
 import { requireData, stoppedData } from "./stopped-data.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
@@ -66,7 +66,7 @@ async function withKeys(
   body: (store: Store, log: LogKeys | undefined) => Promise<void>,
 ): Promise<void> {
   if (providerOf(flags) === undefined) {
-    throw new CommandFailure("say where the master keys are: --key-file or --key-variable");
+    throw new CommandFailure(`say where the master keys are: ${KEY_FLAGS}`);
   }
   const environment = createNodeEnvironment();
   const data = await stoppedData(environment, flags);

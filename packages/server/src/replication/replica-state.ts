@@ -1,9 +1,11 @@
-import { type Disk, type Environment } from "@kvs/env";
+import { type Disk, type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
 import { Store, type StoreOptions, restoreCopy, storePaths } from "@kvs/txn";
 import { type NodeFile } from "./node-file.ts";
 
 /** Snapshots for other nodes are not throttled. */
 const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
+/** Between two attempts to open a snapshot's keys. Each attempt restores the snapshot again, and asks a key service. */
+const KEYS_RETRY_MS = 2000;
 
 export interface ReplicaStateParts {
   readonly environment: Environment;
@@ -58,7 +60,7 @@ export class ReplicaState {
    * Installs a snapshot unless the current store is newer. That can happen because a snapshot may hold commands beyond
    * its point in the log, and the store may come from one. Either way the store is durable when this resolves.
    *
-   * @throws {KvsError} `TXN_DAMAGED_COPY`; errors of the disk. The state is as it was.
+   * @throws {KvsError} `TXN_DAMAGED_COPY`, `KEY_UNAVAILABLE`; errors of the disk. The state is as it was.
    */
   async replace(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
     const { environment, file } = this.#parts;
@@ -66,7 +68,9 @@ export class ReplicaState {
     const name = file.nextStateName();
     await removeStore(environment, file.pathOf(name)); // what a failure left
     await restoreCopy(environment, snapshot, file.pathOf(name));
-    const store = await openStore(this.#parts, file.pathOf(name));
+    const store = await openStore(this.#parts, file.pathOf(name)).catch((error: unknown) =>
+      waitForKeys(environment, error),
+    );
     if (store.publishedTs < oldStore.publishedTs) {
       await store.close();
       await removeStore(environment, file.pathOf(name));
@@ -102,6 +106,22 @@ async function openStore(
     await store.close().catch(() => undefined); // the first error is the one to report
     throw error;
   }
+}
+
+/**
+ * A snapshot has the data keys of its sender, so a running node needs its master keys again. An administrator can
+ * unseal a service or add a key meanwhile, so each failure of a provider becomes a retryable one.
+ */
+async function waitForKeys({ trace, clock }: Environment, error: unknown): Promise<never> {
+  if (!isKvsError(error, "KEY_UNAVAILABLE", "KEY_UNKNOWN_MASTER", "KEY_REFUSED")) throw error;
+  const message = "a snapshot from another node waits for its master key";
+  trace.event("error", "server.cluster", message, { error: error.message });
+  await sleep(clock, KEYS_RETRY_MS);
+  throw new KvsError("KEY_UNAVAILABLE", message, {
+    outcome: "none",
+    retryable: true,
+    cause: error,
+  });
 }
 
 /** Removes the files of a store, and the directory itself if nothing else is in it. */
