@@ -1,0 +1,311 @@
+/**
+ * Records the requests of connections. It stands before the check of rights, so it sees refusals.
+ *
+ * 1. A request is recorded when its outcome is known; a cursor at its first step, and again if a later one fails.
+ * 2. A transaction with a recorded request also has a record of its end, whatever the rules.
+ * 3. A rollback never waits to begin: it frees locks.
+ *
+ * For speed, the texts of a connection and of its last request of each type are kept, and an answer that need not wait is
+ * observed from the side. A put that repeats the one before it then costs a promise and a comparison.
+ */
+import { AssertionFailure, type Clock, isKvsError } from "@kvs/env";
+import {
+  type Batch,
+  type Batches,
+  type DataRequest,
+  type DatabaseExecutor,
+  type Executor,
+  OpenBatches,
+  REQUEST_FORMATS,
+  type RequestContext,
+  type RequestType,
+  type TransactionExecutor,
+  type TransactionOptions,
+  toKvsError,
+} from "@kvs/protocol";
+import { type Caller, type Guard } from "../connection/guard.ts";
+import { member } from "./audit-format.ts";
+import { type AuditLog, type QueuedRecord, type Trail, principalMembers } from "./audit-log.ts";
+import { type AuditCategory, type AuditTarget, isAskedFor } from "./audit-rules.ts";
+import { answerMembers, hasNoMembers, requestMembers } from "./request-members.ts";
+import { WaitingRequests, owned } from "./waiting-requests.ts";
+
+export function auditGuard(clock: Clock, log: AuditLog): Guard {
+  return (inner, caller) => new AuditedConnection(clock, log, inner, caller);
+}
+
+/** What all requests of one type to one collection have in common. */
+interface Subject {
+  readonly type: RequestType;
+  readonly collection: string | undefined;
+  /** Whether the rules ask for all of these requests, and for those that are denied. */
+  readonly isAudited: boolean;
+  readonly isAuditedIfDenied: boolean;
+  readonly category: AuditCategory;
+  /** The members from `user` to `collection`. */
+  readonly place: string;
+  /** Serves every such request whose record has no members of its own. */
+  plain: Recorder | undefined;
+}
+
+/** Records the outcome of a request. */
+interface Recorder {
+  readonly succeed: (answer: unknown) => QueuedRecord | undefined;
+  readonly fail: (error: unknown) => QueuedRecord | undefined;
+}
+
+/** The database of a connection, or one of its transactions. */
+interface Scope {
+  readonly executor: Executor;
+  readonly transaction: TransactionExecutor | undefined;
+  /** Of the records of a transaction so far: `write` if there is one of a write. */
+  category: AuditCategory | undefined;
+}
+
+/** A rule for either category asks for these requests. */
+const SECOND_CATEGORY: { readonly [T in RequestType]?: AuditCategory } = {
+  drop: "write",
+  decidePrepared: "write",
+  copy: "read",
+  getForUpdate: "read",
+};
+/** Clients ask these by themselves, again and again. They show no data, and are recorded only if denied. */
+const ROUTINE: ReadonlySet<RequestType> = new Set(["clusterStatus", "awaitIndex"]);
+const ENDS: ReadonlySet<RequestType> = new Set(["commit", "prepare", "rollback"]);
+const MARKS: ReadonlySet<RequestType> = new Set(["savepoint", "rollbackTo"]);
+/** From this many transactions on, those that have expired unnoticed are looked for. */
+const UNENDED_SWEEP = 64;
+
+class AuditedConnection implements DatabaseExecutor {
+  readonly #log: AuditLog;
+  readonly #inner: DatabaseExecutor;
+  readonly #caller: Caller;
+  readonly #who: string;
+  readonly #database: Scope;
+  readonly #waiting: WaitingRequests;
+  readonly #trail: Trail = { last: undefined };
+  readonly #subjects = new Map<RequestType, Subject>();
+  /** Transactions that have records, and whose end was not requested. */
+  readonly #unended = new Set<Scope>();
+
+  constructor(clock: Clock, log: AuditLog, inner: DatabaseExecutor, caller: Caller) {
+    const { principal, client, database } = caller;
+    this.#log = log;
+    this.#inner = inner;
+    this.#caller = caller;
+    this.#who =
+      principalMembers(principal) + member("client", client) + member("database", database);
+    this.#database = { executor: inner, transaction: undefined, category: undefined };
+    this.#waiting = new WaitingRequests(clock, log);
+    caller.onEnd(() => this.#sweep(true));
+  }
+
+  execute(request: DataRequest, context: RequestContext): never {
+    return this.#execute(this.#database, request, context) as never;
+  }
+
+  async begin(options: TransactionOptions): Promise<TransactionExecutor> {
+    if (this.#unended.size >= UNENDED_SWEEP) this.#sweep(false);
+    const transaction = await this.#inner.begin(options);
+    const scope: Scope = { executor: transaction, transaction, category: undefined };
+    return {
+      execute: (request, context) => this.#execute(scope, request, context) as never,
+      id: transaction.id,
+      get isOpen() {
+        return transaction.isOpen;
+      },
+      get isAwaited() {
+        return transaction.isAwaited;
+      },
+    };
+  }
+
+  #execute(scope: Scope, request: DataRequest, context: RequestContext): unknown {
+    const subject = this.#subjectOf(scope, request);
+    const mustWait = this.#waiting.isBusy || (subject.isAudited && this.#log.isBlocked);
+    if (mustWait && request.type !== "rollback") return this.#wait(scope, request, context);
+    return this.#begin(scope, subject, request, context);
+  }
+
+  #wait(scope: Scope, request: DataRequest, context: RequestContext): Promise<unknown> {
+    let hasBegun = false;
+    const answer = this.#waiting.add((later) => {
+      hasBegun = true;
+      return this.#begin(scope, this.#subjectOf(scope, request), request, later);
+    }, context);
+    if (!ENDS.has(request.type)) return answer;
+    // A commit that fails ends its transaction.
+    return answer.catch((error: unknown) => {
+      if (!hasBegun) this.#rollBack(scope);
+      throw error;
+    });
+  }
+
+  #rollBack(scope: Scope): void {
+    const ended = new Promise((resolve) => resolve(this.#execute(scope, { type: "rollback" }, {})));
+    ended.catch(() => undefined); // what failed has ended, too
+  }
+
+  #begin(scope: Scope, subject: Subject, request: DataRequest, context: RequestContext): unknown {
+    if (!subject.isAudited && !subject.isAuditedIfDenied) {
+      return scope.executor.execute(request, context);
+    }
+    if (subject.isAudited && scope.transaction !== undefined) this.#track(scope, subject);
+    const recorder = this.#recorderOf(scope, subject, request, context);
+    let answer: unknown;
+    try {
+      answer = scope.executor.execute(request, context);
+    } catch (error) {
+      const written = this.#written(recorder.fail(error), false);
+      if (written === undefined) throw error;
+      return written.then(() => Promise.reject(error));
+    }
+    if (REQUEST_FORMATS[subject.type].answer.type === "batches") {
+      return this.#cursor(new OpenBatches(answer as Batches<unknown>), subject, recorder);
+    }
+    return this.#observe(answer, subject, recorder);
+  }
+
+  /** Records the outcome, and returns the answer that the caller is to get. */
+  #observe(answer: unknown, { isAudited }: Subject, recorder: Recorder): unknown {
+    if (!(answer instanceof Promise)) {
+      const written = isAudited ? this.#written(recorder.succeed(answer), true) : undefined;
+      return written === undefined ? answer : answerAfter(written, owned(answer));
+    }
+    if (this.#log.isSynchronous) return this.#answerLater(answer, isAudited, recorder);
+    void answer.then(isAudited ? recorder.succeed : undefined, recorder.fail);
+    return answer;
+  }
+
+  #answerLater(answer: Promise<unknown>, isAudited: boolean, recorder: Recorder): Promise<unknown> {
+    return answer.then(
+      (value) => {
+        const written = isAudited ? this.#written(recorder.succeed(value), true) : undefined;
+        return written === undefined ? value : answerAfter(written, value);
+      },
+      async (error: unknown) => {
+        await this.#written(recorder.fail(error), false);
+        throw error;
+      },
+    );
+  }
+
+  /** A failure is told even if its record is lost, or none was asked for. */
+  #written(line: QueuedRecord | undefined, isSuccess: boolean): Promise<void> | undefined {
+    return line === undefined && !isSuccess ? undefined : this.#log.whenWritten(line);
+  }
+
+  #cursor(batches: Batches<unknown>, subject: Subject, recorder: Recorder): Batches<unknown> {
+    let step = subject;
+    return {
+      next: (itemsMax, bytesMax) => {
+        const batch = this.#observe(batches.next(itemsMax, bytesMax), step, recorder);
+        if (step.isAudited) step = { ...subject, isAudited: false };
+        return batch as Promise<Batch<unknown>>;
+      },
+      close: () => batches.close(),
+      get isRepeatable() {
+        return batches.isRepeatable === true;
+      },
+    };
+  }
+
+  #recorderOf(
+    scope: Scope,
+    subject: Subject,
+    request: DataRequest,
+    context: RequestContext,
+  ): Recorder {
+    const { data } = this.#log;
+    const isRepeated = context.write?.isRepeated === true;
+    const isPlain = scope.transaction === undefined && !isRepeated;
+    if (isPlain && subject.plain !== undefined) return subject.plain;
+    const members =
+      member("transaction", scope.transaction?.id) +
+      (isRepeated ? ',"repeated":true' : "") +
+      requestMembers(request, subject.isAudited ? data : "none");
+    const recorder = this.#recorder(subject, members);
+    if (isPlain && hasNoMembers(subject.type, subject.isAudited ? data : "none")) {
+      subject.plain = recorder;
+    }
+    return recorder;
+  }
+
+  #recorder(subject: Subject, members: string): Recorder {
+    const log = this.#log;
+    const { type, category, place, isAudited } = subject;
+    const start = `,"category":"${category}","action":"${type}"`;
+    const ok = `${start},"outcome":"ok"${place}${members}`;
+    const isFixed = hasNoMembers(type, log.data);
+    return {
+      succeed: (answer) =>
+        log.add(this.#trail, isFixed ? ok : ok + answerMembers(type, answer, log.data), true),
+      fail: (error) => {
+        const isDenied = isKvsError(error, "FORBIDDEN", "UNAUTHENTICATED");
+        if (error instanceof AssertionFailure || (!isAudited && !isDenied)) return undefined;
+        const { isWrite } = REQUEST_FORMATS[type].kind;
+        const { code, outcome } = toKvsError(error, isWrite ? "unknown" : "none");
+        const failure = member("outcome", code) + member("effect", outcome);
+        // A refusal whose answer waits counts as in flight, so the server bounds these records as well.
+        return log.add(
+          this.#trail,
+          start + failure + place + members,
+          isAudited || log.isSynchronous,
+        );
+      },
+    };
+  }
+
+  #subjectOf(scope: Scope, request: DataRequest): Subject {
+    const { type } = request;
+    const collection = (request as { readonly collection?: string }).collection;
+    let subject = this.#subjects.get(type);
+    if (subject === undefined || subject.collection !== collection) {
+      subject = this.#newSubject(type, collection);
+      this.#subjects.set(type, subject);
+    }
+    const { category } = scope;
+    if (category === undefined || !this.#unended.has(scope)) return subject;
+    return ENDS.has(type) || MARKS.has(type) ? { ...subject, category, isAudited: true } : subject;
+  }
+
+  #newSubject(type: RequestType, collection: string | undefined): Subject {
+    const { rules } = this.#log;
+    const { access, scope } = REQUEST_FORMATS[type];
+    const isOfServer = scope === "cluster" || type === "copy" || type === "checkpoint";
+    const target: AuditTarget = {
+      user: this.#caller.principal.name,
+      database: isOfServer ? undefined : this.#caller.database,
+      collection: type === "copy" || collection,
+    };
+    const categories = [access, SECOND_CATEGORY[type] ?? access];
+    const isByRule = !ROUTINE.has(type) && !ENDS.has(type) && !MARKS.has(type);
+    return {
+      type,
+      collection,
+      isAudited: isByRule && categories.some((each) => isAskedFor(rules, each, target)),
+      isAuditedIfDenied: isAskedFor(rules, "denied", target),
+      category: access,
+      place: this.#who + member("collection", collection),
+      plain: undefined,
+    };
+  }
+
+  #track(scope: Scope, { type, category }: Subject): void {
+    if (ENDS.has(type)) this.#unended.delete(scope);
+    else if (scope.category === undefined) this.#unended.add(scope);
+    if (scope.category !== "write") scope.category = category;
+  }
+
+  /** The server forgets a transaction that has expired without rolling it back again. */
+  #sweep(isOver: boolean): void {
+    for (const scope of this.#unended) {
+      if (isOver || scope.transaction?.isOpen === false) this.#rollBack(scope);
+    }
+  }
+}
+
+/** In a function of its own, so that the caller allocates no closure when it need not wait. */
+function answerAfter(written: Promise<void>, answer: unknown): Promise<unknown> {
+  return written.then(() => answer);
+}

@@ -1,0 +1,453 @@
+/**
+ * A node's audit log: the records that wait to be written, and what requests do while they cannot be.
+ *
+ *   writing ──(a write fails, or takes 2 s)──▶ failing ──(the same write succeeds)──▶ writing
+ *
+ * 1. Records are written in the order in which they were added. A record that repeats the last one of its connection is
+ *    counted in that one's line, as long as the line has not been written.
+ * 2. The queue is bounded. With `onFailure: "wait"` no audited request begins while the log fails or the queue is half
+ *    full, and the record of a request that has begun is never dropped: the server bounds their number.
+ * 3. Any other record that finds the queue full is lost, and counted by a record in its place.
+ * 4. The record of a stop is a batch of its own, and the last of its file.
+ */
+import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { KnownOptions, type Principal, protocolError } from "@kvs/protocol";
+import { type CheckStatus } from "../observe/health.ts";
+import { type Metrics } from "../observe/metrics.ts";
+import { auditError } from "./audit-error.ts";
+import { BATCH_BYTES_MAX, member, quote, scalar, timeText } from "./audit-format.ts";
+import {
+  type AuditRule,
+  RULES_CHARACTERS_MAX,
+  isAskedFor,
+  parseAuditRules,
+} from "./audit-rules.ts";
+import { type AuditEvent, type AuditSink } from "./audit-sink.ts";
+import {
+  type AuditFileOptions,
+  AuditWriter,
+  type Expired,
+  type LastRun,
+  type Unchained,
+} from "./audit-writer.ts";
+import { type AuditData } from "./request-members.ts";
+
+export interface AuditOptions extends AuditFileOptions {
+  /** What is recorded, such as `login,admin,write@shop`. Default: `login,admin,denied`. */
+  readonly rules?: string | undefined;
+  /** What records hold of users' data: nothing, keys and ids, or also filters and values. Default: `none`. */
+  readonly data?: AuditData | undefined;
+  /** When a record is durable: 200 ms after its answer, or before it. Default: `periodic`. */
+  readonly sync?: "periodic" | "answer" | undefined;
+  /** What audited requests do while the log cannot be written. Default: `wait`. */
+  readonly onFailure?: "wait" | "continue" | undefined;
+}
+
+/** The last record of one connection. */
+export interface Trail {
+  last: QueuedRecord | undefined;
+}
+
+/** A line that waits to be written: one record, or a run of equal ones. */
+export interface QueuedRecord {
+  readonly members: string;
+  readonly timeMs: number;
+  untilMs: number;
+  count: number;
+  /** Whether it may still grow. */
+  isOpen: boolean;
+  /** Made when the first answer waits for it. */
+  written: PromiseWithResolvers<void> | undefined;
+}
+
+export const DEFAULT_AUDIT_RULES = "login,admin,denied";
+/** A durable write beside those of the database costs little at this pace. */
+const WRITE_DELAY_MS = 200;
+/** About 25,000 lines. */
+const QUEUE_BYTES_MAX: number = 8 << 20;
+/** A write that takes longer counts as failing. Clients consider a silent server dead after 5 s. */
+const HANG_MS = 2000;
+const RETRY_MS = 500;
+const UPKEEP_MS = 60_000;
+/** How long a stop waits for the last records. */
+const CLOSE_MS = 5000;
+/** Health warns of lost records for so long, so that a monitor that asks seldom sees it. */
+const LOSS_SHOWN_MS = 600_000;
+const DETAILS_MAX = 12;
+/** The length of `count` and `until`. */
+const RUN_BYTES = 64;
+const LOST = ',"category":"server","action":"lost"';
+
+const AUDIT_OPTIONS: KnownOptions<AuditOptions> = new KnownOptions("audit", {
+  directory: true,
+  key: true,
+  fileBytes: true,
+  fileMs: true,
+  keepMs: true,
+  keepBytes: true,
+  rules: true,
+  data: true,
+  sync: true,
+  onFailure: true,
+});
+
+export class AuditLog implements AuditSink {
+  readonly rules: readonly AuditRule[];
+  readonly data: AuditData;
+  /** Whether answers wait for their records. */
+  readonly isSynchronous: boolean;
+  readonly #environment: Environment;
+  readonly #options: AuditOptions;
+  readonly #waits: boolean;
+  readonly #writer: AuditWriter;
+  readonly #events: Trail = { last: undefined };
+  readonly #losses: Trail = { last: undefined };
+  /** Its first records may be on their way to the disk. */
+  readonly #queue: QueuedRecord[] = [];
+  #queueBytes = 0;
+  /** The work on the files that is under way. */
+  #working: Promise<void> | undefined;
+  #writeTimer: Timer | undefined;
+  #upkeepTimer: Timer | undefined;
+  #isWriteDue = false;
+  #isUpkeepDue = false;
+  #isFailing = false;
+  #state: "open" | "closing" | "closed" = "open";
+  #recordCount = 0;
+  #lostCount = 0;
+  #failureCount = 0;
+  #lostMs = -Infinity;
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  constructor(environment: Environment, given: AuditOptions, nodeId: string) {
+    const options = AUDIT_OPTIONS.read(given);
+    this.#environment = environment;
+    this.#options = options;
+    this.rules = parseAuditRules(options.rules ?? DEFAULT_AUDIT_RULES);
+    this.data = oneOf("data", options.data, ["none", "keys", "values"]);
+    this.isSynchronous = oneOf("sync", options.sync, ["periodic", "answer"]) === "answer";
+    this.#waits = oneOf("onFailure", options.onFailure, ["wait", "continue"]) === "wait";
+    this.#writer = new AuditWriter(environment, options, nodeId);
+  }
+
+  /**
+   * Continues the chain with the record of a start.
+   *
+   * @throws {KvsError} `AUDIT_UNAVAILABLE`: a server does not start without its log.
+   */
+  async open(): Promise<void> {
+    try {
+      const lastRun = await this.#writer.recover();
+      await this.#writer.append([this.#now(this.#startMembers(lastRun))]);
+    } catch (error) {
+      this.#state = "closed";
+      await this.#writer.close();
+      throw isKvsError(error) ? notOpened(this.#options.directory, error) : error;
+    }
+    this.#isUpkeepDue = true;
+    this.#work();
+    this.#scheduleUpkeep();
+  }
+
+  /** Whether audited requests have to wait before they begin. */
+  get isBlocked(): boolean {
+    return this.#waits && (this.#isFailing || this.#queueBytes > QUEUE_BYTES_MAX / 2);
+  }
+
+  get isClosed(): boolean {
+    return this.#state !== "open";
+  }
+
+  get lostCount(): number {
+    return this.#lostCount;
+  }
+
+  get status(): CheckStatus {
+    if (this.#isFailing) return this.#waits ? "fail" : "warn";
+    return this.#environment.clock.monotonicMs() < this.#lostMs + LOSS_SHOWN_MS ? "warn" : "ok";
+  }
+
+  note({ category, action, principal, outcome, details = {} }: AuditEvent): void {
+    const { database } = details;
+    const target = {
+      user: principal.name,
+      database: typeof database === "string" ? database : undefined,
+      collection: undefined,
+    };
+    const isDenied = outcome === "FORBIDDEN" && isAskedFor(this.rules, "denied", target);
+    if (!isDenied && !isAskedFor(this.rules, category, target)) return;
+    const facts = Object.entries(details)
+      .filter(([name]) => name !== "database")
+      .slice(0, DETAILS_MAX)
+      .map(([name, value]) => `${quote(name, 32)}:${scalar(value)}`);
+    const members =
+      `,"category":"${category}"${member("action", action)}${member("outcome", outcome)}` +
+      principalMembers(principal) +
+      member("database", target.database) +
+      (facts.length === 0 ? "" : `,"details":{${facts.join(",")}}`);
+    this.add(this.#events, members, false);
+  }
+
+  /**
+   * Queues a record.
+   *
+   * @param members From `category` on, each with a comma before it.
+   * @param hasBegun Whether it is that of a request which began while the log was not blocked.
+   * @returns Its line; `undefined` if it is lost.
+   */
+  add(trail: Trail, members: string, hasBegun: boolean): QueuedRecord | undefined {
+    const timeMs = this.#environment.clock.wallMs();
+    const { last } = trail;
+    this.#recordCount++;
+    if (last?.isOpen === true && last.members === members) {
+      last.count++;
+      last.untilMs = timeMs;
+      return last;
+    }
+    const hasRoom = this.#queueBytes < QUEUE_BYTES_MAX || (hasBegun && this.#waits);
+    if (hasRoom && this.#state === "open") return this.#enqueue(trail, members, timeMs);
+    trail.last = undefined;
+    this.#lose(timeMs);
+    return undefined;
+  }
+
+  /**
+   * Resolves when a line that was added in this turn is durable; `undefined` if answers do not wait for it.
+   *
+   * @throws {KvsError} `AUDIT_UNAVAILABLE` if the server stops first.
+   */
+  whenWritten(line: QueuedRecord | undefined): Promise<void> | undefined {
+    if (!this.isSynchronous) return undefined;
+    if (!this.#waits && (line === undefined || this.#isFailing)) return undefined;
+    if (line === undefined) return Promise.reject(unrecorded());
+    this.#writeSoon();
+    line.written ??= Promise.withResolvers();
+    return line.written.promise;
+  }
+
+  addMetrics(metrics: Metrics): void {
+    const total = (name: string, help: string, read: () => number): void =>
+      metrics.total(`kvs_audit_${name}_total`, help, read);
+    total("records", "Requests and events that the rules asked for.", () => this.#recordCount);
+    total("lost_records", "Those of them that found no room.", () => this.#lostCount);
+    total("write_failures", "Writes of the audit log that failed.", () => this.#failureCount);
+    metrics.gauge("kvs_audit_queue_bytes", "Records not written yet.", () => this.#queueBytes);
+    metrics.gauge("kvs_audit_failing", "1 while the audit log cannot be written.", () =>
+      Number(this.#isFailing),
+    );
+  }
+
+  /** Writes what is queued and the record of the stop. Gives up after five seconds, and logs what is lost. */
+  async close(): Promise<void> {
+    if (this.#state !== "open") return;
+    const { clock, trace } = this.#environment;
+    this.#state = "closing";
+    this.#upkeepTimer?.cancel();
+    this.#writeTimer?.cancel();
+    const late = Promise.withResolvers<void>();
+    const timer = clock.schedule(CLOSE_MS, late.resolve);
+    await Promise.race([this.#finish(), late.promise]);
+    timer.cancel();
+    this.#state = "closed";
+    let records = 0;
+    for (const line of this.#queue) {
+      records += line.count;
+      if (this.#waits) line.written?.reject(unrecorded());
+      else line.written?.resolve();
+    }
+    if (records === 0) return;
+    trace.event("error", "server.audit", "the audit log lacks its last records", { records });
+  }
+
+  async #finish(): Promise<void> {
+    this.#isWriteDue = true;
+    this.#work();
+    while (this.#working !== undefined) await this.#working;
+    await this.#append([this.#now(',"category":"server","action":"stop"')]);
+    await this.#writer.close();
+  }
+
+  #enqueue(trail: Trail, members: string, timeMs: number): QueuedRecord {
+    const line = { members, timeMs, untilMs: timeMs, count: 1, isOpen: true, written: undefined };
+    trail.last = line;
+    this.#queue.push(line);
+    this.#queueBytes += this.#bytesOf(line);
+    if (this.#queueBytes >= BATCH_BYTES_MAX) this.#writeSoon();
+    this.#writeTimer ??= this.#environment.clock.schedule(WRITE_DELAY_MS, () => {
+      this.#writeTimer = undefined;
+      this.#writeSoon();
+    });
+    return line;
+  }
+
+  #lose(timeMs: number): void {
+    this.#lostCount++;
+    this.#lostMs = this.#environment.clock.monotonicMs();
+    const { last } = this.#losses;
+    if (last?.isOpen === true) {
+      last.count++;
+      last.untilMs = timeMs;
+      return;
+    }
+    this.#environment.trace.event("error", "server.audit", "records of the audit log are lost");
+    if (this.#state === "open") this.#enqueue(this.#losses, LOST, timeMs);
+  }
+
+  #bytesOf({ members }: QueuedRecord): number {
+    return members.length + RUN_BYTES + this.#writer.overheadBytes;
+  }
+
+  #writeSoon(): void {
+    if (this.#isWriteDue) return;
+    this.#isWriteDue = true;
+    this.#environment.clock.defer(() => this.#work());
+  }
+
+  #scheduleUpkeep(): void {
+    this.#upkeepTimer = scheduleUpkeep(this.#environment.clock, UPKEEP_MS, () => {
+      this.#isUpkeepDue = true;
+      this.#work();
+      this.#scheduleUpkeep();
+    });
+  }
+
+  #work(): void {
+    if (this.#working !== undefined || this.#state === "closed") return;
+    if (!this.#isWriteDue && !this.#isUpkeepDue) return;
+    const step = this.#isUpkeepDue ? this.#upkeep() : this.#writeBatch();
+    this.#working = step.then(() => {
+      this.#working = undefined;
+      this.#isUpkeepDue ||= this.#writer.isUpkeepDue && this.#state === "open";
+      this.#work();
+    });
+  }
+
+  async #writeBatch(): Promise<void> {
+    const lines: QueuedRecord[] = [];
+    let bytes = 0;
+    for (const line of this.#queue) {
+      if (bytes + this.#bytesOf(line) > BATCH_BYTES_MAX) break;
+      bytes += this.#bytesOf(line);
+      line.isOpen = false;
+      lines.push(line);
+    }
+    this.#isWriteDue = lines.length < this.#queue.length;
+    if (lines.length === 0 || !(await this.#append(lines.map(unchained)))) return;
+    this.#queue.splice(0, lines.length);
+    this.#queueBytes -= bytes;
+    for (const { written } of lines) written?.resolve();
+  }
+
+  /** Rotation by age and retention. What fails is tried again at the next upkeep. */
+  async #upkeep(): Promise<void> {
+    this.#isUpkeepDue = false;
+    try {
+      const expired = await this.#watched(this.#writer.upkeep());
+      if (expired !== undefined && (await this.#append([this.#now(expiryMembers(expired))]))) {
+        await this.#watched(this.#writer.remove(expired));
+      }
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      const message = "the audit log cannot begin a file or remove an old one";
+      this.#environment.trace.event("warn", "server.audit", message, { error: error.message });
+    }
+    if (this.#queue.length === 0) this.#recover(); // no write would end a failure that was only a slow call
+  }
+
+  /** Tries until the records are durable, or the log is closed. */
+  async #append(records: readonly Unchained[]): Promise<boolean> {
+    while (this.#state !== "closed") {
+      try {
+        await this.#watched(this.#writer.append(records));
+        this.#recover();
+        return true;
+      } catch (error) {
+        if (!isKvsError(error)) throw error;
+        this.#failureCount++;
+        this.#fail(error.message);
+        await new Promise<void>((resolve) => this.#environment.clock.schedule(RETRY_MS, resolve));
+      }
+    }
+    return false;
+  }
+
+  #watched<T>(call: Promise<T>): Promise<T> {
+    const hangs = (): void => this.#fail(`the disk has not answered for ${HANG_MS} ms`);
+    const timer = scheduleUpkeep(this.#environment.clock, HANG_MS, hangs);
+    return call.finally(() => timer.cancel());
+  }
+
+  #fail(error: string): void {
+    if (this.#isFailing) return;
+    this.#isFailing = true;
+    const message = this.#waits
+      ? "the audit log cannot be written; audited requests wait"
+      : "the audit log cannot be written; requests go on";
+    this.#environment.trace.event("error", "server.audit", message, { error });
+    if (!this.#waits) for (const { written } of this.#queue) written?.resolve();
+  }
+
+  #recover(): void {
+    if (!this.#isFailing) return;
+    this.#isFailing = false;
+    this.#environment.trace.event("info", "server.audit", "the audit log is written again");
+  }
+
+  #now(members: string): Unchained {
+    return { timeMs: this.#environment.clock.wallMs(), members };
+  }
+
+  #startMembers({ end, tornBytes }: LastRun): string {
+    const { rules = DEFAULT_AUDIT_RULES, keepMs, keepBytes } = this.#options;
+    return (
+      `,"category":"server","action":"start","rules":${quote(rules, RULES_CHARACTERS_MAX)}` +
+      member("data", this.data) +
+      member("sync", this.isSynchronous ? "answer" : "periodic") +
+      member("onFailure", this.#waits ? "wait" : "continue") +
+      member("keepMs", keepMs ?? 0) +
+      member("keepBytes", keepBytes ?? 0) +
+      member("lastRun", end) +
+      member("tornBytes", tornBytes === 0 ? undefined : tornBytes)
+    );
+  }
+}
+
+/** Who asked, and from where. */
+export function principalMembers(principal: Principal): string {
+  const { type, name, method, keyId, address, connection } = principal;
+  return (
+    member("user", name) +
+    member("userType", type) +
+    member("method", method) +
+    member("apiKeyId", keyId) +
+    member("address", address) +
+    member("connection", connection)
+  );
+}
+
+function unchained({ members, timeMs, untilMs, count }: QueuedRecord): Unchained {
+  if (count === 1 && members !== LOST) return { timeMs, members };
+  return { timeMs, members: `${members},"count":${count},"until":"${timeText(untilMs)}"` };
+}
+
+function expiryMembers({ files, throughSeq }: Expired): string {
+  return `,"category":"server","action":"expire","files":${files.length},"throughSeq":${throughSeq}`;
+}
+
+function oneOf<const T extends string>(name: string, given: T | undefined, all: readonly T[]): T {
+  if (given === undefined || all.includes(given)) return given ?? all[0]!;
+  throw protocolError("BAD_OPTION", `${name} of the audit log is one of ${all.join(", ")}`);
+}
+
+function notOpened(directory: string, cause: Error): Error {
+  const advice = isKvsError(cause, "DISK_LOCKED")
+    ? "each node needs a folder of its own"
+    : "mend that, or choose another folder";
+  const message = `no audit log can be written in ${directory} (${cause.message}); ${advice}`;
+  return auditError("AUDIT_UNAVAILABLE", message, { cause });
+}
+
+function unrecorded(): Error {
+  const message = "the request was executed, and its record for the audit log could not be written";
+  return auditError("AUDIT_UNAVAILABLE", message, { outcome: "unknown" });
+}

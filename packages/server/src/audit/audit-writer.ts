@@ -1,0 +1,336 @@
+/**
+ * Appends records to the files of the audit log. One call at a time.
+ *
+ * 1. A call that fails is repeated with the same records, which puts the same bytes at the same place. So what the
+ *    failed write left is overwritten, and a reader never sees two versions of a record.
+ * 2. A file's name is durable before its first line, and its last line before the next file is made.
+ * 3. Each start begins a new file. Of older files only a torn end is ever cut off: other damage is evidence.
+ * 4. A file is removed only after a durable record says so.
+ */
+import { encodeUtf8 } from "@kvs/codec";
+import {
+  type Disk,
+  type Environment,
+  type File,
+  type FileLock,
+  type Hashes,
+  assert,
+  hashesOf,
+  isKvsError,
+  parentOf,
+} from "@kvs/env";
+import {
+  AUDIT_FORMAT,
+  type AuditFile,
+  type AuditPosition,
+  type AuditRecord,
+  BATCH_BYTES_MAX,
+  CHAIN_START,
+  auditFile,
+  auditFilesIn,
+  chainHash,
+  formatAuditPosition,
+  keyIdOf,
+  member,
+  stampOf,
+  timeText,
+} from "./audit-format.ts";
+import { TornEnd, readLines } from "./audit-lines.ts";
+
+/** Where the files are, and how long they last. */
+export interface AuditFileOptions {
+  /** Made if absent. It belongs to one node. */
+  readonly directory: string;
+  /** Makes the hashes HMACs. Default: none. */
+  readonly key?: Uint8Array | undefined;
+  /** A file of this size is followed by a new one. Default: 64 MiB. */
+  readonly fileBytes?: number | undefined;
+  /** So is a file of this age that has records. Default: a day. */
+  readonly fileMs?: number | undefined;
+  /** A file is removed once all its records are older. Default: 0, never. */
+  readonly keepMs?: number | undefined;
+  /** The oldest files are removed while all together are larger. Default: 0, no limit. */
+  readonly keepBytes?: number | undefined;
+}
+
+/** A record that has no place in the chain yet. */
+export interface Unchained {
+  readonly timeMs: number;
+  /** Its members from `category` on, each with a comma before it. */
+  readonly members: string;
+}
+
+/** How the run before this one ended. */
+export interface LastRun {
+  readonly end: "none" | "stop" | "crash";
+  /** What was cut off its last write. */
+  readonly tornBytes: number;
+}
+
+export const DEFAULT_FILE_BYTES: number = 64 << 20;
+export const DEFAULT_FILE_MS = 86_400_000;
+/** How often a write first looks whether the file was removed or shortened, which the open file would not show. */
+const LOOK_MS = 1000;
+
+export class AuditWriter {
+  readonly #environment: Environment;
+  readonly #hashes: Hashes;
+  readonly #options: AuditFileOptions;
+  readonly #node: string;
+  #lock: FileLock | undefined;
+  #head: AuditPosition = CHAIN_START;
+  /** The newest file; `undefined`: the next write begins one. */
+  #current: CurrentFile | undefined;
+  /** Closed after a failure, since a failed sync leaves it unusable. */
+  #file: File | undefined;
+  #hasFailed = false;
+  #lookedMs = 0;
+  #isExpiryDue = true;
+
+  constructor(environment: Environment, options: AuditFileOptions, nodeId: string) {
+    this.#environment = environment;
+    this.#hashes = hashesOf(environment);
+    this.#options = options;
+    this.#node = member("node", nodeId);
+  }
+
+  /** The most that the chain adds to the members of a record. */
+  get overheadBytes(): number {
+    return 160 + this.#node.length;
+  }
+
+  /** Takes the folder, and finds the end of the chain. @throws {KvsError} `DISK_…`, `AUDIT_UNREADABLE`. */
+  async recover(): Promise<LastRun> {
+    const { disk } = this.#environment;
+    const { directory } = this.#options;
+    await this.#takeFolder();
+    let tornBytes = 0;
+    for (const { name, firstSeq } of auditFilesIn(await disk.list(directory)).toReversed()) {
+      const end = await repairEnd(disk, `${directory}/${name}`, firstSeq);
+      tornBytes += end.tornBytes;
+      if (end.last === undefined) continue;
+      const { seq, hash, category, action } = end.last;
+      this.#head = { seq, hash };
+      return { end: category === "server" && action === "stop" ? "stop" : "crash", tornBytes };
+    }
+    return { end: "none", tornBytes };
+  }
+
+  /** Makes records durable. @throws {KvsError} `DISK_…`; then call it again with the same records. */
+  async append(records: readonly Unchained[]): Promise<void> {
+    try {
+      await this.#prepare();
+      await this.#write(records);
+      this.#hasFailed = false;
+    } catch (error) {
+      this.#hasFailed = true;
+      await this.#closeFile();
+      if (isKvsError(error, "DISK_LOCK_LOST", "DISK_NOT_FOUND")) await this.#releaseFolder();
+      throw error;
+    }
+  }
+
+  /** Whether `upkeep` has a new file to follow up on. */
+  get isUpkeepDue(): boolean {
+    return this.#isExpiryDue;
+  }
+
+  /**
+   * Begins a new file if the newest is due.
+   *
+   * @returns The files that are past their retention, and the last record in them.
+   */
+  async upkeep(): Promise<Expired | undefined> {
+    try {
+      if (this.#isFull()) await this.append([]);
+    } finally {
+      this.#isExpiryDue = false;
+    }
+    const { disk, clock } = this.#environment;
+    const { directory, keepMs = 0, keepBytes = 0 } = this.#options;
+    if (keepMs === 0 && keepBytes === 0) return undefined;
+    const files = auditFilesIn(await disk.list(directory));
+    const oldest = keepMs === 0 ? "" : stampOf(clock.wallMs() - keepMs);
+    // A file's records are older than the next file.
+    const young = files.findIndex(({ stamp }) => stamp >= oldest);
+    let count = (young === -1 ? files.length : young) - 1;
+    for (let at = files.length - 1, bytes = 0; keepBytes > 0 && at >= Math.max(count, 0); at--) {
+      bytes += (await disk.stat(`${directory}/${files[at]!.name}`))?.sizeBytes ?? 0;
+      if (bytes > keepBytes) count = Math.min(at + 1, files.length - 1);
+    }
+    if (count <= 0) return undefined;
+    return { files: files.slice(0, count), throughSeq: files[count]!.firstSeq - 1 };
+  }
+
+  /** Removes the oldest first, each durably, so that a crash leaves no gap. */
+  async remove({ files }: Expired): Promise<void> {
+    const { disk } = this.#environment;
+    const { directory } = this.#options;
+    for (const { name } of files) {
+      await disk.unlink(`${directory}/${name}`);
+      await disk.syncDirectory(directory);
+    }
+  }
+
+  async close(): Promise<void> {
+    if (this.#current !== undefined) this.#tellHead("the audit log is closed");
+    await this.#closeFile();
+    await this.#releaseFolder();
+  }
+
+  /** Leaves a file open that has its first line, and room. */
+  async #prepare(): Promise<void> {
+    const { disk, clock } = this.#environment;
+    const { directory } = this.#options;
+    if (this.#lock === undefined) await this.#takeFolder();
+    if ((await this.#isReplaced()) || (!this.#hasFailed && this.#isFull())) {
+      await this.#closeFile();
+      this.#current = undefined;
+    }
+    const current = (this.#current ??= this.#nextFile());
+    this.#file ??= await disk.open(current.path, { create: true });
+    if (current.sizeBytes > 0) return;
+    await disk.syncDirectory(directory);
+    await this.#write([current.first]);
+    current.dueMs = clock.monotonicMs() + (this.#options.fileMs ?? DEFAULT_FILE_MS);
+    this.#isExpiryDue = true;
+    this.#tellHead("the audit log begins a file");
+  }
+
+  #nextFile(): CurrentFile {
+    const { directory, key } = this.#options;
+    const timeMs = this.#environment.clock.wallMs();
+    const { name, firstSeq } = auditFile(this.#head.seq + 1, timeMs);
+    const members =
+      `,"category":"server","action":"open-file","format":${AUDIT_FORMAT}` +
+      member("keyId", key && keyIdOf(this.#hashes, key)) +
+      member("previous", this.#head.hash);
+    const first = { timeMs, members };
+    return { path: `${directory}/${name}`, firstSeq, first, sizeBytes: 0, dueMs: Infinity };
+  }
+
+  #isFull(): boolean {
+    const current = this.#current;
+    if (current === undefined || this.#head.seq <= current.firstSeq) return false;
+    const isLarge = current.sizeBytes >= (this.#options.fileBytes ?? DEFAULT_FILE_BYTES);
+    return isLarge || this.#environment.clock.monotonicMs() >= current.dueMs;
+  }
+
+  /** Whether another program has removed or shortened the newest file. */
+  async #isReplaced(): Promise<boolean> {
+    const { disk, clock, trace } = this.#environment;
+    const current = this.#current;
+    const nowMs = clock.monotonicMs();
+    if (current === undefined || (!this.#hasFailed && nowMs < this.#lookedMs + LOOK_MS)) {
+      return false;
+    }
+    this.#lookedMs = nowMs;
+    const { path, sizeBytes } = current;
+    if (((await disk.stat(path))?.sizeBytes ?? 0) >= sizeBytes) return false;
+    const message = "the newest file of the audit log was removed or shortened";
+    trace.event("error", "server.audit", message, { path });
+    return true;
+  }
+
+  async #write(records: readonly Unchained[]): Promise<void> {
+    if (records.length === 0) return;
+    const current = this.#current!;
+    const batch = `,"batch":${this.#head.seq + 1}`;
+    let { seq, hash } = this.#head;
+    let lines = "";
+    let [lastMs, time] = [Number.NaN, ""];
+    for (const { timeMs, members } of records) {
+      if (timeMs !== lastMs) [lastMs, time] = [timeMs, timeText(timeMs)];
+      const covered = `{"seq":${++seq},"time":"${time}"${this.#node}${members}${batch}`;
+      hash = chainHash(this.#hashes, this.#options.key, hash, covered);
+      lines += `${covered},"hash":"${hash}"}\n`;
+    }
+    const bytes = encodeUtf8(lines);
+    assert(bytes.length <= BATCH_BYTES_MAX, "a write is no longer than what counts as torn");
+    await this.#file!.writeDurableAt(bytes, current.sizeBytes);
+    current.sizeBytes += bytes.length;
+    this.#head = { seq, hash };
+  }
+
+  /** The server's own log often goes elsewhere, where it can vouch for the chain. */
+  #tellHead(message: string): void {
+    const head = formatAuditPosition(this.#head);
+    this.#environment.trace.event("info", "server.audit", message, { head });
+  }
+
+  async #takeFolder(): Promise<void> {
+    const { disk } = this.#environment;
+    const { directory } = this.#options;
+    const parents = [parentOf(directory)];
+    while ((await disk.stat(parents.at(-1)!)) === undefined) {
+      parents.push(parentOf(parents.at(-1)!));
+    }
+    await disk.makeDirectory(directory);
+    for (const parent of parents) await disk.syncDirectory(parent);
+    this.#lock = await disk.lock(`${directory}/audit.lock`);
+  }
+
+  async #releaseFolder(): Promise<void> {
+    const lock = this.#lock;
+    this.#lock = undefined;
+    await lock?.release().catch(() => undefined); // the end of the process releases it, too
+  }
+
+  async #closeFile(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close().catch(() => undefined); // what counts is durable already
+  }
+}
+
+/** Files to remove. */
+export interface Expired {
+  readonly files: readonly AuditFile[];
+  readonly throughSeq: number;
+}
+
+interface CurrentFile {
+  readonly path: string;
+  readonly firstSeq: number;
+  /** Its first record. */
+  readonly first: Unchained;
+  /** What is durable. */
+  sizeBytes: number;
+  /** When it is too old, by the monotonic clock. */
+  dueMs: number;
+}
+
+/** Cuts a torn end off a file and makes the rest durable; a file of which nothing is left is removed. */
+async function repairEnd(
+  disk: Disk,
+  path: string,
+  firstSeq: number,
+): Promise<{ readonly last: AuditRecord | undefined; readonly tornBytes: number }> {
+  const sizeBytes = (await disk.stat(path))?.sizeBytes ?? 0;
+  const start = Math.max(0, sizeBytes - 2 * BATCH_BYTES_MAX);
+  let last: AuditRecord | undefined;
+  let lastWhole: AuditRecord | undefined;
+  let damage: TornEnd | undefined;
+  for await (const line of readLines(disk, path, start)) {
+    last = line.record ?? last;
+    if (damage !== undefined) damage.add(line);
+    else if (line.record !== undefined) lastWhole = line.record;
+    else if (start === 0 || line.from > start) {
+      damage = new TornEnd(line, lastWhole ?? { seq: firstSeq - 1 });
+    }
+  }
+  const tornBytes = damage?.isTorn === true ? damage.bytes : 0;
+  if (tornBytes === sizeBytes) {
+    await disk.unlink(path);
+    await disk.syncDirectory(parentOf(path));
+    return { last: undefined, tornBytes };
+  }
+  const file = await disk.open(path);
+  try {
+    if (tornBytes > 0) await file.truncate(sizeBytes - tornBytes);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+  return { last: tornBytes > 0 ? lastWhole : last, tornBytes };
+}
