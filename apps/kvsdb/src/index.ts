@@ -93,6 +93,7 @@ export {
   type TlsOptions,
   type Cluster,
   type ConnectedDatabase,
+  type CredentialOptions,
 } from "@kvs/client";
 export { type KeySource, type OpenOptions } from "@kvs/query";
 export {
@@ -115,6 +116,7 @@ export {
   type UpdateResult,
   type ClusterMember,
   type ClusterStatus,
+  type Identity,
   type Collection,
   type CollectionOptions,
   type Consistency,

@@ -1,6 +1,8 @@
 /**
  * One connection to a server, with its handshake and heartbeats.
  *
+ *                   ┌───┐ (challenge)
+ *                   ▼   │
  *   connecting ──▶ greeting ──(WELCOME)──▶ open ──(goodbye)──▶ draining ──▶ gone
  *
  * `openChannel` goes through the first two states, and returns the `Channel` once it is open.
@@ -13,12 +15,15 @@ import {
   KvsError,
   type Timer,
   assert,
+  isKvsError,
 } from "@kvs/env";
 import {
+  type Credentials,
   FrameReader,
   FrameWriter,
   HEARTBEAT_MS,
   HEARTBEAT_TIMEOUT_MS,
+  type Login,
   PROTOCOL_VERSION,
   RequestCode,
   ResponseStatus,
@@ -28,6 +33,7 @@ import {
   readWelcome,
 } from "@kvs/protocol";
 import { connectionFailed } from "./client-error.ts";
+import { type LoginSteps } from "./client-login.ts";
 import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";
 
 /** The most bytes that operating systems buffer on the way to a server. */
@@ -35,6 +41,9 @@ const IN_FLIGHT_BYTES_MAX: number = 4 << 20;
 /** The lowest assumed rate of their arrival. It is lower for older servers, which do not report a partly received frame. */
 const BYTES_PER_MS = 1000;
 const BYTES_PER_MS_UNTOLD = 50;
+
+/** The shortest pause between two attempts to renew a login. */
+const RENEWAL_PAUSE_MS = 1000;
 
 /** The id of HELLO and of heartbeats. Their answers belong to no pending request. */
 export const HELLO_ID = 0xffff_ffff;
@@ -45,6 +54,7 @@ export interface ChannelTarget {
   readonly tls: () => ClientTls | undefined;
   readonly database: string;
   readonly clientName: string;
+  readonly login: LoginSteps;
   readonly timeoutMs: number;
   /** Ids of earlier connections to this node that are dead. */
   readonly replaces: readonly string[];
@@ -106,8 +116,12 @@ export class Channel {
   readonly #connection: Connection;
   readonly #handlers: ChannelHandlers;
   #state: "greeting" | "open" | "draining" | "gone" = "greeting";
+  #target: ChannelTarget | undefined;
   #greeting: Greeting | undefined;
   #greetingTimer: Timer | undefined;
+  /** When the JWT or the token ends, and when the client next asks for its renewal. */
+  #loginEndsMs = 0;
+  #renewalMs = Infinity;
   #isBlocked = false;
   #isProven = false;
   #hasSessions = false;
@@ -236,16 +250,64 @@ export class Channel {
   greet(target: ChannelTarget, greeting: Greeting): void {
     assert(this.#state === "greeting", "a channel begins with a greeting");
     this.#greeting = greeting;
+    this.#target = target;
+    this.#sayHello(target.login.credentials);
+  }
+
+  #sayHello(credentials: Credentials | undefined): void {
+    if (this.#state !== "greeting") return; // closed while the proof was computed
+    this.#connection.send(this.#helloFrame(credentials));
+    this.#greetingTimer = this.#environment.clock.schedule(this.#target!.timeoutMs, () => {
+      this.abandon(new KvsError("NET_TIMEOUT", "no answer to a HELLO", { outcome: "none" }));
+    });
+  }
+
+  #helloFrame(credentials: Credentials | undefined): Uint8Array {
+    const target = this.#target!;
     const frame = new FrameWriter();
     frame.beginRequest(1, HELLO_ID, RequestCode.HELLO, target.timeoutMs);
     const { database, clientName: client, replaces, suspects } = target;
-    const hello = { versions: [PROTOCOL_VERSION], database, client, takesNotes: true };
-    frame.message(helloDocument({ ...hello, replaces, suspects }));
+    const hello = {
+      versions: [PROTOCOL_VERSION],
+      database,
+      client,
+      takesNotes: true,
+      repeatsInOrder: true,
+    };
+    frame.message(helloDocument({ ...hello, replaces, suspects, credentials }));
     frame.end();
-    this.#connection.send(frame.take());
-    this.#greetingTimer = this.#environment.clock.schedule(target.timeoutMs, () => {
-      this.abandon(new KvsError("NET_TIMEOUT", "no answer to a HELLO", { outcome: "none" }));
-    });
+    return frame.take();
+  }
+
+  /** Takes an answer with the id `HELLO_ID`: that of a ping, or of a renewal. A renewal that failed is repeated in time. */
+  answeredOwn(reader: FrameReader): void {
+    if (reader.code !== ResponseStatus.OK || !reader.isBytes) return;
+    const { login } = readWelcome(reader.bytes());
+    if (login !== undefined) this.#target!.login.renewal?.renewed(login);
+    this.#expect(login);
+  }
+
+  #expect(login: Login | undefined): void {
+    if (login?.expiresInMs === undefined || this.#target!.login.renewal === undefined) return;
+    const nowMs = this.#environment.clock.monotonicMs();
+    this.#loginEndsMs = nowMs + login.expiresInMs;
+    this.#planRenewal(nowMs);
+  }
+
+  /** At half of the time left, again and again: the program's function may give the old JWT until shortly before its end. */
+  #planRenewal(nowMs: number): void {
+    const leftMs = this.#loginEndsMs - nowMs;
+    this.#renewalMs = leftMs > 0 ? nowMs + Math.max(RENEWAL_PAUSE_MS, leftMs / 2) : Infinity;
+  }
+
+  async #renew(nowMs: number): Promise<void> {
+    this.#planRenewal(nowMs);
+    try {
+      const credentials = await this.#target!.login.renewal!.credentials();
+      if (this.isAlive) this.send(this.#helloFrame(credentials));
+    } catch (error) {
+      if (!isKvsError(error)) throw error; // otherwise there is no new JWT yet
+    }
   }
 
   /** Sends a frame of requests. From now on the server may have received them, whatever happens next. */
@@ -268,6 +330,7 @@ export class Channel {
     giveUpAfterMs: number = HEARTBEAT_TIMEOUT_MS,
   ): void {
     if (!this.isAlive) return;
+    if (nowMs >= this.#renewalMs) void this.#renew(nowMs);
     this.#look(nowMs);
     const silentMs = nowMs - this.#lastHeardMs;
     if (this.#askedMs !== undefined) {
@@ -337,10 +400,23 @@ export class Channel {
     if (reader.code === ResponseStatus.ERROR) throw readError(reader);
     if (reader.id !== HELLO_ID) throw notWelcomed();
     const welcome = readWelcome(reader.bytes());
+    const { login } = this.#target!;
+    this.#greetingTimer?.cancel(); // the time that the slow hash takes is not the server's
+    if (welcome.challenge !== undefined) {
+      login.answer(welcome.challenge).then(
+        (credentials) => this.#sayHello(credentials),
+        (error: unknown) => {
+          if (!isKvsError(error)) throw error;
+          this.abandon(error);
+        },
+      );
+      return;
+    }
+    login.welcomed(welcome.login);
+    this.#expect(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
     this.#connectionId = welcome.connectionId;
     this.#held = welcome.held ?? [];
-    this.#greetingTimer?.cancel();
     this.#state = "open";
     this.#connection.keepProcess?.(false); // PendingRequests keeps the process alive
     this.#greeting?.welcomed();

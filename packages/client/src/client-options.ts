@@ -1,3 +1,4 @@
+import { type CredentialOptions } from "./client-login.ts";
 import { type ClientEvent } from "./client-status.ts";
 import { type TlsOptions } from "./client-tls.ts";
 import {
@@ -13,7 +14,7 @@ import {
 } from "@kvs/protocol";
 
 /** Options of `connect`. `consistency` is the default for reads that do not set their own. */
-export interface ClientOptions extends ReadOptions {
+export interface ClientOptions extends ReadOptions, CredentialOptions {
   /** Receives changes of connections and of the leader, each in a separate turn. */
   readonly onEvent?: (event: ClientEvent) => void;
   /** The timeout of a request, including connecting and retries: 1 to 2^31 - 1 milliseconds. Default: 10,000. */
@@ -38,7 +39,9 @@ export interface ClientOptions extends ReadOptions {
 }
 
 /** The options with every default filled in. */
-export type ClientSettings = Required<Omit<ClientOptions, "onEvent" | "tls" | keyof ReadOptions>> &
+export type ClientSettings = Required<
+  Omit<ClientOptions, "onEvent" | "tls" | keyof ReadOptions | keyof CredentialOptions>
+> &
   ReadOptions;
 
 const CONNECTIONS_MAX = 16;
@@ -55,6 +58,12 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     requestsMax: true,
     bytesMax: true,
     tls: true,
+    user: true,
+    password: true,
+    apiKey: true,
+    jwt: true,
+    setupCode: true,
+    allowPlainCredentials: true,
     consistency: true,
     maxStalenessMs: true,
   },

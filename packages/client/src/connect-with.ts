@@ -1,5 +1,12 @@
 import { type Environment } from "@kvs/env";
-import { type Database, ExecutorDatabase } from "@kvs/protocol";
+import {
+  type Database,
+  ExecutorDatabase,
+  type Identity,
+  ExecutorUsers,
+  type Users,
+} from "@kvs/protocol";
+import { ClientLogin } from "./client-login.ts";
 import { type ClientOptions, resolveClientOptions } from "./client-options.ts";
 import { tlsSource } from "./client-tls.ts";
 import { parseConnectionUrl } from "./connection-url.ts";
@@ -15,7 +22,7 @@ import { RemoteExecutor } from "./remote-executor.ts";
  * in the URL is enough.
  *
  * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`, `BAD_OPTION`; `CONNECTION_FAILED` if no host answers;
- *   `PROTOCOL_VERSION`, or another error with which the server refuses the handshake.
+ *   `UNAUTHENTICATED`, `PROTOCOL_VERSION`, or another error with which the server refuses the handshake.
  */
 export async function connectWith(
   environment: Environment,
@@ -25,29 +32,48 @@ export async function connectWith(
   const target = parseConnectionUrl(url);
   const settings = resolveClientOptions(options);
   const tls = tlsSource(target.isEncrypted, options.tls);
+  const login = new ClientLogin(environment, target, options, settings.timeoutMs);
   const dispatcher = new Dispatcher(environment, {
     target,
     settings,
     tls,
+    login,
     onEvent: options.onEvent,
   });
   await dispatcher.open();
-  return new RemoteDatabase(environment, dispatcher, target.database);
+  return new RemoteDatabase(environment, dispatcher, target.database, login);
 }
 
 /** A database on a server, or on a cluster. */
 export interface ConnectedDatabase extends Database {
   /** The nodes that hold it. */
   cluster(): Cluster;
+  /** Who the server takes this client for, as of its newest connection. */
+  whoami(): Identity;
+  /** The users, roles and API keys of those nodes. */
+  users(): Users;
 }
 
 class RemoteDatabase extends ExecutorDatabase implements ConnectedDatabase {
   readonly #dispatcher: Dispatcher;
+  readonly #login: ClientLogin;
+  readonly #users: Users;
 
-  constructor({ clock, random }: Environment, dispatcher: Dispatcher, name: string) {
+  constructor(environment: Environment, dispatcher: Dispatcher, name: string, login: ClientLogin) {
+    const { clock, random } = environment;
     const executor = new RemoteExecutor(dispatcher);
     super(name, { clock, random, executor, close: () => dispatcher.close() });
     this.#dispatcher = dispatcher;
+    this.#login = login;
+    this.#users = new ExecutorUsers(environment, executor);
+  }
+
+  override users(): Users {
+    return this.#users;
+  }
+
+  whoami(): Identity {
+    return this.#login.identity;
   }
 
   cluster(): Cluster {

@@ -1,5 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type Channel, type ChannelHandlers, openChannel } from "./channel.ts";
+import { type ClientLogin, type LoginSteps } from "./client-login.ts";
 import { type TlsSource } from "./client-tls.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
 
@@ -15,19 +16,26 @@ export class Dialer {
   readonly #database: string;
   readonly #clientName: string;
   readonly #tls: TlsSource;
+  readonly #login: ClientLogin;
   /** Ids of connections that broke, by address. */
   readonly #broken = new Map<string, readonly string[]>();
 
-  constructor(environment: Environment, database: string, clientName: string, tls: TlsSource) {
+  constructor(
+    environment: Environment,
+    database: string,
+    clientName: string,
+    { tls, login }: { readonly tls: TlsSource; readonly login: ClientLogin },
+  ) {
     this.#environment = environment;
     this.#database = database;
     this.#clientName = clientName;
     this.#tls = tls;
+    this.#login = login;
   }
 
   /**
    * @param suspects Ids of connections to this node that may be dead.
-   * @throws {KvsError} as `openChannel`.
+   * @throws {KvsError} as `openChannel` and `ClientLogin.attempt`.
    */
   async dial(
     address: HostAddress,
@@ -39,13 +47,19 @@ export class Dialer {
     const replaces = this.#broken.get(name) ?? [];
     const [database, clientName] = [this.#database, this.#clientName];
     const target = { address, tls: this.#tls, database, clientName, timeoutMs, replaces, suspects };
-    const channel = await openChannel(this.#environment, target, {
-      ...handlers,
-      lost: (lost, cause) => {
-        if (lost.isBroken) this.#note(name, lost.connectionId);
-        handlers.lost(lost, cause);
-      },
-    });
+    const open = (login: LoginSteps): Promise<Channel> =>
+      openChannel(
+        this.#environment,
+        { ...target, login },
+        {
+          ...handlers,
+          lost: (lost, cause) => {
+            if (lost.isBroken) this.#note(name, lost.connectionId);
+            handlers.lost(lost, cause);
+          },
+        },
+      );
+    const channel = await this.#login.attempt(address, open);
     const untold = (this.#broken.get(name) ?? []).filter((id) => !replaces.includes(id));
     if (untold.length > 0) this.#broken.set(name, untold);
     else this.#broken.delete(name);

@@ -8,6 +8,7 @@
  * 3. A request settles exactly once, at its deadline at the latest.
  * 4. If the cluster has sessions, a write is numbered and resent until it is answered. Otherwise a write that was sent
  *    and not answered fails with outcome `unknown` (retry-policy.ts).
+ * 5. While a server refuses requests with `RATE_LIMITED`, those of its channel wait in order (pacer.ts).
  */
 import { type Clock, type Environment, type KvsError, type Timer } from "@kvs/env";
 import {
@@ -24,18 +25,19 @@ import {
   readError,
   requestKind,
 } from "@kvs/protocol";
-import { type Channel } from "./channel.ts";
+import { type Channel, HELLO_ID } from "./channel.ts";
 import { clientClosed } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { NodeConnections, type NodeOptions } from "./node-connections.ts";
+import { Pacer } from "./pacer.ts";
 import { type AnswerReader, PendingRequest } from "./pending-request.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { PinnedFrames } from "./pinned-frames.ts";
 import { ReadPaths } from "./read-paths.ts";
-import { RequestFrames } from "./request-frames.ts";
+import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request.ts";
 import { lossOf, lostBefore, unreadable } from "./request-error.ts";
-import { afterError, afterLoss, backoffMs } from "./retry-policy.ts";
+import { afterError, afterLimit, afterLoss, backoffMs } from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";
 
 /** Bound to its connection, because the client wants the view of this particular node. */
@@ -78,6 +80,8 @@ export class Dispatcher implements RequestPath, ChannelPath {
   readonly #anyNode: RequestFrames;
   readonly #pinned: PinnedFrames;
   readonly #repeater: Repeater;
+  /** Of the channels on which requests wait for a rate. */
+  readonly #pacers = new Map<Channel, Pacer>();
   #isFlushScheduled = false;
   readonly #timer: SweepTimer;
   #closing: Promise<void> | undefined;
@@ -251,6 +255,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
     // A commit that waits for the session is not pending yet. It resumes before this function does.
     if (this.session.opening !== undefined) await this.session.opening;
     await this.#pending.idle();
+    for (const pacer of this.#pacers.values()) pacer.takeAll();
     this.#nodes.close();
     this.#timer.stop();
   }
@@ -297,12 +302,18 @@ export class Dispatcher implements RequestPath, ChannelPath {
         return;
       }
       const frame = lane.take(nowMs);
-      for (const request of frame.requests) {
-        request.channel = channel;
-        request.sentMs = nowMs;
-      }
-      this.#nodes.send(channel, frame.bytes);
+      const pacer = this.#pacers.get(channel);
+      if (pacer === undefined) this.#send(channel, frame, nowMs);
+      else pacer.hold(frame.requests);
     }
+  }
+
+  #send(channel: Channel, frame: RequestFrame, nowMs: number): void {
+    for (const request of frame.requests) {
+      request.channel = channel;
+      request.sentMs = nowMs;
+    }
+    this.#nodes.send(channel, frame.bytes);
   }
 
   /** @throws {KvsError} `PROTOCOL_…`, `CODEC_…` for a frame that holds no answers. */
@@ -314,13 +325,21 @@ export class Dispatcher implements RequestPath, ChannelPath {
         continue;
       }
       const request = this.#findRequest(reader.id, channel);
-      if (request === undefined) continue; // it came too late, or answers a heartbeat
+      if (request === undefined) {
+        if (reader.id === HELLO_ID) channel.answeredOwn(reader);
+        continue; // otherwise it came too late
+      }
       if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
       else this.#refused(request, readError(reader), redirected);
     }
-    if (redirected.length === 0) return;
+    const pacer = this.#pacers.get(channel);
+    if (redirected.length === 0) {
+      pacer?.answered();
+      return;
+    }
     // In the order of the calls, whatever the order of the refusals.
-    const inOrder = redirected.toSorted((left, right) => left.id - right.id);
+    const misled = [...redirected, ...(pacer?.takeAll() ?? [])];
+    const inOrder = misled.toSorted((left, right) => left.id - right.id);
     this.#repeater.sendAgain(inOrder, 0);
   }
 
@@ -353,8 +372,12 @@ export class Dispatcher implements RequestPath, ChannelPath {
   }
 
   #refused(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
-    request.attempts++;
     request.lastError = error;
+    if (error.code === "RATE_LIMITED") {
+      this.#limited(request, error);
+      return;
+    }
+    request.attempts++;
     const isMisled = error.code === "NOT_LEADER" && request.channel !== undefined;
     if (isMisled) this.#misled(request, error);
     if (error.code === "SESSION_EXPIRED") this.session.expired(error.details["session"]);
@@ -368,6 +391,30 @@ export class Dispatcher implements RequestPath, ChannelPath {
     else if (error.code === "SESSION_EXPIRED") request.isInDoubt = false;
     if (isMisled) redirected.push(request);
     else this.#repeater.sendAgain([request], backoffMs(request.attempts, this.#environment.random));
+  }
+
+  #limited(request: PendingRequest, error: KvsError): void {
+    const leftMs = request.deadlineMs - this.#environment.clock.monotonicMs();
+    if (afterLimit(request, error, leftMs) === "fail") {
+      this.#pending.reject(request, error);
+      return;
+    }
+    const channel = request.channel!;
+    const pacer = this.#pacers.get(channel) ?? this.#pace(channel);
+    pacer.refused(request, error);
+  }
+
+  #pace(channel: Channel): Pacer {
+    const pacer = new Pacer(channel, {
+      environment: this.#environment,
+      session: this.session,
+      pending: this.#pending,
+      send: (to, frame, nowMs) => this.#send(to, frame, nowMs),
+      sendElsewhere: (requests) => this.#repeater.sendAgain(requests, 0),
+      done: () => this.#pacers.delete(channel),
+    });
+    this.#pacers.set(channel, pacer);
+    return pacer;
   }
 
   /** The node that was asked does not lead, or has no data. */
@@ -398,6 +445,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
       } else this.#pending.reject(request, lossOf(request, cause, "unknown"));
     }
     this.#repeater.sendAgain(again, 0);
+    this.#repeater.sendAgain(this.#pacers.get(channel)?.takeAll() ?? [], 0);
   }
 
   #opened(): void {

@@ -2,6 +2,7 @@ import { type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { type ClusterStatus } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { anotherLeads, noMember } from "./client-error.ts";
+import { type ClientLogin } from "./client-login.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientEvent, createNotifier } from "./client-status.ts";
 import { ConnectionPool, type PoolHandlers } from "./connection-pool.ts";
@@ -28,6 +29,7 @@ export interface NodeOptions {
   readonly target: ConnectionTarget;
   readonly settings: ClientSettings;
   readonly tls: TlsSource;
+  readonly login: ClientLogin;
   readonly onEvent: ((event: ClientEvent) => void) | undefined;
 }
 
@@ -54,7 +56,7 @@ export class NodeConnections {
     const { clock } = environment;
     const topology = new Topology(hosts);
     const notify = createNotifier((call) => clock.defer(call), onEvent);
-    const dialer = new Dialer(environment, database, settings.name, options.tls);
+    const dialer = new Dialer(environment, database, settings.name, options);
     this.#topology = topology;
     this.#handlers = handlers;
     this.pool = new ConnectionPool(environment, { topology, dialer, settings, notify }, handlers);

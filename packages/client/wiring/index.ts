@@ -12,6 +12,7 @@ export {
 } from "@kvs/codec";
 export { connect } from "./connect.ts";
 export { type ClientErrorCode } from "../src/client-error.ts";
+export { type CredentialOptions } from "../src/client-login.ts";
 export { type ClientOptions } from "../src/client-options.ts";
 export { type ClientEvent } from "../src/client-status.ts";
 export { type TlsOptions } from "../src/client-tls.ts";

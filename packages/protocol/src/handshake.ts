@@ -1,8 +1,9 @@
 import type { DocumentObject } from "@kvs/codec";
 import * as z from "zod/mini";
 import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "./limits.ts";
-import { MessageSchema } from "./message.ts";
+import { MessageSchema, countSchema, objectSchema } from "./message.ts";
 import { checkDatabaseName } from "./names.ts";
+import type { Principal } from "./principal.ts";
 import { protocolError } from "./protocol-error.ts";
 
 /** The document of a HELLO, a client's first message. Members that are unknown are ignored. */
@@ -14,10 +15,53 @@ export interface Hello {
   readonly client: string;
   /** Whether the client wants notes of the data's version with its answers. Default: false. */
   readonly takesNotes?: boolean;
+  /** Whether the client repeats what is refused with `RATE_LIMITED` in order, under the same ids. Default: false. */
+  readonly repeatsInOrder?: boolean;
   /** Ids of this client's earlier connections to the server that are dead, 16 at most. Default: none. */
   readonly replaces?: readonly string[];
   /** Ids of connections that may be dead. The answer lists those that the server has paused. Default: none. */
   readonly suspects?: readonly string[];
+  /** Absent: the client is anonymous, or its certificate says who it is. */
+  readonly credentials?: Credentials | undefined;
+}
+
+/** How a client proves who it is. docs/formats/wire.md has the steps of each method. */
+export interface Credentials {
+  /** `password`, `proof`, `key`, `jwt` or `token`. Later versions may know more. */
+  readonly method: string;
+  /** A message of SCRAM, an API key or a JWT. */
+  readonly text: string;
+  /** With `password`: a token of an earlier welcome, which spares the proof while it is valid. */
+  readonly token?: string | undefined;
+  /** With `proof`: whether the connection is private enough for a token. */
+  readonly takesToken?: boolean | undefined;
+  /** With `password`: creates this user as the first administrator. */
+  readonly setup?: Setup | undefined;
+}
+
+/** The one-time code of a server without accounts, and a `ScramVerifier` with its bytes in base64. */
+export interface Setup {
+  readonly code: string;
+  readonly salt: string;
+  readonly iterations: number;
+  readonly storedKey: string;
+  readonly serverKey: string;
+}
+
+/** Who a server takes a client for. */
+export interface Identity extends Pick<Principal, "type" | "name" | "method"> {
+  /** Its roles when it logged in. */
+  readonly roles: readonly string[];
+}
+
+/** What a welcome says about a login. */
+export interface Login extends Identity {
+  /** The last message of SCRAM. */
+  readonly signature?: string | undefined;
+  /** Stands for the password on every node, for a while. */
+  readonly token?: string | undefined;
+  /** How long the token or the JWT lasts. */
+  readonly expiresInMs?: number | undefined;
 }
 
 /** The document of the server's response to HELLO. */
@@ -32,17 +76,22 @@ export interface Welcome {
   readonly connectionId?: string;
   /** The `suspects` that are alive: their requests wait until the server has capacity. */
   readonly held?: readonly string[];
+  /** SCRAM's challenge. The connection is not open yet: the client sends another HELLO, with its proof. */
+  readonly challenge?: string | undefined;
+  /** Absent if the client is anonymous to the server. */
+  readonly login?: Login | undefined;
 }
 
-/** The document of a HELLO. `credentials` is reserved, and is null until there is a login. */
+/** The document of a HELLO. */
 export function helloDocument(hello: Hello): DocumentObject {
   const { versions, database, client, takesNotes = false, replaces = [], suspects = [] } = hello;
   return {
     versions,
     database,
     client,
-    credentials: null,
+    credentials: hello.credentials === undefined ? null : definedMembers(hello.credentials),
     ...(takesNotes ? { takesNotes } : {}),
+    ...(hello.repeatsInOrder === true ? { repeatsInOrder: true } : {}),
     ...(replaces.length > 0 ? { replaces } : {}),
     ...(suspects.length > 0 ? { suspects } : {}),
   };
@@ -57,7 +106,13 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     ...(hasSessions ? { hasSessions } : {}),
     ...(connectionId === undefined ? {} : { connectionId }),
     ...(held.length > 0 ? { held } : {}),
+    ...(welcome.challenge === undefined ? {} : { challenge: welcome.challenge }),
+    ...(welcome.login === undefined ? {} : { login: definedMembers(welcome.login) }),
   };
+}
+
+function definedMembers(message: Credentials | Login): DocumentObject {
+  return Object.fromEntries(Object.entries(message).filter(([, value]) => value !== undefined));
 }
 
 /** Characters of a client's name that are kept. */
@@ -82,6 +137,36 @@ const ids = z.optional(
   ),
 );
 
+const CREDENTIALS = objectSchema<Credentials>({
+  method: z.string(),
+  text: z.string(),
+  token: z.optional(z.string()),
+  takesToken: z.optional(z.boolean()),
+  setup: z.optional(
+    objectSchema<Setup>({
+      code: z.string(),
+      salt: z.string(),
+      iterations: countSchema,
+      storedKey: z.string(),
+      serverKey: z.string(),
+    }),
+  ),
+});
+
+/** Never taken for absent, and never described: the value may be a secret. */
+const MALFORMED_CREDENTIALS: Credentials = { method: "malformed", text: "" };
+
+const LOGIN = objectSchema<Login>({
+  // Later versions may know more of both, which are only shown.
+  type: z.custom<Login["type"]>((value) => typeof value === "string"),
+  method: z.custom<Login["method"]>((value) => typeof value === "string"),
+  name: z.string(),
+  roles: z.array(z.string()),
+  signature: z.optional(z.string()),
+  token: z.optional(z.string()),
+  expiresInMs: z.optional(countSchema),
+});
+
 const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
   versions: z.pipe(
     z.array(z.unknown()),
@@ -93,8 +178,15 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
     z.transform((name) => name.slice(0, CLIENT_NAME_MAX)),
   ),
   takesNotes: ifKnown(z.literal(true)),
+  repeatsInOrder: ifKnown(z.literal(true)),
   replaces: ids,
   suspects: ids,
+  credentials: z.optional(
+    z.pipe(
+      z.catch(z.nullish(CREDENTIALS), MALFORMED_CREDENTIALS),
+      z.transform((credentials) => credentials ?? undefined),
+    ),
+  ),
 });
 
 const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
@@ -103,6 +195,8 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
   hasSessions: ifKnown(z.literal(true)),
   connectionId: ifKnown(z.string()),
   held: ids,
+  challenge: z.optional(z.string()),
+  login: z.optional(LOGIN),
 });
 
 /**

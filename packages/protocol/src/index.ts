@@ -312,3 +312,19 @@ export {
   type UserDescription,
 } from "./accounts.ts";
 export { type ApiKeyParts, makeApiKey, parseApiKey } from "./api-key.ts";
+export {
+  HELD_ROLES_MAX,
+  checkAccountChange,
+  normalAccountName,
+  splitHeldRole,
+} from "./account-change.ts";
+export { type AccountLists } from "./account-requests.ts";
+export {
+  type ApiKeyChange,
+  ExecutorUsers,
+  type NewApiKey,
+  type NewUser,
+  type UserChange,
+  type Users,
+  maskClientKey,
+} from "./users.ts";

@@ -1,4 +1,27 @@
+export { type AuditErrorCode } from "./audit/audit-error.ts";
+export {
+  type AuditPosition,
+  type AuditRecord,
+  formatAuditPosition,
+  parseAuditPosition,
+} from "./audit/audit-format.ts";
+export { parseAuditKeys } from "./audit/audit-keys.ts";
+export { type AuditOptions } from "./audit/audit-log.ts";
+export { type AuditRule, parseAuditRules } from "./audit/audit-rules.ts";
+export { type AuditItem, type ReadAuditOptions, readAudit } from "./audit/read-audit.ts";
+export {
+  type AuditProblem,
+  type AuditVerdict,
+  type VerifyAuditOptions,
+  verifyAudit,
+} from "./audit/verify-audit.ts";
 export { type AddNodeOptions, type ClusterControl } from "./cluster-control.ts";
+export {
+  JWT_ALGORITHMS,
+  type JwtOptions,
+  type LoginMode,
+  type LoginOptions,
+} from "./login/login-options.ts";
 export {
   type CheckStatus,
   type HealthProbe,
@@ -22,9 +45,15 @@ export { Server } from "./server.ts";
 export { type ServerErrorCode } from "./server-error.ts";
 export {
   type PeerDoor,
+  DEFAULT_LIMITS,
   type ServerLimits,
   type ServerOptions,
   isLoopback,
 } from "./server-options.ts";
+export { NetworkTls, type NetworkTlsOptions } from "./tls/network-tls.ts";
+export { amongNodes } from "./tls/node-network.ts";
 export { warmUp } from "./connection/warm-up.ts";
 export { parseOrigin } from "./web-origins.ts";
+export { type NetworkRules } from "./limits/address-gate.ts";
+export { type AddressLimits } from "./limits/limiter.ts";
+export { networkFault } from "./limits/networks.ts";

@@ -1,6 +1,7 @@
 import { type Connection, type MemoryBudget, assert } from "@kvs/env";
 import {
   type Authorize,
+  type CallerLimits,
   CURSORS_MAX,
   CURSOR_IDLE_MS,
   type DatabaseProvider,
@@ -11,19 +12,28 @@ import {
   KnownOptions,
   TRANSACTIONS_MAX,
 } from "@kvs/protocol";
+import { type AuditOptions } from "./audit/audit-log.ts";
 import { type ClusterControl } from "./cluster-control.ts";
+import { type LoginOptions, checkLoginOptions } from "./login/login-options.ts";
+import { type NetworkRules } from "./limits/address-gate.ts";
+import { type AddressLimits } from "./limits/limiter.ts";
 import { type HealthProbes } from "./observe/health.ts";
 import { serverError } from "./server-error.ts";
+import { type NetworkTls } from "./tls/network-tls.ts";
 
 export interface ServerOptions {
   /** Where databases come from. The server closes what it opened. */
   readonly databases: DatabaseProvider;
-  /** Address to listen on. Default: `127.0.0.1`. Beyond loopback it needs `insecure`. */
+  /** Address to listen on. Default: `127.0.0.1`. Beyond loopback it needs `tls` that is required, or `insecure`. */
   readonly host?: string;
   /** 0 to 65535; 0 lets the system choose. Default: 5000. */
   readonly port?: number;
-  /** Listen beyond loopback although there is neither encryption nor login. Default: false. */
+  /** Listen beyond loopback although encryption or login is not required. Default: false. */
   readonly insecure?: boolean;
+  /** Default: nothing is encrypted. */
+  readonly tls?: NetworkTls | undefined;
+  /** Default: login is needed once there is an account, and beyond loopback without `insecure`. */
+  readonly login?: LoginOptions | undefined;
   /**
    * Web pages that may use the server from a browser, such as `https://app.example.com`; `*` stands for
    * all. Default: none. Programs need no permission.
@@ -34,6 +44,8 @@ export interface ServerOptions {
    * connections of other nodes. Default: everything is allowed.
    */
   readonly authorize?: Authorize;
+  /** Where and what to audit. Default: there is no audit log. */
+  readonly audit?: AuditOptions | undefined;
   /** Name of this node in health and handshakes. Default: `node-1`. */
   readonly nodeId?: string;
   /** What clients are told of the cluster. Default: that the server leads a cluster of one. */
@@ -43,6 +55,15 @@ export interface ServerOptions {
   /** Health checks that only the hosting program can make. */
   readonly probes?: HealthProbes;
   readonly limits?: Partial<ServerLimits>;
+  /**
+   * Of each user, key or subject of a JWT, where its account sets none. The memory of a query also holds for anonymous
+   * clients. Default: none.
+   */
+  readonly callerLimits?: CallerLimits;
+  /** Of each address, beside those of the callers there. Default: none. */
+  readonly addressLimits?: AddressLimits;
+  /** Who may connect. Default: all. */
+  readonly networks?: NetworkRules;
 }
 
 /** Accepts the connections of other nodes, which arrive at the same port as those of clients. */
@@ -125,6 +146,9 @@ export interface ServerSettings {
   readonly nodeId: string;
   readonly probes: HealthProbes;
   readonly limits: ServerLimits;
+  readonly login: LoginOptions;
+  /** Whether other machines reach the server, and `insecure` does not say that they are trusted. */
+  readonly isExposed: boolean;
 }
 
 const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.start", {
@@ -132,13 +156,19 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   host: true,
   port: true,
   insecure: true,
+  tls: true,
+  login: true,
   allowedOrigins: true,
   authorize: true,
+  audit: true,
   nodeId: true,
   clusterControl: true,
   peers: true,
   probes: true,
   limits: true,
+  callerLimits: true,
+  addressLimits: true,
+  networks: true,
 });
 const LIMITS: KnownOptions<Partial<ServerLimits>> = new KnownOptions(
   "limits",
@@ -162,16 +192,27 @@ export function resolveOptions(given: ServerOptions, memory?: MemoryBudget): Ser
   for (const limit of Object.values(limits) as number[]) {
     assert(Number.isSafeInteger(limit) && limit > 0, "every limit is a positive integer");
   }
-  if (!isLoopback(host) && options.insecure !== true) {
+  const login = checkLoginOptions(options.login);
+  const isExposed = !isLoopback(host) && options.insecure !== true;
+  if (isExposed) refuseExposure(host, options);
+  return { host, port, nodeId, probes, limits, login, isExposed };
+}
+
+/** @throws {KvsError} `SERVER_INSECURE` unless encryption is required and login is not optional. */
+function refuseExposure(host: string, { tls, login }: ServerOptions): void {
+  if (login?.mode === "optional") {
+    const message = `${host} can be reached from other machines, and login is optional: whoever reaches the port can read and change everything. Listen on 127.0.0.1, or say --insecure`;
+    throw serverError("SERVER_INSECURE", message, { details: { host } });
+  }
+  if (tls?.isRequired !== true) {
     throw serverError(
       "SERVER_INSECURE",
-      `${host} can be reached from other machines, and there is no encryption or login yet: ` +
-        "whoever reaches the port can read and change everything. Listen on 127.0.0.1, or say " +
+      `${host} can be reached from other machines, and encryption is not required: ` +
+        "whoever is on the way can read and change everything. Require TLS, listen on 127.0.0.1, or say " +
         "--insecure (option `insecure`) if every machine of the network is trusted",
       { details: { host } },
     );
   }
-  return { host, port, nodeId, probes, limits };
 }
 
 /** Whether only this machine reaches the address. */

@@ -15,18 +15,26 @@ import {
 } from "./observe/server-metrics.ts";
 import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
+import { auditGuard } from "./audit/audit-guard.ts";
+import { AuditLog } from "./audit/audit-log.ts";
 import { SoleNode } from "./cluster-control.ts";
+import { HttpLogin } from "./login/http-login.ts";
+import { Logins } from "./login/logins.ts";
 import { OpenDatabases } from "./open-databases.ts";
 import {
   type PeerDoor,
   type ServerOptions,
   type ServerSettings,
+  isLoopback,
   resolveOptions,
 } from "./server-options.ts";
 import { Admission } from "./connection/admission.ts";
 import { shuttingDown } from "./connection/exchange.ts";
 import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
+import { TlsDoor } from "./tls/tls-door.ts";
+import { AddressGate } from "./limits/address-gate.ts";
+import { Limiter } from "./limits/limiter.ts";
 import { WebOrigins, originIn } from "./web-origins.ts";
 
 /** How often deadlines, idle cursors and silent connections are looked for. */
@@ -67,12 +75,18 @@ export class Server implements AsyncDisposable {
   readonly #settings: ServerSettings;
   readonly #databases: OpenDatabases;
   readonly #admission: Admission;
+  readonly #audit: AuditLog | undefined;
   readonly #metrics = new ServerMetrics();
   readonly #host: ConnectionHost;
   /** By connection id. */
   readonly #clients = new Map<string, ClientConnection>();
   readonly #peers: PeerDoor | undefined;
   readonly #origins: WebOrigins;
+  readonly #limiter: Limiter;
+  readonly #gate: AddressGate;
+  readonly #logins: Logins;
+  readonly #httpLogin: HttpLogin;
+  readonly #tlsDoor: TlsDoor | undefined;
   /** Refused web pages that were logged. */
   readonly #refusedPages = new Set<string>();
   #listener: Listener | undefined;
@@ -87,14 +101,30 @@ export class Server implements AsyncDisposable {
     this.#peers = options.peers;
     this.#origins = new WebOrigins(options.allowedOrigins ?? []);
     const { limits, nodeId } = this.#settings;
+    const audit = options.audit && new AuditLog(environment, options.audit, nodeId);
+    this.#audit = audit;
+    audit?.addMetrics(this.#metrics.registry);
     this.#databases = new OpenDatabases(options.databases, limits.databasesMax);
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
     const { authorize } = options;
+    this.#logins = new Logins(environment, {
+      options: this.#settings.login,
+      isExposed: this.#settings.isExposed,
+      audit,
+      status: () => this.#host.cluster.status(),
+    });
+    this.#httpLogin = new HttpLogin(this.#logins, () => false);
+    this.#limiter = new Limiter(environment.clock, this.#metrics.registry, options);
     this.#host = {
+      limiter: this.#limiter,
+      logins: this.#logins,
       environment,
       nodeId,
       cluster: options.clusterControl ?? new SoleNode(nodeId, () => this.#address()),
-      guards: [authorize && ((inner, { database }) => authorized(inner, database, authorize))],
+      guards: [
+        audit && auditGuard(environment.clock, audit),
+        authorize && ((inner, { database }) => authorized(inner, database, authorize)),
+      ],
       limits,
       databases: this.#databases,
       admission: this.#admission,
@@ -103,10 +133,25 @@ export class Server implements AsyncDisposable {
       budget: TurnBudget.of(environment.clock),
       isClosing: () => this.#closing !== undefined,
       find: (connectionId) => this.#clients.get(connectionId),
-      over: ({ connectionId }) => this.#clients.delete(connectionId),
+      over: ({ connectionId }) => {
+        this.#clients.delete(connectionId);
+        this.#tlsDoor?.forget(connectionId);
+      },
       crash: (error) => this.#crash(error),
     };
+    const { tls } = options;
+    this.#tlsDoor =
+      tls && new TlsDoor({ environment, tls, registry: this.#metrics.registry, audit });
+    this.#gate = new AddressGate({
+      environment,
+      metrics: this.#metrics.registry,
+      cluster: options.clusterControl,
+      nodeId,
+      rules: options.networks,
+      connections: options.addressLimits?.connections,
+    });
     this.#addGauges();
+    this.#logins.log.addMetrics(this.#metrics.registry);
     addClusterMetrics(this.#metrics.registry, this.#host.cluster);
     const { databases } = options;
     if (databases.transactionFigures !== undefined) {
@@ -117,11 +162,20 @@ export class Server implements AsyncDisposable {
   /**
    * Listens, and serves until `close`.
    *
-   * @throws {KvsError} `SERVER_INSECURE`; `BAD_OPTION` for a malformed origin; `NET_…` as `Network.listen`.
+   * @throws {KvsError} `SERVER_INSECURE`; `BAD_OPTION` for a malformed origin; `AUDIT_UNAVAILABLE`; `NET_…` as
+   *   `Network.listen`.
    */
   static async start(environment: Environment, options: ServerOptions): Promise<Server> {
     const server = new Server(environment, options);
-    await server.#listen();
+    await server.#audit?.open();
+    try {
+      await server.#logins.start();
+      await server.#listen();
+    } catch (error) {
+      await server.#audit?.close();
+      throw error;
+    }
+    server.#logins.sweep();
     return server;
   }
 
@@ -143,7 +197,11 @@ export class Server implements AsyncDisposable {
     const isAtLimit = isFull || !this.#admission.hasCapacity;
     const cluster = this.#host.cluster.status();
     const isClosing = this.#closing !== undefined;
-    return reportHealth({ nodeId, cluster, isClosing, isAtLimit }, probes);
+    const security = { certificate: this.#tlsDoor?.status, insecure: this.#openParts() };
+    return reportHealth(
+      { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit },
+      probes,
+    );
   }
 
   /** What `GET /metrics` answers. */
@@ -170,15 +228,29 @@ export class Server implements AsyncDisposable {
     return `${host.includes(":") ? `[${host}]` : host}:${this.port}`;
   }
 
+  /** What other machines can do, and would not without `insecure`. */
+  #openParts(): string[] {
+    if (isLoopback(this.#settings.host)) return [];
+    const parts: string[] = [];
+    if (this.#tlsDoor?.serverTls.acceptsPlain !== false) {
+      parts.push("connections need no encryption, and nodes no certificate");
+    }
+    if (!this.#logins.isNeeded) parts.push("clients need no login");
+    return parts;
+  }
+
   async #listen(): Promise<void> {
+    const door = this.#tlsDoor;
     const { host, port, limits } = this.#settings;
     this.#listener = await this.#environment.network.listen({
       host,
       port,
+      ...(door && { tls: door.serverTls, refusalOf: (arrival) => door.refusalOf(arrival) }),
       maxFrameBytes: limits.frameBytesMax,
       maxFirstFrameBytes: Math.min(FIRST_FRAME_BYTES_MAX, limits.frameBytesMax),
       connectionsMax: limits.connectionsMax,
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
+      ...(this.#gate.isNeeded && { admitSocket: (from) => this.#gate.admit(from) }),
       acceptsHeaders: (headers) => {
         const isAccepted = this.#origins.mayConnect(headers);
         if (!isAccepted) this.#tellOfPage(headers);
@@ -196,14 +268,16 @@ export class Server implements AsyncDisposable {
         this.#metrics.connections.add();
         const client = new ClientConnection(this.#host, connection);
         this.#clients.set(client.connectionId, client);
+        door?.watch(client.connectionId, { connection, end: (error) => client.end(error) });
       },
-      http: (request) => this.#answerHttp(request),
+      http: (request) => this.#limiter.answerHttp(request, () => this.#answerHttp(request)),
     });
+    door?.open(this.#listener);
     this.#scheduleSweep();
-    this.#environment.trace.event("info", "server", "the server listens", {
-      host,
-      port: this.port,
-    });
+    const { trace } = this.#environment;
+    trace.event("info", "server", "the server listens", { host, port: this.port });
+    const open = this.#openParts().join("; ");
+    if (open !== "") trace.event("warn", "server", "the server is insecure", { host, open });
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpResponse> {
@@ -213,6 +287,7 @@ export class Server implements AsyncDisposable {
       return refusePage();
     }
     const answer = await answerHttp(request, {
+      refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
       health: () => this.health(),
       cluster: () => this.#host.cluster.status(),
       notReady: () => this.#notReady(),
@@ -245,6 +320,10 @@ export class Server implements AsyncDisposable {
       // After standing still the server first reads what clients sent meanwhile.
       const stoodStill = nowMs - beforeMs > STALL_MS;
       if (!stoodStill) for (const client of this.#clients.values()) client.sweep(nowMs);
+      this.#tlsDoor?.sweep(nowMs);
+      if (this.#closing === undefined) this.#logins.sweep();
+      this.#limiter.sweep();
+      this.#gate.sweep(nowMs);
       this.#sweepMemory(nowMs);
       this.#scheduleSweep();
     });
@@ -285,7 +364,8 @@ export class Server implements AsyncDisposable {
     for (const client of this.#clients.values()) client.end(shuttingDown());
     await this.#listener?.close();
     this.#sweepTimer?.cancel();
-    await this.#databases.close();
+    this.#tlsDoor?.close();
+    await this.#databases.close().finally(() => this.#audit?.close());
     trace.event("info", "server", "the server is closed", { abandoned: this.#admission.requests });
   }
 

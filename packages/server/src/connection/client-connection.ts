@@ -1,7 +1,9 @@
 /**
  * One connection of a client, from its first frame to its end.
  *
- *   hello ──HELLO──▶ opening ──(database open)──▶ open ──(goodbye)──▶ ending ──▶ closed
+ *     ┌──(challenge)───┐
+ *     ▼                │
+ *   hello ──HELLO──▶ opening ──(login, database)──▶ open ─(goodbye)─▶ ending ──▶ closed
  *     └────────(no HELLO, or a bad one)──────────────────────────────▲    ▲
  *                            (the connection closes, at any moment) ──────┘
  *
@@ -12,7 +14,9 @@
  *    no other memory, except for a frame that arrived slowly. If others wait for locks of its transactions, the frame
  *    is read beyond the budget, because they may be the ones that hold the memory.
  * 4. The database is released when the connection is closed and no request is in flight.
+ * 5. Before its login a client opens no database, and none of its long frames is read.
  */
+import { type DocumentObject } from "@kvs/codec";
 import {
   AssertionFailure,
   CancelSource,
@@ -30,6 +34,7 @@ import {
   type Hello,
   type Principal,
   RequestCode,
+  type Welcome,
   chooseVersion,
   hostedExecutor,
   protocolError,
@@ -40,7 +45,11 @@ import {
   writeError,
   writeGoodbye,
 } from "@kvs/protocol";
+import { type Access } from "../access/access.ts";
 import { type ClusterControl, withCluster } from "../cluster-control.ts";
+import { ConnectionLogin } from "../login/connection-login.ts";
+import { type Logins } from "../login/logins.ts";
+import { type Limiter } from "../limits/limiter.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type DatabaseLease, type OpenDatabases } from "../open-databases.ts";
 import { type ServerLimits } from "../server-options.ts";
@@ -56,11 +65,16 @@ export interface ConnectionHost {
   readonly environment: Environment;
   readonly nodeId: string;
   readonly cluster: ClusterControl;
+  readonly logins: Logins;
+  /** Absent where no client connects. */
+  readonly access?: Pick<Access, "admit" | "replicaFor">;
   /** From the wire inwards. */
   readonly guards: readonly (Guard | undefined)[];
   readonly limits: ServerLimits;
   readonly databases: OpenDatabases;
   readonly admission: Admission;
+  /** Absent where callers have no limits. */
+  readonly limiter?: Limiter;
   readonly metrics: ServerMetrics;
   readonly flusher: AnswerFlusher;
   readonly budget: TurnBudget;
@@ -87,6 +101,8 @@ export class ClientConnection {
   readonly #host: ConnectionHost;
   readonly #connection: Connection;
   readonly #outbox: Outbox;
+  readonly #login: ConnectionLogin;
+  readonly #connectedMs: number;
   #state: "hello" | "opening" | "open" | "ending" | "closed" = "hello";
   #exchange: Exchange | undefined;
   #lease: DatabaseLease | undefined;
@@ -125,6 +141,10 @@ export class ClientConnection {
     this.#connection = connection;
     this.connectionId = toHex(environment.random.fill(new Uint8Array(12)));
     this.#lastHeardMs = environment.clock.monotonicMs();
+    this.#connectedMs = this.#lastHeardMs;
+    this.#login = new ConnectionLogin(environment, host.logins, connection, () => {
+      this.#hangUp(protocolError("OVERLOADED", "too many connections have not logged in yet"));
+    });
     const sendsSingly = environment.hooks.buggify("server.single-answers");
     const { clock } = environment;
     const { memory } = environment;
@@ -133,9 +153,7 @@ export class ClientConnection {
       frame: (bytes) => this.#receive(bytes),
       closed: (reason) => this.#closed(reason),
       drained: () => this.#drained(),
-      ...(environment.memory !== undefined && {
-        announced: (frameBytes) => this.#reserve(frameBytes),
-      }),
+      announced: (frameBytes) => this.#announced(frameBytes),
     });
   }
 
@@ -207,11 +225,12 @@ export class ClientConnection {
     const silentMs = nowMs - this.#lastHeardMs;
     this.#outbox.account();
     if (this.#state === "ending") {
-      if (nowMs - this.#endedMs >= limits.endingGraceMs) this.#connection.close("discard");
+      const isFlooding = this.#isStranger && receivedBytes > 2 * LONG_FRAME_BYTES;
+      if (isFlooding || nowMs - this.#endedMs >= limits.endingGraceMs) this.discard();
     } else if (this.#outbox.isStalled(nowMs, limits.slowReaderMs)) {
       metrics.refusedConnections.add();
       this.#connection.close("discard");
-    } else if (this.#state === "hello" && silentMs >= limits.handshakeTimeoutMs) {
+    } else if (this.#state === "hello" && nowMs - this.#connectedMs >= limits.handshakeTimeoutMs) {
       metrics.silentConnections++;
       this.#hangUp(tooSilent("no HELLO", limits.handshakeTimeoutMs));
     } else if (this.#state === "open") this.#sweepOpen(nowMs, silentMs);
@@ -228,11 +247,26 @@ export class ClientConnection {
     }
     const isReading = this.#awaitedFrames > 0 || this.#reservations.length > 0; // heartbeats come after the long frame
     const isIdle = this.inFlightCount === 0 && !this.#isPaused && !isReading;
-    if (this.#isHalfSent(nowMs)) {
+    const expiry = this.#login.expiry();
+    if (expiry !== undefined) this.#hangUp(expiry);
+    else if (this.#isHalfSent(nowMs)) {
       this.#hangUp(tooSilent("a frame was begun, and next to nothing of it came", frameTimeoutMs));
     } else if (isIdle && silentMs >= idleTimeoutMs) {
       this.#hangUp(tooSilent("no frame, not even a heartbeat,", idleTimeoutMs));
     }
+  }
+
+  /** Whether the client has yet to log in, and must. */
+  get #isStranger(): boolean {
+    return !this.#login.isProven && this.#host.logins.isNeeded;
+  }
+
+  #announced(frameBytes: number): Promise<void> | undefined {
+    if (!this.#isStranger) {
+      return this.#host.environment.memory === undefined ? undefined : this.#reserve(frameBytes);
+    }
+    this.#hangUp(protocolError("PROTOCOL_HANDSHAKE", "a long frame must wait for the welcome"));
+    return NEVER; // nothing of it is read
   }
 
   /** Takes memory for a long frame that is about to be read. */
@@ -322,6 +356,8 @@ export class ClientConnection {
     // The budget counts from its first use, which would be after the check of the frame and its first request.
     if (bytes.length > TIMED_FRAME_BYTES) this.#host.budget.isSpent();
     try {
+      const expiry = this.#login.expiry();
+      if (expiry !== undefined) throw expiry;
       const reader = new FrameReader(bytes);
       if (this.#state === "hello") this.#greet(reader, bytes.length);
       this.#held = reader;
@@ -365,62 +401,100 @@ export class ClientConnection {
     for (const dead of hello.replaces ?? []) this.#host.find(dead)?.discard();
     if (this.#host.isClosing()) throw shuttingDown();
     this.#state = "opening";
-    void this.#open(id, hello, version);
+    void this.#admit(id, hello, version);
   }
 
-  async #open(id: number, hello: Hello, version: number): Promise<void> {
-    const { database: name, takesNotes, suspects = [] } = hello;
-    const { databases, nodeId, environment, admission, metrics, limits } = this.#host;
-    const principal: Principal = {
-      type: "anonymous",
-      name: "",
-      method: "none",
-      connection: this.#connection.id,
-      address: this.#connection.remote.host,
-    };
+  async #admit(id: number, hello: Hello, version: number): Promise<void> {
+    const { nodeId } = this.#host;
     try {
-      const caller = this.#callerOf(principal, hello);
-      const lease = await databases.acquire(name);
-      if (this.#state !== "opening") {
-        lease.release();
-        return;
-      }
-      this.#lease = lease;
-      const { cluster, guards } = this.#host;
-      const { replica } = lease.database;
-      const executor = withCluster(hostedExecutor(lease.database), cluster);
-      this.#exchange = new Exchange({
-        executor: guarded(executor, guards, caller),
-        replica,
-        principal,
-        limits,
-        admission,
-        metrics,
-        clock: environment.clock,
-        budget: this.#host.budget,
-        hooks: environment.hooks,
-        outbox: this.#outbox,
-        isClosing: this.#host.isClosing,
-        settled: () => this.#settled(),
-        crash: this.#host.crash,
-      });
-      this.#state = "open";
-      const frame = this.#outbox.writer();
-      frame.beginResponse(1, id);
-      const { connectionId } = this;
-      const hasSessions = replica !== undefined;
-      const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
-      frame.message(welcomeDocument({ version, nodeId, hasSessions, connectionId, held }));
-      frame.end();
-      if (takesNotes === true && replica !== undefined) {
-        const members = (): number => cluster.membersVersion ?? 0;
-        this.#outbox.noteVersions({ data: () => replica.version, members });
-      }
-      this.#proceed();
+      const step = this.#login.step(hello);
+      const proven = step instanceof Promise ? await step : step;
+      if (this.#state !== "opening") return;
+      if (typeof proven === "string") this.#challenge(id, { version, nodeId, challenge: proven });
+      else await this.#open(id, hello, proven.principal, { version, nodeId, login: proven.login });
     } catch (error) {
       if (error instanceof AssertionFailure) this.#host.crash(error);
       else this.#refuseHello(id, toKvsError(error, "none"));
     }
+  }
+
+  #challenge(id: number, answer: Welcome): void {
+    if (this.#held!.remaining > 0) {
+      throw protocolError("PROTOCOL_HANDSHAKE", "requests must wait for the end of a login");
+    }
+    this.#answerHello(id, answer);
+    this.#state = "hello";
+    this.#dropHeld();
+    this.#proceed();
+  }
+
+  #answerHello(id: number, answer: Welcome): void {
+    const frame = this.#outbox.writer();
+    frame.beginResponse(1, id);
+    frame.message(welcomeDocument(answer));
+    frame.end();
+  }
+
+  /** Answers a HELLO on an open connection; `undefined` unless it has credentials. */
+  #renew(bytes: Uint8Array): Promise<DocumentObject> | undefined {
+    const hello = readHello(bytes);
+    if (hello.credentials === undefined) return undefined;
+    const welcome = { version: chooseVersion(hello), nodeId: this.#host.nodeId };
+    return this.#login.renew(hello.credentials).then((login) => {
+      if (login !== undefined) return welcomeDocument({ ...welcome, login });
+      const message = "the new JWT has another subject or other roles; connect again with it";
+      const error = protocolError("UNAUTHENTICATED", message, { retryable: true });
+      this.end(error);
+      throw error;
+    });
+  }
+
+  /** @throws {KvsError} what the database or a guard refuses the caller with. */
+  async #open(id: number, hello: Hello, principal: Principal, welcome: Welcome): Promise<void> {
+    const { database: name, takesNotes, suspects = [] } = hello;
+    const { databases, environment, admission, metrics, limits } = this.#host;
+    const caller = this.#callerOf(principal, hello);
+    const throttle = this.#host.limiter?.enter(caller, hello.repeatsInOrder === true);
+    const admitted = this.#host.access?.admit(caller);
+    if (admitted !== undefined) await admitted;
+    const lease = await databases.acquire(name);
+    if (this.#state !== "opening") {
+      lease.release();
+      return;
+    }
+    this.#lease = lease;
+    const { cluster, guards, access } = this.#host;
+    const { replica: own } = lease.database;
+    const replica = access === undefined ? own : access.replicaFor(principal, own);
+    const executor = withCluster(hostedExecutor(lease.database), cluster);
+    this.#exchange = new Exchange({
+      executor: guarded(executor, guards, caller),
+      replica,
+      principal,
+      limits,
+      admission,
+      metrics,
+      clock: environment.clock,
+      budget: this.#host.budget,
+      hooks: environment.hooks,
+      outbox: this.#outbox,
+      throttle,
+      isClosing: this.#host.isClosing,
+      renew: (bytes) => this.#renew(bytes),
+      settled: () => this.#settled(),
+      crash: this.#host.crash,
+    });
+    this.#state = "open";
+    this.#login.note("ok");
+    const { connectionId } = this;
+    const hasSessions = replica !== undefined;
+    const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
+    this.#answerHello(id, { ...welcome, hasSessions, connectionId, held });
+    if (takesNotes === true && replica !== undefined) {
+      const members = (): number => cluster.membersVersion ?? 0;
+      this.#outbox.noteVersions({ data: () => replica.version, members });
+    }
+    this.#proceed();
   }
 
   #callerOf(principal: Principal, { database, client }: Hello): Caller {
@@ -435,6 +509,7 @@ export class ClientConnection {
 
   #refuseHello(id: number, error: KvsError): void {
     if (this.#state !== "opening") return;
+    this.#login.note(error.code);
     writeError(this.#outbox.writer(), id, error);
     this.#hangUp(error);
   }
@@ -467,6 +542,7 @@ export class ClientConnection {
 
   #drained(): void {
     this.#outbox.drained();
+    this.#exchange?.catchUp();
     this.#continue();
   }
 
@@ -482,6 +558,7 @@ export class ClientConnection {
 
   #closed(reason: CloseReason): void {
     this.#state = "closed";
+    this.#login.close();
     this.#dropHeld();
     for (const reservation of this.#reservations.splice(0)) reservation.release();
     this.#waiting.cancel();

@@ -1,13 +1,16 @@
+import { type DocumentObject } from "@kvs/codec";
 import {
   AssertionFailure,
   type Clock,
   FreshMap,
   type KvsError,
+  LONG_FRAME_BYTES,
   type TestHooks,
   type TurnBudget,
   assert,
 } from "@kvs/env";
 import {
+  CURSOR_BATCH_BYTES,
   CURSOR_BATCH_MAX,
   type FrameReader,
   type DatabaseExecutor,
@@ -26,6 +29,7 @@ import {
   toKvsError,
   writeError,
 } from "@kvs/protocol";
+import { type Asked, type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
@@ -60,6 +64,13 @@ interface InFlight {
   isAnswered: boolean;
 }
 
+/** A read of one value, which can be repeated in place of keeping its answer. */
+interface Repeatable<T> {
+  readonly request: InFlight;
+  readonly writer: AnswerWriter<T>;
+  readonly again: () => T | Promise<T>;
+}
+
 export interface ExchangeParts {
   readonly executor: DatabaseExecutor;
   readonly replica: HostedReplica | undefined;
@@ -72,8 +83,12 @@ export interface ExchangeParts {
   readonly admission: Admission;
   readonly metrics: ServerMetrics;
   readonly outbox: Outbox;
+  /** Absent where no limit of a caller or an address can apply. */
+  readonly throttle?: Throttle | undefined;
   /** Whether the server refuses new requests. */
   readonly isClosing: () => boolean;
+  /** Answers a further HELLO, if it renews a login. */
+  readonly renew: (hello: Uint8Array) => Promise<DocumentObject> | undefined;
   /** A request that waited is done: there may be capacity for others. */
   readonly settled: () => void;
   /** A bug: ends the process. */
@@ -86,6 +101,9 @@ export interface ExchangeParts {
  * 1. Every request gets exactly one answer, unless its connection closes first.
  * 2. A request begins only after the one before it began; those that wait may end in any order.
  * 3. An error with outcome `none` means that the database was not asked, or said so itself.
+ * 4. Thousands of reads may begin before the first long value shows that the client does not keep up. Their answers
+ *    would fill the memory budget, and the long reads of all other clients would wait. They are dropped instead, and read
+ *    again one by one as the client takes them; unless it has begun a write since, which they must not see.
  */
 export class Exchange implements HandledRequest {
   readonly executor: DatabaseExecutor;
@@ -101,6 +119,15 @@ export class Exchange implements HandledRequest {
   /** Continues the request that is read over several turns. */
   #resume: (() => void) | undefined;
   #nowMs = 0;
+  /** The throttle, while it has a rate. */
+  #throttle: Throttle | undefined;
+  /** The request being handled, if it waits for its rate in a transaction or a cursor. */
+  #asked: Asked | undefined;
+  #writeCount = 0;
+  /** Reads whose answers were dropped, and whether one of them is being repeated. */
+  readonly #putOff: Repeatable<unknown>[] = [];
+  #isRepeating = false;
+  #isAbandoned = false;
   /** The frame being read, and the request in it being handled. */
   #reader: FrameReader | undefined;
   #reservation: FrameReservation | undefined;
@@ -140,6 +167,7 @@ export class Exchange implements HandledRequest {
       deadlineMs: this.#deadlineMs,
       consistency: this.#consistency,
       write: this.#number,
+      memoryBytes: this.#parts.throttle?.queryMemoryBytes,
       hold: this.#hold,
     };
   }
@@ -150,7 +178,28 @@ export class Exchange implements HandledRequest {
 
   enter(transaction: number): ClientTransaction {
     this.#transaction = this.transactions.get(transaction);
+    if (this.#asked !== undefined) void this.#pace(this.#transaction);
     return this.#transaction;
+  }
+
+  get transaction(): ClientTransaction | undefined {
+    return this.#transaction;
+  }
+
+  get stepBytes(): number {
+    return this.#throttle?.stepBytes ?? CURSOR_BATCH_BYTES;
+  }
+
+  get paceStep(): HandledRequest["paceStep"] {
+    return this.#asked === undefined ? undefined : (transaction) => this.#pace(transaction);
+  }
+
+  /** Makes the current request wait for its rate: in the queue of its transaction, or else for the result. */
+  #pace(transaction: ClientTransaction | undefined): Promise<void> | undefined {
+    const [throttle, asked] = [this.#throttle!, this.#asked!];
+    if (transaction === undefined) return throttle.wait(asked, "the cursor is closed, begin again");
+    transaction.pace(() => throttle.wait(asked, "the transaction is rolled back, begin another"));
+    return undefined;
   }
 
   get nowMs(): number {
@@ -172,6 +221,7 @@ export class Exchange implements HandledRequest {
     const { limits, outbox } = this.#parts;
     if (this.#isHeld || outbox.isBlocked || this.#inFlight.size >= limits.connectionRequestsMax)
       return false;
+    if (this.#isRepeating || this.#putOff.length > 0) return false;
     return this.#inFlightBytes < limits.connectionBytesMax;
   }
 
@@ -188,6 +238,9 @@ export class Exchange implements HandledRequest {
     this.#reservation = reservation;
     this.#arrivedMs = arrivedMs;
     this.#nowMs = this.#parts.clock.monotonicMs();
+    const { throttle } = this.#parts;
+    throttle?.refresh();
+    this.#throttle = throttle?.isActive === true ? throttle : undefined;
     let isEnd = false;
     let bytes = 0;
     for (let left = SLICE_REQUESTS; left > 0 && bytes < SLICE_BYTES && !isEnd; left--) {
@@ -237,6 +290,67 @@ export class Exchange implements HandledRequest {
   }
 
   later<T>(promise: Promise<T>, writer: AnswerWriter<T>, cancel?: () => void): void {
+    const request = this.#enter(cancel);
+    promise.then(
+      (value) => this.#succeed(request, () => this.#write(request.id, value, writer)),
+      (error: unknown) => this.#fail(request, error),
+    );
+  }
+
+  laterOrAgain<T>(promise: Promise<T>, writer: AnswerWriter<T>, again: () => T | Promise<T>): void {
+    const request = this.#enter(undefined);
+    const writeCount = this.#writeCount;
+    promise.then(
+      (value) => {
+        const mayWait = this.#parts.outbox.isOverfull && writeCount === this.#writeCount;
+        if (mayWait && !this.#isAbandoned && this.#isLong(value, writer)) {
+          this.#putOff.push({ request, writer, again } as Repeatable<unknown>);
+        } else this.#succeed(request, () => this.#write(request.id, value, writer));
+      },
+      (error: unknown) => this.#fail(request, error),
+    );
+  }
+
+  /** Whether an answer is long. It is written to learn that, and taken back. */
+  #isLong<T>(value: T, writer: AnswerWriter<T>): boolean {
+    const frame = this.#parts.outbox.writer();
+    const before = frame.sizeBytes;
+    try {
+      frame.beginResponse(writer.fields, NO_REQUEST);
+      writer.write(frame, value);
+      return frame.sizeBytes - before > LONG_FRAME_BYTES;
+    } catch {
+      return false; // it fails again when it is written, and is answered then
+    } finally {
+      frame.abort();
+    }
+  }
+
+  /** Repeats the next read that was put off, if the client has taken its earlier answers. */
+  catchUp(): void {
+    if (this.#isRepeating || this.#parts.outbox.isBlocked) return;
+    const next = this.#putOff.shift();
+    if (next === undefined) return;
+    this.#isRepeating = true;
+    void this.#repeat(next);
+  }
+
+  async #repeat({ request, writer, again }: Repeatable<unknown>): Promise<void> {
+    try {
+      await this.#parts.budget.wait();
+      const found = request.isAnswered ? undefined : again(); // a view, unless it is a promise
+      const value = found instanceof Promise ? await found : found;
+      this.#isRepeating = false;
+      this.#succeed(request, () => this.#write(request.id, value, writer));
+    } catch (error) {
+      this.#isRepeating = false;
+      this.#fail(request, error);
+    }
+    this.#parts.outbox.flush(); // so that it is known whether the client keeps up
+    this.catchUp();
+  }
+
+  #enter(cancel: (() => void) | undefined): InFlight {
     const reader = this.#reader!;
     const request: InFlight = {
       id: reader.id,
@@ -252,10 +366,7 @@ export class Exchange implements HandledRequest {
     this.#inFlight.set(request, true);
     this.#inFlightBytes += request.bytes;
     this.#parts.admission.enter(shortBytes(request));
-    promise.then(
-      (value) => this.#succeed(request, () => this.#write(request.id, value, writer)),
-      (error: unknown) => this.#fail(request, error),
-    );
+    return request;
   }
 
   #write<T>(id: number, value: T, writer: AnswerWriter<T>): void {
@@ -263,6 +374,7 @@ export class Exchange implements HandledRequest {
     frame.beginResponse(writer.fields, id);
     writer.write(frame, value);
     frame.end();
+    this.#throttle?.payBytes(frame.sizeBytes - frame.messageFrom);
   }
 
   /**
@@ -299,6 +411,9 @@ export class Exchange implements HandledRequest {
   /** Its connection is over: ends reads, and closes what it had open. */
   abandon(): void {
     this.#resume = undefined;
+    this.#isAbandoned = true;
+    for (const { request } of this.#putOff.splice(0)) this.#leave(request);
+    this.#parts.throttle?.abandon();
     this.cursors.closeAll();
     for (const request of this.#inFlight.keys()) request.cancel?.();
     this.transactions.abandon();
@@ -314,12 +429,31 @@ export class Exchange implements HandledRequest {
     if (kind.code === RequestCode.ONCE) kind = this.#readOnce(reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
+    this.#asked = undefined;
+    if (this.#throttle !== undefined) this.#checkRates(this.#throttle, kind, reader);
     this.#checkAdmission(kind, reader);
+    if (kind.isWrite) this.#writeCount++;
     this.#reservation?.requireFit(reader);
     this.#begun[kind.code]!++;
     const handler = handlerOf(kind.code);
-    if (handler === undefined) throw secondHello();
-    handler(this, reader);
+    if (handler === undefined) this.#renew(reader);
+    else handler(this, reader);
+  }
+
+  #renew(reader: FrameReader): void {
+    const welcome = this.#parts.renew(reader.bytes());
+    if (welcome === undefined) throw secondHello();
+    this.later(welcome, { fields: 1, write: (frame, document) => frame.message(document) });
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED`; nothing was written. */
+  #checkRates(throttle: Throttle, kind: RequestKind, reader: FrameReader): void {
+    if (this.#parts.isClosing()) return; // the client is to go elsewhere, not to wait
+    const asked = { id: reader.id, kind, bytes: reader.wholeBytes, deadlineMs: this.#deadlineMs };
+    if (NEVER_LIMITED.has(kind.code)) throttle.payBytes(asked.bytes);
+    else if (kind.code === RequestCode.OPEN_SESSION) throttle.admitSession(this.#nowMs);
+    else if (kind.isBound) this.#asked = asked;
+    else throttle.admit(asked, this.#nowMs);
   }
 
   /** ONCE isRepeated, session, sequence, floor, code, field … → as the request with this code. */
@@ -422,6 +556,14 @@ const FREES_CAPACITY: ReadonlySet<RequestCode> = new Set([
   RequestCode.CURSOR_CLOSE,
   RequestCode.COMMIT,
   RequestCode.ROLLBACK,
+]);
+
+/** Those, and what else releases locks or comes from other nodes. */
+const NEVER_LIMITED: ReadonlySet<RequestCode> = new Set([
+  ...FREES_CAPACITY,
+  RequestCode.PREPARE,
+  RequestCode.ROLLBACK_TO,
+  RequestCode.CLUSTER_JOIN,
 ]);
 
 /** Requests that end the transaction in their first field. */

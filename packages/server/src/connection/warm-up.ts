@@ -21,6 +21,7 @@ import {
   RequestCode,
   helloDocument,
 } from "@kvs/protocol";
+import { Logins } from "../login/logins.ts";
 import { ServerMetrics } from "../observe/server-metrics.ts";
 import { SoleNode } from "../cluster-control.ts";
 import { OpenDatabases } from "../open-databases.ts";
@@ -52,11 +53,13 @@ export async function warmUp(
   const { clock } = environment;
   const endMs = clock.monotonicMs() + limitMs;
   const client = new InnerClient();
+  const cluster = new SoleNode("warm-up", () => "");
   const connection = new ClientConnection(
     {
       environment,
       nodeId: "warm-up",
-      cluster: new SoleNode("warm-up", () => ""),
+      cluster,
+      logins: new Logins(environment, { options: {}, status: () => cluster.status() }),
       guards: [],
       limits: DEFAULT_LIMITS,
       databases: new OpenDatabases(databases, 1),

@@ -1,10 +1,13 @@
 import { encodeUtf8 } from "@kvs/codec";
-import { type HttpRequest, type HttpResponse } from "@kvs/env";
-import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol";
+import { type HttpRequest, type HttpResponse, type KvsError } from "@kvs/env";
+import { type ClusterStatus, clusterStatusDocument, retryAfterMsOf } from "@kvs/protocol";
+import { type HttpOperation } from "../login/http-login.ts";
 import { type HealthReport } from "./health.ts";
 
 /** What the routes show. */
 export interface RouteSources {
+  /** Why the caller may not see this; `undefined` if it may. */
+  readonly refusalOf: (operation: HttpOperation) => Promise<KvsError | undefined>;
   readonly health: () => Promise<HealthReport>;
   readonly cluster: () => ClusterStatus;
   /** Why no new requests are taken; `undefined` if they are. */
@@ -17,6 +20,8 @@ export interface RouteSources {
  * Answers plain HTTP: `GET /health` (200, or 503 if unhealthy), `GET /ready` (200 or 503),
  * `GET /cluster` (the cluster as this node sees it), `GET /metrics`, each also with HEAD, and with a slash at
  * the end. All else is 404, and other methods 405.
+ *
+ * `/ready` is open to all, and so is the status of `/health` to a caller without credentials or without the right.
  */
 export async function answerHttp(
   request: HttpRequest,
@@ -29,22 +34,37 @@ export async function answerHttp(
   if (request.method !== "GET" && request.method !== "HEAD") {
     return text(405, "only GET and HEAD\n", { allow: "GET, HEAD" });
   }
-  switch (path) {
-    case "/health": {
-      const report = await sources.health();
-      return json(report.status === "unhealthy" ? 503 : 200, report);
-    }
-    case "/ready": {
-      const why = sources.notReady();
-      return why === undefined ? text(200, "ready\n") : text(503, `${why}\n`);
-    }
-    case "/cluster":
-      return json(200, clusterStatusDocument(sources.cluster()));
-    default:
-      return text(200, sources.metrics(), {
-        "content-type": "text/plain; version=0.0.4; charset=utf-8",
-      });
+  if (path === "/ready") {
+    const why = sources.notReady();
+    return why === undefined ? text(200, "ready\n") : text(503, `${why}\n`);
   }
+  const operation = path.slice(1) as HttpOperation;
+  const refusal = await sources.refusalOf(operation);
+  if (operation === "health" && (refusal === undefined || refusal.code === "FORBIDDEN")) {
+    return answerHealth(await sources.health(), refusal === undefined);
+  }
+  if (refusal !== undefined) return refuse(refusal);
+  if (operation === "cluster") return json(200, clusterStatusDocument(sources.cluster()));
+  return text(200, sources.metrics(), {
+    "content-type": "text/plain; version=0.0.4; charset=utf-8",
+  });
+}
+
+function answerHealth(report: HealthReport, isInFull: boolean): HttpResponse {
+  const { status, insecure } = report;
+  return json(status === "unhealthy" ? 503 : 200, isInFull ? report : { status, insecure });
+}
+
+function refuse(error: KvsError): HttpResponse {
+  const body = `${error.message}\n`;
+  const waitMs = retryAfterMsOf(error);
+  if (waitMs !== undefined)
+    return text(429, body, { "retry-after": `${Math.ceil(waitMs / 1000)}` });
+  if (error.retryable) return text(503, body, { "retry-after": "1" });
+  if (error.code === "FORBIDDEN") return text(403, body);
+  return text(401, body, {
+    "www-authenticate": 'Basic realm="KVS", charset="UTF-8", Bearer realm="KVS"',
+  });
 }
 
 function json(status: number, value: unknown): HttpResponse {

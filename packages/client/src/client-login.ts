@@ -1,0 +1,293 @@
+/**
+ * The client's side of a login, shared by all of its connections.
+ *
+ * 1. A password never travels, and a server that cannot prove that it knows the password's verifier is refused.
+ * 2. What anybody could use who overhears it (a key, a JWT, a token, a setup) goes only over TLS or loopback, unless the
+ *    program allows more.
+ * 3. A server that ignores credentials is refused: the program believes that its data are protected.
+ * 4. Credentials that a node has refused are not shown to it again for a while. Each attempt would count as a guess.
+ */
+import { encodeBase64 } from "@kvs/codec";
+import { type Environment, type KvsError, hashesOf, isKvsError, scheduleUpkeep } from "@kvs/env";
+import {
+  type Credentials,
+  type Identity,
+  type Login,
+  ScramClient,
+  type ScramSalting,
+  type Setup,
+  badArgument,
+  protocolError,
+  retryAfterMsOf,
+  saltPassword,
+  scramNonce,
+  scramVerifier,
+} from "@kvs/protocol";
+import { type ConnectionTarget, type HostAddress, describeHost } from "./connection-url.ts";
+
+/** Who the client is: a user with a password, an API key, or a JWT. With none of them, its certificate says so. */
+export interface CredentialOptions {
+  /** Takes the place of the URL's. */
+  readonly user?: string | undefined;
+  /** Takes the place of the URL's. */
+  readonly password?: string | undefined;
+  readonly apiKey?: string | undefined;
+  /**
+   * A function is called for each new connection, and before the JWT of an open one expires. It should keep a JWT for
+   * as long as it is fresh.
+   */
+  readonly jwt?: string | (() => string | Promise<string>) | undefined;
+  /**
+   * Creates `user` as the first administrator of a cluster without accounts. The leader's log has the code; where no
+   * login is needed yet, it is empty.
+   */
+  readonly setupCode?: string | undefined;
+  /** Sends an API key, a JWT or a setup to other machines without TLS, where others can read and use it. Default: false. */
+  readonly allowPlainCredentials?: boolean | undefined;
+}
+
+/** The login of one connection. */
+export interface LoginSteps {
+  /** For the first HELLO. */
+  readonly credentials: Credentials | undefined;
+  /** The credentials for the next HELLO. @throws {KvsError} `PROTOCOL_HANDSHAKE`. */
+  answer(challenge: string): Promise<Credentials>;
+  /** @throws {KvsError} `UNAUTHENTICATED` if the server has not done its part. */
+  welcomed(login: Login | undefined): void;
+  /** Absent if the client cannot prolong its login. */
+  readonly renewal?: {
+    /** The credentials for a HELLO on the open connection. */
+    credentials(): Promise<Credentials>;
+    renewed(login: Login): void;
+  };
+}
+
+/** After this, an account that was disabled by mistake gets another try. */
+const REFUSED_MS = 30_000;
+/** With the rest of a HELLO it fits the first frame. */
+const SECRET_MAX: number = 14 << 10;
+const ANONYMOUS: Identity = { type: "anonymous", name: "", method: "none", roles: [] };
+
+interface Refusal {
+  readonly error: KvsError;
+  /** The key or JWT that was refused. Another JWT gets a try of its own. */
+  readonly secret: string | undefined;
+}
+
+export class ClientLogin {
+  /** As of the newest welcome. */
+  identity: Identity = ANONYMOUS;
+  readonly #environment: Environment;
+  readonly #options: CredentialOptions;
+  readonly #isEncrypted: boolean;
+  readonly #timeoutMs: number;
+  /** By address. */
+  readonly #refusals = new Map<string, Refusal>();
+  #setupCode: string | undefined;
+  #token: string | undefined;
+  #salted: { readonly salting: string; readonly password: Promise<Uint8Array> } | undefined;
+
+  /** @param timeoutMs For the function that gives a JWT. @throws {KvsError} `BAD_OPTION`. */
+  constructor(
+    environment: Environment,
+    target: ConnectionTarget,
+    options: CredentialOptions,
+    timeoutMs: number,
+  ) {
+    const { user = target.user, password = target.password } = options;
+    this.#environment = environment;
+    this.#options = checkCredentials({ ...options, user, password });
+    this.#isEncrypted = target.isEncrypted;
+    this.#timeoutMs = timeoutMs;
+    this.#setupCode = options.setupCode;
+  }
+
+  /**
+   * Opens a connection with the steps of its login.
+   *
+   * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, and what `open` throws.
+   */
+  async attempt<T>(address: HostAddress, open: (steps: LoginSteps) => Promise<T>): Promise<T> {
+    const { user, apiKey, jwt, allowPlainCredentials = false } = this.#options;
+    const name = describeHost(address);
+    const isPrivate = this.#isEncrypted || allowPlainCredentials || LOOPBACK.test(address.host);
+    if (!isPrivate && (apiKey ?? jwt ?? this.#setupCode) !== undefined) throw overheard(name);
+    const secret = jwt === undefined ? apiKey : await this.#jwt();
+    const refusal = this.#refusals.get(name);
+    if (refusal !== undefined && refusal.secret === secret) throw refusal.error;
+    try {
+      if (user === undefined) return await open(this.#secretSteps(secret));
+      return await open(this.#passwordSteps(isPrivate, await this.#setup()));
+    } catch (error) {
+      if (isKvsError(error)) this.#remember(name, { error, secret });
+      throw error;
+    }
+  }
+
+  #remember(name: string, refusal: Refusal): void {
+    const { code, retryable } = refusal.error;
+    const isFinal = code === "UNAUTHENTICATED" && !retryable;
+    const forMs = isFinal ? REFUSED_MS : retryAfterMsOf(refusal.error);
+    if (forMs === undefined) return;
+    this.#refusals.set(name, refusal);
+    scheduleUpkeep(this.#environment.clock, Math.min(forMs, REFUSED_MS), () => {
+      if (this.#refusals.get(name) === refusal) this.#refusals.delete(name);
+    });
+  }
+
+  /** Of a key, a JWT, a certificate, or nothing. */
+  #secretSteps(text: string | undefined): LoginSteps {
+    const { jwt } = this.#options;
+    const method = jwt === undefined ? "key" : "jwt";
+    const renewal = {
+      credentials: async () => ({ method, text: await this.#jwt() }),
+      renewed: () => undefined,
+    };
+    return {
+      credentials: text === undefined ? undefined : { method, text },
+      answer: () => Promise.reject(needlessChallenge()),
+      welcomed: (login) => {
+        if (text !== undefined && login === undefined) throw ignored();
+        this.#welcomed(login);
+      },
+      ...(typeof jwt === "function" && { renewal }),
+    };
+  }
+
+  #passwordSteps(isPrivate: boolean, setup: Setup | undefined): LoginSteps {
+    const environment = this.#environment;
+    const nonce = scramNonce(environment.random);
+    const scram = new ScramClient(hashesOf(environment), this.#options.user!, nonce);
+    const token = isPrivate ? this.#token : undefined;
+    let isChallenged = false;
+    return {
+      credentials: { method: "password", text: scram.first, token, setup },
+      answer: async (challenge) => {
+        if (isChallenged) throw needlessChallenge();
+        isChallenged = true;
+        this.#setupCode = undefined; // the user exists now
+        const text = await scram.answer(challenge, (salting) => this.#saltedPassword(salting));
+        return { method: "proof", text, takesToken: isPrivate };
+      },
+      welcomed: (login) => {
+        if (login === undefined) throw ignored();
+        const isByToken = token !== undefined && !isChallenged;
+        if (!isByToken && !scram.isSignedBy(login.signature ?? "")) throw impostor();
+        this.#token = login.token ?? this.#token;
+        this.#welcomed(login);
+      },
+      renewal: {
+        credentials: () => Promise.resolve({ method: "token", text: "" }),
+        renewed: (login) => void (this.#token = login.token),
+      },
+    };
+  }
+
+  #welcomed(login: Login | undefined): void {
+    const { type, name, method, roles } = login ?? ANONYMOUS;
+    this.identity = { type, name, method, roles };
+  }
+
+  /** All nodes have one salt for a user, so one slow hash serves all connections. */
+  #saltedPassword(given: ScramSalting): Promise<Uint8Array> {
+    const salting = `${given.iterations} ${encodeBase64(given.salt)}`;
+    if (this.#salted?.salting !== salting) {
+      const password = saltPassword(hashesOf(this.#environment), this.#options.password!, given);
+      this.#salted = { salting, password };
+    }
+    return this.#salted.password;
+  }
+
+  async #setup(): Promise<Setup | undefined> {
+    const code = this.#setupCode;
+    if (code === undefined) return undefined;
+    const environment = this.#environment;
+    const { password } = this.#options;
+    const verifier = await scramVerifier(hashesOf(environment), environment.random, password!);
+    return {
+      code,
+      iterations: verifier.iterations,
+      salt: encodeBase64(verifier.salt),
+      storedKey: encodeBase64(verifier.storedKey),
+      serverKey: encodeBase64(verifier.serverKey),
+    };
+  }
+
+  /** @throws {KvsError} `UNAUTHENTICATED`, retryable: the issuer may be back soon. */
+  async #jwt(): Promise<string> {
+    const { jwt } = this.#options;
+    if (typeof jwt !== "function") return jwt!;
+    const late = Promise.withResolvers<undefined>();
+    const timer = this.#environment.clock.schedule(this.#timeoutMs, () => late.resolve(undefined));
+    let cause: unknown;
+    try {
+      const text = await Promise.race([jwt(), late.promise]);
+      if (isSecret(text)) return text;
+    } catch (error) {
+      cause = error;
+    } finally {
+      timer.cancel();
+    }
+    const message = `the function of the option jwt failed, or gave no JWT within ${this.#timeoutMs} ms`;
+    throw protocolError("UNAUTHENTICATED", message, { retryable: true, cause });
+  }
+}
+
+const LOOPBACK = /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/i;
+
+/** No message shows a value: any of them may be a secret in the wrong place. @throws {KvsError} `BAD_OPTION`. */
+function checkCredentials(options: CredentialOptions): CredentialOptions {
+  const { user, password, apiKey, jwt, setupCode } = options;
+  const texts = { user, password, apiKey, jwt: typeof jwt === "function" ? undefined : jwt };
+  for (const [name, value] of Object.entries(texts)) {
+    if (value === undefined || isSecret(value)) continue;
+    throw badArgument(name, `${name} is a text of 1 to ${SECRET_MAX} characters`);
+  }
+  if ((user === undefined) !== (password === undefined)) {
+    const message = "user and password go together; a certificate, a key or a JWT needs neither";
+    throw badArgument(user === undefined ? "user" : "password", message);
+  }
+  if ([user, apiKey, jwt].filter((each) => each !== undefined).length > 1) {
+    throw badArgument("user", "give one of user, apiKey and jwt");
+  }
+  if (setupCode !== undefined && (user === undefined || typeof setupCode !== "string")) {
+    throw badArgument(
+      "setupCode",
+      "setupCode is a text, and needs the user and password to create",
+    );
+  }
+  if (typeof (options.allowPlainCredentials ?? false) !== "boolean") {
+    throw badArgument("allowPlainCredentials", "allowPlainCredentials is true or false");
+  }
+  return options;
+}
+
+function isSecret(value: unknown): value is string {
+  return (
+    typeof value === "string" && value !== "" && value.length <= SECRET_MAX && value.isWellFormed()
+  );
+}
+
+function overheard(address: string): KvsError {
+  const message =
+    `the credentials were not sent, for others could read them on their way to ${address}; ` +
+    "use kvss://, or allowPlainCredentials (--allow-plain-credentials) if the network is trusted";
+  return protocolError("UNAUTHENTICATED", message, { details: { address } });
+}
+
+function ignored(): KvsError {
+  const message =
+    "the server did not check the credentials: it is of a release without logins, and lets everybody in; " +
+    "upgrade it, or connect without credentials";
+  return protocolError("UNAUTHENTICATED", message);
+}
+
+function impostor(): KvsError {
+  const message =
+    "the server did not prove that it knows this user's password; it may be another than the one that was meant";
+  return protocolError("UNAUTHENTICATED", message);
+}
+
+function needlessChallenge(): KvsError {
+  return protocolError("PROTOCOL_HANDSHAKE", "the server sent a challenge where none is due");
+}

@@ -1,0 +1,183 @@
+/**
+ * The login of one connection, in HELLOs:
+ *
+ *   no credentials, key, jwt, password with a valid token ─────────────▶ proven ──(jwt, token)──▶ renewed
+ *   password ──▶ challenged ──(proof)──────────────────────────────────▲
+ *
+ * 1. Any other order is refused, and the connection ends.
+ * 2. A renewal never changes who the caller is or what it may do, only for how long.
+ */
+import { type Connection, type Environment, type KvsError } from "@kvs/env";
+import {
+  type Credentials,
+  DEFAULT_DATABASE,
+  type Hello,
+  type Login,
+  type Principal,
+  protocolError,
+} from "@kvs/protocol";
+import { NOBODY, type Origin, plainAddress, principalOf } from "./login-log.ts";
+import { TOKEN_MS } from "./login-token.ts";
+import { type Logins, type ScramLogin } from "./logins.ts";
+
+/** The name of its software by which a node that joins says so, as it has since the first release. */
+const JOINING_CLIENT = "kvs-server";
+
+/** Connections that have not logged in where they must. Each holds at most two short frames: some 100 MB in all. */
+const UNPROVEN_MAX = 1000;
+
+/** A client that has logged in, or need not. */
+export interface Proven {
+  readonly principal: Principal;
+  /** For the welcome. */
+  readonly login: Login | undefined;
+}
+
+export class ConnectionLogin {
+  readonly #environment: Environment;
+  readonly #logins: Logins;
+  readonly #connection: Connection;
+  readonly #evict: () => void;
+  #origin: Origin;
+  #scram: ScramLogin | undefined;
+  #principal: Principal | undefined;
+
+  /** @param evict Ends the connection, to make room for a newer one that has not logged in either. */
+  constructor(environment: Environment, logins: Logins, connection: Connection, evict: () => void) {
+    const { id, remote, identity } = connection;
+    this.#environment = environment;
+    this.#logins = logins;
+    this.#connection = connection;
+    const address = plainAddress(remote.host);
+    this.#origin = { connection: id, address, identity, action: "login", details: {} };
+    this.#evict = evict;
+    if (!logins.isNeeded) return;
+    // Refusing the newest would let a stranger keep everybody out with connections that say nothing.
+    for (const oldest of logins.unproven) {
+      if (logins.unproven.size < UNPROVEN_MAX) break;
+      logins.unproven.delete(oldest);
+      oldest();
+    }
+    logins.unproven.add(evict);
+  }
+
+  /** The connection has closed. */
+  close(): void {
+    this.#logins.unproven.delete(this.#evict);
+  }
+
+  /** Whether the client has logged in, or need not. */
+  get isProven(): boolean {
+    return this.#principal !== undefined;
+  }
+
+  /** `UNAUTHENTICATED` once the key or the JWT has expired. */
+  expiry(): KvsError | undefined {
+    const { type, expiresAtMs } = this.#principal ?? NOBODY;
+    if (expiresAtMs === undefined || this.#environment.clock.wallMs() < expiresAtMs)
+      return undefined;
+    const what = type === "jwt" ? "JWT" : "API key";
+    return protocolError("UNAUTHENTICATED", `the ${what} has expired; connect with a new one`);
+  }
+
+  /**
+   * Takes a HELLO. Where no login is needed and none is tried, it answers at once.
+   *
+   * @returns SCRAM's challenge if another HELLO is due.
+   * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `PROTOCOL_HANDSHAKE`, and as `Logins`.
+   */
+  step(hello: Hello): Proven | Promise<Proven | string> {
+    const { credentials, database, client } = hello;
+    const logins = this.#logins;
+    const origin = { ...this.#origin, details: { database, client } };
+    this.#origin = origin;
+    const scram = this.#scram;
+    this.#scram = undefined;
+    if (scram !== undefined) {
+      if (credentials?.method !== "proof") throw outOfOrder("a challenge is answered by a proof");
+      const { principal, signature } = scram.finish(credentials.text);
+      return this.#proven(principal, {
+        signature,
+        ...(credentials.takesToken && this.#token(principal)),
+      });
+    }
+    if (credentials === undefined && origin.identity === undefined && !logins.isNeeded) {
+      return this.#proven(principalOf(origin, NOBODY));
+    }
+    if (logins.isWitness) throw logins.redirect();
+    if (credentials !== undefined) return this.#check(credentials);
+    // Without TLS, nodes cannot prove who they are. The request to join has a token, and little else is allowed.
+    const isJoining = client === JOINING_CLIENT && database === DEFAULT_DATABASE;
+    if (isJoining && this.#connection.isEncrypted !== true) {
+      return this.#proven(principalOf(origin, { type: "node", name: "", method: "join" }));
+    }
+    return logins.withoutCredentials(origin).then((principal) => this.#proven(principal));
+  }
+
+  async #check({ method, text, token, setup }: Credentials): Promise<Proven | string> {
+    const logins = this.#logins;
+    const origin = this.#origin;
+    if (method === "key") return this.#proven(await logins.withKey(origin, text));
+    if (method === "jwt") return this.#proven(await logins.withJwt(origin, text));
+    if (method !== "password") throw outOfOrder("a login begins with a password, a key or a JWT");
+    const principal = token === undefined ? undefined : logins.withToken(origin, token);
+    if (principal !== undefined) return this.#proven(principal);
+    this.#scram = await logins.withScram(origin, text, setup);
+    return this.#scram.challenge;
+  }
+
+  /** Writes down what came of a proven login: `ok`, or the code with which the database or a guard refused. */
+  note(outcome: string): void {
+    if (this.#principal !== undefined) {
+      this.#logins.log.accepted(this.#origin, this.#principal, outcome);
+    }
+  }
+
+  /**
+   * Takes the credentials of a HELLO on an open connection: a newer JWT, or the wish for a new token.
+   *
+   * @returns `undefined` if the JWT is valid, but of another subject or with other roles.
+   * @throws {KvsError} `PROTOCOL_HANDSHAKE`, and as `Logins.withJwt`.
+   */
+  async renew({ method, text }: Credentials): Promise<Login | undefined> {
+    const principal = this.#principal!;
+    if (method === "token" && principal.method === "password") {
+      return this.#describe(principal, this.#token(principal));
+    }
+    if (method !== "jwt" || principal.type !== "jwt") {
+      throw outOfOrder("an open connection renews only its JWT or its token");
+    }
+    const renewed = await this.#logins.withJwt(this.#origin, text);
+    const rights = ({ name, roles }: Principal): string => JSON.stringify([name, roles]);
+    if (rights(renewed) !== rights(principal)) return undefined;
+    Object.assign(principal, { expiresAtMs: renewed.expiresAtMs }); // the guards hold this object
+    this.note("ok");
+    return this.#describe(principal, {});
+  }
+
+  #token(principal: Principal): Partial<Login> {
+    return { token: this.#logins.tokenFor(principal), expiresInMs: TOKEN_MS };
+  }
+
+  #proven(principal: Principal, more: Partial<Login> = {}): Proven {
+    this.#principal = principal;
+    this.#logins.unproven.delete(this.#evict);
+    const login = principal.type === "anonymous" ? undefined : this.#describe(principal, more);
+    return { principal, login };
+  }
+
+  /** A duration, not a time: the client's clock may differ. */
+  #describe(principal: Principal, more: Partial<Login>): Login {
+    const { type, name, method, expiresAtMs = 0 } = principal;
+    const leftMs = Math.max(0, Math.floor(expiresAtMs - this.#environment.clock.wallMs()));
+    const expiresInMs = type === "jwt" ? leftMs : undefined;
+    return { type, name, method, roles: this.#logins.rolesOf(principal), expiresInMs, ...more };
+  }
+}
+
+function outOfOrder(rule: string): Error {
+  return protocolError(
+    "PROTOCOL_HANDSHAKE",
+    `the credentials are malformed or out of order: ${rule}`,
+  );
+}

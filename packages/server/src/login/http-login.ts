@@ -1,0 +1,74 @@
+import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec";
+import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
+import { type Principal, protocolError } from "@kvs/protocol";
+import { NOBODY, type Origin, plainAddress } from "./login-log.ts";
+import { type Logins } from "./logins.ts";
+
+/** What the routes show that not everybody may see. */
+export type HttpOperation = "health" | "metrics" | "cluster";
+
+/** Decides who sees what over HTTP. */
+export class HttpLogin {
+  readonly #logins: Logins;
+  readonly #authorise: (principal: Principal, operation: HttpOperation) => boolean;
+
+  constructor(
+    logins: Logins,
+    authorise: (principal: Principal, operation: HttpOperation) => boolean,
+  ) {
+    this.#logins = logins;
+    this.#authorise = authorise;
+  }
+
+  /**
+   * @returns `undefined` if the request is allowed; else why not: `UNAUTHENTICATED`, `FORBIDDEN`, `RATE_LIMITED`,
+   *   `OVERLOADED`.
+   */
+  async refusalOf(request: HttpRequest, operation: HttpOperation): Promise<KvsError | undefined> {
+    const logins = this.#logins;
+    const { identity, remote } = request;
+    const header = request.headers.get("authorization");
+    // A proxy in front of a server without accounts may pass on a header of its own.
+    if (!logins.isNeeded && (header === undefined || !logins.hasAccounts)) return undefined;
+    // Nodes find each other by this route, and without TLS they cannot prove who they are.
+    if (operation === "cluster" && request.isEncrypted !== true) return undefined;
+    // Probes of health come every few seconds, and are no failed logins.
+    if (operation === "health" && header === undefined && identity === undefined) return PROBE;
+    const address = plainAddress(remote.host);
+    const details = { operation };
+    const origin: Origin = { connection: 0, address, identity, action: "http", details };
+    try {
+      const principal = await this.#principalOf(origin, header);
+      // A witness has no accounts, so that a monitor needs a node's certificate there, or a JWT.
+      const isAtWitness = principal.type === "node" && logins.isWitness;
+      const isAllowed = isAtWitness || this.#authorise(principal, operation);
+      logins.log.accepted(origin, principal, isAllowed ? "ok" : "FORBIDDEN");
+      if (isAllowed) return undefined;
+      return protocolError("FORBIDDEN", `/${operation} needs a role such as monitor`);
+    } catch (error) {
+      if (isKvsError(error)) return error;
+      throw error;
+    }
+  }
+
+  async #principalOf(origin: Origin, header: string | undefined): Promise<Principal> {
+    const logins = this.#logins;
+    if (header === undefined) return logins.withoutCredentials(origin);
+    const [, scheme = "", text = ""] = /^(\w+) +(\S+)$/.exec(header) ?? [];
+    const isBearer = scheme.toLowerCase() === "bearer";
+    if (isBearer && !text.startsWith("kvs_")) return logins.withJwt(origin, text);
+    const refuse = (message: string): KvsError =>
+      logins.log.refused(origin, NOBODY, protocolError("UNAUTHENTICATED", message));
+    if (logins.isWitness) {
+      throw refuse("a witness has no accounts; ask it with a JWT or the certificate of a node");
+    }
+    if (isBearer) return logins.withKey(origin, text);
+    const bytes = scheme.toLowerCase() === "basic" ? decodeBase64(text) : undefined;
+    const pair = bytes !== undefined && isUtf8(bytes) ? decodeUtf8(bytes) : "";
+    const colon = pair.indexOf(":");
+    if (colon === -1) throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
+    return logins.withPassword(origin, pair.slice(0, colon), pair.slice(colon + 1));
+  }
+}
+
+const PROBE: KvsError = protocolError("FORBIDDEN", "the details of health need a login");

@@ -1,0 +1,174 @@
+/**
+ * Checks JWTs against one issuer's keys. Only a server that is told of an issuer loads this file, and jose with it.
+ *
+ * 1. The keys are read every five minutes, and for a JWT with an unknown key at most every ten seconds.
+ * 2. If they cannot be read, the earlier ones stay.
+ * 3. The time is the environment's.
+ */
+import { decodeBase64, decodeUtf8, toDate } from "@kvs/codec";
+import { AssertionFailure, type Environment, type KvsError, isKvsError } from "@kvs/env";
+import { badArgument, protocolError } from "@kvs/protocol";
+import { type JWSHeaderParameters, type JWTPayload, errors, jwtVerify } from "jose";
+import { type JwtKeys, parseJwtKeys } from "./jwt-keys.ts";
+import { type JwtOptions } from "./login-options.ts";
+
+const READ_EVERY_MS: number = 5 * 60_000;
+const READ_PAUSE_MS = 10_000;
+const FETCH = { timeoutMs: 5000, maxBodyBytes: 256 << 10 } as const;
+/** Signatures are checked on the threads that the disk uses too. These take them some 20 ms. */
+const CHECKS_MAX = 256;
+/** OpenID Connect's bound. */
+const SUBJECT_MAX = 255;
+const ROLES_MAX = 256;
+
+/** What a valid JWT says. */
+export interface JwtClaims {
+  readonly subject: string;
+  readonly roles: readonly string[];
+  /** With the tolerance. */
+  readonly expiresAtMs: number;
+}
+
+export class JwtVerifier {
+  readonly #environment: Environment;
+  readonly #options: JwtOptions;
+  #keys: JwtKeys | undefined;
+  #reading: Promise<void> | undefined;
+  #readMs = -Infinity;
+  #checkCount = 0;
+
+  private constructor(environment: Environment, options: JwtOptions) {
+    this.#environment = environment;
+    this.#options = options;
+  }
+
+  /**
+   * An issuer that is down does not keep a server from starting; a file that is wrong does.
+   *
+   * @throws {KvsError} `BAD_OPTION`, and what the function that reads the keys throws.
+   */
+  static async open(environment: Environment, options: JwtOptions): Promise<JwtVerifier> {
+    const verifier = new JwtVerifier(environment, options);
+    if (typeof options.keys === "string") verifier.sweep();
+    else await verifier.#read();
+    return verifier;
+  }
+
+  /** Reads the keys again when that is due, so that a withdrawn one ends. */
+  sweep(): void {
+    void this.#readAfter(this.#keys === undefined ? READ_PAUSE_MS : READ_EVERY_MS);
+  }
+
+  /**
+   * @throws {KvsError} `UNAUTHENTICATED`, whose `details.reason` is `signature` or, if the issuer did sign it, `claims`
+   *   or `expired`; `OVERLOADED`, also while there are no keys.
+   */
+  async verify(jwt: string): Promise<JwtClaims> {
+    const { issuer, audience, algorithms = ["RS256", "ES256"] } = this.#options;
+    const { clockToleranceMs = 30_000, rolesClaim = "roles" } = this.#options;
+    if (this.#checkCount >= CHECKS_MAX) {
+      throw protocolError("OVERLOADED", `${CHECKS_MAX} JWTs are being checked; try again later`);
+    }
+    this.#checkCount++;
+    try {
+      if (!isCanonical(jwt)) throw new errors.JWSInvalid();
+      const { payload } = await jwtVerify(jwt, (header) => this.#keyFor(header), {
+        issuer,
+        audience,
+        algorithms: [...algorithms],
+        requiredClaims: ["exp", "sub"],
+        clockTolerance: clockToleranceMs / 1000,
+        currentDate: toDate(this.#environment.clock.wallMs()),
+      });
+      const expiresAtMs = Math.min(payload.exp! * 1000 + clockToleranceMs, Number.MAX_SAFE_INTEGER);
+      return { subject: subjectOf(payload), roles: rolesOf(payload, rolesClaim), expiresAtMs };
+    } catch (error) {
+      throw error instanceof AssertionFailure || isKvsError(error) ? error : refusalFor(error);
+    } finally {
+      this.#checkCount--;
+    }
+  }
+
+  async #keyFor(header: JWSHeaderParameters): Promise<object> {
+    try {
+      if (this.#keys !== undefined) return await this.#keys(header);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+    }
+    await this.#readAfter(READ_PAUSE_MS); // the issuer may have begun to use a new key
+    if (this.#keys !== undefined) return this.#keys(header);
+    const message = "the server has no keys of the issuer of JWTs yet; its log says why";
+    throw protocolError("OVERLOADED", message);
+  }
+
+  #readAfter(pauseMs: number): Promise<void> | undefined {
+    const { clock, trace } = this.#environment;
+    if (this.#reading !== undefined || clock.monotonicMs() - this.#readMs < pauseMs) {
+      return this.#reading;
+    }
+    this.#reading = this.#read()
+      .catch((error: unknown) => {
+        if (error instanceof AssertionFailure) throw error;
+        const fields = { error: String(error) };
+        trace.event("warn", "server.login", "the keys of JWTs cannot be read", fields);
+      })
+      .finally(() => (this.#reading = undefined));
+    return this.#reading;
+  }
+
+  async #read(): Promise<void> {
+    const { clock, network } = this.#environment;
+    const { keys } = this.#options;
+    this.#readMs = clock.monotonicMs();
+    if (typeof keys === "function") {
+      this.#keys = parseJwtKeys(await keys(), false);
+      return;
+    }
+    const { status, body = new Uint8Array() } = await network.request(keys, FETCH);
+    if (status !== 200) throw badArgument("keys", `their URL answers with status ${status}`);
+    this.#keys = parseJwtKeys(decodeUtf8(body), true);
+  }
+}
+
+/** The platform's decoder skips spaces and spare bits, so that many texts would pass for one JWT. */
+function isCanonical(jwt: string): boolean {
+  return jwt.split(".", 4).every((part) => decodeBase64(part, "base64url") !== undefined);
+}
+
+function subjectOf({ sub }: JWTPayload): string {
+  const isName = typeof sub === "string" && sub !== "" && sub.length <= SUBJECT_MAX;
+  if (isName && sub.isWellFormed()) return sub;
+  throw refusal("claims", `has no subject of 1 to ${SUBJECT_MAX} characters`);
+}
+
+/** A list of texts, or one text with spaces as OAuth's `scope`. The name of a claim may be a URL, with dots of its own. */
+function rolesOf(payload: JWTPayload, claim: string): string[] {
+  let value: unknown = payload;
+  for (const name of Object.hasOwn(payload, claim) ? [claim] : claim.split(".")) {
+    const isThere = typeof value === "object" && value !== null && Object.hasOwn(value, name);
+    value = isThere ? (value as Record<string, unknown>)[name] : undefined;
+  }
+  const all: unknown = typeof value === "string" ? value.split(" ") : value;
+  const roles = (Array.isArray(all) ? all : []).filter(
+    (role): role is string => typeof role === "string" && role !== "" && role.isWellFormed(),
+  );
+  if (roles.length > ROLES_MAX) throw refusal("claims", `names more than ${ROLES_MAX} roles`);
+  return [...new Set(roles)].toSorted();
+}
+
+/** jose looks at claims after the signature, so only those whom the issuer knows are told details. */
+function refusalFor(error: unknown): KvsError {
+  if (error instanceof errors.JWTExpired) return refusal("expired", "has expired; get a new one");
+  if (error instanceof errors.JWTClaimValidationFailed) {
+    return refusal(
+      "claims",
+      `lacks the claim "${error.claim}", or has another than the server needs`,
+    );
+  }
+  if (error instanceof errors.JWTInvalid) return refusal("claims", "holds no claims");
+  return refusal("signature", "is not signed with a key and an algorithm that the server accepts");
+}
+
+function refusal(reason: string, what: string): KvsError {
+  return protocolError("UNAUTHENTICATED", `the JWT ${what}`, { details: { reason } });
+}

@@ -1,0 +1,86 @@
+import { type Environment, type KvsError, type PeerIdentity } from "@kvs/env";
+import { type Principal } from "@kvs/protocol";
+import { type AuditSink } from "../audit/audit-sink.ts";
+import { type Metrics } from "../observe/metrics.ts";
+
+/** Where an attempt to log in comes from. */
+export interface Origin extends Pick<Principal, "connection" | "address"> {
+  /** Of a verified certificate. */
+  readonly identity: PeerIdentity | undefined;
+  /** The door, as the audit log names it. */
+  readonly action: "login" | "http";
+  readonly details: Readonly<Record<string, string>>;
+}
+
+/** Who a caller is, or claims to be. */
+export type Claim = Omit<Principal, "connection" | "address">;
+
+export const NOBODY: Claim = { type: "anonymous", name: "", method: "none" };
+
+export function principalOf({ connection, address }: Origin, claim: Claim): Principal {
+  return { ...claim, connection, address };
+}
+
+/** A host as a principal has it. A listener on `::` sees IPv4 clients as `::ffff:10.0.0.1`. */
+export function plainAddress(host: string): string {
+  return host.replace(/^::ffff:(?=[\d.]+$)/i, "");
+}
+
+/** Refusals that are written down in a second. Strangers must not be able to fill a disk faster. */
+const REFUSALS_PER_SECOND = 50;
+const NAME_SHOWN_MAX = 128;
+
+/** Counts logins and refusals, and tells the server's log and the audit log of them. */
+export class LoginLog {
+  readonly #environment: Environment;
+  readonly #audit: AuditSink | undefined;
+  #acceptedCount = 0;
+  #refusedCount = 0;
+  #throttledCount = 0;
+  #secondBeganMs = -Infinity;
+  #writtenCount = 0;
+  #omittedCount = 0;
+
+  constructor(environment: Environment, audit: AuditSink | undefined) {
+    this.#environment = environment;
+    this.#audit = audit;
+  }
+
+  addMetrics(registry: Metrics): void {
+    registry.total("kvs_logins_total", "Logins that succeeded.", () => this.#acceptedCount);
+    registry.total("kvs_logins_refused_total", "Logins that failed.", () => this.#refusedCount);
+    const help = "Logins that had to wait, because others from their address had failed.";
+    registry.total("kvs_logins_throttled_total", help, () => this.#throttledCount);
+  }
+
+  /** @param outcome `ok`, or the code with which the caller was turned away although it is known. */
+  accepted({ action, details }: Origin, principal: Principal, outcome: string = "ok"): void {
+    if (principal.type !== "anonymous") this.#acceptedCount++;
+    this.#audit?.note({ category: "login", action, principal, outcome, details });
+  }
+
+  /** Returns the error, for the caller to throw. */
+  refused(origin: Origin, claim: Claim, error: KvsError): KvsError {
+    const { clock, trace } = this.#environment;
+    if (error.code === "RATE_LIMITED") this.#throttledCount++;
+    else this.#refusedCount++;
+    if (clock.monotonicMs() - this.#secondBeganMs >= 1000) {
+      this.#secondBeganMs = clock.monotonicMs();
+      this.#writtenCount = 0;
+    }
+    if (++this.#writtenCount > REFUSALS_PER_SECOND) {
+      this.#omittedCount++;
+      return error;
+    }
+    const omitted = this.#omittedCount > 0 ? { omitted: this.#omittedCount } : {};
+    this.#omittedCount = 0;
+    const name = claim.name.slice(0, NAME_SHOWN_MAX).toWellFormed();
+    const { action, address } = origin;
+    const fields = { address, user: name, method: claim.method, code: error.code, ...omitted };
+    trace.event("info", "server.login", "a login is refused", fields);
+    const principal = principalOf(origin, { ...claim, name });
+    const details = { ...origin.details, ...omitted };
+    this.#audit?.note({ category: "login", action, principal, outcome: error.code, details });
+    return error;
+  }
+}

@@ -1,0 +1,101 @@
+import { KnownOptions, badArgument, checkInteger } from "@kvs/protocol";
+
+/** When clients must prove who they are, and what the server accepts beside the accounts of its cluster. */
+export interface LoginOptions {
+  /**
+   * - `auto`: once the cluster has an account, `jwt` or `firstAdministrator` is set, or the server listens beyond
+   *   loopback without `insecure`.
+   * - `required`: always.
+   * - `optional`: a client without credentials may do everything. Beyond loopback it needs `insecure`.
+   *
+   * Default: `auto`.
+   */
+  readonly mode?: LoginMode | undefined;
+  /** Created by the leader while the cluster has no account. Default: the leader logs a one-time code. */
+  readonly firstAdministrator?: { readonly name: string; readonly password: string } | undefined;
+  /** Default: no JWT is accepted. */
+  readonly jwt?: JwtOptions | undefined;
+}
+
+export type LoginMode = "auto" | "required" | "optional";
+
+/** Whose JWTs are believed. Nothing in a JWT can widen that. */
+export interface JwtOptions {
+  /** The claim `iss`. */
+  readonly issuer: string;
+  /** Must be among those of the claim `aud`. */
+  readonly audience: string;
+  /** Some of `JWT_ALGORITHMS`. Default: RS256 and ES256. */
+  readonly algorithms?: readonly string[] | undefined;
+  /**
+   * The URL of a JWK Set: `https`, or `http` on loopback. Or a function that reads a JWK Set, a JWK or a public key in
+   * PEM. Both are asked again now and then.
+   */
+  readonly keys: string | (() => Promise<string>);
+  /** By how much the issuer's clock may differ. Default: 30,000. */
+  readonly clockToleranceMs?: number | undefined;
+  /** The claim with the names of roles; dots lead into objects. Default: `roles`. */
+  readonly rolesClaim?: string | undefined;
+}
+
+/** The algorithms that a server can be told to accept. */
+export const JWT_ALGORITHMS: readonly string[] = [
+  ...["RS", "PS", "ES", "HS"].flatMap((family) => [256, 384, 512].map((bits) => family + bits)),
+  "EdDSA",
+  "Ed25519",
+];
+
+const MODES: readonly string[] = ["auto", "required", "optional"];
+/** Whoever could change the keys on their way could be anybody. */
+const KEYS_URL =
+  /^(?:https:\/\/[^/@\s]+|http:\/\/(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?)(?:\/\S*)?$/;
+
+const LOGIN_OPTIONS: KnownOptions<LoginOptions> = new KnownOptions("login", {
+  mode: true,
+  firstAdministrator: true,
+  jwt: true,
+});
+const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
+  issuer: true,
+  audience: true,
+  algorithms: true,
+  keys: true,
+  clockToleranceMs: true,
+  rolesClaim: true,
+});
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function checkLoginOptions(given: LoginOptions | undefined): LoginOptions {
+  const options = LOGIN_OPTIONS.read(given);
+  if (!MODES.includes(options.mode ?? "auto")) {
+    throw badArgument("mode", `the mode of login is one of ${MODES.join(", ")}`);
+  }
+  const { firstAdministrator: first } = options;
+  if (first !== undefined && !(isText(first.name) && isText(first.password))) {
+    throw badArgument("firstAdministrator", "the first administrator needs a name and a password");
+  }
+  if (options.jwt !== undefined) checkJwtOptions(options.jwt);
+  return options;
+}
+
+function checkJwtOptions(given: JwtOptions): void {
+  const { issuer, audience, algorithms, keys, clockToleranceMs } = JWT_OPTIONS.read(given);
+  if (!isText(issuer) || !isText(audience)) {
+    throw badArgument(
+      "jwt",
+      "JWTs need an issuer and an audience, or one for any service would do",
+    );
+  }
+  if (algorithms?.length === 0 || algorithms?.some((name) => !JWT_ALGORITHMS.includes(name))) {
+    throw badArgument("algorithms", `the algorithms of JWTs are some of ${JWT_ALGORITHMS.join()}`);
+  }
+  if (typeof keys !== "function" && !KEYS_URL.test(keys ?? "")) {
+    const message = "the keys of JWTs come from a file, or from an https:// URL without a password";
+    throw badArgument("keys", message);
+  }
+  checkInteger("clockToleranceMs", clockToleranceMs, 0);
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === "string" && value !== "";
+}

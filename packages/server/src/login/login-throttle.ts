@@ -1,0 +1,102 @@
+/**
+ * Slows down the guessing of passwords. Each failure is a debt of time, which the clock pays off:
+ *
+ * | debtor               | a failure costs | may owe | beyond that                                   |
+ * |----------------------|-----------------|---------|-----------------------------------------------|
+ * | a name at an address | 3 s             | 30 s    | waits                                         |
+ * | an address           | 100 ms          | 10 s    | waits, except for names that logged in there  |
+ * | a name               | 1 s             | 30 s    | each address that fails at it waits a minute  |
+ *
+ * 1. Only failures from a caller's own address make it wait: a stranger elsewhere cannot lock a user out.
+ * 2. A caller that must wait learns nothing about its credentials, for they are not looked at.
+ * 3. Names that exist and names that do not are treated alike.
+ */
+import { type Clock } from "@kvs/env";
+import ipaddr from "ipaddr.js";
+
+const PAIR = { costMs: 3000, creditMs: 30_000 };
+const ADDRESS = { costMs: 100, creditMs: 10_000 };
+const NAME = { costMs: 1000, creditMs: 30_000 };
+const HUNTED_NAME_MS = 60_000;
+/** Entries of each table, some 3 MB. An address needs 1000 s to push its own out. */
+const ENTRIES_MAX = 10_000;
+/** Longer than any name of a user. */
+const NAME_KEPT_MAX = 256;
+
+export class LoginThrottle {
+  readonly #clock: Clock;
+  readonly #pairs = new Debts(PAIR);
+  readonly #addresses = new Debts(ADDRESS);
+  readonly #names = new Debts(NAME);
+  /** Pairs that have logged in, so that one wrong program behind a shared address does not stop the others. */
+  readonly #known = new Map<string, true>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** How long the caller must wait before its credentials are looked at; 0 if not at all. */
+  waitMs(address: string, name?: string): number {
+    const nowMs = this.#clock.monotonicMs();
+    const network = networkOf(address);
+    const addressMs = this.#addresses.waitMs(network, nowMs);
+    if (name === undefined) return addressMs;
+    const pair = pairOf(network, name);
+    return Math.max(this.#pairs.waitMs(pair, nowMs), this.#known.has(pair) ? 0 : addressMs);
+  }
+
+  /** @param name Absent for credentials that nobody can guess, such as keys. */
+  failed(address: string, name?: string): void {
+    const nowMs = this.#clock.monotonicMs();
+    const network = networkOf(address);
+    this.#addresses.add(network, nowMs);
+    if (name === undefined) return;
+    const kept = pairOf("", name);
+    const isHunted = this.#names.waitMs(kept, nowMs) > 0;
+    if (!isHunted) this.#names.add(kept, nowMs);
+    const costMs = isHunted ? PAIR.creditMs + HUNTED_NAME_MS : PAIR.costMs;
+    this.#pairs.add(pairOf(network, name), nowMs, costMs);
+  }
+
+  /** A success pays off nothing, or a user who logs in often would clear the way for a guesser at its address. */
+  succeeded(address: string, name: string): void {
+    setNewest(this.#known, pairOf(networkOf(address), name), true);
+  }
+}
+
+/** The generic cell rate algorithm: one number for each debtor, the time at which it owes nothing. */
+class Debts {
+  readonly #terms: typeof PAIR;
+  readonly #paidAtMs = new Map<string, number>();
+
+  constructor(terms: typeof PAIR) {
+    this.#terms = terms;
+  }
+
+  waitMs(debtor: string, nowMs: number): number {
+    const owedMs = (this.#paidAtMs.get(debtor) ?? nowMs) - nowMs;
+    return Math.max(0, Math.ceil(owedMs + this.#terms.costMs - this.#terms.creditMs));
+  }
+
+  add(debtor: string, nowMs: number, costMs: number = this.#terms.costMs): void {
+    const fromMs = Math.max(nowMs, this.#paidAtMs.get(debtor) ?? nowMs);
+    setNewest(this.#paidAtMs, debtor, fromMs + costMs);
+  }
+}
+
+function setNewest<T>(table: Map<string, T>, key: string, value: T): void {
+  table.delete(key);
+  if (table.size >= ENTRIES_MAX) table.delete(table.keys().next().value!);
+  table.set(key, value);
+}
+
+/** Accounts are found by any Unicode form of their name, so each form must not get a credit of its own. */
+function pairOf(network: string, name: string): string {
+  return `${network} ${name.normalize("NFC").slice(0, NAME_KEPT_MAX)}`;
+}
+
+/** One machine has all the addresses of a /64 of IPv6. */
+function networkOf(address: string): string {
+  if (!address.includes(":") || !ipaddr.IPv6.isValid(address)) return address;
+  return ipaddr.IPv6.parse(address).parts.slice(0, 4).join(":");
+}

@@ -1,0 +1,397 @@
+/**
+ * Turns credentials into a principal, for every door of a server. It knows no wire.
+ *
+ * 1. An unknown user, a disabled one and a wrong password get the same challenge, work and words.
+ * 2. A refusal is final only if the node has caught up with its leader since the attempt began. Otherwise it is
+ *    retryable: the account may be too new for this node.
+ * 3. Wrong credentials are refused even where none are needed.
+ * 4. Every refusal is counted and logged here. The door logs a success, once it knows what came of it.
+ */
+import { encodeUtf8 } from "@kvs/codec";
+import { type Environment, type KvsError, hashesOf, isKvsError } from "@kvs/env";
+import {
+  type ClusterStatus,
+  type Principal,
+  SCRAM_ITERATIONS,
+  SCRAM_SALT_BYTES,
+  ScramServer,
+  type ScramVerifier,
+  type Setup,
+  notLeader,
+  parseApiKey,
+  protocolError,
+  scramNonce,
+} from "@kvs/protocol";
+import { type Accounts, type UserAccount } from "../access/account-view.ts";
+import { type AuditSink } from "../audit/audit-sink.ts";
+import { nodeNameOf } from "../tls/node-identity.ts";
+import { FirstAdministrator, verifierOf } from "./first-administrator.ts";
+import type { JwtVerifier } from "./jwt-verifier.ts";
+import { type Claim, LoginLog, NOBODY, type Origin, principalOf } from "./login-log.ts";
+import { type LoginOptions } from "./login-options.ts";
+import { LoginThrottle } from "./login-throttle.ts";
+import { TOKEN_MS, readToken, signToken } from "./login-token.ts";
+import { PasswordCheck } from "./password-check.ts";
+
+/** How long a known user waits for the node to catch up. Without a quorum, users still log in for local reads. */
+const CATCH_UP_KNOWN_MS = 250;
+/** How long the others wait, who would be refused otherwise. */
+const CATCH_UP_MS = 3000;
+
+const WRONG_PASSWORD = "the name or the password is wrong";
+const WRONG_KEY = "the API key is wrong, or was revoked";
+const NO_CREDENTIALS =
+  "the server needs a login: give a user and a password, an API key, a JWT or a certificate; " +
+  "a client that has no such options must be upgraded";
+const NO_ACCOUNTS = "the server has no accounts";
+const SETUP_ADVICE = "run `kvsctl setup` with the code in the log of the server that leads";
+
+export interface LoginParts {
+  readonly options: LoginOptions;
+  /** Absent where the databases are not a cluster's. */
+  readonly accounts?: Accounts | undefined;
+  /** Whether the server listens beyond loopback, and was not told that this is safe. */
+  readonly isExposed?: boolean;
+  readonly status: () => ClusterStatus;
+  readonly audit?: AuditSink | undefined;
+}
+
+/** A login by SCRAM that waits for the client's proof. */
+export interface ScramLogin {
+  readonly challenge: string;
+  /** Takes the client's final message, once. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`. */
+  finish(final: string): { readonly principal: Principal; readonly signature: string };
+}
+
+/** One attempt, and whether the node has caught up since it began. */
+interface Attempt {
+  readonly origin: Origin;
+  readonly claim: Claim;
+  readonly isCurrent: boolean;
+}
+
+export class Logins {
+  readonly log: LoginLog;
+  /** Ends each connection that has not logged in yet, the oldest first. */
+  readonly unproven: Set<() => void> = new Set();
+  readonly #environment: Environment;
+  readonly #parts: LoginParts;
+  readonly #throttle: LoginThrottle;
+  readonly #first: FirstAdministrator | undefined;
+  #jwts: JwtVerifier | undefined;
+  #passwords: PasswordCheck | undefined;
+
+  constructor(environment: Environment, parts: LoginParts) {
+    const { accounts, options, audit } = parts;
+    this.#environment = environment;
+    this.#parts = parts;
+    this.#throttle = new LoginThrottle(environment.clock);
+    this.log = new LoginLog(environment, audit);
+    const created = (name: string): void => this.#created({ connection: 0, address: "" }, name);
+    this.#first =
+      accounts &&
+      new FirstAdministrator(environment, accounts, options.firstAdministrator, created);
+  }
+
+  /** Whether a caller without credentials is refused. */
+  get isNeeded(): boolean {
+    const { options, isExposed = false } = this.#parts;
+    const { mode = "auto", jwt, firstAdministrator } = options;
+    if (mode !== "auto") return mode === "required";
+    const isConfigured = jwt !== undefined || firstAdministrator !== undefined;
+    return isExposed || isConfigured || this.hasAccounts;
+  }
+
+  get hasAccounts(): boolean {
+    return this.#parts.accounts?.hasAccounts === true;
+  }
+
+  /** Whether this node votes without data, and so without accounts. */
+  get isWitness(): boolean {
+    return this.#parts.status().role === "witness";
+  }
+
+  /** Loads what JWTs need, if any are accepted. @throws {KvsError} as `JwtVerifier.open`. */
+  async start(): Promise<void> {
+    const { jwt } = this.#parts.options;
+    if (jwt === undefined) return;
+    const { JwtVerifier } = await import("./jwt-verifier.ts");
+    this.#jwts = await JwtVerifier.open(this.#environment, jwt);
+  }
+
+  /** Called a few times a second. */
+  sweep(): void {
+    this.#jwts?.sweep();
+    void this.#prepareFirst();
+  }
+
+  /** `NOT_LEADER`, which sends a client to the leader. */
+  redirect(): KvsError {
+    return notLeader(this.#parts.status().members.find(({ isLeader }) => isLeader));
+  }
+
+  /** The node or the user that the certificate names; else anonymous. @throws {KvsError} `UNAUTHENTICATED`. */
+  async withoutCredentials(origin: Origin): Promise<Principal> {
+    const { identity } = origin;
+    const node = nodeNameOf(identity);
+    if (node !== undefined && this.isNeeded) {
+      return principalOf(origin, { type: "node", name: node, method: "certificate" });
+    }
+    if (identity !== undefined && node === undefined) return this.#withCertificate(origin);
+    if (!this.isNeeded) return principalOf(origin, NOBODY);
+    const advice = this.#lacksAccounts ? `. It has no accounts yet: ${SETUP_ADVICE}` : "";
+    throw this.log.refused(origin, NOBODY, unauthenticated(NO_CREDENTIALS + advice));
+  }
+
+  async #withCertificate(origin: Origin): Promise<Principal> {
+    const claim: Claim = { type: "user", name: origin.identity!.commonName, method: "certificate" };
+    const find = (): UserAccount | undefined => this.#user(claim.name);
+    const isCurrent = this.isNeeded && find() === undefined && (await this.#catchUp(CATCH_UP_MS));
+    const user = find();
+    if (user !== undefined) return userAs(origin, user, "certificate");
+    if (!this.isNeeded) return principalOf(origin, NOBODY);
+    const message = "the common name of the client's certificate is that of no user who may log in";
+    throw this.#refuse({ origin, claim, isCurrent }, message);
+  }
+
+  /**
+   * A right key is never throttled, for nobody can guess one.
+   *
+   * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`.
+   */
+  async withKey(origin: Origin, text: string): Promise<Principal> {
+    const claim: Claim = { type: "key", name: "", method: "key" };
+    let key = this.#key(text);
+    if (key === undefined) {
+      this.#checkThrottle(origin, claim);
+      const isCurrent = await this.#catchUp(CATCH_UP_MS);
+      key = this.#key(text);
+      if (key === undefined) throw this.#refuse({ origin, claim, isCurrent }, WRONG_KEY);
+    }
+    if ((key.expiresAtMs ?? Infinity) > this.#environment.clock.wallMs()) {
+      return principalOf(origin, key);
+    }
+    throw this.#refuse({ origin, claim: key, isCurrent: true }, "the API key has expired");
+  }
+
+  #key(text: string): Claim | undefined {
+    const parts = parseApiKey(text);
+    if (parts === undefined) return undefined;
+    const hashes = hashesOf(this.#environment);
+    const key = this.#parts.accounts?.key(parts.id);
+    const isRight = hashes.areEqual(hashes.sha256(parts.secret), key?.hash ?? new Uint8Array(32));
+    if (key === undefined || !isRight) return undefined;
+    const { name, id: keyId, stamp, expiresAtMs } = key;
+    const ending = expiresAtMs === undefined ? {} : { expiresAtMs };
+    return { type: "key", name, method: "key", keyId, stamp, ...ending };
+  }
+
+  /** @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`. */
+  async withJwt(origin: Origin, jwt: string): Promise<Principal> {
+    const claim: Claim = { type: "jwt", name: "", method: "jwt" };
+    this.#checkThrottle(origin, claim);
+    try {
+      if (this.#jwts === undefined) {
+        throw unauthenticated("the server accepts no JWTs; security.jwt.issuer names an issuer");
+      }
+      const { subject, roles, expiresAtMs } = await this.#jwts.verify(jwt);
+      return principalOf(origin, { ...claim, name: subject, roles, expiresAtMs });
+    } catch (error) {
+      if (!isKvsError(error, "UNAUTHENTICATED")) throw error;
+      this.#throttle.failed(origin.address);
+      throw this.log.refused(origin, claim, error);
+    }
+  }
+
+  /** The user of a valid token; `undefined` for any other text. */
+  withToken(origin: Origin, token: string): Principal | undefined {
+    const key = this.#parts.accounts?.tokenKey;
+    const claims = key && readToken(hashesOf(this.#environment), key, token);
+    if (claims === undefined || claims.expiresAtMs <= this.#environment.clock.wallMs()) {
+      return undefined;
+    }
+    const user = this.#user(claims.name);
+    return user?.stamp === claims.stamp ? userAs(origin, user, "token") : undefined;
+  }
+
+  /** A token for a principal that has proven its password. A token earns no other, or a stolen one would never end. */
+  tokenFor({ name, method, stamp }: Principal): string | undefined {
+    const key = this.#parts.accounts?.tokenKey;
+    if (key === undefined || method !== "password") return undefined;
+    const expiresAtMs = this.#environment.clock.wallMs() + TOKEN_MS;
+    return signToken(hashesOf(this.#environment), key, { name, stamp: stamp!, expiresAtMs });
+  }
+
+  /**
+   * @param setup Creates the user first.
+   * @throws {KvsError} `PROTOCOL_HANDSHAKE`, `UNAUTHENTICATED`, `RATE_LIMITED`; with `setup`, `NOT_LEADER` and as
+   *   `Accounts.createFirstAdministrator`.
+   */
+  async withScram(origin: Origin, first: string, setup?: Setup): Promise<ScramLogin> {
+    const environment = this.#environment;
+    const scram = new ScramServer(hashesOf(environment), first, scramNonce(environment.random));
+    if (setup !== undefined) await this.#setUp(origin, scram.user, setup);
+    const { attempt, stamp, verifier } = await this.#beginPassword(origin, scram.user);
+    return {
+      challenge: scram.challenge(verifier),
+      finish: (final) => {
+        this.#checkThrottle(origin, attempt.claim); // or many exchanges could begin before the first fails
+        const signature = scram.verify(final, verifier);
+        const principal = this.#endPassword(attempt, signature === undefined ? undefined : stamp);
+        return { principal, signature: signature! };
+      },
+    };
+  }
+
+  /** For a password that has arrived as it is. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`. */
+  async withPassword(origin: Origin, name: string, password: string): Promise<Principal> {
+    const { attempt, stamp, verifier } = await this.#beginPassword(origin, name);
+    this.#passwords ??= new PasswordCheck(hashesOf(this.#environment), this.#environment.random);
+    const isRight = await this.#passwords.matches(password, verifier);
+    // The hash has cost its time, whether or not the answer is held back.
+    if (this.#throttle.waitMs(origin.address, name) > 0) this.#throttle.failed(origin.address);
+    this.#checkThrottle(origin, attempt.claim);
+    return this.#endPassword(attempt, isRight ? stamp : undefined);
+  }
+
+  /** Always catches up, because the salt of an old password would fail the new one, and so that all names take as long. */
+  async #beginPassword(
+    origin: Origin,
+    name: string,
+  ): Promise<{ attempt: Attempt; stamp: string | undefined; verifier: ScramVerifier }> {
+    const claim: Claim = { type: "user", name, method: "password" };
+    this.#checkThrottle(origin, claim);
+    await this.#prepareFirst();
+    const isKnown = this.#user(name) !== undefined;
+    const isCurrent = await this.#catchUp(isKnown ? CATCH_UP_KNOWN_MS : CATCH_UP_MS);
+    const attempt = { origin, claim, isCurrent };
+    const key = this.#parts.accounts?.tokenKey;
+    if (key === undefined) throw this.#refuse(attempt, NO_ACCOUNTS);
+    const decoy = this.#decoy(key, name);
+    const user = this.#parts.accounts?.user(name); // a disabled user keeps the salt
+    return { attempt, stamp: user?.scram && user.stamp, verifier: user?.scram ?? decoy };
+  }
+
+  /** @param stamp Of the account whose password was proven, if one was. */
+  #endPassword(attempt: Attempt, stamp: string | undefined): Principal {
+    const { origin, claim } = attempt;
+    const user = this.#user(claim.name);
+    if (user === undefined || user.stamp !== stamp) throw this.#refuse(attempt, WRONG_PASSWORD);
+    this.#throttle.succeeded(origin.address, claim.name);
+    return userAs(origin, user, "password");
+  }
+
+  /** The verifier of a user who is not there. Its salt is the same on each node and at each attempt, as a real one is. */
+  #decoy(key: Uint8Array, name: string): ScramVerifier {
+    const text = encodeUtf8(`salt ${name.normalize("NFC")}`);
+    const salt = hashesOf(this.#environment).hmacSha256(key, text).subarray(0, SCRAM_SALT_BYTES);
+    const nothing = new Uint8Array(32);
+    return { salt, iterations: SCRAM_ITERATIONS, storedKey: nothing, serverKey: nothing };
+  }
+
+  /** Where no login is needed, anybody may create accounts, and needs no code. */
+  async #setUp(origin: Origin, name: string, setup: Setup): Promise<void> {
+    const { accounts } = this.#parts;
+    const attempt: Attempt = {
+      origin,
+      claim: { type: "user", name, method: "setup" },
+      isCurrent: true,
+    };
+    this.#checkThrottle(origin, attempt.claim);
+    if (accounts === undefined) throw this.#refuse(attempt, "this server cannot hold accounts");
+    if (accounts.hasAccounts) {
+      throw this.#refuse(attempt, "the cluster has an administrator already; log in as that one");
+    }
+    if (!accounts.isLeading) throw this.redirect();
+    if (this.isNeeded && !this.#first!.isCode(setup.code)) {
+      throw this.#refuse(attempt, `the code is missing or wrong; ${SETUP_ADVICE}`);
+    }
+    await accounts.createFirstAdministrator(name, verifierOf(setup));
+    this.#created(origin, name);
+  }
+
+  #prepareFirst(): Promise<void> | undefined {
+    const isWanted = this.isNeeded || this.#parts.options.firstAdministrator !== undefined;
+    return isWanted ? this.#first?.prepare() : undefined;
+  }
+
+  #created({ connection, address }: Pick<Origin, "connection" | "address">, name: string): void {
+    const principal: Principal = { type: "user", name, method: "setup", connection, address };
+    const message = "the first administrator is created";
+    this.#environment.trace.event("info", "server.login", message, { user: name });
+    this.#parts.audit?.note({ category: "admin", action: "setup", principal, outcome: "ok" });
+  }
+
+  /** The roles of a principal now. */
+  rolesOf({ type, name, keyId = "", roles = [] }: Principal): readonly string[] {
+    if (type === "user") return this.#user(name)?.roles ?? [];
+    return type === "key" ? (this.#parts.accounts?.key(keyId)?.roles ?? []) : roles;
+  }
+
+  /** A user who may log in. */
+  #user(name: string): UserAccount | undefined {
+    const user = this.#parts.accounts?.user(name);
+    return user?.isDisabled === true ? undefined : user;
+  }
+
+  /** Whether nobody could log in before there is a first administrator. */
+  get #lacksAccounts(): boolean {
+    const { accounts, options } = this.#parts;
+    const hasOtherWay = options.jwt !== undefined || options.firstAdministrator !== undefined;
+    return accounts?.hasAccounts === false && !hasOtherWay && !this.isWitness;
+  }
+
+  /** Whether the node has caught up in time. */
+  #catchUp(patienceMs: number): Promise<boolean> {
+    const { accounts } = this.#parts;
+    if (accounts === undefined) return Promise.resolve(true);
+    return new Promise((resolve, reject) => {
+      const timer = this.#environment.clock.schedule(patienceMs, () => resolve(false));
+      void accounts
+        .catchUp()
+        .then(
+          () => resolve(true),
+          (error: unknown) => (isKvsError(error) ? resolve(false) : reject(error)),
+        )
+        .finally(() => timer.cancel());
+    });
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED`. */
+  #checkThrottle(origin: Origin, claim: Claim): void {
+    const retryAfterMs = this.#throttle.waitMs(origin.address, guessedName(claim));
+    if (retryAfterMs === 0) return;
+    const message = `too many logins from this address have failed; try again in ${Math.ceil(retryAfterMs / 1000)} s`;
+    const error = protocolError("RATE_LIMITED", message, { details: { retryAfterMs } });
+    throw this.log.refused(origin, claim, error);
+  }
+
+  /** A refusal that is not final counts too: it tells a guesser as much. */
+  #refuse({ origin, claim, isCurrent }: Attempt, why: string): KvsError {
+    this.#throttle.failed(origin.address, guessedName(claim));
+    let message = why;
+    if (!isCurrent) {
+      message +=
+        ", as far as this node knows; it cannot reach a leader, so try again or at another";
+    } else if (!this.hasAccounts && claim.method !== "setup") {
+      message = this.isNeeded
+        ? `${NO_ACCOUNTS} yet; ${SETUP_ADVICE}`
+        : `${NO_ACCOUNTS} and checks no credentials; connect without them, or run \`kvsctl setup\``;
+    }
+    const error = protocolError("UNAUTHENTICATED", message, { retryable: !isCurrent });
+    return this.log.refused(origin, claim, error);
+  }
+}
+
+function userAs(origin: Origin, user: UserAccount, method: Principal["method"]): Principal {
+  return principalOf(origin, { type: "user", name: user.name, method, stamp: user.stamp });
+}
+
+/** The name whose password the caller may be guessing. */
+function guessedName({ method, name }: Claim): string | undefined {
+  return method === "password" ? name : undefined;
+}
+
+function unauthenticated(message: string): KvsError {
+  return protocolError("UNAUTHENTICATED", message);
+}
