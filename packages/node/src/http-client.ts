@@ -8,7 +8,8 @@ import {
 import type * as http from "node:http";
 import * as https from "node:https";
 import { headerMap, joinBytes } from "./http-message.ts";
-import { fromSocketError, networkError } from "./network-error.ts";
+import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
+import { identityOf } from "./peer-identity.ts";
 import { clientTlsOptions } from "./tls-options.ts";
 
 /**
@@ -33,7 +34,9 @@ export function httpRequest(url: string, options: HttpRequestOptions): Promise<H
     try {
       exchange.begin(options);
     } catch (error) {
-      reject(fromSocketError(error, { target: url })); // a key or certificate that is none
+      // Node's errors have codes, as that of a malformed header does.
+      const isOfPem = error instanceof Error && !("code" in error);
+      reject(isOfPem ? unusableTls(url, error) : fromSocketError(error, { target: url }));
     }
   });
 }
@@ -89,6 +92,7 @@ class Exchange {
 
   #read(response: http.IncomingMessage): void {
     const chunks: Uint8Array[] = [];
+    const identity = identityOf(response.socket);
     let bodyBytes = 0;
     response.on("data", (chunk: Uint8Array) => {
       bodyBytes += chunk.length;
@@ -102,6 +106,7 @@ class Exchange {
         status: response.statusCode ?? 0,
         headers: headerMap(response.headers),
         body: joinBytes(chunks, bodyBytes),
+        ...(identity !== undefined && { identity }),
       });
     });
   }

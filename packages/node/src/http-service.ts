@@ -16,7 +16,7 @@ import {
 } from "@kvs/env";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { headerMap, joinBytes, splitTarget } from "./http-message.ts";
-import { identityOf, isTlsSocket } from "./tls-options.ts";
+import { identityOf, isTlsSocket } from "./peer-identity.ts";
 
 /** Requests being read or handled at once; the next is answered with status 503. */
 const REQUESTS_MAX = 1024;

@@ -1,6 +1,7 @@
 export { type NodeEnvironmentOptions, createNodeEnvironment } from "./node-environment.ts";
 export { createStderrTrace } from "./stderr-trace.ts";
-export { fileKeyProvider } from "./file-key-provider.ts";
+export { fileKeyProvider, readKeyFile } from "./file-key-provider.ts";
 export { newMasterKeyLine } from "./master-key-provider.ts";
+export { type TlsFileHandlers, TlsFiles, type TlsPaths } from "./tls-files.ts";
 export { variableKeyProvider } from "./variable-key-provider.ts";
 export { type KeySource, keyProvider, parseKeySource } from "./key-source.ts";

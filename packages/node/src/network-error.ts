@@ -1,4 +1,5 @@
 import { KvsError, type NetworkErrorCode, type Outcome } from "@kvs/env";
+import { explainTls } from "./tls-problem.ts";
 
 const CODES: ReadonlyMap<string, NetworkErrorCode> = new Map([
   ["EADDRINUSE", "NET_ADDRESS_IN_USE"],
@@ -44,7 +45,9 @@ export function networkError(
   code: NetworkErrorCode,
   fault: NetworkFault,
 ): KvsError<NetworkErrorCode> {
-  const reason = fault.cause instanceof Error ? ` (${fault.cause.message})` : "";
+  const why =
+    fault.details?.["reason"] ?? (fault.cause instanceof Error ? fault.cause.message : "");
+  const reason = why === "" ? "" : ` (${why})`;
   return new KvsError(code, `${fault.target}${reason}; ${ADVICE[code]}`, {
     outcome: fault.outcome ?? "none",
     retryable: fault.retryable ?? RETRYABLE.includes(code),
@@ -56,7 +59,14 @@ export function networkError(
 /** Turns what node:net, node:tls, node:http or ws report into an error of the network. */
 export function fromSocketError(error: unknown, fault: NetworkFault): KvsError<NetworkErrorCode> {
   if (error instanceof KvsError) return error as KvsError<NetworkErrorCode>;
-  return networkError(codeOf(error), { ...fault, cause: error });
+  const code = codeOf(error);
+  const details = code === "NET_TLS" ? { ...fault.details, ...explainTls(error) } : fault.details;
+  return networkError(code, { ...fault, ...(details !== undefined && { details }), cause: error });
+}
+
+/** `NET_TLS` for a client's own certificate, key or authority that cannot be used. */
+export function unusableTls(target: string, cause: unknown): KvsError<NetworkErrorCode> {
+  return networkError("NET_TLS", { target, cause, details: explainTls(cause) });
 }
 
 function codeOf(error: unknown): NetworkErrorCode {

@@ -1,93 +1,82 @@
-import { type ClientTls, type PeerIdentity, type ServerTls } from "@kvs/env";
+import { type ClientTls, type ServerTls } from "@kvs/env";
+import { constants } from "node:crypto";
 import { isIP } from "node:net";
-import { type ConnectionOptions, type TLSSocket, checkServerIdentity } from "node:tls";
+import {
+  type ConnectionOptions,
+  type DetailedPeerCertificate,
+  type TlsOptions,
+  checkServerIdentity,
+} from "node:tls";
+import { shownIdentity } from "./peer-identity.ts";
+import { cleanPem, readCertificates, readPrivateKey, reading } from "./pem.ts";
+import { readRevoked } from "./revocation-list.ts";
 
 const MIN_VERSION = "TLSv1.2";
+/** A resumed session shows no certificate, and a renegotiated one may show another. */
+const ONE_FULL_HANDSHAKE: number = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
 /**
  * The server's settings in Node's words.
  *
- * @throws {Error} if they contradict each other.
+ * @throws {Error} if they are unusable, or contradict each other.
  */
-export function serverTlsOptions(tls: ServerTls): {
-  cert: string;
-  key: string;
-  ca?: string;
-  requestCert: boolean;
-  rejectUnauthorized: boolean;
-  minVersion: typeof MIN_VERSION;
-} {
+export function serverTlsOptions(tls: ServerTls): TlsOptions {
   const mustIdentify = tls.requireClientCertificate ?? false;
   if (mustIdentify && tls.authority === undefined) {
     // Without an authority of its own the server would believe every public one.
     throw new Error("requireClientCertificate needs an authority");
   }
-  checkPem(tls.certificate, tls.key);
   return {
-    cert: tls.certificate,
-    key: tls.key,
-    ...(tls.authority !== undefined && { ca: tls.authority }),
+    ...pemOptions(tls),
     requestCert: tls.authority !== undefined,
     rejectUnauthorized: mustIdentify,
-    minVersion: MIN_VERSION,
+    secureOptions: ONE_FULL_HANDSHAKE,
   };
 }
 
 /**
  * The client's settings in Node's words.
  *
- * @throws {Error} if a certificate or key is empty.
+ * @throws {Error} if a certificate or key is unusable.
  */
 export function clientTlsOptions(tls: ClientTls = {}): ConnectionOptions {
-  checkPem(tls.authority, tls.certificate, tls.key);
-  const name = tls.serverName;
+  const { serverName: name, revoked: lists, refusalOf } = tls;
+  const revoked = lists === undefined ? lists : reading("revoked", () => readRevoked(lists));
+  return {
+    ...pemOptions(tls),
+    rejectUnauthorized: true, // whatever NODE_TLS_REJECT_UNAUTHORIZED says
+    ...(name !== undefined && isIP(name) === 0 && { servername: name }), // an address cannot be announced (RFC 6066)
+    checkServerIdentity: (host, certificate) => {
+      const misnamed = refusalOf ? undefined : checkServerIdentity(name ?? host, certificate);
+      if (misnamed !== undefined || (revoked ?? refusalOf) === undefined) return misnamed;
+      const server = shownIdentity(certificate as DetailedPeerCertificate);
+      if (server?.chain === undefined) return refusal("the server's certificate cannot be read");
+      const isRevoked = server.chain.serials.some((serial) => revoked?.has(serial));
+      return refusal(isRevoked ? "the server's certificate is revoked" : refusalOf?.(server));
+    },
+  };
+}
+
+function refusal(reason: string | undefined): Error | undefined {
+  if (reason === undefined) return undefined;
+  return Object.assign(new Error(reason), { code: "CERT_REJECTED" });
+}
+
+/** Node takes an empty text for none at all, ignores an authority that it cannot read, and goes on without. */
+function pemOptions({
+  authority,
+  certificate,
+  key,
+}: Pick<ClientTls, "authority" | "certificate" | "key">): TlsOptions & ConnectionOptions {
+  if (authority !== undefined) reading("authority", () => readCertificates(authority));
+  if (certificate !== undefined) {
+    const [own] = reading("certificate", () => readCertificates(certificate));
+    reading("key", () => readPrivateKey(key ?? "", own!));
+  }
   return {
     minVersion: MIN_VERSION,
-    ...(tls.authority !== undefined && { ca: tls.authority }),
-    ...(tls.certificate !== undefined && { cert: tls.certificate }),
-    ...(tls.key !== undefined && { key: tls.key }),
-    ...(name !== undefined && {
-      ...(isIP(name) === 0 && { servername: name }), // an address cannot be announced (RFC 6066)
-      checkServerIdentity: (_host, certificate) => checkServerIdentity(name, certificate),
-    }),
+    ...(authority !== undefined && { ca: cleanPem(authority) }),
+    ...(certificate !== undefined && { cert: cleanPem(certificate) }),
+    ...(key !== undefined && { key: cleanPem(key) }),
   };
-}
-
-/** Node takes an empty text for none at all, and goes on without: a settings file gone wrong. */
-function checkPem(...texts: readonly (string | undefined)[]): void {
-  for (const text of texts) {
-    if (text?.trim() === "") throw new Error("a certificate or key is empty");
-  }
-}
-
-/** Whom a socket's certificate names; `undefined` without TLS, certificate or a believed authority. */
-export function identityOf(socket: object): PeerIdentity | undefined {
-  if (!isTlsSocket(socket) || !socket.authorized) return undefined;
-  const certificate = socket.getPeerCertificate();
-  if (certificate.fingerprint256 === undefined) return undefined; // no certificate: an empty object
-  const commonName: unknown = certificate.subject?.CN;
-  return {
-    commonName: typeof commonName === "string" ? commonName : "", // several names identify nobody
-    alternativeNames: alternativeNames(certificate.subjectaltname ?? ""),
-    fingerprint: certificate.fingerprint256,
-  };
-}
-
-/** Whether a socket speaks TLS. */
-export function isTlsSocket(socket: object): socket is TLSSocket {
-  return "encrypted" in socket && "getPeerCertificate" in socket;
-}
-
-/**
- * Splits `DNS:a.example, IP Address:10.0.0.1, URI:"spiffe://x, y"`. A name that could be mistaken
- * for several is a JSON string.
- *
- * Source: Node's notes on CVE-2021-44532.
- */
-export function alternativeNames(text: string): readonly string[] {
-  const names: string[] = [];
-  for (const [, kind, value] of text.matchAll(/([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g)) {
-    names.push(`${kind!.trim()}:${value!.startsWith('"') ? String(JSON.parse(value!)) : value!}`);
-  }
-  return names;
 }

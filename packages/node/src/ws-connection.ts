@@ -32,7 +32,7 @@ import { randomFillSync } from "node:crypto";
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { FrameHeads, maskedFrame } from "./frame-heads.ts";
-import { identityOf, isTlsSocket } from "./tls-options.ts";
+import { identityOf, isTlsSocket } from "./peer-identity.ts";
 
 /** How long a peer that broke a rule has to read why, before its socket is destroyed. */
 const FAULT_GRACE_MS = 1000;

@@ -3,12 +3,18 @@
  *
  * What a hostile peer can hold: a socket until its request's headers are complete
  * (`HEADERS_TIMEOUT_MS`), its request is answered (`exchangeTimeoutMs`) or it was idle between requests
- * (`IDLE_TIMEOUT_MS`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`); and of all these at most
+ * (`IDLE_TIMEOUT_MS`); a socket in a TLS handshake (`HEADERS_TIMEOUT_MS`, too); and of all these at most
  * `PLAIN_SOCKETS_MAX`. A connection, once open, is in the hands of its protocol.
  */
-import { type ListenOptions, type Listener, type Trace, assert } from "@kvs/env";
+import {
+  type ListenOptions,
+  type Arrival,
+  type Listener,
+  type ServerTls,
+  type Trace,
+  assert,
+} from "@kvs/env";
 import type * as http from "node:http";
-import * as https from "node:https";
 import { type AddressInfo, type Socket } from "node:net";
 import { type Duplex } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -18,13 +24,14 @@ import { headerMap, splitTarget } from "./http-message.ts";
 import { HttpService } from "./http-service.ts";
 import { fromSocketError, networkError } from "./network-error.ts";
 import { admitSockets, answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
-import { serverTlsOptions } from "./tls-options.ts";
+import { identityOf, isTlsSocket } from "./peer-identity.ts";
+import { TlsPort } from "./tls-port.ts";
+import { REASON_HEADER, certificateProblemOf, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
 
 const CONNECTIONS_MAX = 10_000;
 /** Sockets beyond the connections: requests, and connections that are being opened. */
 const PLAIN_SOCKETS_MAX = 1024;
-const HANDSHAKE_TIMEOUT_MS = 10_000;
 const HEADERS_TIMEOUT_MS = 10_000;
 const IDLE_TIMEOUT_MS = 5000;
 /**
@@ -54,7 +61,7 @@ export async function listenOn(
   context: ListenerContext,
 ): Promise<Listener> {
   const target = `${options.host}:${options.port}`;
-  const server = makeServer(options, target);
+  const server = makeServer(options);
   const listener = new WsListener(server, options, context); // first: a peer may come at once
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error) => reject(fromSocketError(error, { target })));
@@ -69,7 +76,7 @@ export async function listenOn(
   return listener;
 }
 
-function makeServer(options: ListenOptions, target: string): http.Server {
+function makeServer(options: ListenOptions): http.Server {
   const { handshakeTimeoutMs = HEADERS_TIMEOUT_MS } = options;
   const bounds = {
     headersTimeout: handshakeTimeoutMs,
@@ -84,15 +91,15 @@ function makeServer(options: ListenOptions, target: string): http.Server {
     shouldUpgradeCallback: ({ headers }: http.IncomingMessage) =>
       headers.upgrade?.toLowerCase() === "websocket",
   };
-  if (options.tls === undefined) return nodeHttp.createServer(bounds);
+  return nodeHttp.createServer(bounds);
+}
+
+/** @throws {KvsError} `NET_TLS` for what `use` throws. */
+function withTls<T>({ host, port }: ListenOptions, use: () => T): T {
   try {
-    return https.createServer({
-      ...bounds,
-      ...serverTlsOptions(options.tls),
-      handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
-    });
+    return use();
   } catch (cause) {
-    throw networkError("NET_TLS", { target, cause });
+    throw networkError("NET_TLS", { target: `${host}:${port}`, cause });
   }
 }
 
@@ -103,6 +110,7 @@ class WsListener implements Listener {
   readonly #options: ListenOptions;
   readonly #context: ListenerContext;
   readonly #webSockets: WebSocketServer;
+  readonly #tlsPort: TlsPort | undefined;
   readonly #connections = new Set<WsConnection>();
   #freed: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
@@ -121,15 +129,32 @@ class WsListener implements Listener {
     });
     const service = new HttpService(options.http, context.trace);
     server.maxConnections = this.#connectionsMax + PLAIN_SOCKETS_MAX;
-    server.on(options.tls === undefined ? "connection" : "secureConnection", (socket: Socket) => {
+    server.on("connection", (socket: Socket) => {
       socket.on("error", (error) => {
         if ("code" in error && error.code === "ERR_HTTP_REQUEST_TIMEOUT") this.silentCount++;
       });
     });
+    const { tls, handshakeTimeoutMs = HEADERS_TIMEOUT_MS } = options;
+    const timedOut = (): void => void this.silentCount++;
+    this.#tlsPort =
+      tls && withTls(options, () => new TlsPort(server, { tls, handshakeTimeoutMs, timedOut }));
     admitSockets(server, options);
-    boundExchanges(server, exchangeTimeoutMs(options.handshakeTimeoutMs ?? HEADERS_TIMEOUT_MS));
-    server.on("request", (message, response) => void service.serve(message, response));
+    boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs));
+    server.on("request", (message, response) => {
+      const reason = this.#refusalOf("request", message);
+      if (reason === undefined) void service.serve(message, response);
+      else
+        response
+          .writeHead(403, { connection: "close", "content-type": "text/plain" })
+          .end(`${reason}\n`);
+    });
     server.on("upgrade", (message, socket, head) => this.#upgrade(message, socket, head));
+  }
+
+  renewTls(tls: ServerTls): void {
+    const port = this.#tlsPort;
+    assert(port !== undefined, "only a listener with TLS renews it");
+    withTls(this.#options, () => port.renew(tls));
   }
 
   close(): Promise<void> {
@@ -142,6 +167,7 @@ class WsListener implements Listener {
       this.#server.close(() => resolve());
     });
     this.#server.closeIdleConnections();
+    this.#tlsPort?.close();
     const connections = [...this.#connections];
     const gone = connections.map((connection) => connection.whenClosed);
     for (const connection of connections) connection.close();
@@ -158,9 +184,23 @@ class WsListener implements Listener {
     return this.#options.connectionsMax ?? CONNECTIONS_MAX;
   }
 
+  #refusalOf(type: Arrival["type"], { url, socket }: http.IncomingMessage): string | undefined {
+    const reason = this.#options.refusalOf?.({
+      type,
+      path: splitTarget(url ?? "/").path,
+      remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
+      isEncrypted: isTlsSocket(socket),
+      identity: identityOf(socket),
+      certificateProblem: certificateProblemOf(socket),
+    });
+    return reason === undefined ? undefined : printable(reason);
+  }
+
   #upgrade(message: http.IncomingMessage, socket: Duplex, head: Buffer): void {
     const { path } = splitTarget(message.url ?? "/");
-    if (this.#options.acceptsHeaders?.(headerMap(message.headers)) === false) {
+    const reason = this.#refusalOf("connection", message);
+    if (reason !== undefined) refuse(socket, `403 Forbidden\r\n${REASON_HEADER}: ${reason}`);
+    else if (this.#options.acceptsHeaders?.(headerMap(message.headers)) === false) {
       refuse(socket, "403 Forbidden");
     } else if (this.#options.acceptsPath?.(path) === false) refuse(socket, "404 Not Found");
     else if (this.#connections.size >= this.#connectionsMax || this.#closing !== undefined) {

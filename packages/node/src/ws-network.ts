@@ -12,8 +12,9 @@ import {
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { httpRequest } from "./http-client.ts";
-import { fromSocketError, networkError } from "./network-error.ts";
+import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { clientTlsOptions } from "./tls-options.ts";
+import { REASON_HEADER, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
 import { listenOn } from "./ws-listener.ts";
 
@@ -44,7 +45,7 @@ export class WsNetwork implements Network {
       try {
         openWebSocket(target, checked, { opened, failed: reject });
       } catch (error) {
-        reject(fromSocketError(error, { target: url })); // a key or certificate that is none
+        reject(unusableTls(url, error));
       }
     });
   }
@@ -75,7 +76,7 @@ function openWebSocket(
   let isSecured = false;
   let isSettled = false;
   const webSocket = new WebSocket(target, {
-    ...clientTlsOptions(options.tls),
+    ...(target.protocol === "wss:" && (clientTlsOptions(options.tls) as object)),
     maxPayload: options.maxFrameBytes,
     perMessageDeflate: false,
     skipUTF8Validation: true, // a text message is refused whatever it holds
@@ -106,7 +107,11 @@ function openWebSocket(
     );
   });
   webSocket.on("unexpected-response", (request, response) => {
-    const details = { status: response.statusCode ?? 0 };
+    const reason = response.headers[REASON_HEADER];
+    const details = {
+      status: response.statusCode ?? 0,
+      ...(typeof reason === "string" && { reason: printable(reason) }),
+    };
     fail(networkError("NET_REJECTED", { ...fault, details }));
     request.destroy();
   });

@@ -1,7 +1,7 @@
 import { connect as connectTls } from "node:tls";
 import { once } from "node:events";
 import { beforeAll, describe, expect, test } from "vitest";
-import { alternativeNames } from "../src/tls-options.ts";
+import { alternativeNames } from "../src/peer-identity.ts";
 import { type Certificates, hasOpenssl, makeCertificates } from "./certificates.ts";
 import { type Loopback, connectTo, frameOf, loopback, numberOf } from "./loopback.ts";
 
@@ -66,6 +66,7 @@ describe.skipIf(!hasOpenssl)("with certificates made by openssl", () => {
       commonName: "n1",
       alternativeNames: ["DNS:n1.kvs.test", "URI:kvs://node/n1"],
       fingerprint: expect.stringMatching(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/),
+      chain: expect.objectContaining({ keys: [expect.any(String), expect.any(String)] }),
     });
     const url = server.url.replace("wss:", "https:");
     expect(String(Buffer.from((await server.network.request(url, { tls })).body!))).toBe("n1");

@@ -1,4 +1,8 @@
-export { type CertificateFields, simulatedCertificate } from "./network/simulated-certificate.ts";
+export {
+  type CertificateFields,
+  simulatedCertificate,
+  simulatedCredentials,
+} from "./network/simulated-certificate.ts";
 export { type HostMain, type PauseOptions, type SimHost } from "./host.ts";
 export { type LinkSettings, QUIET_LINK } from "./network/link.ts";
 export { type NetworkFault, type SimNetwork } from "./network/sim-network.ts";

@@ -24,6 +24,9 @@ export interface HttpArrival {
   readonly options: HttpRequestOptions;
   readonly listener: SimListener;
   readonly identity: PeerIdentity | undefined;
+  readonly serverIdentity: PeerIdentity | undefined;
+  /** The answer in place of the handler's, if the listener refuses the request. */
+  readonly refusal: HttpResponse | undefined;
   readonly remotePort: number;
   /** The listening process's trace. */
   readonly trace: Trace;
@@ -46,7 +49,8 @@ export function serveHttp(arrival: HttpArrival): void {
     forget();
     sendResponse(arrival, response);
   };
-  void respond(arrival, answer);
+  if (arrival.refusal === undefined) void respond(arrival, answer);
+  else answer(arrival.refusal);
 }
 
 async function respond(
@@ -98,7 +102,10 @@ function sendResponse(arrival: HttpArrival, response: HttpResponse): void {
   attempt.answer(HTTP_HEADER_BYTES + body.length, () => {
     if (body.length > (options.maxBodyBytes ?? HTTP_BODY_MAX_BYTES)) {
       attempt.fail(tooLarge(body.length));
-    } else attempt.succeed({ status: response.status, headers, body });
+    } else {
+      const identity = arrival.serverIdentity;
+      attempt.succeed({ status: response.status, headers, body, ...(identity && { identity }) });
+    }
   });
 }
 

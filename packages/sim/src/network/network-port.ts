@@ -1,6 +1,9 @@
+import { encodeUtf8 } from "@kvs/codec";
 import {
+  type Arrival,
   type Connection,
   type ConnectOptions,
+  type ErrorDetails,
   FRAME_MAX_BYTES,
   type HttpRequestOptions,
   type HttpResponse,
@@ -20,7 +23,7 @@ import { networkError } from "./network-error.ts";
 import { type NetworkUrl, parseUrl } from "./network-url.ts";
 import { SimConnection } from "./sim-connection.ts";
 import { SimListener } from "./sim-listener.ts";
-import { isUsableTls, shakeHands } from "./simulated-certificate.ts";
+import { type Handshake, isUsableTls, shakeHands } from "./simulated-certificate.ts";
 
 const KIND_LISTEN = Scheduler.kind("network.listen");
 const KIND_FAILED = Scheduler.kind("network.failed");
@@ -92,14 +95,20 @@ export class NetworkPort implements Network {
       release();
       const hands = shakeHands(listener.options.tls, options.tls, target.url);
       if (hands.type === "failed") {
-        this.#refuse(attempt, "NET_TLS", hands.reason);
+        if (hands.plainSide === "client")
+          attempt.answer(HANDSHAKE_BYTES, () => attempt.succeed({ status: 426 }));
+        else this.#refuseHandshake(attempt, hands);
         return;
       }
+      const reason = refusalOf(listener, "request", attempt, hands);
       serveHttp({
         attempt,
         options,
         listener,
         identity: hands.ofClient,
+        serverIdentity: hands.ofServer,
+        refusal:
+          reason === undefined ? undefined : { status: 403, body: encodeUtf8(`${reason}\n`) },
         remotePort: this.#network.ephemeralPort(),
         trace: this.#network.traceOf(listener.incarnation),
         hash: this.#network.fabric.scheduler.hash,
@@ -154,15 +163,22 @@ export class NetworkPort implements Network {
     const { url } = attempt;
     const hands = shakeHands(listener.options.tls, options.tls, url);
     if (hands.type === "failed") {
-      this.#refuse(attempt, "NET_TLS", hands.reason);
+      this.#refuseHandshake(attempt, hands);
+      return undefined;
+    }
+    const reason = refusalOf(listener, "connection", attempt, hands);
+    if (reason !== undefined) {
+      this.#refuse(attempt, "NET_REJECTED", reason, { status: 403, reason });
       return undefined;
     }
     if (listener.isFull) {
-      this.#refuse(attempt, "NET_REJECTED", "the server has too many connections", 503);
+      this.#refuse(attempt, "NET_REJECTED", "the server has too many connections", { status: 503 });
       return undefined;
     }
     if (listener.options.acceptsPath?.(url.path) === false) {
-      this.#refuse(attempt, "NET_REJECTED", "the server opens no connections at this path", 404);
+      this.#refuse(attempt, "NET_REJECTED", "the server opens no connections at this path", {
+        status: 404,
+      });
       return undefined;
     }
     const serving = this.#makeServing(attempt, listener, hands.ofClient);
@@ -219,10 +235,22 @@ export class NetworkPort implements Network {
     });
   }
 
-  #refuse<T>(attempt: Attempt<T>, code: NetworkErrorCode, reason: string, status?: number): void {
-    const details = { host: attempt.host, port: attempt.url.port };
-    const withStatus = status === undefined ? details : { ...details, status };
-    attempt.answer(HANDSHAKE_BYTES, () => attempt.fail(networkError(code, reason, withStatus)));
+  #refuseHandshake<T>(
+    attempt: Attempt<T>,
+    { reason, plainSide }: Handshake & { type: "failed" },
+  ): void {
+    if (plainSide === "client") this.#refuse(attempt, "NET_REJECTED", reason, { status: 426 });
+    else this.#refuse(attempt, "NET_TLS", reason, { reason, isPlainPort: plainSide === "server" });
+  }
+
+  #refuse<T>(
+    attempt: Attempt<T>,
+    code: NetworkErrorCode,
+    reason: string,
+    more?: ErrorDetails,
+  ): void {
+    const details = { host: attempt.host, port: attempt.url.port, ...more };
+    attempt.answer(HANDSHAKE_BYTES, () => attempt.fail(networkError(code, reason, details)));
   }
 
   #attempt<T>(
@@ -270,4 +298,21 @@ export class NetworkPort implements Network {
     const name = this.#incarnation.host.name;
     return this.#network.fabric.link(name, name).drawDelayMicros();
   }
+}
+
+/** What the listener says to who arrives. The peer's port is drawn later, and is 0 here. */
+function refusalOf<T>(
+  { options }: SimListener,
+  type: Arrival["type"],
+  { url, incarnation }: Attempt<T>,
+  hands: Handshake & { type: "done" },
+): string | undefined {
+  return options.refusalOf?.({
+    type,
+    path: url.path,
+    remote: { host: incarnation.host.name, port: 0 },
+    isEncrypted: url.isSecure,
+    identity: hands.ofClient,
+    certificateProblem: hands.certificateProblem,
+  });
 }

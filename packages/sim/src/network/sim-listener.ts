@@ -1,7 +1,9 @@
-import { assert, type Listener, type ListenOptions } from "@kvs/env";
+import { assert, type Listener, type ListenOptions, type ServerTls } from "@kvs/env";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
+import { networkError } from "./network-error.ts";
 import { type SimConnection } from "./sim-connection.ts";
+import { isUsableTls } from "./simulated-certificate.ts";
 
 /** Connections one listener holds at once, unless it says otherwise. */
 const CONNECTIONS_MAX = 10_000;
@@ -11,7 +13,7 @@ const KIND_LISTENER_CLOSED = Scheduler.kind("network.listener-closed");
 /** One open port of one process. */
 export class SimListener implements Listener {
   readonly port: number;
-  readonly options: ListenOptions;
+  options: ListenOptions;
   readonly incarnation: Incarnation;
   readonly #connections = new Set<SimConnection>();
   /** What to call when a connection has closed. */
@@ -57,6 +59,13 @@ export class SimListener implements Listener {
     this.#sockets.delete(connection);
     this.#connections.delete(connection);
     if (this.#connections.size === 0) this.#settleClosing();
+  }
+
+  renewTls(tls: ServerTls): void {
+    assert(this.options.tls !== undefined, "only a listener with TLS renews it");
+    if (!isUsableTls(tls))
+      throw networkError("NET_TLS", "certificate or key is empty: give both", {});
+    this.options = { ...this.options, tls };
   }
 
   close(): Promise<void> {

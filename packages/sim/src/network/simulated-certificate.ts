@@ -4,12 +4,14 @@
  *     n1                                     the common name
  *     issuer: ca                             optional; "ca" unless said
  *     alternative: DNS:n1, IP Address:10.0.0.1    optional
+ *     expires: 1700000000000                 optional; a handshake ignores it, `PeerIdentity.chain` tells it
  *
- * An authority's text is its common name. A side believes a certificate if the issuer's name is
- * its authority's, "ca" by default; a client also checks that the name it asked for is the common
- * name or among the alternatives. A private key is any text that is not empty.
+ * An authority's text is its common name, or several with ", " between them. A side believes a certificate if the
+ * issuer's name is among its authorities, "ca" by default; a client also checks that the name it asked for is the common
+ * name or among the alternatives. A private key is any text that is not empty, a list of revoked
+ * certificates any text with their fingerprints.
  */
-import { type ClientTls, type PeerIdentity, type ServerTls } from "@kvs/env";
+import { type ClientTls, type PeerIdentity, type ServerTls, type TlsCredentials } from "@kvs/env";
 import { hashText } from "../trace-hash.ts";
 
 /** Who issues certificates that do not name their issuer. */
@@ -20,6 +22,8 @@ export interface CertificateFields {
   readonly commonName: string;
   readonly issuer?: string;
   readonly alternativeNames?: readonly string[];
+  /** By the wall clock. Default: never. */
+  readonly expiresAtMs?: number;
 }
 
 /** The text of a simulated certificate, for `ServerTls.certificate` and `ClientTls.certificate`. */
@@ -28,7 +32,33 @@ export function simulatedCertificate(fields: CertificateFields): string {
   if (fields.issuer !== undefined) lines.push(`issuer: ${fields.issuer}`);
   const alternatives = fields.alternativeNames ?? [];
   if (alternatives.length > 0) lines.push(`alternative: ${alternatives.join(", ")}`);
+  if (fields.expiresAtMs !== undefined) lines.push(`expires: ${fields.expiresAtMs}`);
   return lines.join("\n");
+}
+
+/**
+ * What a server with this simulated certificate shows and believes.
+ *
+ * @param trust The names of its authorities, "ca" by default, and the texts of revoked certificates.
+ */
+export function simulatedCredentials(
+  certificate: string,
+  trust: { readonly authorities?: readonly string[]; readonly revoked?: readonly string[] } = {},
+): TlsCredentials {
+  const { authorities = [DEFAULT_AUTHORITY], revoked = [] } = trust;
+  const { identity, issuer } = parse(certificate);
+  return {
+    certificate,
+    key: "key",
+    authority: authorities.join(", "),
+    identity,
+    validFromMs: 0,
+    ...(!authorities.includes(issuer) && {
+      peerProblem: "it is not signed by one of the authorities",
+    }),
+    authorities: new Set(authorities),
+    revoked: new Set(revoked.map((text) => fingerprint(text))),
+  };
 }
 
 /** Whether a server can start with these texts. */
@@ -42,8 +72,10 @@ export type Handshake =
       readonly type: "done";
       readonly ofServer: PeerIdentity | undefined;
       readonly ofClient: PeerIdentity | undefined;
+      /** Why the certificate that the client showed was not verified. */
+      readonly certificateProblem?: string;
     }
-  | { readonly type: "failed"; readonly reason: string };
+  | { readonly type: "failed"; readonly reason: string; readonly plainSide?: "client" | "server" };
 
 /** Performs the handshake between a server's and a client's settings. Pure. */
 export function shakeHands(
@@ -51,24 +83,36 @@ export function shakeHands(
   client: ClientTls | undefined,
   target: { readonly isSecure: boolean; readonly host: string },
 ): Handshake {
-  if (server === undefined && !target.isSecure) {
+  if ((server === undefined || server.acceptsPlain === true) && !target.isSecure) {
     return { type: "done", ofServer: undefined, ofClient: undefined };
   }
   if (server === undefined || !target.isSecure) {
-    return { type: "failed", reason: "one side speaks TLS and the other does not" };
+    const plainSide = target.isSecure ? "server" : "client";
+    return { type: "failed", reason: "one side speaks TLS and the other does not", plainSide };
   }
   const shown = parse(server.certificate);
-  if (shown.issuer !== authorityOf(client?.authority)) {
+  if (!authoritiesOf(client?.authority).includes(shown.issuer)) {
     return { type: "failed", reason: "the server's certificate has an unknown issuer" };
   }
-  if (!covers(shown.identity, client?.serverName ?? target.host)) {
+  const reason = client?.refusalOf?.(shown.identity);
+  if (reason !== undefined) return { type: "failed", reason };
+  if (
+    client?.refusalOf === undefined &&
+    !covers(shown.identity, client?.serverName ?? target.host)
+  ) {
     return { type: "failed", reason: "the server's certificate is for another name" };
+  }
+  if (client?.revoked?.includes(shown.identity.fingerprint) === true) {
+    return { type: "failed", reason: "the server's certificate is revoked" };
   }
   const ofClient = verifiedClient(server, client);
   if (ofClient === undefined && server.requireClientCertificate === true) {
     return { type: "failed", reason: "the server wants a client certificate it can verify" };
   }
-  return { type: "done", ofServer: shown.identity, ofClient };
+  const isShown = client?.certificate !== undefined && server.authority !== undefined;
+  const certificateProblem = "the certificate is not signed by a known authority";
+  const done = { type: "done", ofServer: shown.identity, ofClient } as const;
+  return isShown && ofClient === undefined ? { ...done, certificateProblem } : done;
 }
 
 function verifiedClient(
@@ -77,11 +121,11 @@ function verifiedClient(
 ): PeerIdentity | undefined {
   if (client?.certificate === undefined || server.authority === undefined) return undefined;
   const shown = parse(client.certificate);
-  return shown.issuer === authorityOf(server.authority) ? shown.identity : undefined;
+  return authoritiesOf(server.authority).includes(shown.issuer) ? shown.identity : undefined;
 }
 
-function authorityOf(text: string | undefined): string {
-  return text === undefined ? DEFAULT_AUTHORITY : parse(text).identity.commonName;
+function authoritiesOf(text: string | undefined): readonly string[] {
+  return text === undefined ? [DEFAULT_AUTHORITY] : parse(text).identity.commonName.split(", ");
 }
 
 function covers(identity: PeerIdentity, name: string): boolean {
@@ -92,17 +136,24 @@ function covers(identity: PeerIdentity, name: string): boolean {
   );
 }
 
-function parse(text: string): { readonly identity: PeerIdentity; readonly issuer: string } {
+function parse(text: string): {
+  readonly identity: TlsCredentials["identity"];
+  readonly issuer: string;
+} {
   const [commonName = "", ...rest] = text.trim().split("\n");
   let issuer = DEFAULT_AUTHORITY;
   let alternativeNames: string[] = [];
+  let expiresAtMs = Number.MAX_SAFE_INTEGER;
   for (const line of rest) {
+    if (line.startsWith("expires: ")) expiresAtMs = Number(line.slice("expires: ".length));
     if (line.startsWith("issuer: ")) issuer = line.slice("issuer: ".length).trim();
     if (line.startsWith("alternative: ")) {
       alternativeNames = line.slice("alternative: ".length).trim().split(", ");
     }
   }
-  return { identity: { commonName, alternativeNames, fingerprint: fingerprint(text) }, issuer };
+  const own = fingerprint(text);
+  const chain = { keys: [own, issuer], serials: [own], expiresAtMs };
+  return { identity: { commonName, alternativeNames, fingerprint: own, chain }, issuer };
 }
 
 /** In the form of a SHA-256 fingerprint, for code that compares or prints them. */
