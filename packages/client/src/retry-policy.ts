@@ -1,5 +1,5 @@
 import { type KvsError, type Random } from "@kvs/env";
-import { type RequestKind } from "@kvs/protocol";
+import { type RequestKind, retryAfterMsOf } from "@kvs/protocol";
 
 /**
  * Which requests are retried after which failure:
@@ -9,6 +9,7 @@ import { type RequestKind } from "@kvs/protocol";
  * | not sent, the connection was lost | again | again | fails |
  * | sent, the connection was lost | again | with a number: again; else fails: unknown | fails |
  * | answered: retryable, outcome none | again, 6 times | again, 6 times | fails |
+ * | answered: over a rate | again, in order, until the deadline | the same | fails; the server lets them wait first |
  * | answered: the disk is full | – | fails | fails |
  * | answered: another node leads | again there | again there | fails |
  * | answered: outcome unknown | – | with a number: again; else fails | fails |
@@ -50,11 +51,23 @@ export function afterError(request: Repeatable, error: KvsError): RetryDecision 
   if (error.code === "SESSION_EXPIRED") {
     return error.outcome === "none" && isNumbered ? "again" : "fail"; // in another session
   }
+  if (error.code === "FORBIDDEN") return "fail"; // whatever the outcome, the next copy would be refused, too
   const isSafe = error.outcome === "none" ? error.retryable : isNumbered;
   // During an election every node answers NOT_LEADER. The deadline bounds these retries, and the pool paces them.
   // A write in doubt is also retried until its deadline.
   const isPatient = error.code === "NOT_LEADER" || isInDoubt || attempts < attemptsMax(error);
   return isSafe && isPatient ? "again" : "fail";
+}
+
+/**
+ * What to do with a request that was answered with `RATE_LIMITED`. One whose turn comes too late fails at once, unless
+ * an earlier copy may have been executed: that error would say that nothing happened.
+ *
+ * @param leftMs The time until its deadline.
+ */
+export function afterLimit(request: Repeatable, error: KvsError, leftMs: number): RetryDecision {
+  if (request.kind.isBound) return "fail";
+  return request.isInDoubt || retryAfterMsOf(error)! < leftMs ? "again" : "fail";
 }
 
 function attemptsMax({ code }: KvsError): number {

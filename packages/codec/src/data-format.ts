@@ -24,9 +24,11 @@ export const FIRST_FORMAT = 1;
 export const NEW_VALUES: Feature = { name: "BSON's types of values and ids", format: 2 };
 export const INDEXES: Feature = { name: "indexes", format: 2 };
 export const SCHEMAS: Feature = { name: "schemas", format: 2 };
+/** An older program would serve every client without a login. */
+export const USERS: Feature = { name: "users", format: 2 };
 
 /** All features since, in the order of their formats. */
-const FEATURES: readonly Feature[] = [NEW_VALUES, INDEXES, SCHEMAS];
+const FEATURES: readonly Feature[] = [NEW_VALUES, INDEXES, SCHEMAS, USERS];
 
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {

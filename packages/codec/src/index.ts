@@ -15,6 +15,7 @@ export {
   INDEXES,
   NEW_VALUES,
   SCHEMAS,
+  USERS,
   newestFormat,
 } from "./data-format.ts";
 export { DATE_MAX_MS, isDate, toDate } from "./date-value.ts";
@@ -77,6 +78,7 @@ export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
 export { rewriteCount } from "./rewrite-count.ts";
+export { SeriesDecoder } from "./series-decoder.ts";
 export { type BsonType } from "./typed-value.ts";
 export { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "./utf8.ts";
 export {

@@ -7,6 +7,7 @@ import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { CURSOR_BATCH_BYTES } from "./limits.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
+import { protocolError } from "./protocol-error.ts";
 import { RawView } from "./deprecated.ts";
 import { runTransaction } from "./run-transaction.ts";
 import { checkTransactionOptions } from "./transaction-options.ts";
@@ -17,6 +18,7 @@ import {
   type Transaction,
   type TransactionOptions,
 } from "./transaction.ts";
+import type { Users } from "./users.ts";
 
 /**
  * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
@@ -194,6 +196,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
         }
       },
     };
+  }
+
+  /** @throws {KvsError} `BAD_OPTION`: only a database that was connected to has users. */
+  users(): Users {
+    const message =
+      "a database that was opened in this process has no users: whoever can open its files can do " +
+      "everything. Start a server on them, and write connect in place of open";
+    throw protocolError("BAD_OPTION", message);
   }
 
   close(): Promise<void> {

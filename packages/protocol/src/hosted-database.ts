@@ -28,9 +28,10 @@ export interface HostedReplica {
   /**
    * Begins a session of numbered writes, which lives for as long as it is used.
    *
+   * @param owner As `NumberedWrite.owner`.
    * @throws {KvsError} as a write.
    */
-  openSession(): Promise<number>;
+  openSession(owner?: number): Promise<number>;
   /**
    * The outcome of a write. A write that has not been executed by now never will be.
    *

@@ -8,6 +8,8 @@ export interface NumberedWrite {
   readonly floor: number;
   /** Whether another copy of it may have been executed, or may still arrive. */
   readonly isRepeated: boolean;
+  /** Stands for the caller, who must be the one that opened the session. A server sets it; absent for the anonymous. */
+  readonly owner?: number;
 }
 
 /** How stale the data of a read may be. */

@@ -28,7 +28,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `BATCH_TOO_LARGE`: a request has too many operations or documents; split it.
  * - `UNAUTHENTICATED`: the server needs a login, and the credentials are missing, wrong, expired or revoked; or the
  *   client could not trust the server with them. Nothing happened. See docs/operating/login.md.
- * - `FORBIDDEN`: the server's option `authorize` refused the request; the message names the access that it needs.
+ * - `FORBIDDEN`: the caller's roles, or the server's option `authorize`, do not allow the request; the message names the
+ *   access that it needs.
  * - `INTERNAL`: the server failed in an unexpected way; its log says more.
  *
  * Of the members of a cluster:
@@ -43,6 +44,14 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *   it.
  * - `NODE_EXISTS`: a working node has this name or address; choose another, or remove that node first.
  * - `NODE_NEEDED`: without this node too few would remain; start or add others first.
+ *
+ * Of accounts:
+ *
+ * - `ACCOUNT_EXISTS`: a user or an API key has this name; choose another, or remove that one first.
+ * - `ACCOUNT_UNKNOWN`: no user, role or API key has this name; nothing happened.
+ * - `ACCOUNT_NEEDED`: no user could administer the accounts after this change, or somebody holds the role that is to be
+ *   removed; the message says what to do first.
+ * - `TOO_MANY_ACCOUNTS`: the cluster has its 10,000 users, 10,000 API keys or 1000 roles; remove some.
  *
  * Of every `Database`:
  *
@@ -84,6 +93,10 @@ export type ProtocolErrorCode =
   | "CLUSTER_VERSION"
   | "NODE_EXISTS"
   | "NODE_NEEDED"
+  | "ACCOUNT_EXISTS"
+  | "ACCOUNT_UNKNOWN"
+  | "ACCOUNT_NEEDED"
+  | "TOO_MANY_ACCOUNTS"
   | "BAD_DATABASE_NAME"
   | "DUPLICATE_ID"
   | "VERSION_MISMATCH"

@@ -4,6 +4,7 @@
  *    0– 9  connection and database      10–15  keys             16–19  cursors
  *   20–29  collections                  30–39  transactions     40–49  the cluster
  *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
+ *   70–79  accounts
  */
 export const RequestCode = {
   HELLO: 0,
@@ -55,6 +56,8 @@ export const RequestCode = {
   SET_SCHEMA: 65,
   SCHEMA: 66,
   CHECK_SCHEMA: 69,
+  ACCOUNTS: 70,
+  CHANGE_ACCOUNTS: 71,
 } as const;
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode];
@@ -68,4 +71,26 @@ export interface RequestKind {
   readonly isWrite: boolean;
   /** Whether it is valid on one connection only, and so is never retried on another. */
   readonly isBound: boolean;
+}
+
+/** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
+export const CONNECTION_KINDS: readonly RequestKind[] = [
+  kind(RequestCode.HELLO, "hello", "bound"),
+  kind(RequestCode.PING, "ping"),
+  kind(RequestCode.CURSOR_NEXT, "cursor-next", "bound"),
+  kind(RequestCode.CURSOR_CLOSE, "cursor-close", "bound"),
+  kind(RequestCode.BEGIN, "begin"),
+  kind(RequestCode.WITHIN, "within", "bound"),
+  kind(RequestCode.OPEN_SESSION, "open-session", "bound"),
+  kind(RequestCode.ONCE, "once", "write"),
+  kind(RequestCode.OUTCOME, "outcome"),
+  kind(RequestCode.RELAXED, "relaxed"),
+];
+
+export function kind(
+  code: RequestCode,
+  name: string,
+  ...traits: ("write" | "bound")[]
+): RequestKind {
+  return { code, name, isWrite: traits.includes("write"), isBound: traits.includes("bound") };
 }

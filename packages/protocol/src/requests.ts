@@ -5,9 +5,10 @@
  *
  * A new request changes four files: this one (type, answer, row), request-kind.ts (code), the executor of `@kvs/query` that does the
  * work, and the class with the method for users. A write also needs a row in `ANSWERS` of the server's
- * replicated-executor.ts, which says how to answer its repetition.
+ * replicated-executor.ts, which says how to answer its repetition. Its access/rights.ts says what else it shows.
  */
 import type { DocumentValue, Key } from "@kvs/codec";
+import { ACCOUNT_FORMATS, type AccountAnswers, type AccountRequest } from "./account-requests.ts";
 import {
   type AnswerFormat,
   CHUNKS,
@@ -74,7 +75,7 @@ import {
   writeTextIfAny,
   writeValue,
 } from "./request-fields.ts";
-import { RequestCode, type RequestKind } from "./request-kind.ts";
+import { CONNECTION_KINDS, RequestCode, type RequestKind, kind } from "./request-kind.ts";
 import { SCHEMA_CHECK, type SchemaCheck } from "./schema-rules.ts";
 import { ScanFlag } from "./wire-code.ts";
 
@@ -129,7 +130,8 @@ export type DataRequest =
   | { readonly type: "transferLeadership"; readonly to: string | undefined }
   | { readonly type: "addNode"; readonly name: string | undefined; readonly ttlMs: number }
   | { readonly type: "joinCluster"; readonly node: JoinRequest }
-  | { readonly type: "leaveCluster"; readonly name: string };
+  | { readonly type: "leaveCluster"; readonly name: string }
+  | AccountRequest;
 
 export interface QueryFields {
   readonly collection: string;
@@ -192,7 +194,7 @@ export type RequestType = DataRequest["type"];
 export type RequestOf<T extends RequestType> = Extract<DataRequest, { readonly type: T }>;
 
 /** What each request is answered with. */
-export interface Answers {
+export interface Answers extends AccountAnswers {
   readonly get: RawEntry | undefined;
   /** The version. */
   readonly put: number;
@@ -747,23 +749,10 @@ export const REQUEST_FORMATS: Formats = {
     read: (reader) => ({ type: "leaveCluster", name: reader.text() }),
     answer: NOTHING,
   },
+  ...ACCOUNT_FORMATS,
 };
 
 const FORMATS = Object.values(REQUEST_FORMATS) as unknown as readonly RequestFormat[];
-
-/** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
-const CONNECTION_KINDS: readonly RequestKind[] = [
-  kind(RequestCode.HELLO, "hello", "bound"),
-  kind(RequestCode.PING, "ping"),
-  kind(RequestCode.CURSOR_NEXT, "cursor-next", "bound"),
-  kind(RequestCode.CURSOR_CLOSE, "cursor-close", "bound"),
-  kind(RequestCode.BEGIN, "begin"),
-  kind(RequestCode.WITHIN, "within", "bound"),
-  kind(RequestCode.OPEN_SESSION, "open-session", "bound"),
-  kind(RequestCode.ONCE, "once", "write"),
-  kind(RequestCode.OUTCOME, "outcome"),
-  kind(RequestCode.RELAXED, "relaxed"),
-];
 
 /** Every kind, in the order of their codes. */
 export const REQUEST_KINDS: readonly RequestKind[] = [
@@ -787,10 +776,6 @@ const FORMAT_OF: readonly (RequestFormat | undefined)[] = KIND_OF.map((each) =>
 /** The row of the request with this code; `undefined` for messages of the connection. */
 export function requestFormat(code: number): RequestFormat | undefined {
   return FORMAT_OF[code];
-}
-
-function kind(code: RequestCode, name: string, ...traits: ("write" | "bound")[]): RequestKind {
-  return { code, name, isWrite: traits.includes("write"), isBound: traits.includes("bound") };
 }
 
 function nothing(): void {}

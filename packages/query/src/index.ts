@@ -48,6 +48,7 @@ export {
   openDatabase,
   openEngine,
 } from "./database/open-database.ts";
+export { type FollowedKey, KeyFollower } from "./database/key-follower.ts";
 export { LocalDatabase } from "./database/local-database.ts";
 export { KeyValueView } from "./deprecated.ts";
 export { type EnginePipe, type RowSource } from "./database/row-store.ts";

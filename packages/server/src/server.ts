@@ -17,6 +17,8 @@ import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
 import { AuditLog } from "./audit/audit-log.ts";
+import { Access, accountsOf } from "./access/access.ts";
+import { AccountRequests } from "./access/account-requests.ts";
 import { SoleNode } from "./cluster-control.ts";
 import { HttpLogin } from "./login/http-login.ts";
 import { Logins } from "./login/logins.ts";
@@ -85,6 +87,7 @@ export class Server implements AsyncDisposable {
   readonly #limiter: Limiter;
   readonly #gate: AddressGate;
   readonly #logins: Logins;
+  readonly #access: Access;
   readonly #httpLogin: HttpLogin;
   readonly #tlsDoor: TlsDoor | undefined;
   /** Refused web pages that were logged. */
@@ -107,23 +110,39 @@ export class Server implements AsyncDisposable {
     this.#databases = new OpenDatabases(options.databases, limits.databasesMax);
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
     const { authorize } = options;
+    const accounts = accountsOf(options.databases, options.clusterControl, options.peers);
     this.#logins = new Logins(environment, {
+      accounts,
       options: this.#settings.login,
       isExposed: this.#settings.isExposed,
       audit,
       status: () => this.#host.cluster.status(),
     });
-    this.#httpLogin = new HttpLogin(this.#logins, () => false);
-    this.#limiter = new Limiter(environment.clock, this.#metrics.registry, options);
+    const access = new Access({
+      environment,
+      accounts,
+      isLoginNeeded: () => this.#logins.isNeeded,
+    });
+    this.#access = access;
+    this.#httpLogin = new HttpLogin(this.#logins, (principal, operation) =>
+      access.authorise(principal, { operation }),
+    );
+    this.#limiter = new Limiter(environment.clock, this.#metrics.registry, {
+      ...options,
+      accounts,
+    });
     this.#host = {
       limiter: this.#limiter,
       logins: this.#logins,
       environment,
       nodeId,
       cluster: options.clusterControl ?? new SoleNode(nodeId, () => this.#address()),
+      access,
       guards: [
         audit && auditGuard(environment.clock, audit),
+        access.guard,
         authorize && ((inner, { database }) => authorized(inner, database, authorize)),
+        new AccountRequests(environment.clock, access, accounts).guard,
       ],
       limits,
       databases: this.#databases,
@@ -364,6 +383,7 @@ export class Server implements AsyncDisposable {
     for (const client of this.#clients.values()) client.end(shuttingDown());
     await this.#listener?.close();
     this.#sweepTimer?.cancel();
+    this.#access.close();
     this.#tlsDoor?.close();
     await this.#databases.close().finally(() => this.#audit?.close());
     trace.event("info", "server", "the server is closed", { abandoned: this.#admission.requests });

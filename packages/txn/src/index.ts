@@ -1,7 +1,9 @@
 export {
   BATCH_BYTES_MAX,
+  BatchReader,
   KEY_BYTES_MAX,
   MAIN_TREE,
+  MUTATION_DELETE,
   type Mutation,
   VALUE_BYTES_MAX,
   encodeBatch,

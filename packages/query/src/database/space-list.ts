@@ -251,7 +251,8 @@ export class SpaceList {
   }
 }
 
-function listKey(database: string, kind: SpaceKind, name: string): Uint8Array {
+/** The row of a space in the list. */
+export function listKey(database: string, kind: SpaceKind, name: string): Uint8Array {
   return rowKey(SPACE_LIST, encodeKey([database, kind, name]));
 }
 
@@ -268,7 +269,8 @@ function isDropped(value: Uint8Array): boolean {
   return (decodeDocument(value) as DocumentObject)["isDropped"] === true;
 }
 
-function readSpace(value: Uint8Array): number {
+/** The number of a space, from its row in the list. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function readSpace(value: Uint8Array): number {
   const { space } = decodeDocument(value) as DocumentObject;
   if (typeof space === "number" && Number.isInteger(space) && space >= FIRST_SPACE) return space;
   const message = "the list of databases and collections is damaged; restore it from a copy";

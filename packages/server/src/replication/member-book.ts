@@ -6,6 +6,7 @@ import {
   type Transaction,
   type ValueEntry,
 } from "@kvs/protocol";
+import { type FollowedKey } from "@kvs/query/engine";
 import { type NodeId } from "@kvs/raft";
 import { type NodeFile } from "./node-file.ts";
 
@@ -140,6 +141,12 @@ export interface MemberEntry extends NodeRecord {
 export interface MemberList {
   readonly nextId: NodeId;
   readonly members: readonly MemberEntry[];
+}
+
+/** Whether a key of the cluster's database is the member list, and has this node. */
+export function listsMember([key, value]: FollowedKey, node: NodeId): boolean {
+  const list = key === MEMBERS_KEY ? (value as unknown as MemberList | undefined) : undefined;
+  return list?.members.some(({ id }) => id === node) === true;
 }
 
 /** The list of a new cluster. */

@@ -96,10 +96,10 @@ export class RaftPipe implements EnginePipe {
     );
   }
 
-  /** Begins a session. Returns its id. */
-  async openSession(): Promise<number> {
+  /** Begins a session. Returns its id. @param owner As `NumberedWrite.owner`. */
+  async openSession(owner?: number): Promise<number> {
     const timestamp = this.#next();
-    const number = { session: timestamp, sequence: 0, floor: 0 };
+    const number = { session: owner ?? timestamp, sequence: 0, floor: 0 };
     await this.#send(this.#encoder.encode({ term: this.#parts.term, timestamp }, NO_BATCH, number));
     return timestamp;
   }

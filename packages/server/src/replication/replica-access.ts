@@ -87,6 +87,11 @@ export class ReplicaAccess {
     return this.#parts.state.store.publishedTs;
   }
 
+  /** Whether this node has had all acknowledged writes at some moment since it started. */
+  get hasCaughtUp(): boolean {
+    return this.#confirmed.monotonicMs > -Infinity;
+  }
+
   /**
    * Whether what this node has is new enough for a read, without asking anybody.
    *

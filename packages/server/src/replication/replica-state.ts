@@ -13,6 +13,15 @@ export interface ReplicaStateParts {
   readonly options: Omit<StoreOptions, "path" | "isReplicated">;
   /** Says in which directory the store is. */
   readonly file: NodeFile;
+  readonly copy?: StoreCopy | undefined;
+}
+
+/** Rows of the store that a node keeps in memory, and that must never be older than what readers see. */
+export interface StoreCopy {
+  /** Reads them from a store to which nothing is applied yet. The returned function puts them to use. */
+  load(store: Store): Promise<() => void>;
+  /** Takes a batch just before the store does. */
+  follow(batch: Uint8Array): void;
 }
 
 /**
@@ -34,7 +43,14 @@ export class ReplicaState {
     const { environment, file } = parts;
     for (const name of await file.otherStates()) await removeStore(environment, file.pathOf(name));
     if (!file.isStateAtRoot) await removeStore(environment, file.pathOf(""));
-    return new ReplicaState(parts, await openStore(parts, file.statePath));
+    const { store, useCopy } = await openStore(parts, file.statePath);
+    useCopy?.();
+    return new ReplicaState(parts, store);
+  }
+
+  /** Absent if the node keeps none. */
+  get copy(): StoreCopy | undefined {
+    return this.#parts.copy;
   }
 
   get store(): Store {
@@ -68,8 +84,8 @@ export class ReplicaState {
     const name = file.nextStateName();
     await removeStore(environment, file.pathOf(name)); // what a failure left
     await restoreCopy(environment, snapshot, file.pathOf(name));
-    const store = await openStore(this.#parts, file.pathOf(name)).catch((error: unknown) =>
-      waitForKeys(environment, error),
+    const { store, useCopy } = await openStore(this.#parts, file.pathOf(name)).catch(
+      (error: unknown) => waitForKeys(environment, error),
     );
     if (store.publishedTs < oldStore.publishedTs) {
       await store.close();
@@ -78,6 +94,7 @@ export class ReplicaState {
       return;
     }
     await file.setState(name);
+    useCopy?.();
     this.#store = store;
     await this.#onReplaced();
     await oldStore.close();
@@ -94,14 +111,14 @@ export class ReplicaState {
  * older snapshot; `node.json` may lag if a program opened the store directly.
  */
 async function openStore(
-  { environment, options, file }: ReplicaStateParts,
+  { environment, options, file, copy }: ReplicaStateParts,
   path: string,
-): Promise<Store> {
+): Promise<{ readonly store: Store; readonly useCopy: (() => void) | undefined }> {
   const store = await Store.open(environment, { ...options, path, isReplicated: true });
   try {
     await file.raiseFormat(store.format);
     await store.raiseFormat(file.format);
-    return store;
+    return { store, useCopy: await copy?.load(store) };
   } catch (error) {
     await store.close().catch(() => undefined); // the first error is the one to report
     throw error;

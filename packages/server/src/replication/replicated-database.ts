@@ -50,8 +50,8 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
     return this.#replica.version;
   }
 
-  async openSession(): Promise<number> {
-    return this.#replica.leadership.require().openSession();
+  async openSession(owner?: number): Promise<number> {
+    return this.#replica.leadership.require().openSession(owner);
   }
 
   async outcomeOf(write: NumberedWrite): Promise<number> {

@@ -22,7 +22,11 @@ import {
 } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { BATCH_BYTES_MAX, type Store, type StoreOptions, storePaths } from "@kvs/txn";
+import { type Accounts } from "../access/account-view.ts";
+import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts";
+import { type NetworkTls } from "../tls/network-tls.ts";
+import { amongNodes } from "../tls/node-network.ts";
 import { type ClusterOptions } from "./cluster-options.ts";
 import { DATA_GROUP, hasOwnData, logKeys, noteCommitted, openLog } from "./data-log.ts";
 import { COMMAND_HEAD_BYTES_MAX } from "./command.ts";
@@ -47,6 +51,8 @@ export interface ReplicatedNodeOptions {
   /** Lets a new node join a cluster instead; one that is a member already only asks whether it still is. */
   readonly join?: JoinOptions | undefined;
   readonly membership?: Partial<MembershipSettings>;
+  /** The same as the server's. Default: nothing is encrypted. */
+  readonly tls?: NetworkTls | undefined;
   /** The node's store; `path` is its data directory. */
   readonly store: Omit<StoreOptions, "isReplicated" | "onFailure">;
   /** When the cluster's log is truncated. */
@@ -73,6 +79,7 @@ interface NodeParts {
   readonly replica: ReplicaAccess;
   readonly members: MemberService;
   readonly founding: Founding;
+  readonly accounts: Accounts;
   readonly isWitness: boolean;
 }
 
@@ -96,7 +103,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /**
    * Opens or creates a node's data, and contacts the other members. Their connections come through `acceptPeer`.
    *
-   * @throws {KvsError} `SERVER_OTHER_NODE`, `SERVER_HAS_DATA`, `SERVER_DAMAGED_NODE`; as `Store.open`
+   * @throws {KvsError} `SERVER_OTHER_NODE`, `SERVER_HAS_DATA`, `SERVER_DAMAGED_NODE`, `SERVER_BAD_CERTIFICATE`; as `Store.open`
    *   and `WalLogStore.open`; what `join` throws. Nothing is left open.
    */
   static async open(
@@ -105,7 +112,9 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   ): Promise<ReplicatedNode> {
     const opened: Closable[] = [];
     try {
-      return new ReplicatedNode(await openParts(environment, options, opened));
+      return new ReplicatedNode(
+        await openParts(amongNodes(environment, options.tls), options, opened),
+      );
     } catch (error) {
       for (const each of opened.toReversed()) await each.close().catch(() => undefined);
       throw error;
@@ -130,6 +139,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /** The directory of the replica's store: the data directory, or one below it. */
   get statePath(): string {
     return this.#parts.state.path;
+  }
+
+  /** The users, roles and API keys of the cluster. A server that is given this node enforces them. */
+  get accounts(): Accounts {
+    return this.#parts.accounts;
   }
 
   /** The replica in its group. */
@@ -267,16 +281,18 @@ async function openParts(
   opened: Closable[],
 ): Promise<NodeParts> {
   const { path, ...storeOptions } = options.store;
-  const { cluster, join } = options;
+  const { cluster, join, tls } = options;
   const file = await NodeFile.open(environment, path);
   if (file.isFounding) await endOldFounding(environment, file, options.store);
   const { identity, members: known } = await identify(environment, { file, cluster, join, path });
   const roster = new Roster(identity.nodeId, identity.clusterId, known);
+  if (known.length > 1 && roster.node(roster.self) !== undefined) tls?.checkNode(roster.name);
   let node: RaftNode | undefined;
   const onFailure = (error: unknown): void =>
     node === undefined ? options.onFailure?.(error) : node.fail(error);
-  const stateOptions = { ...storeOptions, onFailure };
-  const state = await ReplicaState.open({ environment, options: stateOptions, file });
+  const accounts = new ReplicatedAccounts(environment, { ...identity, isInvited: file.isInvited });
+  const stateParts = { environment, options: { ...storeOptions, onFailure }, file, copy: accounts };
+  const state = await ReplicaState.open(stateParts);
   opened.push(state);
   if (file.identity === undefined) {
     const hasStore = hasOwnData(state.store);
@@ -290,7 +306,7 @@ async function openParts(
   const { isWitness, nodeId: self } = identity;
   let members: MemberService | undefined;
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
-  const { transport, gate } = makeTransport(environment, { file, roster, greeted });
+  const { transport, gate } = makeTransport(environment, { file, roster, greeted, tls });
   let replica: ReplicaAccess | undefined;
   const onRole = (): void => replica?.leadership.look();
   const diskSpace = await DiskSpace.open({
@@ -313,6 +329,7 @@ async function openParts(
   });
   const parts = { environment, node, machine, state, roster };
   replica = await ReplicaAccess.open({ ...parts, diskSpace, gate });
+  accounts.serveBy(replica);
   replica.leadership.look();
   if (node.core.state.isSoleVoter) await replica.leadership.untilReady();
   members = openMembers({ ...parts, replica, file, options, transport });
@@ -325,7 +342,7 @@ async function openParts(
     failed: onFailure,
   });
   const base = { environment, roster, state, log, groupLog, machine, diskSpace, raft, transport };
-  return { ...base, node, replica, members, founding, isWitness };
+  return { ...base, node, replica, members, founding, accounts, isWitness };
 }
 
 /**
@@ -359,10 +376,12 @@ function makeTransport(
     file,
     roster,
     greeted,
+    tls,
   }: {
     readonly file: NodeFile;
     readonly roster: Roster;
     readonly greeted: MemberService["greeted"];
+    readonly tls: NetworkTls | undefined;
   },
 ): { readonly transport: NetworkTransport; readonly gate: PeerGate } {
   const { self, clusterId: cluster } = roster;
@@ -373,6 +392,7 @@ function makeTransport(
     ownAddress: () => roster.node(self)?.address,
     origin: () => originOf(file.founders),
     greeted,
+    ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
   return { transport, gate: new PeerGate(transport, !file.isFounding) };
 }

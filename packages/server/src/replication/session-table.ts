@@ -8,7 +8,7 @@ import { type Command } from "./command.ts";
 const IDLE_MS = 3_600_000;
 const ANY_MS = 2_000_000_000_000;
 const IDLE_TICKS: Timestamp = timestampFromMs(ANY_MS + IDLE_MS) - timestampFromMs(ANY_MS);
-/** Beyond this many sessions the longest idle one is evicted. With their records they take a few MB. */
+/** Beyond this many sessions one is evicted. With their records they take a few MB. */
 const SESSIONS_MAX = 10_000;
 /** Records that may accumulate before a session drops those below its floor. */
 const PRUNE_RECORDS = 64;
@@ -23,6 +23,8 @@ export const NO_EFFECT: Timestamp = 0;
  */
 export class SessionState {
   readonly id: number;
+  /** As `NumberedWrite.owner`. */
+  owner: number | undefined;
   floor = 1;
   /** The highest sequence that was executed or given up. */
   highest = 0;
@@ -98,7 +100,7 @@ export class SessionState {
  * The sessions of all clients, built from the commands of the cluster's log. Nodes that have applied the same commands
  * have the same table, because it takes the time from the commands and never from a clock.
  *
- *   table   = 1 lastTs count session*
+ *   table   = 1 lastTs count session* [ id owner ]*                     programs that know no owners stop before them
  *   session = id lastTs floor highest count [ sequence version ]*      all varints but the format
  *
  * Format, and how it survives: docs/formats/sessions.md.
@@ -127,7 +129,7 @@ export class SessionTable {
     this.#lastTs = timestamp;
     if (id === 0) return;
     if (sequence === 0) {
-      this.#open(timestamp);
+      this.#open(timestamp, id === timestamp ? undefined : id);
       return;
     }
     const session = this.#sessions.get(id);
@@ -142,6 +144,11 @@ export class SessionTable {
     writer.varint(this.#lastTs);
     writer.varint(this.#sessions.size);
     for (const session of this.#sessions.values()) session.write(writer);
+    for (const { id, owner } of this.#sessions.values()) {
+      if (owner === undefined) continue;
+      writer.varint(id);
+      writer.varint(owner);
+    }
     return writer.toBytes();
   }
 
@@ -156,18 +163,35 @@ export class SessionTable {
       const session = SessionState.read(reader);
       sessions.set(session.id, session);
     }
+    while (reader.remaining > 0) {
+      const session = sessions.get(reader.varint());
+      assert(session !== undefined, "an owner has a session");
+      session.owner = reader.varint();
+    }
     this.#lastTs = lastTs;
     this.#sessions = sessions;
   }
 
-  #open(timestamp: Timestamp): void {
-    let idlest: SessionState | undefined;
+  #open(timestamp: Timestamp, owner: number | undefined): void {
     for (const session of this.#sessions.values()) {
       if (session.isIdleAt(timestamp)) this.#forget(session);
-      else if (idlest === undefined || session.lastTs < idlest.lastTs) idlest = session;
     }
-    if (this.#sessions.size >= SESSIONS_MAX) this.#forget(idlest!);
-    this.#sessions.set(timestamp, new SessionState(timestamp, timestamp));
+    if (this.#sessions.size >= SESSIONS_MAX) this.#forget(this.#dispensable());
+    const session = new SessionState(timestamp, timestamp);
+    session.owner = owner;
+    this.#sessions.set(timestamp, session);
+  }
+
+  /** The idlest session of the owner with the most, so that one who opens thousands evicts only its own. */
+  #dispensable(): SessionState {
+    const owners = new Map<number | undefined, { count: number; idlest: SessionState }>();
+    for (const session of this.#sessions.values()) {
+      const known = owners.get(session.owner) ?? { count: 0, idlest: session };
+      if (known.count++ === 0) owners.set(session.owner, known);
+      if (session.lastTs < known.idlest.lastTs) known.idlest = session;
+    }
+    return [...owners.values()].reduce((most, each) => (each.count > most.count ? each : most))
+      .idlest;
   }
 
   #forget(session: SessionState): void {

@@ -166,8 +166,9 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
 
   /** Synchronous unless it has to wait for a page or for disk space. */
   #applyCommand({ batch, timestamp }: Command): void | Promise<void> {
-    const { store } = this.#state;
+    const { store, copy } = this.#state;
     assert(timestamp > store.publishedTs, "timestamps of the cluster's log only grow");
+    copy?.follow(batch);
     const applying = store.replicated.apply(batch, timestamp);
     if (applying instanceof Promise) return this.#applyLater(applying, batch, timestamp);
   }

@@ -80,6 +80,8 @@ export class WriteClaims {
   #claimsOf(write: NumberedWrite, version: Timestamp): Claims {
     const claims = this.#claims.get(write.session) ?? this.#begin(write);
     const { session } = claims;
+    // To all but its owner a session looks like one that does not exist.
+    if (session.owner !== write.owner) throw sessionExpired(write);
     if (session.isForgotten || session.isIdleAt(version)) throw sessionExpired(write);
     if (write.sequence < session.floor) throw answeredBefore(write);
     return claims;

@@ -1,0 +1,236 @@
+import { encodeUtf8 } from "@kvs/codec";
+import { type Environment, TurnBudget, hashesOf } from "@kvs/env";
+import {
+  DEFAULT_DATABASE,
+  type DataRequest,
+  type Grant,
+  type HostedReplica,
+  type Principal,
+} from "@kvs/protocol";
+import { type Caller, type Guard } from "../connection/guard.ts";
+import { ReplicatedNode } from "../replication/replicated-node.ts";
+import { type Accounts } from "./account-view.ts";
+import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
+import { type Need, Rights, grantsOf } from "./rights.ts";
+import { RightsGuard } from "./rights-guard.ts";
+
+export interface AccessParts {
+  readonly environment: Environment;
+  /** Absent on a server whose databases are a program's own. */
+  readonly accounts: Accounts | undefined;
+  /** While it is false, a client without credentials may do everything. It changes only with the accounts. */
+  readonly isLoginNeeded: () => boolean;
+}
+
+/** What a principal wants to do. */
+export interface Asked extends Need {
+  /** Absent over HTTP. */
+  readonly database?: string | undefined;
+}
+
+const EVERYTHING: readonly Grant[] = [{ access: "admin" }];
+const OF_NODES: readonly Grant[] = [{ access: "admin", operations: ["cluster", "joinCluster"] }];
+/** Lists of roles and databases whose rights are remembered. Beyond it all are worked out again. */
+const REMEMBERED_MAX = 10_000;
+/** How long a change of the accounts waits for writes that began under the rights from before it. */
+const OLD_WRITES_MS = 5000;
+
+/**
+ * Says what each principal may do, and keeps open connections to that.
+ *
+ * 1. `rightsOf` is the one way from a principal to its rights, for the wire and for HTTP.
+ * 2. A connection looks at the revision of the accounts before each request and each answer. The pass over all
+ *    connections after a change only frees what the idle ones hold.
+ */
+export class Access {
+  readonly #parts: AccessParts;
+  readonly #guards = new Map<Caller, RightsGuard>();
+  /** By database and roles, for these definitions of roles. */
+  readonly #remembered = new Map<string, Rights>();
+  #definitions: (readonly [string, readonly Grant[]])[] = [];
+  #revision = -1;
+  /** The last pass over all connections, and whether it has yet to begin. */
+  #pass: Promise<void> = Promise.resolve();
+  #isPassDue = false;
+  /** Each resolves when the writes have ended that a connection began under rights which it no longer has. */
+  readonly #oldWrites = new Set<Promise<void>>();
+  readonly #unsubscribe: (() => void) | undefined;
+
+  constructor(parts: AccessParts) {
+    this.#parts = parts;
+    this.#unsubscribe = parts.accounts?.onChange(() => this.#changed());
+  }
+
+  /** Whether a principal may do something now. */
+  authorise(principal: Principal, asked: Asked): boolean {
+    const rights = this.rightsOf(principal, asked.database);
+    return rights !== undefined && rights.missing(asked) === undefined;
+  }
+
+  /** As `authorise`, for a request. @throws {KvsError} `UNAUTHENTICATED`, `FORBIDDEN`. */
+  require(caller: Caller, request: DataRequest): void {
+    const guard = this.#guards.get(caller);
+    const rights = this.rightsOf(guard?.principal ?? caller.principal, caller.database);
+    if (rights === undefined) throw loggedOut(caller.principal);
+    const missing = rights.missingFor(request);
+    if (missing !== undefined) throw forbidden(caller, missing);
+  }
+
+  /**
+   * The rights of a principal in a database; `undefined` if it is void. The same object is returned for as long as they
+   * stay the same, as a rule.
+   */
+  rightsOf(principal: Principal, database: string | undefined): Rights | undefined {
+    const { environment, accounts, isLoginNeeded } = this.#parts;
+    const { type, expiresAtMs = Infinity } = principal;
+    if (expiresAtMs <= environment.clock.wallMs()) return undefined;
+    if (type === "anonymous") {
+      return isLoginNeeded() ? undefined : this.#remember(database, type, () => EVERYTHING);
+    }
+    if (type === "node") return this.#remember(database, type, () => OF_NODES);
+    const roles = type === "jwt" ? (principal.roles ?? []) : this.#rolesOf(principal);
+    if (roles === undefined) return undefined;
+    const grants = (): Grant[] => grantsOf(roles, accounts?.roles ?? new Map());
+    return this.#remember(database, JSON.stringify(roles), grants);
+  }
+
+  /**
+   * Decides whether a connection may open its database, of which a server holds only so many. Everybody may open the
+   * default one, to change a password or to ask about the cluster.
+   *
+   * @throws {KvsError} `FORBIDDEN`, `UNAUTHENTICATED`; as `AccountView.catchUp`.
+   */
+  admit(caller: Caller): Promise<void> | undefined {
+    const { principal, database } = caller;
+    const refusal = (): Error | undefined => {
+      const rights = this.rightsOf(principal, database);
+      if (rights === undefined) return loggedOut(principal);
+      const hasAny = rights.hasAny && principal.type !== "node";
+      return hasAny || database === DEFAULT_DATABASE ? undefined : noRightIn(caller);
+    };
+    if (refusal() === undefined) return undefined;
+    // The right may have been granted just now, at the leader.
+    return (this.#parts.accounts?.catchUp() ?? Promise.resolve()).then(() => {
+      const error = refusal();
+      if (error !== undefined) throw error;
+    });
+  }
+
+  /** Checks the requests of a connection. */
+  readonly guard: Guard = (inner, caller) => {
+    const { environment, accounts, isLoginNeeded } = this.#parts;
+    const isOpenForGood = accounts === undefined && !isLoginNeeded();
+    if (isOpenForGood && caller.principal.type === "anonymous") return inner;
+    const guard = new RightsGuard(inner, caller, {
+      clock: environment.clock,
+      accounts,
+      owner: this.#ownerOf(caller.principal),
+      rightsOf: (principal) => this.rightsOf(principal, caller.database),
+      outlasting: (writes) => {
+        this.#oldWrites.add(writes);
+        void writes.then(() => this.#oldWrites.delete(writes));
+      },
+    });
+    this.#guards.set(caller, guard);
+    caller.onEnd(() => this.#guards.delete(caller));
+    return guard;
+  };
+
+  /**
+   * The replica as a connection may use it: its sessions are those of its principal. Ids of sessions are timestamps,
+   * which others can guess. Nodes get none: they write no data. Call it in the same turn as `guard`.
+   */
+  replicaFor(principal: Principal, replica: HostedReplica | undefined): HostedReplica | undefined {
+    if (replica === undefined || principal.type === "node") return undefined;
+    const owner = this.#ownerOf(principal);
+    if (owner === undefined) return replica;
+    return {
+      get version() {
+        return replica.version;
+      },
+      openSession: () => replica.openSession(owner),
+      outcomeOf: (write) => replica.outcomeOf({ ...write, owner }),
+      relaxed: (freshness) => replica.relaxed(freshness),
+    };
+  }
+
+  /** Waits until this node has applied the accounts to all connections, and their earlier writes have ended. */
+  async untilEnforced(): Promise<void> {
+    await this.#pass;
+    if (this.#oldWrites.size === 0) return;
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const timer = this.#parts.environment.clock.schedule(OLD_WRITES_MS, resolve);
+    await Promise.race([Promise.all(this.#oldWrites), late]);
+    timer.cancel();
+  }
+
+  close(): void {
+    this.#unsubscribe?.();
+  }
+
+  /** The roles of a user or a key; `undefined` unless its account is the one that was proven, and is in use. */
+  #rolesOf({ type, name, keyId = "", stamp }: Principal): readonly string[] | undefined {
+    const { accounts } = this.#parts;
+    const account = type === "key" ? accounts?.key(keyId) : accounts?.user(name);
+    if (account === undefined || account.stamp !== stamp) return undefined;
+    return "isDisabled" in account && account.isDisabled ? undefined : account.roles;
+  }
+
+  #remember(database: string | undefined, who: string, grants: () => readonly Grant[]): Rights {
+    this.#forgetIfRedefined();
+    const label = `${database ?? ""} ${who}`;
+    let rights = this.#remembered.get(label);
+    if (rights === undefined) {
+      if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.clear();
+      rights = new Rights(grants(), database);
+      this.#remembered.set(label, rights);
+    }
+    return rights;
+  }
+
+  #forgetIfRedefined(): void {
+    const { accounts } = this.#parts;
+    if (accounts === undefined || accounts.revision === this.#revision) return;
+    const { roles, revision } = accounts;
+    const isSame =
+      roles.size === this.#definitions.length &&
+      this.#definitions.every(([name, grants]) => roles.get(name) === grants);
+    this.#revision = revision;
+    if (isSame) return;
+    this.#definitions = [...roles];
+    this.#remembered.clear();
+  }
+
+  /** 52 bits that stand for an account. They stay when its password changes, and not when its name is used anew. */
+  #ownerOf({ type, name, keyId }: Principal): number | undefined {
+    if (type === "anonymous" || type === "node") return undefined;
+    const { environment, accounts } = this.#parts;
+    const createdAtMs = type === "user" ? accounts?.user(name)?.createdAtMs : undefined;
+    const who = encodeUtf8(JSON.stringify([type, name, keyId, createdAtMs]));
+    // With a key, nobody can search for a subject of a JWT that has the bits of another.
+    const hash = hashesOf(environment).hmacSha256(accounts?.tokenKey ?? new Uint8Array(0), who);
+    const view = new DataView(hash.buffer, hash.byteOffset);
+    return 1 + (view.getUint32(0) >>> 12) * 2 ** 32 + view.getUint32(4);
+  }
+
+  #changed(): void {
+    if (this.#isPassDue) return;
+    this.#isPassDue = true;
+    const turns = TurnBudget.of(this.#parts.environment.clock);
+    this.#pass = this.#pass.then(async () => {
+      this.#isPassDue = false;
+      for (const guard of this.#guards.values()) {
+        guard.refresh();
+        await turns.wait();
+      }
+    });
+  }
+}
+
+/**
+ * The accounts of the node among these parts of a server. A program that wraps the node as a provider of databases still
+ * passes it as `clusterControl` or `peers`, and must not lose the logins by that.
+ */
+export function accountsOf(...parts: readonly (object | undefined)[]): Accounts | undefined {
+  return parts.find((part) => part instanceof ReplicatedNode)?.accounts;
+}

@@ -1,0 +1,143 @@
+import { type Clock, isKvsError } from "@kvs/env";
+import {
+  type AccountChange,
+  type AccountLists,
+  type Batches,
+  type DataRequest,
+  type DatabaseExecutor,
+  type Principal,
+  type RequestContext,
+  type RequestOf,
+  protocolError,
+} from "@kvs/protocol";
+import { type Caller, type Guard } from "../connection/guard.ts";
+import { type Access } from "./access.ts";
+import { type Accounts } from "./account-view.ts";
+import { BUILT_IN_ROLES } from "./rights.ts";
+
+/** Whoever finds a connection open could otherwise try passwords on it as fast as the server answers. */
+const GUESS_PAUSE_MS = 1000;
+
+type Listed = AccountLists[keyof AccountLists];
+
+/** Answers the requests about accounts, and passes all others on. It stands behind the check of rights. */
+export class AccountRequests {
+  readonly #clock: Clock;
+  readonly #access: Access;
+  readonly #accounts: Accounts | undefined;
+  /** When each user may try its old password again. An entry lasts for one pause. */
+  readonly #pausedUntilMs = new Map<string, number>();
+
+  constructor(clock: Clock, access: Access, accounts: Accounts | undefined) {
+    this.#clock = clock;
+    this.#access = access;
+    this.#accounts = accounts;
+  }
+
+  readonly guard: Guard = (inner, caller) => {
+    const execute = (request: DataRequest, context: RequestContext): unknown => {
+      if (request.type === "accounts") return this.#list(request, caller.principal);
+      if (request.type === "changeAccounts") return this.#change(request, context, caller);
+      return inner.execute(request, context);
+    };
+    return {
+      execute: execute as DatabaseExecutor["execute"],
+      begin: (options) => inner.begin(options),
+    };
+  };
+
+  async #list({ of }: RequestOf<"accounts">, principal: Principal): Promise<Batches<Listed>> {
+    const accounts = this.#require();
+    await accounts.catchUp();
+    const listed = LISTS[of](accounts, principal).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    // A role may take 70 KB, a user or a key 5 KB.
+    const stepMax = of === "roles" ? 16 : 256;
+    return {
+      async next(itemsMax) {
+        const items = listed.splice(0, Math.min(itemsMax, stepMax));
+        return { items, isEnd: listed.length === 0 };
+      },
+      close: () => Promise.resolve(),
+    };
+  }
+
+  async #change(
+    request: RequestOf<"changeAccounts">,
+    context: RequestContext,
+    caller: Caller,
+  ): Promise<undefined> {
+    const { change } = request;
+    const isOwn = change.action === "changePassword";
+    let isTried = false;
+    try {
+      await this.#require().change(change, context, () => {
+        // The caller may have lost its rights while earlier changes were made.
+        this.#access.require(caller, request);
+        if (isOwn) this.#beginGuess(change, caller.principal);
+        isTried = isOwn;
+      });
+    } catch (error) {
+      if (!isKvsError(error, "FORBIDDEN") && isTried) this.#pausedUntilMs.delete(change.name);
+      throw error;
+    }
+    if (isTried) this.#pausedUntilMs.delete(change.name);
+    await this.#access.untilEnforced();
+  }
+
+  /** @throws {KvsError} `FORBIDDEN` for the password of another user; `RATE_LIMITED` soon after a wrong guess. */
+  #beginGuess({ name }: AccountChange, principal: Principal): void {
+    if (principal.type !== "user" || principal.name !== name) {
+      throw protocolError("FORBIDDEN", "only a user with a password can change it; log in as one");
+    }
+    const nowMs = this.#clock.monotonicMs();
+    for (const [user, untilMs] of this.#pausedUntilMs) {
+      if (untilMs <= nowMs) this.#pausedUntilMs.delete(user);
+    }
+    const untilMs = this.#pausedUntilMs.get(name);
+    if (untilMs !== undefined) {
+      const retryAfterMs = Math.ceil(untilMs - nowMs);
+      const message = `a wrong password was tried just now; try again in ${retryAfterMs} ms`;
+      throw protocolError("RATE_LIMITED", message, { details: { retryAfterMs } });
+    }
+    this.#pausedUntilMs.set(name, nowMs + GUESS_PAUSE_MS);
+  }
+
+  #require(): Accounts {
+    if (this.#accounts !== undefined) return this.#accounts;
+    const message =
+      "this server keeps no accounts: its databases are not those of a ReplicatedNode";
+    throw protocolError("PROTOCOL_BAD_REQUEST", message);
+  }
+}
+
+/** Each names the members that it shows, so that no verifier, hash or stamp can leave by being added to an account. */
+const LISTS: Record<keyof AccountLists, (accounts: Accounts, caller: Principal) => Listed[]> = {
+  users: ({ users }) =>
+    Array.from(users.values(), ({ name, roles, limits = {}, scram, isDisabled, createdAtMs }) => ({
+      name,
+      roles,
+      limits,
+      hasPassword: scram !== undefined,
+      isDisabled,
+      createdAtMs,
+    })),
+  roles: ({ roles }) =>
+    [...BUILT_IN_ROLES, ...roles].map(([name, grants]) => ({
+      name,
+      grants,
+      isBuiltIn: BUILT_IN_ROLES.has(name),
+    })),
+  keys: ({ keys }) =>
+    Array.from(keys.values(), ({ name, id, roles, limits = {}, createdAtMs, expiresAtMs }) => ({
+      name,
+      id,
+      roles,
+      limits,
+      createdAtMs,
+      expiresAtMs,
+    })),
+  password(accounts, { type, name }) {
+    const scram = type === "user" ? accounts.user(name)?.scram : undefined;
+    return scram === undefined ? [] : [{ name, salt: scram.salt, iterations: scram.iterations }];
+  },
+};

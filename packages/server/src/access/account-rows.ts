@@ -1,0 +1,102 @@
+/**
+ * The accounts as keys of the cluster's own database, and a node's copy of them in memory.
+ *
+ *   "token-key"      32 bytes
+ *   ["users", name]  a `UserAccount`
+ *   ["keys", id]     a `KeyAccount`
+ *   ["roles", name]  a list of `Grant`
+ *
+ * Format: docs/formats/accounts.md.
+ */
+import { type Key } from "@kvs/codec";
+import { type Grant } from "@kvs/protocol";
+import { type FollowedKey } from "@kvs/query/engine";
+import * as z from "zod/mini";
+import { serverError } from "../server-error.ts";
+import { type KeyAccount, type UserAccount } from "./account-view.ts";
+
+export const TOKEN_KEY = "token-key";
+
+/** The key of a user, of an API key or of a role. */
+export function accountKey(table: "users" | "keys" | "roles", name: string): Key {
+  return [table, name];
+}
+
+/** The accounts that some rows hold. */
+export class AccountRows {
+  readonly users: Map<string, UserAccount> = new Map();
+  /** By id. */
+  readonly keys: Map<string, KeyAccount> = new Map();
+  readonly roles: Map<string, readonly Grant[]> = new Map();
+  tokenKey: Uint8Array | undefined;
+
+  /**
+   * Takes a key of the cluster's database in.
+   *
+   * @returns Whether it is one of accounts.
+   * @throws {KvsError} `SERVER_DAMAGED_NODE`. Passing over such a row could leave a server without a login.
+   */
+  take([key, value]: FollowedKey): boolean {
+    if (key === TOKEN_KEY) {
+      this.tokenKey = checked(BYTES, value);
+      return true;
+    }
+    const [table, name] = Array.isArray(key) ? (key as readonly unknown[]) : [];
+    if (typeof name !== "string") return false;
+    if (table === "users") update(this.users, name, USER, value);
+    else if (table === "keys") update(this.keys, name, KEY, value);
+    else if (table === "roles") update(this.roles, name, GRANTS, value);
+    else return false;
+    return true;
+  }
+}
+
+function update<T>(table: Map<string, T>, name: string, schema: z.ZodMiniType, row: unknown): void {
+  if (row === undefined) table.delete(name);
+  else table.set(name, checked(schema, row) as T);
+}
+
+function checked<T>(schema: z.ZodMiniType<T>, row: unknown): T {
+  const result = schema.safeParse(row);
+  if (result.success) return result.data;
+  const message = "a row of the accounts is damaged; restore the data from a copy";
+  throw serverError("SERVER_DAMAGED_NODE", message);
+}
+
+/** Copied, since a decoded value may be a view of a longer buffer. */
+const BYTES = z.pipe(
+  z.instanceof(Uint8Array),
+  z.transform((bytes): Uint8Array => Uint8Array.from(bytes)),
+);
+
+const ACCOUNT = {
+  name: z.string(),
+  stamp: z.string(),
+  roles: z.array(z.string()),
+  limits: z.optional(z.record(z.string(), z.number())),
+  createdAtMs: z.number(),
+};
+
+const USER = z.object({
+  ...ACCOUNT,
+  scram: z.optional(
+    z.object({ salt: BYTES, iterations: z.number(), storedKey: BYTES, serverKey: BYTES }),
+  ),
+  isDisabled: z.boolean(),
+});
+
+const KEY = z.object({
+  ...ACCOUNT,
+  id: z.string(),
+  hash: BYTES,
+  expiresAtMs: z.optional(z.number()),
+});
+
+const GRANTS = z.array(
+  z.strictObject({
+    access: z.enum(["read", "write", "admin"]),
+    database: z.optional(z.string()),
+    collection: z.optional(z.string()),
+    operations: z.optional(z.array(z.string())),
+  }),
+);

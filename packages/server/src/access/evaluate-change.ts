@@ -1,0 +1,266 @@
+import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env";
+import {
+  type AccountChange,
+  type BatchOperation,
+  type Grant,
+  HELD_ROLES_MAX,
+  badArgument,
+  maskClientKey,
+  protocolError,
+  splitHeldRole,
+} from "@kvs/protocol";
+import { toHex } from "../hex.ts";
+import { type AccountRows, TOKEN_KEY, accountKey } from "./account-rows.ts";
+import { type KeyAccount, type UserAccount } from "./account-view.ts";
+import {
+  BUILT_IN_ROLES,
+  GRANTED_OPERATIONS,
+  Rights,
+  accessOf,
+  concernsServer,
+  covers,
+  grantsOf,
+} from "./rights.ts";
+
+/** Every node has all accounts in memory: some 10 MB at these bounds. */
+const ACCOUNTS_MAX = { users: 10_000, keys: 10_000, roles: 1000 } as const;
+const TOKEN_KEY_BYTES = 32;
+const STAMP_BYTES = 12;
+
+/**
+ * The writes that make a change of the accounts, which `checkAccountChange` has passed.
+ *
+ * 1. If there is any account, a user who is not disabled may change the accounts. Keys do not count: they expire.
+ * 2. Every role that somebody holds exists.
+ *
+ * @throws {KvsError} `ACCOUNT_EXISTS`, `ACCOUNT_UNKNOWN`, `ACCOUNT_NEEDED`, `TOO_MANY_ACCOUNTS`, `BAD_OPTION`;
+ *   `FORBIDDEN` for a wrong old password.
+ */
+export function evaluateChange(
+  environment: Environment,
+  rows: AccountRows,
+  change: AccountChange,
+): BatchOperation[] {
+  const evaluation = new Evaluation(environment, rows, change);
+  if (rows.users.size > 0) return [evaluation[change.action]()];
+  const isFirst = change.action === "createUser" && change.verifier !== undefined;
+  if (!isFirst || !administers(change.grant ?? [], rows.roles)) {
+    const message =
+      "the first account is a user with a password and the role admin; create it first";
+    throw protocolError("ACCOUNT_NEEDED", message);
+  }
+  const value = environment.random.fill(new Uint8Array(TOKEN_KEY_BYTES));
+  return [evaluation.createUser(), { type: "put", key: TOKEN_KEY, value }];
+}
+
+/** One method for each action. */
+class Evaluation {
+  readonly #environment: Environment;
+  readonly #rows: AccountRows;
+  readonly #change: AccountChange;
+
+  constructor(environment: Environment, rows: AccountRows, change: AccountChange) {
+    this.#environment = environment;
+    this.#rows = rows;
+    this.#change = change;
+  }
+
+  createUser(): BatchOperation {
+    const { name, verifier } = this.#change;
+    if (this.#rows.users.has(name)) throw exists("a user", name);
+    this.#requireRoom("users");
+    const user = { ...this.#newAccount(), isDisabled: false, ...(verifier && { scram: verifier }) };
+    return put("users", name, user);
+  }
+
+  changeUser(): BatchOperation {
+    const before = this.#user();
+    const { name, verifier, isDisabled = before.isDisabled } = this.#change;
+    const password = verifier && { scram: verifier, stamp: this.#stamp() };
+    const user = { ...this.#changed(before), isDisabled, ...password };
+    this.#requireAdministrator(this.#rows.roles, [name, user]);
+    return put("users", name, user);
+  }
+
+  removeUser(): BatchOperation {
+    const { name } = this.#user();
+    this.#requireAdministrator(this.#rows.roles, [name, undefined]);
+    return { type: "delete", key: accountKey("users", name) };
+  }
+
+  changePassword(): BatchOperation {
+    const { proof, verifier } = this.#change;
+    const storedKey = this.#user().scram?.storedKey;
+    const hashes = hashesOf(this.#environment);
+    const clientKey =
+      storedKey && maskClientKey(hashes, proof!, { storedKey, verifier: verifier! });
+    if (clientKey === undefined || !hashes.areEqual(hashes.sha256(clientKey), storedKey!)) {
+      throw protocolError("FORBIDDEN", "the old password is wrong; nothing was changed");
+    }
+    return this.changeUser();
+  }
+
+  setRole(): BatchOperation {
+    const { name, grants = [] } = this.#change;
+    refuseBuiltIn(name);
+    for (const grant of grants) checkOperations(grant);
+    if (!this.#rows.roles.has(name)) this.#requireRoom("roles");
+    this.#requireAdministrator(new Map(this.#rows.roles).set(name, grants));
+    return put("roles", name, grants);
+  }
+
+  removeRole(): BatchOperation {
+    const { name } = this.#change;
+    const { users, keys, roles } = this.#rows;
+    refuseBuiltIn(name);
+    if (!roles.has(name)) throw unknown("role", name);
+    const prefix = `${name}@`;
+    for (const holder of [...users.values(), ...keys.values()]) {
+      if (!holder.roles.some((held) => held === name || held.startsWith(prefix))) continue;
+      const message = `${quote(holder.name)} holds the role ${name}; revoke it first`;
+      throw protocolError("ACCOUNT_NEEDED", message);
+    }
+    return { type: "delete", key: accountKey("roles", name) };
+  }
+
+  createKey(): BatchOperation {
+    const { name, key } = this.#change;
+    if (this.#findKey() !== undefined || this.#rows.keys.has(key!.id)) {
+      throw exists("an API key", name);
+    }
+    if ((key!.expiresAtMs ?? Infinity) <= this.#environment.clock.wallMs()) {
+      const message = "the key would have expired already; expiresAtMs is milliseconds since 1970";
+      throw badArgument("expiresAtMs", message);
+    }
+    this.#requireRoom("keys");
+    return put("keys", key!.id, { ...this.#newAccount(), ...key });
+  }
+
+  changeKey(): BatchOperation {
+    const key = this.#key();
+    return put("keys", key.id, this.#changed(key));
+  }
+
+  removeKey(): BatchOperation {
+    return { type: "delete", key: accountKey("keys", this.#key().id) };
+  }
+
+  #user(): UserAccount {
+    const user = this.#rows.users.get(this.#change.name);
+    if (user === undefined) throw unknown("user", this.#change.name);
+    return user;
+  }
+
+  #findKey(): KeyAccount | undefined {
+    return [...this.#rows.keys.values()].find(({ name }) => name === this.#change.name);
+  }
+
+  #key(): KeyAccount {
+    const key = this.#findKey();
+    if (key === undefined) throw unknown("API key", this.#change.name);
+    return key;
+  }
+
+  #newAccount(): Pick<UserAccount, "name" | "stamp" | "createdAtMs" | "roles" | "limits"> {
+    const createdAtMs = Math.floor(this.#environment.clock.wallMs());
+    return this.#changed({ name: this.#change.name, stamp: this.#stamp(), createdAtMs, roles: [] });
+  }
+
+  /** The account with the roles and limits that the change asks for. */
+  #changed<A extends Pick<UserAccount, "roles" | "limits">>(account: A): A {
+    const { name, grant = [], revoke = [], limits } = this.#change;
+    const notHeld = revoke.find((held) => !account.roles.includes(held));
+    if (notHeld !== undefined) {
+      const held = account.roles.join(", ") || "none";
+      throw badArgument("roles", `${quote(name)} does not hold ${notHeld}; its roles are: ${held}`);
+    }
+    for (const held of grant) this.#requireRole(held);
+    const kept = account.roles.filter((held) => !revoke.includes(held));
+    const roles = [...new Set([...kept, ...grant])];
+    if (roles.length > HELD_ROLES_MAX) {
+      const message = `an account holds at most ${HELD_ROLES_MAX} roles; define one that has their grants`;
+      throw badArgument("roles", message);
+    }
+    return { ...account, roles, ...(limits && { limits }) };
+  }
+
+  #requireRole(held: string): void {
+    const { role, database } = splitHeldRole(held);
+    if (!BUILT_IN_ROLES.has(role) && !this.#rows.roles.has(role)) throw unknown("role", role);
+    if (role === "backup" && database !== undefined) {
+      throw badArgument("roles", `a copy holds all databases; grant backup, without @${database}`);
+    }
+  }
+
+  /** @param changed A user as it is to be, or `undefined` if it is to be removed. */
+  #requireAdministrator(
+    roles: ReadonlyMap<string, readonly Grant[]>,
+    changed?: readonly [name: string, user: UserAccount | undefined],
+  ): void {
+    // A role that is held in one database administers no accounts, so the name of each role decides.
+    const names = [...BUILT_IN_ROLES.keys(), ...roles.keys()];
+    const able = new Set(names.filter((role) => administers([role], roles)));
+    for (const stored of this.#rows.users.values()) {
+      const user = stored.name === changed?.[0] ? changed[1] : stored;
+      if (user?.isDisabled === false && user.roles.some((held) => able.has(held))) return;
+    }
+    const message =
+      "no user could administer the accounts after this; grant admin to another first";
+    throw protocolError("ACCOUNT_NEEDED", message);
+  }
+
+  #requireRoom(table: keyof typeof ACCOUNTS_MAX): void {
+    const most = ACCOUNTS_MAX[table];
+    if (this.#rows[table].size < most) return;
+    const message = `there are ${most} ${table}, as many as there may be; remove some`;
+    throw protocolError("TOO_MANY_ACCOUNTS", message, { details: { most } });
+  }
+
+  #stamp(): string {
+    return toHex(this.#environment.random.fill(new Uint8Array(STAMP_BYTES)));
+  }
+}
+
+function administers(
+  held: readonly string[],
+  defined: ReadonlyMap<string, readonly Grant[]>,
+): boolean {
+  return new Rights(grantsOf(held, defined), undefined).allows("changeAccounts");
+}
+
+/** Refuses an operation that the grant could never allow: its author has meant something else. */
+function checkOperations(grant: Grant): void {
+  for (const name of grant.operations ?? []) {
+    const operation = GRANTED_OPERATIONS.find((each) => each === name);
+    if (operation === undefined) {
+      const message = `there is no operation ${quote(name)}; there are ${GRANTED_OPERATIONS.join(", ")}`;
+      throw badArgument("operations", message);
+    }
+    if (!covers(grant, operation)) {
+      const message = `${name} needs ${accessOf(operation)} access, and the grant has ${grant.access}`;
+      throw badArgument("operations", message);
+    }
+    if (concernsServer(operation) && (grant.database ?? grant.collection) !== undefined) {
+      const message = `${name} concerns all databases; grant it without a database and a collection`;
+      throw badArgument("operations", message);
+    }
+  }
+}
+
+function refuseBuiltIn(role: string): void {
+  if (!BUILT_IN_ROLES.has(role)) return;
+  throw badArgument("role", `the role ${role} is built in; define one of another name`);
+}
+
+function put(table: "users" | "keys" | "roles", name: string, value: object): BatchOperation {
+  return { type: "put", key: accountKey(table, name), value };
+}
+
+function exists(what: string, name: string): KvsError {
+  const message = `there is ${what} called ${quote(name)}; choose another name, or remove that one`;
+  return protocolError("ACCOUNT_EXISTS", message);
+}
+
+function unknown(what: string, name: string): KvsError {
+  return protocolError("ACCOUNT_UNKNOWN", `there is no ${what} called ${quote(name)}`);
+}

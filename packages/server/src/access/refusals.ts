@@ -1,0 +1,109 @@
+/** What a caller is told: why it is refused, and what is left of answers and errors that would show it too much. */
+import { type ErrorDetails, KvsError, isKvsError, quote } from "@kvs/env";
+import {
+  type DataRequest,
+  type DatabaseStats,
+  type ModifyAnswer,
+  type OperationError,
+  type Principal,
+  protocolError,
+} from "@kvs/protocol";
+import { type Caller } from "../connection/guard.ts";
+import { type Need, type Rights, accessOf, concernsServer } from "./rights.ts";
+
+type Asker = Pick<Caller, "principal" | "database">;
+
+export function forbidden({ principal, database }: Asker, need: Need): KvsError {
+  const { operation, collection } = need;
+  const access = accessOf(operation);
+  const part = collection === undefined ? "" : `collection ${quote(collection)} of `;
+  const place = concernsServer(operation) ? "all databases" : `${part}database ${quote(database)}`;
+  const message =
+    `${nameOf(principal)} needs ${access} access to ${place}, for the operation ${operation}; ` +
+    "ask the administrator of the server";
+  return protocolError("FORBIDDEN", message, { details: { access, database, operation } });
+}
+
+export function noRightIn({ principal, database }: Asker): KvsError {
+  const message = `${nameOf(principal)} has no right in database ${quote(database)}; ask the administrator of the server`;
+  return protocolError("FORBIDDEN", message, { details: { database } });
+}
+
+/** For a principal that is void. */
+export function loggedOut({ type }: Principal): KvsError {
+  const message =
+    type === "anonymous"
+      ? "the server needs a login; connect with a user and its password, or with an API key"
+      : "the account has been removed or disabled, has expired, or has a new password; log in again";
+  return protocolError("UNAUTHENTICATED", message);
+}
+
+function nameOf({ type, name }: Principal): string {
+  if (name === "") return "this caller";
+  return `${type === "key" ? "the API key" : type === "node" ? "the node" : "the user"} ${quote(name)}`;
+}
+
+/** The same error about a request that has taken effect, or may have. */
+export function withOutcome(error: KvsError, outcome: KvsError["outcome"]): KvsError {
+  if (outcome === error.outcome) return error;
+  const { code, message, details } = error;
+  return new KvsError(code, message.slice(code.length + 2), { outcome, details });
+}
+
+/** An answer without what the rights do not cover. */
+export function shownAnswer(rights: Rights, request: DataRequest, answer: unknown): unknown {
+  if (request.type === "stats") {
+    const stats = answer as DatabaseStats;
+    return { ...stats, collections: stats.collections.filter((name) => rights.knowsOf(name)) };
+  }
+  if (request.type !== "modify") return answer;
+  const { errors } = answer as ModifyAnswer;
+  if (errors === undefined) return answer;
+  const shown = errors.map((error): OperationError => {
+    const text = plainText(rights, request, error.code);
+    if (text === undefined) return error;
+    const { index, code, details } = error;
+    return { index, code, message: `${code}: ${text}`, details: plainDetails(details) };
+  });
+  return { ...(answer as ModifyAnswer), errors: shown };
+}
+
+/** An error without the keys, ids and versions that the caller may not read. */
+export function shownError(rights: Rights, request: DataRequest, error: unknown): unknown {
+  const text = isKvsError(error) ? plainText(rights, request, error.code) : undefined;
+  if (text === undefined) return error;
+  const { code, outcome, retryable, details } = error as KvsError;
+  return new KvsError(code, text, { outcome, retryable, details: plainDetails(details) });
+}
+
+/** Errors that name what is stored where the request writes. */
+const OF_TARGET: ReadonlyMap<string, string> = new Map([
+  ["DUPLICATE_KEY", "another document has this key of a unique index already"],
+  ["VERSION_MISMATCH", "the version is another than ifVersion; nothing happened"],
+]);
+
+/** Errors that name what others have written or locked, anywhere in the database. */
+const OF_DATABASE: ReadonlyMap<string, string> = new Map([
+  ["TXN_CONFLICT", "another has changed what the transaction used; begin it again"],
+  ["TXN_DEADLOCK", "the transaction is rolled back to end a deadlock; begin it again"],
+  ["TXN_LOCK_TIMEOUT", "another transaction has kept a lock for too long; begin again"],
+]);
+
+/** The message to give in place of an error's own; `undefined` if that may be shown. */
+function plainText(rights: Rights, request: DataRequest, code: string): string | undefined {
+  const readsTarget =
+    "collection" in request ? rights.allows("find", request.collection) : rights.allows("get");
+  if (OF_TARGET.has(code)) return readsTarget ? undefined : OF_TARGET.get(code);
+  return rights.allows("get") && rights.allows("find") ? undefined : OF_DATABASE.get(code);
+}
+
+const PLAIN_DETAILS: ReadonlySet<string> = new Set([
+  "transaction",
+  "index",
+  "mongoCode",
+  "expected",
+]);
+
+function plainDetails(details: ErrorDetails): ErrorDetails {
+  return Object.fromEntries(Object.entries(details).filter(([name]) => PLAIN_DETAILS.has(name)));
+}

@@ -1,0 +1,187 @@
+import { USERS } from "@kvs/codec";
+import { type Environment, Mutex, TurnBudget } from "@kvs/env";
+import {
+  type AccountChange,
+  type CallerLimits,
+  type Grant,
+  type Principal,
+  type RequestContext,
+  type ScramVerifier,
+  checkAccountChange,
+  normalAccountName,
+  protocolError,
+} from "@kvs/protocol";
+import { KeyFollower } from "@kvs/query/engine";
+import { type NodeId } from "@kvs/raft";
+import { type Store } from "@kvs/txn";
+import { CLUSTER_DATABASE, listsMember } from "../replication/member-book.ts";
+import { type ReplicaAccess } from "../replication/replica-access.ts";
+import { type StoreCopy } from "../replication/replica-state.ts";
+import { AccountRows } from "./account-rows.ts";
+import { type Accounts, type KeyAccount, type UserAccount } from "./account-view.ts";
+import { evaluateChange } from "./evaluate-change.ts";
+
+/** The node that has the accounts. */
+export interface AccountHolder {
+  readonly nodeId: NodeId;
+  /** Whether it joined an existing cluster. */
+  readonly isInvited: boolean;
+  /** A witness has no data, and so knows no accounts. */
+  readonly isWitness: boolean;
+}
+
+/**
+ * The accounts of a node of a cluster.
+ *
+ *   leader: evaluates a change against its view ──▶ the cluster's log ──▶ every node: view, then store
+ *
+ * 1. The view takes each batch before the store does, and the rows of a snapshot before readers see that. So it is never
+ *    older than the data, and on the leader it has every change that was answered.
+ * 2. One change is evaluated at a time, after the one before it was applied or has failed.
+ */
+export class ReplicatedAccounts implements Accounts, StoreCopy {
+  revision = 0;
+  readonly #environment: Environment;
+  readonly #holder: AccountHolder;
+  readonly #changing = new Mutex();
+  readonly #listeners = new Set<() => void>();
+  #rows = new AccountRows();
+  #follower = new KeyFollower(CLUSTER_DATABASE);
+  #replica: ReplicaAccess | undefined;
+  #isComplete: boolean | undefined;
+  /** The question to the leader that is under way, and the one for callers that came after it was sent. */
+  #asking: Promise<void> | undefined;
+  #askingNext: Promise<void> | undefined;
+
+  constructor(environment: Environment, holder: AccountHolder) {
+    this.#environment = environment;
+    this.#holder = holder;
+  }
+
+  /** Call it once, before any client connects. */
+  serveBy(replica: ReplicaAccess): void {
+    this.#replica = replica;
+  }
+
+  get hasAccounts(): boolean {
+    return this.#rows.users.size > 0;
+  }
+
+  get tokenKey(): Uint8Array | undefined {
+    return this.#rows.tokenKey;
+  }
+
+  get users(): ReadonlyMap<string, UserAccount> {
+    return this.#rows.users;
+  }
+
+  get keys(): ReadonlyMap<string, KeyAccount> {
+    return this.#rows.keys;
+  }
+
+  get roles(): ReadonlyMap<string, readonly Grant[]> {
+    return this.#rows.roles;
+  }
+
+  get isLeading(): boolean {
+    return this.#replica!.leadership.engine !== undefined;
+  }
+
+  get isComplete(): boolean {
+    this.#isComplete ||= this.isLeading || this.#replica!.hasCaughtUp;
+    return this.#isComplete;
+  }
+
+  user(name: string): UserAccount | undefined {
+    return this.#rows.users.get(normalAccountName(name));
+  }
+
+  key(id: string): KeyAccount | undefined {
+    return this.#rows.keys.get(id);
+  }
+
+  limitsOf({ type, name, keyId = "" }: Principal): CallerLimits | undefined {
+    if (type === "user") return this.user(name)?.limits;
+    return type === "key" ? this.key(keyId)?.limits : undefined;
+  }
+
+  whenCurrent(): undefined {
+    return undefined;
+  }
+
+  catchUp(): Promise<void> {
+    if (this.#holder.isWitness) return Promise.resolve();
+    if (this.#asking === undefined) {
+      this.#asking = this.#replica!.confirm().finally(() => (this.#asking = undefined));
+      return this.#asking;
+    }
+    const askAgain = (): Promise<void> => {
+      this.#askingNext = undefined;
+      return this.catchUp();
+    };
+    this.#askingNext ??= this.#asking.then(askAgain, askAgain);
+    return this.#askingNext;
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  async load(store: Store): Promise<() => void> {
+    const [rows, follower] = [new AccountRows(), new KeyFollower(CLUSTER_DATABASE)];
+    const { nodeId, isInvited } = this.#holder;
+    let isListed = false;
+    for await (const row of follower.read(store, TurnBudget.of(this.#environment.clock))) {
+      if (!rows.take(row)) isListed ||= listsMember(row, nodeId);
+    }
+    // The data of a node that has joined are of its own time once they name it, even if it restarts before that.
+    this.#isComplete ??= isInvited ? isListed : store.publishedTs > 0;
+    return () => {
+      this.#rows = rows;
+      this.#follower = follower;
+      this.#changed();
+    };
+  }
+
+  follow(batch: Uint8Array): void {
+    const changes = this.#follower.changesIn(batch);
+    if (changes === undefined) return;
+    const taken = changes.filter((change) => this.#rows.take(change));
+    if (taken.length > 0) this.#changed();
+  }
+
+  async change(given: AccountChange, context: RequestContext, allow?: () => void): Promise<void> {
+    const change = checkAccountChange(given);
+    const replica = this.#replica!;
+    const evaluate = (): ReturnType<typeof evaluateChange> => {
+      allow?.();
+      return evaluateChange(this.#environment, this.#rows, change);
+    };
+    const write = async (): Promise<unknown> => {
+      const { engine } = replica;
+      if (!this.hasAccounts) {
+        evaluate(); // a change that is refused must not raise the format
+        await engine.enable(USERS);
+      }
+      // If leadership has moved meanwhile, this engine writes nothing.
+      const { executor } = engine.database(CLUSTER_DATABASE);
+      return executor.execute({ type: "batch", operations: evaluate() }, { write: context.write });
+    };
+    const answers = { isProof: () => true, recall: () => undefined };
+    await this.#changing.run(() => replica.write(write, answers, context.write));
+  }
+
+  createFirstAdministrator(name: string, verifier: ScramVerifier): Promise<void> {
+    return this.change({ action: "createUser", name, verifier, grant: ["admin"] }, {}, () => {
+      if (!this.hasAccounts) return;
+      const message = "there is an administrator already; log in as that user to create others";
+      throw protocolError("ACCOUNT_EXISTS", message);
+    });
+  }
+
+  #changed(): void {
+    this.revision++;
+    for (const listener of this.#listeners) listener();
+  }
+}

@@ -1,0 +1,356 @@
+/**
+ * Keeps one connection to the rights of its principal, as they are at each moment.
+ *
+ *   request ──rights?──▶ database ──(waits for a leader, a page, a lock)──▶ answer ──rights?──▶ client
+ *
+ * 1. An answer that was waited for is checked again. The data may have become newer meanwhile, and the accounts are never
+ *    older than the data: so nothing of a version after a revocation is shown under the rights from before it.
+ * 2. The same holds for each step of a cursor or a copy.
+ * 3. A transaction is rolled back once a right is lost with which it has written.
+ * 4. Writes that have begun are counted, so that the change that revokes their right can wait for their end.
+ * 5. A node that does not lead catches up before it refuses: the right may have been granted just now.
+ */
+import { type Clock, type KvsError, isKvsError } from "@kvs/env";
+import {
+  type AnswerTo,
+  type Batches,
+  type DataRequest,
+  type DatabaseExecutor,
+  type Executor,
+  OpenBatches,
+  type Principal,
+  REQUEST_FORMATS,
+  type RequestContext,
+  type RequestOf,
+  type TransactionExecutor,
+  type TransactionOptions,
+} from "@kvs/protocol";
+import { type Caller } from "../connection/guard.ts";
+import { toHex } from "../hex.ts";
+import { type Accounts } from "./account-view.ts";
+import {
+  forbidden,
+  loggedOut,
+  noRightIn,
+  shownAnswer,
+  shownError,
+  withOutcome,
+} from "./refusals.ts";
+import { type Rights } from "./rights.ts";
+
+export interface RightsGuardParts {
+  readonly clock: Clock;
+  readonly accounts: Accounts | undefined;
+  /** As `NumberedWrite.owner`. */
+  readonly owner: number | undefined;
+  /** `undefined` if the principal is void. */
+  readonly rightsOf: (principal: Principal) => Rights | undefined;
+  /** Takes the end of the writes that began under earlier rights. */
+  readonly outlasting: (writes: Promise<void>) => void;
+}
+
+/** How long a connection that has made itself void stays, so that the answer to that request can leave. */
+const LAST_ANSWER_MS = 1000;
+/** Kinds of writes that are remembered of a transaction. With more, any change of the caller's rights ends it. */
+const WRITTEN_MAX = 256;
+const PRUNE_TRANSACTIONS = 64;
+
+/** The writes that began under one version of a connection's rights, and have not ended. */
+interface WritesUnderWay {
+  count: number;
+  ended?: () => void;
+}
+
+/** What is known of an open transaction. */
+interface Watched {
+  readonly transaction: TransactionExecutor;
+  /** One request for each kind of write and collection, without its content. */
+  readonly written: Map<string, DataRequest>;
+  /** Why it was rolled back. */
+  refusal?: KvsError;
+}
+
+export class RightsGuard implements DatabaseExecutor {
+  /** That of the caller, with the stamp of a password that was set on this connection. */
+  principal: Principal;
+  readonly #caller: Caller;
+  readonly #inner: DatabaseExecutor;
+  readonly #parts: RightsGuardParts;
+  readonly #accounts: Pick<Accounts, "revision" | "isLeading" | "isComplete">;
+  #revision: number;
+  /** `undefined` once the principal is void, which is for good. */
+  #rights: Rights | undefined;
+  #writes: WritesUnderWay = { count: 0 };
+  readonly #transactions = new Set<Watched>();
+  #pruneAt = PRUNE_TRANSACTIONS;
+  /** Changes of the accounts that this connection waits for. */
+  readonly #changes = new Set<RequestOf<"changeAccounts">>();
+
+  /** @throws {KvsError} `UNAUTHENTICATED` if the principal is void. */
+  constructor(inner: DatabaseExecutor, caller: Caller, parts: RightsGuardParts) {
+    this.#caller = caller;
+    this.principal = caller.principal;
+    this.#inner = inner;
+    this.#parts = parts;
+    this.#accounts = parts.accounts ?? { revision: 0, isLeading: true, isComplete: true };
+    this.#revision = this.#accounts.revision;
+    this.#rights = parts.rightsOf(caller.principal);
+    if (this.#rights === undefined) throw loggedOut(caller.principal);
+  }
+
+  execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    const refusal = this.#refusalOf(request);
+    const mayBeBehind = context.consistency !== undefined || request.type === "stats";
+    if (refusal !== undefined || (mayBeBehind && !this.#accounts.isComplete)) {
+      return this.#reconsider(request, context) as AnswerTo<R>;
+    }
+    return this.#pass(this.#inner, request, context) as AnswerTo<R>;
+  }
+
+  async begin(options: TransactionOptions): Promise<TransactionExecutor> {
+    // On another node the database refuses, and names the leader.
+    const before = this.#accounts.isLeading ? this.#refusalOfTransactions() : undefined;
+    if (before !== undefined) throw before;
+    const transaction = await this.#inner.begin(options);
+    const watched: Watched = { transaction, written: new Map() };
+    this.#watch(watched);
+    this.#check(watched);
+    if (watched.refusal !== undefined) throw watched.refusal;
+    const execute = (request: DataRequest, context: RequestContext): unknown =>
+      this.#within(watched, request, context);
+    return {
+      execute: execute as Executor["execute"],
+      id: transaction.id,
+      get isOpen() {
+        return transaction.isOpen;
+      },
+      get isAwaited() {
+        return transaction.isAwaited;
+      },
+    };
+  }
+
+  /** Works the rights out again if the accounts have changed, and ends what they no longer allow. */
+  refresh(): void {
+    if (this.#revision === this.#accounts.revision) return;
+    this.#revision = this.#accounts.revision;
+    if (this.#rights === undefined) return;
+    this.#adoptOwnPassword();
+    const rights = this.#parts.rightsOf(this.principal);
+    if (rights === this.#rights) return;
+    this.#rights = rights;
+    const writes = this.#writes;
+    this.#writes = { count: 0 };
+    if (writes.count > 0) this.#parts.outlasting(new Promise((ended) => (writes.ended = ended)));
+    for (const watched of this.#transactions) this.#check(watched);
+    if (rights === undefined && this.#changes.size === 0) this.#end();
+  }
+
+  #end(): void {
+    this.#caller.end(loggedOut(this.principal));
+  }
+
+  #refusalOf(request: DataRequest): KvsError | undefined {
+    if (this.#revision !== this.#accounts.revision) this.refresh();
+    if (this.#rights === undefined) return loggedOut(this.principal);
+    const missing = this.#rights.missingFor(request);
+    return missing && forbidden(this.#caller, missing);
+  }
+
+  /** Decides with accounts that are as new as the leader's. */
+  #reconsider(request: DataRequest, context: RequestContext): unknown {
+    const decide = (): unknown => {
+      const refusal = this.#refusalOf(request);
+      if (refusal === undefined) return this.#pass(this.#inner, request, context);
+      // The first copy of a repeated write may have been allowed.
+      throw context.write?.isRepeated === true ? withOutcome(refusal, "unknown") : refusal;
+    };
+    if (this.#accounts.isLeading || this.#rights === undefined) return decide();
+    // The bytes of a synchronous answer are views, which would not outlast the promise.
+    const linearizable = (): unknown => ownedAnswer(request, decide());
+    return this.#parts.accounts!.catchUp().then(linearizable);
+  }
+
+  /** Executes a request that is allowed now. */
+  #pass(executor: Executor, request: DataRequest, context: RequestContext): unknown {
+    const { kind, answer: format } = REQUEST_FORMATS[request.type];
+    if (kind.isWrite) return this.#write(executor, request, context);
+    const answer = executor.execute(request, context);
+    if (format.type === "batches") return this.#checkedSteps(request, answer as Batches<unknown>);
+    if (answer instanceof Promise) return this.#checkedLater(request, answer);
+    return request.type === "get" ? answer : shownAnswer(this.#rights!, request, answer);
+  }
+
+  #checkedLater(request: DataRequest, answer: Promise<unknown>): Promise<unknown> {
+    return answer.then(
+      (value) => {
+        const refusal = this.#refusalOf(request);
+        if (refusal !== undefined) throw refusal;
+        return shownAnswer(this.#rights!, request, value);
+      },
+      (error: unknown) => this.#fail(request, error),
+    );
+  }
+
+  #checkedSteps(request: DataRequest, opening: Batches<unknown>): Batches<unknown> {
+    const batches = new OpenBatches(opening);
+    const requireRight = (): void => {
+      const refusal = this.#refusalOf(request);
+      if (refusal !== undefined) throw refusal;
+    };
+    return {
+      next: async (itemsMax, bytesMax) => {
+        requireRight();
+        const step = batches.next(itemsMax, bytesMax);
+        const batch = await step.catch((error: unknown) => this.#fail(request, error));
+        requireRight();
+        return batch;
+      },
+      close: () => batches.close(),
+    };
+  }
+
+  #write(executor: Executor, request: DataRequest, given: RequestContext): Promise<unknown> {
+    const context = this.#owned(given);
+    if (request.type === "changeAccounts") return this.#changeAccounts(request, context);
+    const answer = Promise.resolve<unknown>(executor.execute(request, context));
+    const writes = this.#writes;
+    writes.count++;
+    return answer.then(
+      (value) => {
+        if (--writes.count === 0) writes.ended?.();
+        // The answers of other writes show no data, and their callers need to know that they took effect.
+        if (request.type !== "modify") return value;
+        const refusal = this.#refusalOf(request);
+        if (refusal !== undefined) throw withOutcome(refusal, "unknown");
+        return shownAnswer(this.#rights!, request, value);
+      },
+      (error: unknown) => {
+        if (--writes.count === 0) writes.ended?.();
+        return this.#fail(request, error);
+      },
+    );
+  }
+
+  /** The context with the owner of its session. */
+  #owned(context: RequestContext): RequestContext {
+    const { owner } = this.#parts;
+    if (owner === undefined || context.write === undefined) return context;
+    const { session, sequence, floor, isRepeated } = context.write;
+    return { ...context, write: { session, sequence, floor, isRepeated, owner } };
+  }
+
+  /** Errors may name what is stored, so they are checked like answers. */
+  #fail(request: DataRequest, error: unknown): never {
+    if (!isKvsError(error)) throw error;
+    const refusal = this.#refusalOf(request);
+    if (refusal !== undefined) throw withOutcome(refusal, error.outcome);
+    throw shownError(this.#rights!, request, error);
+  }
+
+  /** Not counted among the writes: it waits for them. */
+  async #changeAccounts(
+    request: RequestOf<"changeAccounts">,
+    context: RequestContext,
+  ): Promise<unknown> {
+    this.#changes.add(request);
+    try {
+      return await this.#inner.execute(request, context);
+    } finally {
+      this.refresh();
+      this.#changes.delete(request);
+      if (this.#rights === undefined && this.#changes.size === 0) {
+        const timer = this.#parts.clock.schedule(LAST_ANSWER_MS, () => this.#end());
+        this.#caller.onEnd(() => timer.cancel());
+      }
+    }
+  }
+
+  /** A new password voids the user's connections, except for the one that has set it. */
+  #adoptOwnPassword(): void {
+    const { type, name } = this.principal;
+    const user = type === "user" ? this.#parts.accounts?.user(name) : undefined;
+    if (user?.scram === undefined) return;
+    for (const { change } of this.#changes) {
+      const { storedKey } = change.verifier ?? {};
+      if (change.name !== user.name || storedKey === undefined) continue;
+      if (toHex(storedKey) !== toHex(user.scram.storedKey)) continue;
+      this.principal = { ...this.principal, stamp: user.stamp };
+    }
+  }
+
+  #within(watched: Watched, request: DataRequest, context: RequestContext): unknown {
+    const { transaction, written } = watched;
+    const { type } = request;
+    if (type === "rollback") {
+      this.#transactions.delete(watched);
+      return transaction.execute(request, context);
+    }
+    const refusal = this.#refusalOf(request);
+    const isEnd = type === "commit" || type === "prepare";
+    if (isEnd && refusal !== undefined) this.#rollBack(watched, refusal);
+    if (watched.refusal !== undefined) throw watched.refusal;
+    if (refusal !== undefined) throw refusal;
+    if (isEnd) this.#transactions.delete(watched);
+    else if (REQUEST_FORMATS[type].access !== "read" && written.size < WRITTEN_MAX) {
+      const bare = withoutContent(request);
+      const kind = bare.type === "modify" ? bare.operations.length : type;
+      written.set("collection" in bare ? `${kind} ${bare.collection}` : type, bare);
+    }
+    return this.#pass(transaction, request, context);
+  }
+
+  #refusalOfTransactions(): KvsError | undefined {
+    this.refresh();
+    if (this.#rights === undefined) return loggedOut(this.principal);
+    const mayUse = this.#rights.hasAny && this.principal.type !== "node";
+    return mayUse ? undefined : noRightIn(this.#caller);
+  }
+
+  /** Rolls a transaction back unless the rights still cover all that it has written. */
+  #check(watched: Watched): void {
+    const { written } = watched;
+    let refusal = this.#refusalOfTransactions();
+    for (const request of written.values()) refusal ??= this.#refusalOf(request);
+    if (written.size >= WRITTEN_MAX) refusal ??= forbidden(this.#caller, { operation: "batch" });
+    if (refusal !== undefined) this.#rollBack(watched, refusal);
+  }
+
+  #rollBack(watched: Watched, refusal: KvsError): void {
+    watched.refusal ??= refusal;
+    this.#transactions.delete(watched);
+    const ended = Promise.resolve(watched.transaction.execute({ type: "rollback" }, {}));
+    ended.catch(() => undefined); // what failed has ended, too
+  }
+
+  /** Transactions also end by timeouts and conflicts, of which the guard is not told. */
+  #watch(watched: Watched): void {
+    this.#transactions.add(watched);
+    if (this.#transactions.size < this.#pruneAt) return;
+    for (const each of this.#transactions) {
+      if (!each.transaction.isOpen) this.#transactions.delete(each);
+    }
+    this.#pruneAt = Math.max(PRUNE_TRANSACTIONS, 2 * this.#transactions.size);
+  }
+}
+
+/** As much of a write as its rights depend on. */
+function withoutContent(request: DataRequest): DataRequest {
+  const { type } = request;
+  if (type !== "modify") {
+    return ("collection" in request ? { type, collection: request.collection } : { type }) as never;
+  }
+  const other = request.operations.find((operation) => operation.type !== "insert");
+  const operations = other === undefined ? [] : [{ type: other.type }];
+  return { type, collection: request.collection, operations, onError: "undo" };
+}
+
+/** Copies the bytes of an answer that was given at once. */
+function ownedAnswer(request: DataRequest, answer: unknown): unknown {
+  if (request.type !== "get" || answer === undefined || answer instanceof Promise) return answer;
+  const entry = answer as NonNullable<AnswerTo<RequestOf<"get">>>;
+  return { ...entry, value: entry.value.slice() };
+}
