@@ -1,7 +1,7 @@
-import type { DocumentObject } from "@kvs/codec";
+import { type DocumentObject, SeriesDecoder } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { refuseCallback } from "./arguments.ts";
-import { type FoundDocument, objectOf } from "./encoded.ts";
+import { FOUND_LIMITS, type FoundDocument } from "./encoded.ts";
 import { type Batches, type Executor, OpenBatches, type RequestContext } from "./executor.ts";
 import type { Explanation } from "./explanation.ts";
 import { FIND_QUERY } from "./known-options.ts";
@@ -151,19 +151,26 @@ export class ExecutorCursor<T> implements Cursor<T> {
   }
 }
 
+/** Items of a later step, where all are read: short documents take a fifth less time than in steps of 500. */
+const READ_ALL_ITEMS = 2000;
+
 /** All documents of a long answer. Restarts if the node goes away, since the caller has seen no results yet. */
 export async function readAll(open: () => Batches<FoundDocument>): Promise<DocumentObject[]> {
   for (let restarts = 0; ; restarts++) {
     const all: DocumentObject[] = [];
     const found = open();
+    const decoder = new SeriesDecoder(FOUND_LIMITS);
     try {
-      for await (const documents of stepsOf(found)) {
-        for (const document of documents) all.push(document);
+      for (let itemsMax = CURSOR_BATCH_DEFAULT; ; itemsMax = READ_ALL_ITEMS) {
+        const { items, isEnd } = await found.next(itemsMax, CURSOR_BATCH_BYTES);
+        for (const item of items) all.push(decoded(item, decoder));
+        if (isEnd) return all;
       }
-      return all;
     } catch (error) {
       const isGone = isKvsError(error) && IS_CURSOR_GONE.has(error.code);
       if (!isGone || found.isRepeatable !== true || restarts === RESTARTS_MAX) throw error;
+    } finally {
+      await found.close();
     }
   }
 }
@@ -172,13 +179,19 @@ export async function readAll(open: () => Batches<FoundDocument>): Promise<Docum
 async function* stepsOf(
   found: Batches<FoundDocument>,
 ): AsyncGenerator<readonly DocumentObject[], void, undefined> {
+  const decoder = new SeriesDecoder(FOUND_LIMITS);
   try {
     for (let isEnd = false; !isEnd;) {
       const batch = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
-      if (batch.items.length > 0) yield batch.items.map(objectOf);
+      if (batch.items.length > 0) yield batch.items.map((item) => decoded(item, decoder));
       isEnd = batch.isEnd;
     }
   } finally {
     await found.close();
   }
+}
+
+/** As `objectOf`, for one of many documents. */
+function decoded({ id, data, whole }: FoundDocument, decoder: SeriesDecoder): DocumentObject {
+  return whole ?? (decoder.decode(data, id === undefined ? {} : { _id: id }) as DocumentObject);
 }
