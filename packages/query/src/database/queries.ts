@@ -76,6 +76,8 @@ class FoundDocuments implements Batches<FoundDocument> {
   #found: readonly StoredDocument[] = [];
   #used = 0;
   #isClosed = false;
+  /** Whether the steps have ended, and given back what they held. */
+  #isDone = false;
 
   /** @param decodes Whether the reader decodes them. */
   constructor(execution: QueryExecution, steps: Steps, decodes: boolean) {
@@ -92,6 +94,7 @@ class FoundDocuments implements Batches<FoundDocument> {
         // Steps are short at first: whoever leaves the loop soon has not waited for more.
         if (this.#decodes && items.length > 0) break;
         const step = await this.#steps.next();
+        this.#isDone = step.done === true;
         if (step.done === true) return { items, isEnd: true };
         this.#found = step.value;
         this.#used = 0;
@@ -110,6 +113,7 @@ class FoundDocuments implements Batches<FoundDocument> {
     this.#execution.cancel();
     this.#found = [];
     this.#used = 0;
+    if (this.#isDone) return;
     await this.#steps.return().catch(() => undefined); // a step under way reports its own failure
   }
 

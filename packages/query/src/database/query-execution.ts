@@ -58,6 +58,8 @@ export class QueryExecution implements Turns {
   #unpaused = 0;
   /** Of the documents that a sort holds decoded. */
   #wholeBytes = 0;
+  /** Matches that were read and dropped for `skip`. */
+  #skipped = 0;
   #tested = 0;
   #matched = 0;
 
@@ -110,11 +112,23 @@ export class QueryExecution implements Turns {
     try {
       const search = await this.#begin(need);
       if (search === undefined) return;
-      const steps = search.isSorted ? undefined : this.#sorted(search);
-      for await (const documents of steps ?? this.#cut(search)) {
-        meter.documentsReturned += documents.length;
-        if (typeof need === "string") meter.stop();
-        yield documents;
+      if (!search.isSorted) {
+        for await (const documents of this.#sorted(search)) {
+          yield this.#givenOut(documents, need);
+          meter.start();
+        }
+        return;
+      }
+      while (meter.documentsReturned < this.plan.limit) {
+        const stepping = search.next();
+        const step = stepping instanceof Promise ? await stepping : stepping;
+        if (step === undefined) return;
+        const matches = step.isDecided
+          ? step.documents
+          : (await this.#test(step.documents)).map(documentOf);
+        const kept = this.#cut(matches, search);
+        if (kept.length === 0) continue;
+        yield this.#givenOut(kept, need);
         meter.start();
       }
     } finally {
@@ -207,22 +221,20 @@ export class QueryExecution implements Turns {
     return this.#search?.close();
   }
 
-  async *#cut(search: DocumentSearch): AsyncGenerator<readonly StoredDocument[], void, undefined> {
-    let dropped = 0;
-    for (let left = this.plan.limit; left > 0;) {
-      const stepping = search.next();
-      const step = stepping && (await stepping);
-      if (step === undefined) return;
-      const found = step.isDecided
-        ? step.documents
-        : (await this.#test(step.documents)).map(documentOf);
-      const toSkip = this.plan.skip - search.counted - dropped;
-      const kept =
-        toSkip === 0 && found.length <= left ? found : found.slice(toSkip, toSkip + left);
-      dropped += Math.min(toSkip, found.length);
-      left -= kept.length;
-      if (kept.length > 0) yield kept;
-    }
+  /** What skip and limit leave of the next matches, which come in their order. */
+  #cut(found: readonly StoredDocument[], search: DocumentSearch): readonly StoredDocument[] {
+    const { skip, limit } = this.plan;
+    const toSkip = skip - search.counted - this.#skipped;
+    const left = limit - this.#meter.documentsReturned;
+    this.#skipped += Math.min(toSkip, found.length);
+    return toSkip === 0 && found.length <= left ? found : found.slice(toSkip, toSkip + left);
+  }
+
+  /** The reader's time does not count, unless the reader is part of the query. */
+  #givenOut(documents: readonly StoredDocument[], need: Need): readonly StoredDocument[] {
+    this.#meter.documentsReturned += documents.length;
+    if (typeof need === "string") this.#meter.stop();
+    return documents;
   }
 
   async *#sorted(

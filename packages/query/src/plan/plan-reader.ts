@@ -60,6 +60,8 @@ export class PlanReader {
   /** Entries whose documents are still to be read. */
   #entries: readonly Entry[] = [];
   #at = 0;
+  /** Of the documents that the current step has read. */
+  #stepBytes = 0;
   readonly #seen: SeenIds | undefined;
   readonly #sieve: IdSieve | undefined;
   /** Whether there is one plan. */
@@ -86,29 +88,37 @@ export class PlanReader {
   }
 
   /** @returns `undefined` at the end. @throws {KvsError} `QUERY_TOO_LARGE`. */
-  async next(): Promise<Step | undefined> {
+  next(): Step | undefined | Promise<Step | undefined> {
     const step: Step = { documents: [], isDecided: true };
-    if (this.#at === this.#entries.length) {
-      const reading = this.#read();
-      const entries = reading instanceof Promise ? await reading : reading;
-      if (entries === undefined) return this.#beginNext() ? step : undefined;
-      this.#entries = entries;
-      this.#at = 0;
-    }
-    for (let bytes = 0; this.#at < this.#entries.length && bytes < STEP_BYTES;) {
-      const finding = this.#documentOf(this.#entries[this.#at++]!);
-      const document = finding instanceof Promise ? await finding : finding;
-      if (document === undefined) continue;
-      bytes += document.data.length;
-      this.#add(step, document);
-    }
-    return step;
+    this.#stepBytes = 0;
+    if (this.#at < this.#entries.length) return this.#gather(step);
+    const reading = this.#read();
+    return reading instanceof Promise
+      ? reading.then((entries) => this.#enter(entries, step))
+      : this.#enter(reading, step);
   }
 
   close(): Promise<unknown> | undefined {
     this.#seen?.close();
     const closing = this.#reader.close();
     return this.#sieve === undefined ? closing : Promise.all([closing, this.#sieve.close()]);
+  }
+
+  #enter(entries: Rows, step: Step): Step | undefined | Promise<Step> {
+    if (entries === undefined) return this.#beginNext() ? step : undefined;
+    this.#entries = entries;
+    this.#at = 0;
+    return this.#gather(step);
+  }
+
+  /** Adds the documents of entries, within this turn unless one has to be waited for. */
+  #gather(step: Step): Step | Promise<Step> {
+    while (this.#at < this.#entries.length && this.#stepBytes < STEP_BYTES) {
+      const found = this.#documentOf(this.#entries[this.#at++]!);
+      if (!(found instanceof Promise)) this.#add(step, found);
+      else return found.then((late) => this.#add(step, late)).then(() => this.#gather(step));
+    }
+    return step;
   }
 
   #read(): Rows | Promise<Rows> {
@@ -219,8 +229,10 @@ export class PlanReader {
     return counts;
   }
 
-  #add(step: Step, document: StoredDocument): void {
+  #add(step: Step, document: StoredDocument | undefined): void {
+    if (document === undefined) return;
     const { data } = document;
+    this.#stepBytes += data.length;
     const open = this.#plan.isExact ? YES : MAYBE;
     const answer =
       this.#test === undefined || data.length > BYTE_TEST_BYTES_MAX ? open : this.#test(data, 0);
