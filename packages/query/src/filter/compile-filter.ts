@@ -160,17 +160,31 @@ function elemMatchDocuments(question: DocumentQuestion): ValueQuestion {
   return (value) => isArray(value) && value.some((element) => isFound(element));
 }
 
-/** A view of a longer array is cheaper than a copy. It serves paths, which only read by name. */
+/** A view of a longer array is cheaper than a copy: paths read only a few of its elements. */
 const COPIED_ELEMENTS_MAX = 16;
 
 /** An array within an array is a document to `$elemMatch`, its positions the names. */
 export function asDocument(array: readonly DocumentValue[]): DocumentObject {
-  if (array.length > COPIED_ELEMENTS_MAX) {
-    return new Proxy({}, { get: (_, name) => array[indexOfName(String(name))] });
-  }
+  if (array.length > COPIED_ELEMENTS_MAX) return viewOf(array);
   const document: MutableObject = {};
   for (const [position, element] of array.entries()) document[position] = element;
   return document;
+}
+
+function viewOf(array: readonly DocumentValue[]): DocumentObject {
+  const get = (_: object, name: string | symbol): DocumentValue | undefined =>
+    array[indexOfName(String(name))];
+  return new Proxy(
+    {},
+    {
+      get,
+      ownKeys: () => Array.from(array.keys(), String),
+      getOwnPropertyDescriptor: (target, name) => {
+        const value = get(target, name);
+        return value === undefined ? undefined : { value, enumerable: true, configurable: true };
+      },
+    },
+  );
 }
 
 type Question<T> = (subject: T) => boolean;

@@ -197,17 +197,18 @@ class Translator {
   /** Reads what a class holds, and its closing bracket at `end`. */
   #items(end: number): { ranges: Range[]; sets: string } {
     const ranges: Range[] = [];
-    let sets = "";
+    // Each once: the engine takes 0.15 ms for each \p{L} in a class.
+    const sets = new Set<string>();
     while (this.#at < end) {
       const first = this.#item();
       const isRange =
         typeof first === "number" && this.#at + 1 < end && this.#take(/^-/u) !== undefined;
       const last = isRange ? this.#item() : first;
       if (typeof last === "number") ranges.push([first as number, last]);
-      else sets += isRange ? `${spell([[first, first]])}\\-${last.text}` : last.text;
+      else sets.add(isRange ? `${spell([[first, first]])}\\-${last.text}` : last.text);
     }
     this.#at = end + 1;
-    return { ranges, sets };
+    return { ranges, sets: [...sets].join("") };
   }
 }
 

@@ -62,6 +62,14 @@ test.each([
   expect(wait.mock.calls.length).toBeGreaterThan(3);
 });
 
+test.each([16, 17])("$jsonSchema sees the %i positions of an array within an array", (length) => {
+  const $jsonSchema = { required: ["0"], minProperties: length, maxProperties: length };
+  const matches = compileFilter(parseFilter({ a: { $elemMatch: { $jsonSchema } } }));
+
+  expect(matches({ a: [NUMBERS.slice(0, length)] })).toBe(true);
+  expect(matches({ a: [NUMBERS.slice(0, length + 1)] })).toBe(false);
+});
+
 test("a long array within an array has only its positions as names", async () => {
   const node = parseFilter({
     a: { $elemMatch: { 77: 77, length: null, constructor: null, "07": null } },
