@@ -3,7 +3,13 @@ import { parseOrigin } from "@kvs/server";
 import * as z from "zod/mini";
 
 const UNITS: Readonly<Record<string, number>> = { "": 1, kb: 1 << 10, mb: 1 << 20, gb: 1 << 30 };
-const TIME_UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const TIME_UNITS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
 
 /** Yes or no. */
 export const flagValue: z.ZodMiniType<boolean> = z.transform((value: unknown, context) => {
@@ -60,7 +66,7 @@ export function size(least: number, most: number, multipleOf = 1): z.ZodMiniType
 /** Milliseconds, or a number with a unit: `60s`. */
 export function duration(leastMs: number, mostMs: number): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {
-    const match = /^(\d+)\s*(ms|s|m|h)?$/.exec(String(value).trim());
+    const match = /^(\d+)\s*(ms|s|m|h|d)?$/.exec(String(value).trim());
     const ms = match === null ? Number.NaN : Number(match[1]) * TIME_UNITS[match[2] ?? "ms"]!;
     if (ms >= leastMs && ms <= mostMs) return ms;
     const range = `${showTime(leastMs)} to ${showTime(mostMs)}`;
@@ -105,6 +111,7 @@ function showSize(bytes: number): string {
 }
 
 function showTime(ms: number): string {
+  if (ms > 86_400_000) return `${ms / 86_400_000} d`;
   if (ms >= 3_600_000) return `${ms / 3_600_000} h`;
   return ms >= 1000 ? `${ms / 1000} s` : `${ms} ms`;
 }

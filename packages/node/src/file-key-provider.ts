@@ -27,7 +27,13 @@ export function fileKeyProvider(path: string): KeyProvider {
   return masterKeyProvider({ name, read: () => readKeyFile(path, name) });
 }
 
-async function readKeyFile(path: string, name: string): Promise<string> {
+/**
+ * The text of a file with keys.
+ *
+ * @param name Names the file in errors.
+ * @throws {KvsError} `KEY_UNAVAILABLE` if it cannot be read, or others on this machine may read it.
+ */
+export async function readKeyFile(path: string, name: string): Promise<string> {
   const file = await open(path, "r").catch((error: NodeJS.ErrnoException) => {
     throw unavailable(name, `cannot be read (${error.code ?? "unknown"})`, { path });
   });

@@ -1,0 +1,166 @@
+import { isKvsError } from "@kvs/env";
+import { readKeyFile } from "@kvs/node";
+import { type AuditOptions, parseAuditKeys, parseAuditRules } from "@kvs/server";
+import * as z from "zod/mini";
+import { choice, duration, place, size } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+import { withoutCode } from "./without-code.ts";
+
+/** The settings of the audit log. Absent from a configuration that a program wrote before they existed. */
+export interface AuditConfig {
+  /** "" for no audit log. */
+  readonly auditDir?: string;
+  readonly auditRules?: string;
+  readonly auditData?: "none" | "keys" | "values";
+  readonly auditSync?: "periodic" | "answer";
+  readonly auditOnFailure?: "wait" | "continue";
+  /** "" for none. */
+  readonly auditKeyFile?: string;
+  readonly auditFileSize?: number;
+  /** In milliseconds, as the following. */
+  readonly auditFileAge?: number;
+  /** 0: for ever. */
+  readonly auditKeepFor?: number;
+  /** 0: no limit. */
+  readonly auditKeepSize?: number;
+}
+
+const DAY_MS = 86_400_000;
+
+type AuditSettings = {
+  readonly [Name in keyof AuditConfig]-?: Setting<Exclude<AuditConfig[Name], undefined>>;
+};
+
+export const AUDIT_SETTINGS: AuditSettings = {
+  auditDir: {
+    path: "audit.dir",
+    variable: "KVS_AUDIT_DIR",
+    flag: "--audit-dir <folder>",
+    description: "folder for this node's audit log; without it there is none",
+    schema: place(0),
+    fallback: "",
+  },
+  auditRules: {
+    path: "audit.rules",
+    variable: "KVS_AUDIT_RULES",
+    flag: "--audit-rules <list>",
+    description: 'login, admin, denied, write, read, all; narrowed as "write@shop/orders by ann"',
+    schema: rules(),
+    fallback: "login,admin,denied",
+  },
+  auditData: {
+    path: "audit.data",
+    variable: "KVS_AUDIT_DATA",
+    flag: "--audit-data <level>",
+    description: "what records hold of users' data: none, keys, or values",
+    schema: choice("none", "keys", "values"),
+    fallback: "none",
+  },
+  auditSync: {
+    path: "audit.sync",
+    variable: "KVS_AUDIT_SYNC",
+    flag: "--audit-sync <when>",
+    description: "periodic: records are written every 200 ms; answer: before their answers leave",
+    schema: choice("periodic", "answer"),
+    fallback: "periodic",
+  },
+  auditOnFailure: {
+    path: "audit.on_failure",
+    variable: "KVS_AUDIT_ON_FAILURE",
+    flag: "--audit-on-failure <action>",
+    description: "what audited requests do while the log cannot be written: wait or continue",
+    schema: choice("wait", "continue"),
+    fallback: "wait",
+  },
+  auditKeyFile: {
+    path: "audit.key_file",
+    variable: "KVS_AUDIT_KEY_FILE",
+    flag: "--audit-key-file <file>",
+    description: "file with a key, without which nobody can forge the audit log",
+    schema: place(0),
+    fallback: "",
+  },
+  auditFileSize: {
+    path: "audit.file_size",
+    variable: "KVS_AUDIT_FILE_SIZE",
+    flag: "--audit-file-size <size>",
+    description: "size at which the audit log begins a new file",
+    schema: size(4 << 10, 16 * 2 ** 30),
+    fallback: 64 << 20,
+  },
+  auditFileAge: {
+    path: "audit.file_age",
+    variable: "KVS_AUDIT_FILE_AGE",
+    flag: "--audit-file-age <time>",
+    description: "age at which the audit log begins a new file",
+    schema: duration(60_000, 366 * DAY_MS),
+    fallback: DAY_MS,
+  },
+  auditKeepFor: {
+    path: "audit.keep_for",
+    variable: "KVS_AUDIT_KEEP_FOR",
+    flag: "--audit-keep-for <time>",
+    description: "files of the audit log are removed after this time, such as 90d; 0: never",
+    schema: zeroOr(duration(0, 36_600 * DAY_MS), 3_600_000, "is 0, or 1h or more, such as 90d"),
+    fallback: 0,
+  },
+  auditKeepSize: {
+    path: "audit.keep_size",
+    variable: "KVS_AUDIT_KEEP_SIZE",
+    flag: "--audit-keep-size <size>",
+    description: "the oldest files are removed while all together are larger; 0: no limit",
+    schema: zeroOr(size(0, 2 ** 50), 1 << 20, "is 0, or 1MB or more, such as 10GB"),
+    fallback: 0,
+  },
+};
+
+/** Settings that would have no effect, because there is no audit log. */
+export function idleAuditSettings(config: AuditConfig): (keyof AuditConfig)[] {
+  if ((config.auditDir ?? "") !== "") return [];
+  const names = Object.keys(AUDIT_SETTINGS) as (keyof AuditConfig)[];
+  return names.filter((name) => ![undefined, AUDIT_SETTINGS[name].fallback].includes(config[name]));
+}
+
+/** @throws {KvsError} if the key file is missing, malformed or open to others. */
+export async function auditOptionsOf(config: AuditConfig): Promise<AuditOptions | undefined> {
+  const { auditDir: directory = "", auditKeyFile: keyFile = "" } = config;
+  if (directory === "") return undefined;
+  const name = `the audit log's key file ${keyFile}`;
+  const keys = keyFile === "" ? [] : parseAuditKeys(await readKeyFile(keyFile, name), keyFile);
+  return {
+    directory,
+    key: keys.at(-1),
+    rules: config.auditRules,
+    data: config.auditData,
+    sync: config.auditSync,
+    onFailure: config.auditOnFailure,
+    fileBytes: config.auditFileSize,
+    fileMs: config.auditFileAge,
+    keepMs: config.auditKeepFor,
+    keepBytes: config.auditKeepSize,
+  };
+}
+
+/** A text with commas, or a list in the file. */
+function rules(): z.ZodMiniType<string> {
+  return z.transform((value: unknown, context) => {
+    const text = Array.isArray(value) ? value.join(",") : String(value);
+    try {
+      parseAuditRules(text);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      const message = `is wrong: ${withoutCode(error)}`;
+      context.issues.push({ code: "custom", message, input: value });
+    }
+    return text;
+  });
+}
+
+/** A number without its unit, such as 90 for days, would remove the whole log. */
+function zeroOr(
+  schema: z.ZodMiniType<number>,
+  least: number,
+  message: string,
+): z.ZodMiniType<number> {
+  return schema.check(z.refine((value) => value === 0 || value >= least, message));
+}
