@@ -19,6 +19,10 @@ function explainKvsError(error: KvsError): string {
       "  another one: --url kvs://host:port/database, or KVS_URL"
     );
   }
+  if (code === "UNAUTHENTICATED" && details["reason"] === "missing") {
+    const ways = "say --user NAME, or set KVS_API_KEY or KVS_JWT";
+    return `${withoutCode(error)} (${code})\n  ${ways}`;
+  }
   const doubt =
     error.outcome === "unknown" ? "\n  it may have happened or not: look before you repeat it" : "";
   return `${withoutCode(error)} (${code})${doubt}`;

@@ -1,5 +1,5 @@
 import { dirname, resolve } from "node:path";
-import type { ConnectedDatabase } from "@kvs/client";
+import type { ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
 import { closestName } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
 import type { ReadNotes } from "./json/exact-text.ts";
@@ -8,6 +8,10 @@ import { Output } from "./output.ts";
 /** Options that every command has. */
 export interface GlobalOptions {
   readonly url: string;
+  /** The client's option `tls` for a URL. */
+  readonly tls?: (url: string) => TlsOptions | undefined;
+  /** Its credentials for a URL. A person may be asked for them. */
+  readonly credentials?: (url: string) => Promise<CredentialOptions>;
   readonly json: boolean;
   /** Milliseconds. */
   readonly timeout: number;
@@ -35,7 +39,13 @@ export async function withDatabase<T>(
 ): Promise<T> {
   const { url, timeout, consistency } = invocation.options;
   const { connect } = await import("@kvs/client"); // a third of the start, and not for all commands
-  const database = await connect(url, { timeoutMs: timeout, name: "kvsctl", consistency });
+  const database = await connect(url, {
+    ...(await invocation.options.credentials?.(url)),
+    timeoutMs: timeout,
+    name: "kvsctl",
+    tls: invocation.options.tls?.(url),
+    consistency,
+  });
   try {
     return await body(database);
   } finally {

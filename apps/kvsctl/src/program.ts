@@ -1,4 +1,5 @@
 import { Command, InvalidArgumentError, Option } from "commander";
+import { addAuditCommands } from "./audit-commands.ts";
 import type { DeleteFlags, ReplaceFlags } from "./commands/change-documents.ts";
 import type { AddFlags } from "./commands/cluster.ts";
 import type { FindFlags } from "./commands/documents.ts";
@@ -10,10 +11,13 @@ import type { PreparedFlags } from "./commands/in-doubt.ts";
 import type { ScanFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
+import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-format.ts";
 import type { JsonFlags } from "./json/write-json.ts";
 import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
+import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
+import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 
 /** What a command needs is loaded when it is called: most of them need a quarter of all modules. */
 const load = {
@@ -72,6 +76,9 @@ export function createProgram(version: string): Command {
     );
   addDemoCommand(program);
   addClusterCommands(program);
+  addCertificateCommands(program, invocationOf);
+  addLoginCommands(program, invocationOf);
+  addAuditCommands(program, invocationOf, count);
   program.commandsGroup("Data directory of a stopped server:");
   addOfflineCommands(program);
   program.commandsGroup("More:");
@@ -406,8 +413,9 @@ function addDemoCommand(program: Command): void {
     .command("demo")
     .description("run a throw-away cluster until Ctrl-C")
     .option("--nodes <n>", "how many nodes, 1 to 9", demoNodes, 1)
-    .action(async (flags: { nodes: number }, command: Command) =>
-      (await load.demo()).demo(invocationOf(command), flags.nodes),
+    .option("--secure", "with TLS, certificates and login")
+    .action(async (flags: DemoOptions, command: Command) =>
+      (await load.demo()).demo(invocationOf(command), flags),
     );
 }
 
@@ -552,6 +560,8 @@ function addGlobalOptions(command: Command): void {
     .addOption(
       new Option("--timeout <ms>", "give up after so long (default 10000)").argParser(count),
     );
+  addTlsOptions(command);
+  addLoginOptions(command);
 }
 
 function allCommands(command: Command): Command[] {
@@ -561,6 +571,8 @@ function allCommands(command: Command): Command[] {
 function invocationOf(command: Command): Invocation {
   return newInvocation({
     url: globalOption(command, "url") ?? process.env["KVS_URL"] ?? DEFAULT_URL,
+    tls: tlsOf(command),
+    credentials: credentialsOf(command),
     json: globalOption(command, "json") ?? false,
     timeout: globalOption(command, "timeout") ?? 10_000,
     consistency: globalOption(command, "consistency") ?? "linearizable",

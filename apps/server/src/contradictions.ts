@@ -1,6 +1,9 @@
 import { isKvsError } from "@kvs/env";
 import { parseAddress } from "@kvs/server";
+import { idleAuditSettings } from "./audit-settings.ts";
+import { checkLogin } from "./login-settings.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
+import { checkTls } from "./tls-settings.ts";
 import { withoutCode } from "./without-code.ts";
 
 /** Settings that are good alone and not together: a line for each mistake. */
@@ -13,6 +16,10 @@ export function contradictions(config: ServerConfig): string[] {
   if (config.electionTimeout < 2 * config.heartbeatInterval) {
     refuse(["electionTimeout", "heartbeatInterval"], "the first is twice the second or more");
   }
+  checkTls(config, refuse);
+  checkLogin(config, refuse);
+  const idle = idleAuditSettings(config);
+  if (idle.length > 0) refuse(idle, `there is no audit log without ${SETTINGS.auditDir.path}`);
   checkMode(config, refuse);
   checkAddress(config, refuse);
   return mistakes;

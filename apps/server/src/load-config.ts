@@ -30,7 +30,22 @@ interface Found {
 }
 
 /** Variables with our prefix that are not settings of the server. */
-const OTHER_VARIABLES = new Set(["KVS_CONFIG", "KVS_URL", "KVS_REWRITE", "KVS_MASTER_KEY"]);
+const OTHER_VARIABLES = new Set([
+  "KVS_CONFIG",
+  "KVS_URL",
+  "KVS_USER",
+  "KVS_PASSWORD",
+  "KVS_API_KEY",
+  "KVS_JWT",
+  "KVS_ALLOW_PLAIN_CREDENTIALS",
+  "KVS_REWRITE",
+  "KVS_TLS_AUTHORITY",
+  "KVS_TLS_CERTIFICATE",
+  "KVS_TLS_KEY",
+  "KVS_TLS_REVOKED",
+  "KVS_TLS_SERVER_NAME",
+  "KVS_MASTER_KEY",
+]);
 
 /**
  * Puts the configuration together: flags win over environment variables, those over the file, that
@@ -56,12 +71,12 @@ export function loadConfig(sources: ConfigSources): ServerConfig {
   });
   const read = Object.fromEntries(entries) as Record<SettingName, unknown> as ServerConfig;
   const config = placeNode(read, { sources, inFile, mistakes });
-  if (!isLoopback(config.host) && !config.insecure) {
+  if (!isLoopback(config.host) && !config.insecure && config.networkEncryption !== "required") {
     const found = find("host", sources, inFile) ?? find("clusterNodes", sources, inFile);
     mistakes.push(
       `${found!.place}: ${SETTINGS.host.path} ${config.host} can be reached from other machines, and ` +
-        "there is no encryption or login yet: whoever reaches the port can read and change " +
-        "everything; use 127.0.0.1, or say --insecure if every machine of the network is trusted",
+        "encryption is not required: whoever is on the way can read and change everything; say " +
+        "--network-encryption required, use 127.0.0.1, or say --insecure if every machine of the network is trusted",
     );
   }
   mistakes.push(...contradictions(config));

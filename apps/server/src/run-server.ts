@@ -4,9 +4,13 @@ import { dirname, resolve } from "node:path";
 import { type Environment, type KvsError, MemoryDisk, isKvsError, noTrace } from "@kvs/env";
 import { openEngine } from "@kvs/query";
 import { type CheckStatus, type ReplicatedNode, Server, addressOf, warmUp } from "@kvs/server";
+import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
-import { openData } from "./served-data.ts";
+import { limitOptions } from "./limit-settings.ts";
+import { loginOptionsOf } from "./login-settings.ts";
+import { compressionOf, openData } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
+import { followFiles, openTls } from "./tls-settings.ts";
 import { withoutCode } from "./without-code.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
@@ -23,6 +27,8 @@ const SCRATCH_BYTES: number = 4 << 20;
 /** A server that accepts requests. */
 export interface RunningServer {
   readonly port: number;
+  /** Reads the files of TLS now. They are also read when they change. */
+  reload?(): Promise<void>;
   /** Finishes what is under way, makes a checkpoint, closes files. A second call waits for the first. */
   close(): Promise<void>;
 }
@@ -37,10 +43,11 @@ export async function runServer(
   environment: Environment,
   config: ServerConfig,
 ): Promise<RunningServer> {
+  const secure = await openTls(environment, config);
   const compiling = compileCode(environment); // while the data's disk works
   compiling.catch(() => undefined);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
-  const node = await openData({ ...environment, slowQueryMs }, config);
+  const node = await openData({ ...environment, slowQueryMs }, config, secure?.tls);
   try {
     await compiling;
     const server = await Server.start(environment, {
@@ -50,8 +57,13 @@ export async function runServer(
       host: config.host,
       port: config.port,
       insecure: config.insecure,
+      tls: secure?.tls,
+      compression: compressionOf(config),
+      login: await loginOptionsOf(config, node.accounts.hasAccounts),
       allowedOrigins: listOf(config.allowedOrigins),
       nodeId: node.name,
+      audit: await auditOptionsOf(config),
+      ...limitOptions(config),
       probes: {
         storage: () => (node.store.isPoisoned ? "fail" : "ok"),
         memory: () => memoryStatus(config),
@@ -62,10 +74,12 @@ export async function runServer(
     if (nodeAddress !== "") node.listensAt(nodeAddress);
     else if (clusterNodes === "" && !isEverywhere(host))
       node.listensAt(addressOf(host, server.port));
+    if (secure !== undefined) followFiles(secure);
     let closing: Promise<void> | undefined;
     return {
       port: server.port,
-      close: () => (closing ??= closeAll(server, node)),
+      reload: async () => secure?.files.reload(),
+      close: () => (closing ??= closeAll(server, node).finally(() => secure?.files.close())),
     };
   } catch (error) {
     await node.close().catch(() => undefined);

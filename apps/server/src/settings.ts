@@ -1,6 +1,8 @@
 import { type TraceLevel } from "@kvs/env";
 import type * as z from "zod/mini";
+import { AUDIT_SETTINGS, type AuditConfig } from "./audit-settings.ts";
 import { keySource } from "./key-settings.ts";
+import { LIMIT_SETTINGS, type LimitConfig } from "./limit-settings.ts";
 import {
   choice,
   duration,
@@ -11,6 +13,8 @@ import {
   text,
   whole,
 } from "./setting-schemas.ts";
+import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
+import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
 
 /**
  * Every setting of the server: its place in the configuration file, its environment variable, its
@@ -30,14 +34,14 @@ export interface Setting<Value = unknown> {
 }
 
 /** What the server runs with. */
-export interface ServerConfig {
+export interface ServerConfig extends AuditConfig, LimitConfig, LoginConfig, TlsConfig {
   readonly host: string;
   readonly port: number;
   readonly insecure: boolean;
   /** Web pages that may use the server: `https://app.example.com,…`, or `*`; "" for none. */
   readonly allowedOrigins: string;
-  readonly networkCompression: "none";
-  readonly networkEncryption: "none";
+  readonly networkCompression: "none" | "fast" | "zstd";
+  readonly networkEncryption: "none" | "optional" | "required";
   readonly dataDir: string;
   /** Bytes of page cache. */
   readonly memory: number;
@@ -112,7 +116,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "network.insecure",
     variable: "KVS_INSECURE",
     flag: "--insecure",
-    description: "listen beyond this machine without encryption and login",
+    description: "listen beyond this machine although encryption or login is not required",
     schema: flagValue,
     fallback: false,
   },
@@ -128,18 +132,21 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "network.compression",
     variable: "KVS_NETWORK_COMPRESSION",
     flag: "--network-compression <method>",
-    description: "none is the only one",
-    schema: choice("none"),
+    description: "of long requests, answers and writes between nodes: none, fast or zstd",
+    schema: choice("none", "fast", "zstd"),
     fallback: "none",
   },
   networkEncryption: {
     path: "network.encryption",
     variable: "KVS_NETWORK_ENCRYPTION",
     flag: "--network-encryption <method>",
-    description: "none is the only one",
-    schema: choice("none"),
+    description: "TLS: none, optional during a change, or required",
+    schema: choice("none", "optional", "required"),
     fallback: "none",
   },
+  ...TLS_SETTINGS,
+  ...LOGIN_SETTINGS,
+  ...LIMIT_SETTINGS,
   dataDir: {
     path: "storage.data_dir",
     variable: "KVS_DATA_DIR",
@@ -356,6 +363,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: duration(0, 30 * 24 * 3_600_000),
     fallback: 0,
   },
+  ...AUDIT_SETTINGS,
   logLevel: {
     path: "log.level",
     variable: "KVS_LOG_LEVEL",

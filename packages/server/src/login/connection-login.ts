@@ -91,16 +91,7 @@ export class ConnectionLogin {
     const logins = this.#logins;
     const origin = { ...this.#origin, details: { database, client } };
     this.#origin = origin;
-    const scram = this.#scram;
-    this.#scram = undefined;
-    if (scram !== undefined) {
-      if (credentials?.method !== "proof") throw outOfOrder("a challenge is answered by a proof");
-      const { principal, signature } = scram.finish(credentials.text);
-      return this.#proven(principal, {
-        signature,
-        ...(credentials.takesToken && this.#token(principal)),
-      });
-    }
+    if (this.#scram !== undefined) return this.#finish(this.#scram, credentials);
     if (credentials === undefined && origin.identity === undefined && !logins.isNeeded) {
       return this.#proven(principalOf(origin, NOBODY));
     }
@@ -112,6 +103,14 @@ export class ConnectionLogin {
       return this.#proven(principalOf(origin, { type: "node", name: "", method: "join" }));
     }
     return logins.withoutCredentials(origin).then((principal) => this.#proven(principal));
+  }
+
+  #finish(scram: ScramLogin, credentials: Credentials | undefined): Proven {
+    this.#scram = undefined;
+    if (credentials?.method !== "proof") throw outOfOrder("a challenge is answered by a proof");
+    const { principal, signature } = scram.finish(credentials.text);
+    const token = credentials.takesToken === true ? this.#token(principal) : {};
+    return this.#proven(principal, { signature, ...token });
   }
 
   async #check({ method, text, token, setup }: Credentials): Promise<Proven | string> {
@@ -148,8 +147,10 @@ export class ConnectionLogin {
       throw outOfOrder("an open connection renews only its JWT or its token");
     }
     const renewed = await this.#logins.withJwt(this.#origin, text);
-    const rights = ({ name, roles }: Principal): string => JSON.stringify([name, roles]);
-    if (rights(renewed) !== rights(principal)) return undefined;
+    const [before, after] = [principal, renewed].map(({ name, roles }) =>
+      JSON.stringify([name, roles]),
+    );
+    if (before !== after) return undefined;
     Object.assign(principal, { expiresAtMs: renewed.expiresAtMs }); // the guards hold this object
     this.note("ok");
     return this.#describe(principal, {});

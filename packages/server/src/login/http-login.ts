@@ -37,6 +37,15 @@ export class HttpLogin {
     const address = plainAddress(remote.host);
     const details = { operation };
     const origin: Origin = { connection: 0, address, identity, action: "http", details };
+    return this.#decide(origin, header, operation);
+  }
+
+  async #decide(
+    origin: Origin,
+    header: string | undefined,
+    operation: HttpOperation,
+  ): Promise<KvsError | undefined> {
+    const logins = this.#logins;
     try {
       const principal = await this.#principalOf(origin, header);
       // A witness has no accounts, so that a monitor needs a node's certificate there, or a JWT.
@@ -63,12 +72,17 @@ export class HttpLogin {
       throw refuse("a witness has no accounts; ask it with a JWT or the certificate of a node");
     }
     if (isBearer) return logins.withKey(origin, text);
-    const bytes = scheme.toLowerCase() === "basic" ? decodeBase64(text) : undefined;
-    const pair = bytes !== undefined && isUtf8(bytes) ? decodeUtf8(bytes) : "";
+    const pair = scheme.toLowerCase() === "basic" ? textOf(text) : "";
     const colon = pair.indexOf(":");
     if (colon === -1) throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
     return logins.withPassword(origin, pair.slice(0, colon), pair.slice(colon + 1));
   }
+}
+
+/** Empty unless it is UTF-8 in base64. */
+function textOf(base64: string): string {
+  const bytes = decodeBase64(base64);
+  return bytes !== undefined && isUtf8(bytes) ? decodeUtf8(bytes) : "";
 }
 
 const PROBE: KvsError = protocolError("FORBIDDEN", "the details of health need a login");

@@ -140,7 +140,7 @@ export class Logins {
     if (identity !== undefined && node === undefined) return this.#withCertificate(origin);
     if (!this.isNeeded) return principalOf(origin, NOBODY);
     const advice = this.#lacksAccounts ? `. It has no accounts yet: ${SETUP_ADVICE}` : "";
-    throw this.log.refused(origin, NOBODY, unauthenticated(NO_CREDENTIALS + advice));
+    throw this.log.refused(origin, NOBODY, unauthenticated(NO_CREDENTIALS + advice, "missing"));
   }
 
   async #withCertificate(origin: Origin): Promise<Principal> {
@@ -192,7 +192,10 @@ export class Logins {
     this.#checkThrottle(origin, claim);
     try {
       if (this.#jwts === undefined) {
-        throw unauthenticated("the server accepts no JWTs; security.jwt.issuer names an issuer");
+        throw unauthenticated(
+          "the server accepts no JWTs; security.jwt.issuer names an issuer",
+          "signature",
+        );
       }
       const { subject, roles, expiresAtMs } = await this.#jwts.verify(jwt);
       return principalOf(origin, { ...claim, name: subject, roles, expiresAtMs });
@@ -392,6 +395,6 @@ function guessedName({ method, name }: Claim): string | undefined {
   return method === "password" ? name : undefined;
 }
 
-function unauthenticated(message: string): KvsError {
-  return protocolError("UNAUTHENTICATED", message);
+function unauthenticated(message: string, reason: string): KvsError {
+  return protocolError("UNAUTHENTICATED", message, { details: { reason } });
 }

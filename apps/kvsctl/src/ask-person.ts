@@ -1,0 +1,40 @@
+import { createInterface } from "node:readline";
+import { Writable } from "node:stream";
+import { CommandFailure } from "./invocation.ts";
+
+/**
+ * Asks on the terminal. The question goes to standard error, so that the output can be redirected.
+ *
+ * @param otherWay How a script gives the answer.
+ * @param isSecret Whether what is typed stays invisible.
+ * @throws {CommandFailure} without a terminal: the input may be the data of a command.
+ */
+export async function askPerson(
+  question: string,
+  otherWay: string,
+  isSecret: boolean,
+): Promise<string> {
+  if (!process.stdin.isTTY) throw new CommandFailure(`there is no terminal to ask on; ${otherWay}`);
+  const output = isSecret
+    ? new Writable({ write: (_chunk, _encoding, done) => done() })
+    : process.stderr;
+  // The terminal stops its own echo here, before the question invites anybody to type.
+  const lines = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
+  if (isSecret) process.stderr.write(question);
+  try {
+    return await new Promise<string>((resolve, reject) => {
+      lines.once("close", () => reject(new CommandFailure("canceled"))); // Ctrl-C or Ctrl-D
+      lines.question(question, resolve);
+    });
+  } finally {
+    lines.close();
+    if (isSecret) process.stderr.write("\n");
+  }
+}
+
+/** Asks for a new password, twice. @throws {CommandFailure} */
+export async function askNewPassword(otherWay: string): Promise<string> {
+  const password = await askPerson("New password: ", otherWay, true);
+  if ((await askPerson("Once more: ", otherWay, true)) === password) return password;
+  throw new CommandFailure("the two passwords differ; nothing was changed");
+}

@@ -1,0 +1,158 @@
+import { readFile } from "node:fs/promises";
+import { badArgument } from "@kvs/protocol";
+import { type JwtOptions, type LoginMode, type LoginOptions, isLoopback } from "@kvs/server";
+import { choice, duration, place, text } from "./setting-schemas.ts";
+import type { ServerConfig, Setting, SettingName } from "./settings.ts";
+
+/** When login is needed, and what is accepted beside accounts. Texts are "" for none. */
+export interface LoginConfig {
+  readonly login?: LoginMode;
+  readonly firstAdmin?: string;
+  readonly firstAdminPasswordFile?: string;
+  readonly jwtIssuer?: string;
+  readonly jwtAudience?: string;
+  /** With commas between them. */
+  readonly jwtAlgorithms?: string;
+  readonly jwtKeysFile?: string;
+  readonly jwtKeysUrl?: string;
+  /** In milliseconds. */
+  readonly jwtClockTolerance?: number;
+  readonly jwtRolesClaim?: string;
+}
+
+export const LOGIN_SETTINGS: {
+  readonly [Name in keyof LoginConfig]-?: Setting<Required<LoginConfig>[Name]>;
+} = {
+  login: {
+    ...named("login", "mode"),
+    description: "when clients must log in: auto, required, optional",
+    schema: choice("auto", "required", "optional"),
+    fallback: "auto",
+  },
+  firstAdmin: {
+    ...named("first_admin", "name"),
+    description: "the administrator to create while there is no account",
+    schema: text(0, 128),
+    fallback: "",
+  },
+  firstAdminPasswordFile: {
+    ...named("first_admin_password_file", "file"),
+    description: "file with that one's password",
+    schema: place(0),
+    fallback: "",
+  },
+  jwtIssuer: {
+    ...named("jwt.issuer", "issuer"),
+    description: "accept JWTs with this claim iss",
+    schema: text(0, 2048),
+    fallback: "",
+  },
+  jwtAudience: {
+    ...named("jwt.audience", "audience"),
+    description: "what their claim aud must hold",
+    schema: text(0, 2048),
+    fallback: "",
+  },
+  jwtAlgorithms: {
+    ...named("jwt.algorithms", "list"),
+    description: "what they may be signed with",
+    schema: text(1, 256),
+    fallback: "RS256,ES256",
+  },
+  jwtKeysFile: {
+    ...named("jwt.keys_file", "file"),
+    description: "the issuer's keys: a JWK Set, a JWK, or a public key in PEM",
+    schema: place(0),
+    fallback: "",
+  },
+  jwtKeysUrl: {
+    ...named("jwt.keys_url", "url"),
+    description: "where the issuer publishes its JWK Set",
+    schema: text(0, 2048),
+    fallback: "",
+  },
+  jwtClockTolerance: {
+    ...named("jwt.clock_tolerance", "time"),
+    description: "by how much the issuer's clock may differ",
+    schema: duration(0, 600_000),
+    fallback: 30_000,
+  },
+  jwtRolesClaim: {
+    ...named("jwt.roles_claim", "claim"),
+    description: "the claim that names the caller's roles",
+    schema: text(1, 256),
+    fallback: "roles",
+  },
+};
+
+function named(path: string, value: string): Pick<Setting, "path" | "variable" | "flag"> {
+  return {
+    path: `security.${path}`,
+    variable: `KVS_${path.replace(".", "_").toUpperCase()}`,
+    flag: `--${path.replace(/[._]/g, "-")} <${value}>`,
+  };
+}
+
+/** Refuses settings of login that are incomplete, or that leave the server open unawares. */
+export function checkLogin(
+  config: ServerConfig,
+  refuse: (names: readonly SettingName[], why: string) => void,
+): void {
+  const countOf = (...names: (keyof LoginConfig)[]): number =>
+    names.filter((name) => Boolean(config[name])).length;
+  if (config.login === "optional" && !isLoopback(config.host) && !config.insecure) {
+    refuse(
+      ["login", "host"],
+      "other machines could do everything; use 127.0.0.1, or say --insecure",
+    );
+  }
+  if (countOf("firstAdmin", "firstAdminPasswordFile") === 1) {
+    refuse(["firstAdmin", "firstAdminPasswordFile"], "name both, or neither");
+  }
+  const keyCount = countOf("jwtKeysFile", "jwtKeysUrl");
+  const claimCount = countOf("jwtIssuer", "jwtAudience");
+  if (keyCount + claimCount === 0) return;
+  if (claimCount < 2) refuse(["jwtIssuer", "jwtAudience"], "JWTs need both");
+  if (keyCount !== 1) refuse(["jwtKeysFile", "jwtKeysUrl"], "JWTs need one of them");
+}
+
+/**
+ * The option `login` of the server.
+ *
+ * @param hasAccounts If so, the file with the first password is not needed, and may be gone.
+ * @throws {KvsError} `BAD_OPTION` if that file cannot be read, or is empty.
+ */
+export async function loginOptionsOf(
+  config: ServerConfig,
+  hasAccounts: boolean,
+): Promise<LoginOptions> {
+  const { login: mode, firstAdmin: name = "", firstAdminPasswordFile = "" } = config;
+  const options = { mode, jwt: jwtOptionsOf(config) };
+  if (name === "" || hasAccounts) return options;
+  const content = await readText("firstAdminPasswordFile", firstAdminPasswordFile);
+  const password = content.replace(/^\uFEFF|\r?\n$/g, ""); // as editors and `echo` write it
+  return { ...options, firstAdministrator: { name, password } };
+}
+
+function jwtOptionsOf(config: ServerConfig): JwtOptions | undefined {
+  const { jwtIssuer: issuer = "", jwtAudience: audience = "" } = config;
+  const { jwtKeysFile = "", jwtKeysUrl = "" } = config;
+  if (issuer === "") return undefined;
+  return {
+    issuer,
+    audience,
+    algorithms: config.jwtAlgorithms?.split(",").map((name) => name.trim()),
+    keys: jwtKeysFile === "" ? jwtKeysUrl : () => readText("jwtKeysFile", jwtKeysFile),
+    clockToleranceMs: config.jwtClockTolerance,
+    rolesClaim: config.jwtRolesClaim,
+  };
+}
+
+async function readText(name: keyof LoginConfig, path: string): Promise<string> {
+  const setting = LOGIN_SETTINGS[name].path;
+  const content = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    throw badArgument(setting, `${setting}: ${path} cannot be read (${code})`);
+  });
+  if (content.trim() === "") throw badArgument(setting, `${setting}: ${path} is empty`);
+  return content;
+}
