@@ -27,6 +27,8 @@ export interface RequestContext {
   readonly write?: NumberedWrite | undefined;
   /** Of a repeated write that took effect under this version: it is answered as it was then, and not executed. */
   readonly executedAt?: number | undefined;
+  /** The most memory that a query may take. A sort goes on in a file; what cannot is refused. */
+  readonly memoryBytes?: number | undefined;
   /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
   /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */

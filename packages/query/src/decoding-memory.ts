@@ -16,11 +16,17 @@ export class DecodingMemory {
   /** What one decoding may take. */
   readonly maxBytes: number;
   readonly #memory: MemoryBudget;
-  readonly #mutex: Mutex = new Mutex();
+  readonly #mutex: Mutex;
 
-  constructor(memory: MemoryBudget) {
+  constructor(memory: MemoryBudget, maxBytes: number = Infinity, mutex: Mutex = new Mutex()) {
     this.#memory = memory;
-    this.maxBytes = Math.floor(memory.limitBytes * SHARE);
+    this.#mutex = mutex;
+    this.maxBytes = Math.min(maxBytes, Math.floor(memory.limitBytes * SHARE));
+  }
+
+  /** The same memory, for a query that may take only so much of it. */
+  within(maxBytes: number): DecodingMemory {
+    return new DecodingMemory(this.#memory, maxBytes, this.#mutex);
   }
 
   /**
@@ -45,6 +51,6 @@ export class DecodingMemory {
 function tooLarge(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
     `the fields that the query looks into take ${bytes} bytes of memory in one document, and ${limitBytes} ` +
-    "are allowed; query other fields, split the document, or give the server more memory";
+    "are allowed; query other fields, split the document, or give the server or the query more memory";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
 }

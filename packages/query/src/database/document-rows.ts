@@ -28,6 +28,7 @@ import { type Catalogs, withoutIndexes } from "../indexes/catalog.ts";
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { describeIndexes } from "../indexes/index-service.ts";
 import { showValue } from "../show-value.ts";
+import { limitedSpace } from "../sort/external-sorter.ts";
 import { CollectionView, type DocumentSource } from "./collection-view.ts";
 import {
   duplicateId,
@@ -271,8 +272,13 @@ export class DocumentRows {
     }
   }
 
-  /** Where a query finds the documents of a collection. @throws {KvsError} `QUERY_BAD_NAME`. */
-  source(collection: string): DocumentSource {
+  /**
+   * Where a query finds the documents of a collection.
+   *
+   * @param memoryBytes What the query may take, if its caller has a limit.
+   * @throws {KvsError} `QUERY_BAD_NAME`.
+   */
+  source(collection: string, memoryBytes?: number): DocumentSource {
     checkCollectionName(collection);
     const { budget: turns, sortSpace, clock, slowQueries } = this.rows;
     return {
@@ -281,7 +287,7 @@ export class DocumentRows {
       slowQueries,
       clock,
       turns,
-      sortSpace,
+      sortSpace: limitedSpace(sortSpace, memoryBytes),
       expressionScope: () => ({
         nowMs: this.rows.nowMs(),
         random: this.rows.random,

@@ -18,6 +18,7 @@ import { BATCH_BYTES_MAX, type Evaluated, type Mutation, type WriteCall } from "
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type UpdateContext } from "../update/compile-update.ts";
+import { type DocumentSource } from "./collection-view.ts";
 import { duplicateId, idOf, checkedIdKey, rowKeyOfId, versionMismatch } from "./document-id.ts";
 import { documentRow, splitChecked, splitInTurns } from "./document-input.ts";
 import { type DocumentRows } from "./document-rows.ts";
@@ -35,6 +36,8 @@ const CHUNK_BYTES: number = 1 << 20;
 const LOOKS_MAX = 2;
 /** Errors of a list that keep their messages: 100,000 of these would not fit an answer. */
 const MESSAGES_MAX = 1000;
+/** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
+const KEY_BYTES = 200;
 
 /**
  * Executes the request `modify`, which is one serializable transaction. It takes the cheapest way that keeps it so:
@@ -52,6 +55,8 @@ export class ModifyDocuments {
   readonly #documents: DocumentRows;
   /** One time for all documents of the request. */
   #nowMs: number | undefined;
+  /** The memory of what the current attempt has found and changed by filters of many. It holds them until it commits. */
+  #heldBytes = 0;
 
   constructor(
     documents: DocumentRows,
@@ -181,13 +186,15 @@ export class ModifyDocuments {
   ): Promise<ModifyAnswer> {
     try {
       return await this.#documents.rows.atomically(space, this.#context, async (rows) => {
+        this.#heldBytes = 0;
         const answer = await body(this.#documents.within(rows));
         const stored = this.#stored(answer);
         if (stored.length > 0) await rows.write([], () => stored);
         return answer;
       });
     } catch (error) {
-      throw isKvsError(error, "TXN_TOO_LARGE") ? tooLarge(error) : error;
+      const isOfCommit = isKvsError(error, "TXN_TOO_LARGE") && !("memoryBytes" in error.details);
+      throw isOfCommit ? tooLarge(error) : error;
     }
   }
 
@@ -237,29 +244,49 @@ export class ModifyDocuments {
     space: number,
     operation: WriteOperation,
   ): Promise<Iterable<Uint8Array[]>> {
-    const source = documents.source(this.#request.collection);
+    const source = this.#source(documents);
     const found = new FoundKeys(operation.given.content?.length ?? 0);
     for await (const some of new QueryExecution(operation.plan, source, false).found()) {
       for (const document of some)
         found.add(rowKeyOfId(space, idOf(document))!, document.data.length);
+      if (operation.given.isMany === true) this.#hold(some.length * KEY_BYTES);
     }
     return found.chunks();
+  }
+
+  #source(documents: DocumentRows): DocumentSource {
+    return documents.source(this.#request.collection, this.#context.memoryBytes);
+  }
+
+  /** @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part. */
+  #hold(bytes: number): void {
+    const { memoryBytes = Infinity } = this.#context;
+    this.#heldBytes += bytes;
+    if (this.#heldBytes <= memoryBytes) return;
+    const message =
+      `the changes take more than the ${memoryBytes} bytes of memory that a query may, and nothing was changed; ` +
+      "narrow the filter, or allow several commits with {atomic: false} outside a transaction";
+    throw new KvsError("TXN_TOO_LARGE", message, { outcome: "none", details: { memoryBytes } });
   }
 
   /** Locks documents, and writes those that match then. */
   async #write(batch: Batch): Promise<ModifyAnswer> {
     const { documents, space, keys, isWithin = false, call } = batch;
     const { rows, catalogs } = documents;
+    const isCounted = isWithin && batch.operation.given.isMany === true;
     let answer: ModifyAnswer = {};
+    let changedBytes = 0;
     const evaluate = async (): Promise<Evaluated> => {
       const changes: DocumentChange[] = [];
       answer = await this.#evaluate(batch, changes);
       const evaluated = await mutationsFor({ space, rows, catalogs }, changes);
+      if (isCounted) changedBytes = bytesOf("basis" in evaluated ? evaluated.mutations : evaluated);
       const stored = isWithin ? [] : this.#stored(answer);
       if (stored.length === 0 || !("basis" in evaluated)) return evaluated;
       return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
     };
     await rows.write(keys, evaluate, this.#context.write, call);
+    if (isCounted) this.#hold(changedBytes);
     return answer;
   }
 
@@ -293,7 +320,7 @@ export class ModifyDocuments {
     operation: { plan },
   }: Batch): (key: Uint8Array, row: Uint8Array) => boolean | Promise<boolean> {
     if (plan.id !== undefined && plan.filter.type === "field") return () => true; // the key has decided it
-    const execution = new QueryExecution(plan, documents.source(this.#request.collection), false);
+    const execution = new QueryExecution(plan, this.#source(documents), false);
     return (key, row) => execution.matches(storedDocument(key, row));
   }
 
@@ -358,7 +385,7 @@ export class ModifyDocuments {
   async #returned({ projecting }: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
     if (projecting === undefined) return wholeBytes(document);
     const { collection } = this.#request;
-    const source = { ...this.#documents.source(collection), byId: async () => document };
+    const source = { ...this.#source(this.#documents), byId: async () => document };
     const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
     const found = await QUERIES.find({ type: "find", collection, query }, source, {});
     try {
@@ -403,6 +430,13 @@ interface Batch {
   /** Whether it is a part of what `#atomically` runs. */
   readonly isWithin?: boolean;
   readonly call?: WriteCall | undefined;
+}
+
+function bytesOf(mutations: readonly Mutation[]): number {
+  let bytes = 0;
+  for (const each of mutations)
+    bytes += each.key.length + (each.type === "put" ? each.value.length : 0);
+  return bytes;
 }
 
 /** The row key of the only document that can match. */

@@ -28,7 +28,8 @@ export class SeenIds {
   }
 
   get isFull(): boolean {
-    return this.#bytes > Math.min(BYTES_MAX, this.#space.memory.limitBytes * SHARE);
+    const { memory, queryBytes = Infinity } = this.#space;
+    return this.#bytes > Math.min(BYTES_MAX, memory.limitBytes * SHARE, queryBytes);
   }
 
   isNew(idKey: Uint8Array): boolean {

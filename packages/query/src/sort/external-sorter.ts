@@ -1,7 +1,7 @@
 import { ByteSlabs, type DocumentValue, ListedObject, type Turns, chunksOf } from "@kvs/codec";
 import { type Environment, type KvsError, type MemoryBudget } from "@kvs/env";
 import { type TemporaryFile } from "@kvs/txn";
-import { type DecodingMemory } from "../decoding-memory.ts";
+import { DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";
 import { type SortPlace, placeComparator } from "./document-sorter.ts";
 import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
@@ -27,6 +27,15 @@ export interface SortSpace {
   readonly temporaryFile: (() => Promise<TemporaryFile>) | undefined;
   /** Gives back what a walk holds that was left in its middle, without a word. */
   readonly whenLost?: Environment["whenLost"];
+  /** The limit of this query, if its caller has one. */
+  readonly queryBytes?: number | undefined;
+}
+
+/** The space of a query that may take only `queryBytes` of memory. */
+export function limitedSpace(space: SortSpace, queryBytes: number | undefined): SortSpace {
+  if (queryBytes === undefined) return space;
+  const decoding = (space.decoding ?? new DecodingMemory(space.memory)).within(queryBytes);
+  return { ...space, decoding, queryBytes };
 }
 
 /** What one sort may put on the disk: who has more than that wants an order that is kept. */
@@ -101,7 +110,7 @@ export class ExternalSorter {
     this.#compare = placeComparator(sort);
     // More than can be counted is no limit.
     this.#countMax = Number.isSafeInteger(skip + limit) ? skip + limit : Infinity;
-    this.#shareBytes = space.memory.limitBytes * SHARE;
+    this.#shareBytes = Math.min(space.memory.limitBytes * SHARE, space.queryBytes ?? Infinity);
     this.#first = this.#newFirst();
     space.memory.charge(FLOOR_BYTES);
   }
