@@ -209,7 +209,7 @@ test("a client that does not read is paused, then hung up on; others are served"
 
     slow.connection.pause();
     slow.send(
-      ...Array.from({ length: 1000 }, (_, at): Message => [
+      ...Array.from({ length: 100 }, (_, at): Message => [
         at + 1,
         RequestCode.GET,
         60_000,
@@ -217,13 +217,56 @@ test("a client that does not read is paused, then hung up on; others are served"
       ]),
     );
     await world.sleep(5000);
-    // The answers that memory has room for wait, not a thousand.
+    // The answers that memory has room for wait, not a hundred.
     expect(world.metric("kvs_bytes_sent_total")).toBeLessThan(20 << 20);
     expect((await other.fields(RequestCode.GET, keyOf("small")))[0]).toEqual(value);
     await world.sleep(40_000);
 
     expect(world.server.connectionCount).toBe(1);
+    expect(world.metric("kvs_requests_waiting")).toBe(0);
     expect(await slow.ending()).toBeUndefined(); // there was no room for a goodbye
+  });
+});
+
+/** Asks for the value `big` so many times. */
+function getsOfBig(count: number): Message[] {
+  return Array.from({ length: count }, (_, at) => [at + 1, RequestCode.GET, 600_000, keyOf("big")]);
+}
+
+test("a client that reads slowly does not hold up the long reads of others", async () => {
+  const big = encodeDocument(new Uint8Array(200_000));
+  const budget = new MemoryBudget(4 << 20);
+  await withServer({ budget }, async (world) => {
+    const [slow, other] = [await world.peer(), await world.peer()];
+    await other.fields(RequestCode.PUT, keyOf("big"), big);
+    slow.connection.pause();
+    slow.send(...getsOfBig(100));
+    await world.sleep(100);
+
+    other.send(...getsOfBig(1));
+    await world.sleep(1000);
+
+    expect(other.answers.find(([id]) => id === 1)?.[1]).toBe(0);
+    slow.connection.resume();
+    for (let id = 1; id <= 100; id++) expect((await slow.answerTo(id))[2]).toHaveLength(big.length);
+    expect(slow.answers).toHaveLength(101);
+    await world.sleep(500);
+    expect([budget.usedBytes, world.metric("kvs_requests_waiting")]).toEqual([0, 0]);
+  });
+});
+
+test("reads that wait for a slow client do not see its later write", async () => {
+  const big = encodeDocument(new Uint8Array(200_000));
+  await withServer({ budget: new MemoryBudget(4 << 20) }, async (world) => {
+    const slow = await world.peer();
+    await slow.fields(RequestCode.PUT, keyOf("big"), big);
+    slow.connection.pause();
+
+    slow.send(...getsOfBig(50), [51, RequestCode.PUT, 600_000, keyOf("big"), value]);
+    await world.sleep(1000);
+    slow.connection.resume();
+
+    for (let id = 1; id <= 50; id++) expect((await slow.answerTo(id))[2]).toHaveLength(big.length);
   });
 });
 

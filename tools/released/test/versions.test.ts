@@ -7,6 +7,8 @@ import { noTestHooks } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import * as protocol from "@kvs/protocol";
 import { type Database } from "@kvs/protocol";
+import { Server } from "@kvs/server";
+import { EngineDatabases } from "@kvs/server/testing";
 import { ServerProcess } from "@kvs/server-app/testing";
 import {
   afterAll,
@@ -124,12 +126,32 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
     await database.close();
   });
 
+  test("a released client that is over a limit gets an error that it can act on", async () => {
+    const environment = createNodeEnvironment();
+    await using server = await Server.start(environment, {
+      databases: new EngineDatabases(environment),
+      port: 0,
+      addressLimits: { bytesPerSecond: 100 },
+    });
+    const url = `kvs://127.0.0.1:${server.port}/default`;
+    const database = await connectReleased(url, { timeoutMs: PATIENCE_MS });
+    await database.kv.put("k", "v".repeat(100_000));
+
+    await expect(database.kv.put("k", 2)).rejects.toMatchObject({
+      code: "RATE_LIMITED",
+      retryable: true,
+      outcome: "none",
+      details: { limit: "bytes", retryAfterMs: expect.any(Number) as number },
+    });
+    await database.close();
+  });
+
   test("clients and servers of both understand each other, and open each other's data", async () => {
     const today = { dataDir: join(folder, "today") };
     const before = { dataDir: join(folder, "released") };
     const program = [releasedServer] as const;
     const servers = await Promise.all([
-      ServerProcess.start(today),
+      ServerProcess.start({ ...today, flags: ["--network-compression", "zstd"] }),
       ServerProcess.start({ ...before, program }),
     ]);
     onTestFinished(() => endAll(servers));

@@ -61,6 +61,24 @@ export class ClientTransaction implements Executor {
     return this.#enqueue(() => end().finally(() => this.#closeWalks()));
   }
 
+  /**
+   * Makes the next call wait for what `turn` returns, which is asked when all earlier calls have ended. If that fails,
+   * the transaction is rolled back, and every further call fails with its error: none may go on without this one.
+   */
+  pace(turn: () => Promise<void> | undefined): void {
+    const stop = (error: unknown): Promise<unknown> => {
+      if (!isKvsError(error)) throw error;
+      if (this.isOpen) this.#endedBy = error;
+      this.#closeWalks();
+      return this.#rollBack().catch(() => undefined); // before a commit that is queued
+    };
+    const wait = (): Promise<unknown> | undefined =>
+      this.isOpen ? turn()?.catch(stop) : undefined;
+    const isFirst = this.#pending === 0;
+    const waiting = isFirst ? wait() : undefined;
+    if (!isFirst || waiting !== undefined) void this.#enqueue(isFirst ? () => waiting : wait);
+  }
+
   /** Rolls back at once, which fails the waiting calls. A commit or prepare that was already requested goes first. */
   rollback(): Promise<unknown> {
     if (this.#isCommitAsked) return this.#enqueue(() => this.#rollBack());

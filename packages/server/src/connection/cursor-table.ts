@@ -1,10 +1,13 @@
 import { assert } from "@kvs/env";
 import { type Batch, type Batches, type ItemWriter, protocolError } from "@kvs/protocol";
+import { type ClientTransaction } from "./client-transaction.ts";
 
 /** What a cursor walks over, and how its items are written. */
 export interface CursorSource {
   readonly batches: Batches<never>;
   readonly format: ItemWriter;
+  /** The transaction in whose queue its steps wait. */
+  readonly transaction?: ClientTransaction | undefined;
 }
 
 export interface CursorStep extends Batch<never> {
@@ -86,7 +89,12 @@ export class CursorTable {
     cursor.isBusy = true;
     cursor.lastUsedMs = bounds.nowMs;
     try {
-      const { batches, format } = cursor.source;
+      const { batches, format, transaction } = cursor.source;
+      const waiting = bounds.pace?.(transaction);
+      if (waiting !== undefined) {
+        await waiting;
+        if (!this.#cursors.has(id)) throw expired(id);
+      }
       const { items, isEnd } = await batches.next(bounds.itemsMax, bounds.bytesMax);
       if (isEnd) this.close(id);
       return { items, isEnd, format };
@@ -126,6 +134,8 @@ export interface StepBounds {
   readonly itemsMax: number;
   readonly bytesMax: number;
   readonly nowMs: number;
+  /** Called at once. Returns what the step waits for, unless it waits in the queue of the transaction. */
+  readonly pace?: ((transaction?: ClientTransaction) => Promise<void> | undefined) | undefined;
 }
 
 function expired(id: number): Error {

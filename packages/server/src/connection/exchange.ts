@@ -46,6 +46,8 @@ const SLICE_REQUESTS = 1024;
 const SLICE_BYTES: number = 32 << 10;
 /** Gets between two looks at the clock, each of which takes 3 % of a get. */
 const UNTIMED_GETS = 8;
+/** What a request that is never limited may weigh without counting against the rate of bytes. */
+const FREE_BYTES = 1024;
 
 /** A request that waits for the database. */
 interface InFlight {
@@ -285,14 +287,14 @@ export class Exchange implements HandledRequest {
   }
 
   answer<T>(value: T, writer: AnswerWriter<T>): void {
-    this.#write(this.#reader!.id, value, writer);
+    this.#write(this.#reader!.id, this.#kind, value, writer);
     this.#answeredAtOnce[this.#kind.code]!++;
   }
 
   later<T>(promise: Promise<T>, writer: AnswerWriter<T>, cancel?: () => void): void {
     const request = this.#enter(cancel);
     promise.then(
-      (value) => this.#succeed(request, () => this.#write(request.id, value, writer)),
+      (value) => this.#succeed(request, () => this.#write(request.id, request.kind, value, writer)),
       (error: unknown) => this.#fail(request, error),
     );
   }
@@ -304,8 +306,8 @@ export class Exchange implements HandledRequest {
       (value) => {
         const mayWait = this.#parts.outbox.isOverfull && writeCount === this.#writeCount;
         if (mayWait && !this.#isAbandoned && this.#isLong(value, writer)) {
-          this.#putOff.push({ request, writer, again } as Repeatable<unknown>);
-        } else this.#succeed(request, () => this.#write(request.id, value, writer));
+          this.#putOff.push({ request, writer, again });
+        } else this.#succeed(request, () => this.#write(request.id, request.kind, value, writer));
       },
       (error: unknown) => this.#fail(request, error),
     );
@@ -341,7 +343,7 @@ export class Exchange implements HandledRequest {
       const found = request.isAnswered ? undefined : again(); // a view, unless it is a promise
       const value = found instanceof Promise ? await found : found;
       this.#isRepeating = false;
-      this.#succeed(request, () => this.#write(request.id, value, writer));
+      this.#succeed(request, () => this.#write(request.id, request.kind, value, writer));
     } catch (error) {
       this.#isRepeating = false;
       this.#fail(request, error);
@@ -369,12 +371,14 @@ export class Exchange implements HandledRequest {
     return request;
   }
 
-  #write<T>(id: number, value: T, writer: AnswerWriter<T>): void {
+  #write<T>(id: number, kind: RequestKind, value: T, writer: AnswerWriter<T>): void {
     const frame = this.#parts.outbox.writer();
     frame.beginResponse(writer.fields, id);
     writer.write(frame, value);
     frame.end();
-    this.#throttle?.payBytes(frame.sizeBytes - frame.messageFrom);
+    this.#parts.outbox.compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer);
+    if (this.#throttle === undefined || NEVER_LIMITED.has(kind.code)) return;
+    this.#throttle.payBytes(frame.sizeBytes - frame.messageFrom);
   }
 
   /**
@@ -450,7 +454,7 @@ export class Exchange implements HandledRequest {
   #checkRates(throttle: Throttle, kind: RequestKind, reader: FrameReader): void {
     if (this.#parts.isClosing()) return; // the client is to go elsewhere, not to wait
     const asked = { id: reader.id, kind, bytes: reader.wholeBytes, deadlineMs: this.#deadlineMs };
-    if (NEVER_LIMITED.has(kind.code)) throttle.payBytes(asked.bytes);
+    if (NEVER_LIMITED.has(kind.code)) throttle.payBytes(Math.max(0, asked.bytes - FREE_BYTES));
     else if (kind.code === RequestCode.OPEN_SESSION) throttle.admitSession(this.#nowMs);
     else if (kind.isBound) this.#asked = asked;
     else throttle.admit(asked, this.#nowMs);

@@ -2,7 +2,6 @@ import { decodeDocument } from "@kvs/codec";
 import { CancelSource } from "@kvs/env";
 import {
   type Batches,
-  CURSOR_BATCH_BYTES,
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
@@ -24,7 +23,7 @@ import {
   readTransactionOptions,
   requestFormat,
 } from "@kvs/protocol";
-import { type CursorTable } from "./cursor-table.ts";
+import { type CursorTable, type StepBounds } from "./cursor-table.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { type BegunTransaction, type TransactionTable } from "./transaction-table.ts";
 
@@ -33,6 +32,8 @@ export interface AnswerWriter<T> {
   /** The number of fields that `write` writes. */
   readonly fields: number;
   write(frame: FrameWriter, value: T): void;
+  /** Of the step of a cursor: what writes its items. */
+  itemsOf?(value: T): ItemWriter;
 }
 
 /** What a handler works with: one request of an open connection. */
@@ -49,6 +50,12 @@ export interface HandledRequest {
   readonly nowMs: number;
   /** The most items in one step of a cursor. */
   readonly itemsMax: number;
+  /** The bytes after which a step ends. */
+  readonly stepBytes: number;
+  /** The transaction that it entered. */
+  readonly transaction: ClientTransaction | undefined;
+  /** Makes this step of a cursor wait for the rates of the connection; absent if there are none. */
+  readonly paceStep: StepBounds["pace"];
   /**
    * Makes a transaction the target of this request. If it is not answered in time, the transaction is
    * rolled back.
@@ -68,6 +75,8 @@ export interface HandledRequest {
    * @param cancel Stops a long read once its answer is no longer awaited.
    */
   later<T>(promise: Promise<T>, writer: AnswerWriter<T>, cancel?: () => void): void;
+  /** As `later`, for a read of one value that `again` can repeat. */
+  laterOrAgain<T>(promise: Promise<T>, writer: AnswerWriter<T>, again: () => T | Promise<T>): void;
 }
 
 /**
@@ -105,9 +114,15 @@ function execute(handled: HandledRequest, request: DataRequest, format: RequestF
     return;
   }
   const answer = target.execute(request, context);
+  if (answer instanceof Promise && target === handled.executor && ONE_VALUE.has(request.type)) {
+    handled.laterOrAgain(answer, writer, () => target.execute(request, context));
+    return;
+  }
   if (answer instanceof Promise) handled.later(answer, writer);
   else handled.answer(answer, writer);
 }
+
+const ONE_VALUE: ReadonlySet<DataRequest["type"]> = new Set(["get", "fetch", "fetchEnvelope"]);
 
 interface CursorRequest {
   readonly request: DataRequest;
@@ -117,10 +132,10 @@ interface CursorRequest {
 
 /** Opens a cursor and answers with its first step. */
 function openCursor(handled: HandledRequest, { request, format, itemsMax }: CursorRequest): void {
-  const { cursors, target, context, nowMs } = handled;
+  const { cursors, target, context, nowMs, transaction } = handled;
   cursors.checkCapacity();
   const batches = target.execute(request, context) as Batches<never> | Promise<Batches<never>>;
-  const id = cursors.open({ batches: new OpenBatches(batches), format }, nowMs);
+  const id = cursors.open({ batches: new OpenBatches(batches), format, transaction }, nowMs);
   handled.later(stepOf(handled, id, itemsMax), STEP, () => cursors.close(id));
 }
 
@@ -132,17 +147,19 @@ interface AnsweredStep {
 }
 
 async function stepOf(
-  { cursors, itemsMax, nowMs }: HandledRequest,
+  { cursors, itemsMax, stepBytes, nowMs }: HandledRequest,
   id: number,
   asked: number,
+  pace?: StepBounds["pace"],
 ): Promise<AnsweredStep> {
-  const bounds = { itemsMax: Math.max(1, Math.min(asked, itemsMax)), bytesMax: CURSOR_BATCH_BYTES };
-  const { items, isEnd, format } = await cursors.step(id, { ...bounds, nowMs });
+  const bounds = { itemsMax: Math.max(1, Math.min(asked, itemsMax)), bytesMax: stepBytes };
+  const { items, isEnd, format } = await cursors.step(id, { ...bounds, nowMs, pace });
   return { cursor: isEnd ? 0 : id, items, format };
 }
 
 const STEP: AnswerWriter<AnsweredStep> = {
   fields: 2,
+  itemsOf: ({ format }) => format,
   write(frame, { cursor, items, format }) {
     frame.uint(cursor);
     frame.array(items.length * format.elements);
@@ -153,7 +170,8 @@ const STEP: AnswerWriter<AnsweredStep> = {
 /** CURSOR_NEXT cursor, itemsMax → cursor or 0 at the end, items. */
 const handleCursorNext: Handler = (handled, reader) => {
   const id = reader.uint();
-  handled.later(stepOf(handled, id, reader.uint()), STEP, () => handled.cursors.close(id));
+  const step = stepOf(handled, id, reader.uint(), handled.paceStep);
+  handled.later(step, STEP, () => handled.cursors.close(id));
 };
 
 /** CURSOR_CLOSE cursor → nothing. Closing what is not open is fine. */

@@ -7,11 +7,14 @@ import {
 } from "@kvs/env";
 import { FRAME_MESSAGES_MAX, FrameWriter, NO_REQUEST } from "@kvs/protocol";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
+import { type AnswerCompression } from "./answer-compression.ts";
 
 /** Writers kept for the next turn: each may hold 1 MiB. */
 const SPARE_WRITERS_MAX = 32;
 /** Answers in one frame, leaving a place for the note of a version. */
 const ANSWERS_MAX: number = FRAME_MESSAGES_MAX - 1;
+/** The part of the memory budget beyond which the long answers of one connection are put off. */
+const UNREAD_SHARE = 1 / 16;
 
 /**
  * Sends the answers of a turn at its end, in one frame for each connection. Writers are pooled, because only the
@@ -56,6 +59,8 @@ export interface OutboxParts {
   /** A rare branch: a frame for every answer. */
   readonly sendsSingly: boolean;
   readonly memory?: MemoryBudget | undefined;
+  /** Absent on a server that compresses nothing. */
+  readonly compression?: AnswerCompression | undefined;
 }
 
 /** The versions that a client receives along with its answers. */
@@ -92,8 +97,18 @@ export class Outbox {
     this.#parts = parts;
   }
 
+  get compression(): AnswerCompression | undefined {
+    return this.#parts.compression;
+  }
+
   get isBlocked(): boolean {
     return this.#isBlocked;
+  }
+
+  /** Whether the unread answers take so much of the memory budget that other clients could have to wait for them. */
+  get isOverfull(): boolean {
+    const limitBytes = this.#parts.memory?.limitBytes ?? Infinity;
+    return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;
   }
 
   /** Tells the client with its answers how new the data and the list of members are, from now on. */
@@ -127,6 +142,7 @@ export class Outbox {
     if (writer.count > 0) {
       if (this.#versions !== undefined) this.#note(writer, this.#versions);
       const frame = writer.take();
+      this.compression?.noteFrame(frame);
       metrics.framesSent.add();
       metrics.bytesSent.add(frame.length);
       this.#sendAll([...this.#queue, frame]);

@@ -1,0 +1,202 @@
+import { lookup } from "node:dns/promises";
+import { QUERY_MEMORY_BYTES_MIN } from "@kvs/protocol";
+import { DEFAULT_LIMITS, type ServerOptions, networkFault } from "@kvs/server";
+import * as z from "zod/mini";
+import { duration, size, whole } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+
+/** Who may connect, and how much each may use. Times are in milliseconds; a limit of 0 is none. */
+export interface LimitConfig {
+  /** Addresses and networks, with commas between them; "" for all. */
+  readonly networkAllow?: string;
+  /** The same; "" for none. */
+  readonly networkDeny?: string;
+  readonly limitUserRequests?: number;
+  readonly limitUserBytes?: number;
+  readonly limitUserConnections?: number;
+  readonly limitAddressRequests?: number;
+  readonly limitAddressBytes?: number;
+  readonly limitAddressConnections?: number;
+  readonly limitQueryMemory?: number;
+  readonly limitConnections?: number;
+  readonly handshakeTimeout?: number;
+  readonly idleTimeout?: number;
+  readonly slowSenderTimeout?: number;
+  readonly slowReaderTimeout?: number;
+  readonly transactionTimeout?: number;
+}
+
+const HOUR_MS = 3_600_000;
+const CONNECTIONS_MAX = 1_000_000;
+const REQUESTS = { value: "number", schema: whole(0, 1_000_000_000), fallback: 0 };
+const BYTES = { value: "size", schema: size(0, 2 ** 40), fallback: 0 };
+const CONNECTIONS = { value: "number", schema: whole(0, CONNECTIONS_MAX), fallback: 0 };
+const NETWORKS = { value: "list", schema: networks(), fallback: "" };
+/** Clients send a heartbeat after five silent seconds, and look once a second. */
+const IDLE_MS_MIN = 10_000;
+
+export const LIMIT_SETTINGS: {
+  readonly [Name in keyof LimitConfig]-?: Setting<Required<LimitConfig>[Name]>;
+} = {
+  networkAllow: row(
+    "network.allow",
+    "network-allow",
+    NETWORKS,
+    "only these may connect: 10.0.0.0/8,…",
+  ),
+  networkDeny: row("network.deny", "network-deny", NETWORKS, "these may not connect"),
+  limitUserRequests: row(
+    "limits.user.requests_per_second",
+    "limit-user-requests",
+    REQUESTS,
+    "requests a second of each user or key; 0: no limit",
+  ),
+  limitUserBytes: row(
+    "limits.user.bytes_per_second",
+    "limit-user-bytes",
+    BYTES,
+    "bytes a second of each user or key; 0: no limit",
+  ),
+  limitUserConnections: row(
+    "limits.user.connections",
+    "limit-user-connections",
+    CONNECTIONS,
+    "connections of each user or key; 0: no limit",
+  ),
+  limitAddressRequests: row(
+    "limits.address.requests_per_second",
+    "limit-address-requests",
+    REQUESTS,
+    "requests a second of each address; 0: no limit",
+  ),
+  limitAddressBytes: row(
+    "limits.address.bytes_per_second",
+    "limit-address-bytes",
+    BYTES,
+    "bytes a second of each address; 0: no limit",
+  ),
+  limitAddressConnections: row(
+    "limits.address.connections",
+    "limit-address-connections",
+    CONNECTIONS,
+    "connections of each address; 0: no limit",
+  ),
+  limitQueryMemory: row(
+    "limits.query_memory",
+    "limit-query-memory",
+    { ...BYTES, schema: queryMemory() },
+    "memory of one query, such as 16MB; 0: half of what requests share",
+  ),
+  limitConnections: row(
+    "limits.connections",
+    "limit-connections",
+    { value: "number", schema: whole(1, CONNECTIONS_MAX), fallback: DEFAULT_LIMITS.connectionsMax },
+    "connections of all clients and nodes",
+  ),
+  handshakeTimeout: row(
+    "limits.handshake_timeout",
+    "handshake-timeout",
+    time(100, DEFAULT_LIMITS.handshakeTimeoutMs),
+    "time for each step of opening a connection",
+  ),
+  idleTimeout: row(
+    "limits.idle_timeout",
+    "idle-timeout",
+    time(IDLE_MS_MIN, DEFAULT_LIMITS.idleTimeoutMs),
+    "a connection without a request or heartbeat for so long is closed",
+  ),
+  slowSenderTimeout: row(
+    "limits.slow_sender_timeout",
+    "slow-sender-timeout",
+    time(1000, DEFAULT_LIMITS.frameTimeoutMs),
+    "time for each 64 KB of a long request",
+  ),
+  slowReaderTimeout: row(
+    "limits.slow_reader_timeout",
+    "slow-reader-timeout",
+    time(1000, DEFAULT_LIMITS.slowReaderMs),
+    "a client that reads none of its answers for so long is disconnected",
+  ),
+  transactionTimeout: row(
+    "limits.transaction_timeout",
+    "transaction-timeout",
+    time(1000, DEFAULT_LIMITS.transactionTimeoutMsMax),
+    "an idle transaction is rolled back after this time at the latest",
+  ),
+};
+
+/** The options of a server that these settings stand for. */
+export function limitOptions(
+  config: LimitConfig,
+): Required<Pick<ServerOptions, "limits" | "callerLimits" | "addressLimits" | "networks">> {
+  // A program may have written its configuration before a setting existed.
+  const valueOf = <Name extends keyof LimitConfig>(name: Name): Required<LimitConfig>[Name] =>
+    (config[name] ?? LIMIT_SETTINGS[name].fallback) as Required<LimitConfig>[Name];
+  return {
+    limits: {
+      connectionsMax: valueOf("limitConnections"),
+      handshakeTimeoutMs: valueOf("handshakeTimeout"),
+      idleTimeoutMs: valueOf("idleTimeout"),
+      frameTimeoutMs: valueOf("slowSenderTimeout"),
+      slowReaderMs: valueOf("slowReaderTimeout"),
+      transactionTimeoutMsMax: valueOf("transactionTimeout"),
+    },
+    callerLimits: {
+      requestsPerSecond: valueOf("limitUserRequests"),
+      bytesPerSecond: valueOf("limitUserBytes"),
+      connections: valueOf("limitUserConnections"),
+      queryMemoryBytes: valueOf("limitQueryMemory"),
+    },
+    addressLimits: {
+      requestsPerSecond: valueOf("limitAddressRequests"),
+      bytesPerSecond: valueOf("limitAddressBytes"),
+      connections: valueOf("limitAddressConnections"),
+    },
+    networks: {
+      allow: entriesOf(valueOf("networkAllow")),
+      deny: entriesOf(valueOf("networkDeny")),
+      resolve: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+    },
+  };
+}
+
+/** What the value of a setting is called in the help, which values there are, and the default. */
+interface Values<Value> extends Pick<Setting<Value>, "schema" | "fallback"> {
+  readonly value: string;
+}
+
+function row<Value>(
+  path: string,
+  name: string,
+  { value, schema, fallback }: Values<Value>,
+  description: string,
+): Setting<Value> {
+  const variable = `KVS_${name.toUpperCase().replaceAll("-", "_")}`;
+  return { path, variable, flag: `--${name} <${value}>`, description, schema, fallback };
+}
+
+function time(leastMs: number, fallback: number): Values<number> {
+  return { value: "time", schema: duration(leastMs, 24 * HOUR_MS), fallback };
+}
+
+function queryMemory(): z.ZodMiniType<number> {
+  const isGood = (bytes: number): boolean => bytes === 0 || bytes >= QUERY_MEMORY_BYTES_MIN;
+  return size(0, 2 ** 40).check(z.refine(isGood, "is 0, or a size of at least 1MB"));
+}
+
+/** A list in YAML, or a text with commas. */
+function networks(): z.ZodMiniType<string> {
+  return z.transform((value: unknown, context) => {
+    const entries = Array.isArray(value) ? value.map(String) : entriesOf(String(value));
+    for (const entry of entries) {
+      const fault = networkFault(entry);
+      if (fault === undefined) continue;
+      context.issues.push({ code: "custom", message: `has a mistake: ${fault}`, input: value });
+    }
+    return entries.join(",");
+  });
+}
+
+function entriesOf(text: string): string[] {
+  return text === "" ? [] : text.split(",").map((entry) => entry.trim());
+}

@@ -1,0 +1,194 @@
+import { type Environment } from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
+import { type AuditSink } from "../audit/audit-sink.ts";
+import { type ClusterControl } from "../cluster-control.ts";
+import { type Counter, type Metrics } from "../observe/metrics.ts";
+import { NetworkList, countedAddress, plainAddress } from "./networks.ts";
+
+/** Who may reach the port. The lists hold for clients, HTTP and other nodes alike. */
+export interface NetworkRules {
+  /** Addresses and networks such as `10.0.0.0/8`. If there are any, all others are refused. */
+  readonly allow?: readonly string[];
+  /** Those that are refused, even if `allow` has them. */
+  readonly deny?: readonly string[];
+  /** Finds the addresses of a node that is known by name. Without it, only nodes known by address are recognized. */
+  readonly resolve?: (name: string) => Promise<readonly string[]>;
+}
+
+export interface AddressGateParts {
+  readonly environment: Environment;
+  readonly metrics: Metrics;
+  /** Absent where there are no other nodes. */
+  readonly cluster: Pick<ClusterControl, "status" | "membersVersion"> | undefined;
+  readonly nodeId: string;
+  readonly audit?: AuditSink | undefined;
+  readonly rules?: NetworkRules | undefined;
+  /** The connections that one address may have; 0 or absent is no limit. */
+  readonly connections?: number | undefined;
+}
+
+/** Sockets of an address beyond its connections: for HTTP, and to tell a client why it is refused. */
+export const SPARE_SOCKETS = 4;
+/** Refused addresses are logged once in this time, and no more of them than `TOLD_MAX`. Nodes are looked up as often. */
+const PERIOD_MS = 60_000;
+const TOLD_MAX = 100;
+
+const REASONS = {
+  denied: "the list network.deny has its address",
+  unlisted: "the list network.allow does not have its address",
+  connections: "its address has all the connections that it may",
+} as const;
+
+type Reason = keyof typeof REASONS;
+
+/** Another node of the cluster, at one of its addresses. */
+interface NodeAddress {
+  readonly name: string;
+  readonly address: string;
+}
+
+/** Decides about each socket by its address, before anything is read from it. */
+export class AddressGate {
+  readonly #parts: AddressGateParts;
+  readonly #allow: NetworkList;
+  readonly #deny: NetworkList;
+  readonly #socketsMax: number;
+  /** Open sockets by counted address. The listener bounds their sum. */
+  readonly #sockets = new Map<string, number>();
+  readonly #refused: Readonly<Record<Reason, Counter>>;
+  readonly #told = new Set<string>();
+  #periodEndsMs = 0;
+  #nodes: readonly NodeAddress[] = [];
+  #membersVersion: number | undefined;
+  #isLooking = false;
+
+  /** @throws {KvsError} `BAD_OPTION` for a malformed network, or if the lists refuse the address of another node. */
+  constructor(parts: AddressGateParts) {
+    const { metrics, rules = {}, connections = 0 } = parts;
+    this.#parts = parts;
+    this.#allow = new NetworkList("networks.allow", rules.allow ?? []);
+    this.#deny = new NetworkList("networks.deny", rules.deny ?? []);
+    this.#socketsMax = connections === 0 ? Infinity : connections + SPARE_SOCKETS;
+    const counter = (reason: Reason): Counter =>
+      metrics.counter("kvs_sockets_refused_total", "Sockets that were closed unread.", { reason });
+    this.#refused = {
+      denied: counter("denied"),
+      unlisted: counter("unlisted"),
+      connections: counter("connections"),
+    };
+    metrics.gauge(
+      "kvs_nodes_refused",
+      "Other nodes of the cluster with an address that the lists of networks refuse.",
+      () => new Set(this.#cutOff().map(({ name }) => name)).size,
+    );
+    if (this.isNeeded) this.#requireNodes();
+  }
+
+  /** Whether there is a list or a limit. If not, sockets need not pass the gate. */
+  get isNeeded(): boolean {
+    return !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
+  }
+
+  /** As `ListenOptions.admitSocket`. The sockets of other nodes are not counted. */
+  admit(host: string): (() => void) | undefined {
+    const listed = this.#listedAs(host);
+    if (listed !== undefined) return this.#refuse(host, listed);
+    const address = plainAddress(host) ?? host;
+    if (this.#nodes.some((node) => node.address === address)) return () => undefined;
+    const name = countedAddress(host);
+    const count = this.#sockets.get(name) ?? 0;
+    if (count >= this.#socketsMax) return this.#refuse(host, "connections");
+    this.#sockets.set(name, count + 1);
+    return () => {
+      const left = this.#sockets.get(name)! - 1;
+      if (left > 0) this.#sockets.set(name, left);
+      else this.#sockets.delete(name);
+    };
+  }
+
+  /** Follows the members of the cluster. Called a few times a second. */
+  sweep(nowMs: number): void {
+    if (!this.isNeeded) return;
+    const isDue = nowMs >= this.#periodEndsMs;
+    if (isDue) {
+      this.#periodEndsMs = nowMs + PERIOD_MS;
+      this.#told.clear();
+    }
+    const membersVersion = this.#parts.cluster?.membersVersion;
+    if (this.#isLooking || (!isDue && membersVersion === this.#membersVersion)) return;
+    this.#membersVersion = membersVersion;
+    void this.#findNodes();
+  }
+
+  #listedAs(host: string): Reason | undefined {
+    if (this.#deny.has(host)) return "denied";
+    return this.#allow.isEmpty || this.#allow.has(host) ? undefined : "unlisted";
+  }
+
+  #refuse(host: string, reason: Reason): undefined {
+    const { environment, audit } = this.#parts;
+    this.#refused[reason].add();
+    const name = countedAddress(host);
+    if (this.#told.has(name) || this.#told.size >= TOLD_MAX) return;
+    this.#told.add(name);
+    const address = plainAddress(host) ?? host;
+    const message = `a socket was refused: ${REASONS[reason]}`;
+    environment.trace.event("warn", "server.limits", message, { address });
+    audit?.note({
+      category: "login",
+      action: "connect",
+      principal: { type: "anonymous", name: "", method: "none", connection: 0, address },
+      outcome: reason === "connections" ? "RATE_LIMITED" : "FORBIDDEN",
+      details: { reason },
+    });
+  }
+
+  /** The other nodes, with the hosts at which they are reached. */
+  #members(): NodeAddress[] {
+    const { cluster, nodeId } = this.#parts;
+    const others = cluster?.status().members.filter(({ name }) => name !== nodeId) ?? [];
+    return others.map(({ name, address }) => {
+      const host = address.replace(/:\d+$/u, "").replace(/^\[(.*)\]$/u, "$1");
+      return { name, address: plainAddress(host) ?? host };
+    });
+  }
+
+  #requireNodes(): void {
+    this.#nodes = this.#members();
+    const [node] = this.#cutOff();
+    if (node === undefined) return;
+    const message =
+      `node ${JSON.stringify(node.name)} of this cluster, at ${node.address}, could not connect: ` +
+      `${REASONS[this.#listedAs(node.address)!]}; correct the list, or remove the node from the cluster first`;
+    throw protocolError("BAD_OPTION", message, { details: { ...node } });
+  }
+
+  #cutOff(): NodeAddress[] {
+    return this.#nodes.filter(
+      ({ address }) => plainAddress(address) !== undefined && this.#listedAs(address) !== undefined,
+    );
+  }
+
+  /** One name after the other: the system resolves them on the threads that the disk needs, too. */
+  async #findNodes(): Promise<void> {
+    const { environment, rules } = this.#parts;
+    this.#isLooking = true;
+    const nodes: NodeAddress[] = [];
+    for (const member of this.#members()) {
+      const { name, address } = member;
+      if (plainAddress(address) !== undefined || rules?.resolve === undefined) {
+        nodes.push(member);
+        continue;
+      }
+      const found = await rules.resolve(address).catch(() => undefined);
+      if (found === undefined) nodes.push(...this.#nodes.filter((node) => node.name === name));
+      else nodes.push(...found.map((each) => ({ name, address: plainAddress(each) ?? each })));
+    }
+    this.#nodes = nodes;
+    this.#isLooking = false;
+    for (const { name, address } of this.#cutOff()) {
+      const message = `a node of this cluster cannot connect: ${REASONS[this.#listedAs(address)!]}`;
+      environment.trace.event("error", "server.limits", message, { node: name, address });
+    }
+  }
+}

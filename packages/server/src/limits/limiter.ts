@@ -1,0 +1,195 @@
+import { encodeUtf8 } from "@kvs/codec";
+import { type Clock, type HttpRequest, type HttpResponse } from "@kvs/env";
+import {
+  CALLER_LIMIT_NAMES,
+  type CallerLimits,
+  type Principal,
+  checkCallerLimits,
+} from "@kvs/protocol";
+import { type Accounts } from "../access/account-view.ts";
+import { type Caller } from "../connection/guard.ts";
+import { type Metrics } from "../observe/metrics.ts";
+import { countedAddress } from "./networks.ts";
+import { CONNECTION_RETRY_MS, type Excess, Refusals } from "./refusals.ts";
+import { type Share, Throttle, excessOf, pay } from "./throttle.ts";
+import { type Usage, UsageTable } from "./usage.ts";
+
+/** What an address may use of a node, over all who connect from it. */
+export type AddressLimits = Omit<CallerLimits, "queryMemoryBytes">;
+
+export interface LimiterOptions {
+  /** Of each user, key or subject of a JWT whose account sets none. The memory of a query also holds for the anonymous. */
+  readonly callerLimits?: CallerLimits | undefined;
+  readonly addressLimits?: AddressLimits | undefined;
+  readonly accounts?: Pick<Accounts, "limitsOf" | "revision"> | undefined;
+}
+
+const NO_LIMITS: Required<CallerLimits> = {
+  requestsPerSecond: 0,
+  bytesPerSecond: 0,
+  connections: 0,
+  queryMemoryBytes: 0,
+};
+
+/** What load balancers and other nodes ask. A refusal would look like a failure of this node. */
+const FREE_PATHS: ReadonlySet<string> = new Set(["/ready", "/health", "/cluster"]);
+const STATUS_TOO_MANY = 429;
+
+/** The connection of a user, key or subject of a JWT. */
+interface Entered {
+  readonly caller: Caller;
+  readonly share: Share;
+  readonly throttle: Throttle;
+}
+
+/** The limits of callers and addresses on one node. Nodes do not share what they count. */
+export class Limiter {
+  readonly #clock: Clock;
+  readonly #accounts: LimiterOptions["accounts"];
+  /** The revision of the accounts at the last sweep. */
+  #revision: number | undefined;
+  readonly #defaults: Required<CallerLimits>;
+  /** Absent if addresses have no limit. */
+  readonly #ofAddress: Required<CallerLimits> | undefined;
+  readonly #refusals: Refusals;
+  readonly #callers = new UsageTable();
+  readonly #addresses = new UsageTable();
+  /** Oldest first. */
+  readonly #entered = new Set<Entered>();
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  constructor(clock: Clock, metrics: Metrics, options: LimiterOptions) {
+    this.#clock = clock;
+    this.#accounts = options.accounts;
+    this.#defaults = { ...NO_LIMITS, ...checkCallerLimits(options.callerLimits ?? {}) };
+    const ofAddress = { ...NO_LIMITS, ...checkCallerLimits(options.addressLimits ?? {}) };
+    this.#ofAddress = Object.values(ofAddress).some((max) => max > 0) ? ofAddress : undefined;
+    this.#refusals = new Refusals(metrics);
+  }
+
+  /**
+   * Counts a connection until it is over. Returns its throttle; `undefined` if no limit can ever apply to it.
+   *
+   * @throws {KvsError} `RATE_LIMITED` if its caller or its address has all the connections that it may.
+   */
+  enter(caller: Caller, repeatsInOrder: boolean): Throttle | undefined {
+    const { principal } = caller;
+    if (principal.type === "node" || principal.method === "join") return undefined;
+    const shares: Share[] = [];
+    if (this.#ofAddress !== undefined) {
+      const usage = this.#hold(this.#addresses, countedAddress(principal.address), caller);
+      shares.push({ scope: "address", usage, limits: this.#ofAddress });
+    }
+    const own = principal.type === "anonymous" ? undefined : this.#shareOf(caller);
+    if (own !== undefined) shares.push(own);
+    if (shares.length === 0 && this.#defaults.queryMemoryBytes === 0) return undefined;
+    const reload = this.#reloader(principal, own);
+    const parts = { clock: this.#clock, refusals: this.#refusals, shares, reload, repeatsInOrder };
+    const throttle = new Throttle(parts);
+    for (const share of shares) {
+      const excess = tooMany(share, share.usage.holders);
+      if (excess !== undefined) throw this.#refusals.refuse(excess);
+    }
+    if (own !== undefined) {
+      const entered = { caller, share: own, throttle };
+      this.#entered.add(entered);
+      caller.onEnd(() => this.#entered.delete(entered));
+    }
+    return throttle;
+  }
+
+  /** Ends the newest connections of accounts whose limit was lowered. Called a few times a second. */
+  sweep(): void {
+    if (this.#revision === this.#accounts?.revision) return;
+    this.#revision = this.#accounts?.revision;
+    const counts = new Map<Usage, number>();
+    for (const entered of this.#entered) {
+      const { caller, share, throttle } = entered;
+      const count = (counts.get(share.usage) ?? 0) + 1;
+      counts.set(share.usage, count);
+      throttle.refresh();
+      const excess = tooMany(share, count);
+      if (excess === undefined) continue;
+      this.#entered.delete(entered);
+      caller.end(this.#refusals.refuse(excess));
+    }
+  }
+
+  /** Answers a request over HTTP with `answer`, or with status 429 if its address is over a rate. */
+  async answerHttp(
+    request: HttpRequest,
+    answer: () => Promise<HttpResponse>,
+  ): Promise<HttpResponse> {
+    const limits = this.#ofAddress;
+    if (limits === undefined || FREE_PATHS.has(request.path)) return answer();
+    const response = this.#withAddress(request, limits, (shares, nowMs) => {
+      const excess = excessOf(shares, nowMs);
+      if (excess !== undefined) return this.#refuseHttp(excess);
+      pay(shares, 1, request.body.length, nowMs);
+      return undefined;
+    });
+    if (response !== undefined) return response;
+    const answered = await answer();
+    const bytes = answered.body?.length ?? 0;
+    this.#withAddress(request, limits, (shares, nowMs) => pay(shares, 0, bytes, nowMs));
+    return answered;
+  }
+
+  #withAddress<T>(
+    { remote }: HttpRequest,
+    limits: Required<CallerLimits>,
+    body: (shares: readonly Share[], nowMs: number) => T,
+  ): T {
+    const name = countedAddress(remote.host);
+    const nowMs = this.#clock.monotonicMs();
+    const result = body([{ scope: "address", usage: this.#addresses.enter(name), limits }], nowMs);
+    this.#addresses.leave(name, nowMs);
+    return result;
+  }
+
+  #refuseHttp(excess: Excess): HttpResponse {
+    const headers = new Map([
+      ["content-type", "text/plain; charset=utf-8"],
+      ["retry-after", String(Math.ceil(excess.waitMs / 1000))],
+    ]);
+    const body = encodeUtf8(`${this.#refusals.refuse(excess).message}\n`);
+    return { status: STATUS_TOO_MANY, headers, body };
+  }
+
+  #shareOf(caller: Caller): Share {
+    const { type, keyId, name } = caller.principal;
+    const usage = this.#hold(this.#callers, `${type} ${keyId ?? name}`, caller);
+    return { scope: "caller", usage, limits: this.#defaults };
+  }
+
+  #hold(table: UsageTable, name: string, caller: Caller): Usage {
+    const usage = table.enter(name);
+    caller.onEnd(() => table.leave(name, this.#clock.monotonicMs()));
+    return usage;
+  }
+
+  #reloader(principal: Principal, share: Share | undefined): () => number {
+    if (share === undefined) return () => this.#defaults.queryMemoryBytes;
+    const accounts = this.#accounts;
+    let revision: number | undefined;
+    return () => {
+      if (accounts !== undefined && accounts.revision !== revision) {
+        revision = accounts.revision;
+        share.limits = withDefaults(accounts.limitsOf(principal) ?? {}, this.#defaults);
+      }
+      return share.limits.queryMemoryBytes;
+    };
+  }
+}
+
+function withDefaults(own: CallerLimits, defaults: Required<CallerLimits>): Required<CallerLimits> {
+  const limits = { ...defaults };
+  for (const name of CALLER_LIMIT_NAMES) limits[name] = own[name] ?? defaults[name];
+  return limits;
+}
+
+function tooMany({ scope, limits }: Share, count: number): Excess | undefined {
+  const max = limits.connections;
+  if (max === 0 || count <= max) return undefined;
+  return { scope, limit: "connections", max, waitMs: CONNECTION_RETRY_MS };
+}

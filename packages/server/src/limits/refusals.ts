@@ -1,0 +1,65 @@
+import { type KvsError } from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
+import { type Counter, type Metrics } from "../observe/metrics.ts";
+
+/** Whose limit it is: that of a user, key or JWT's subject, or that of an address. */
+export type Scope = "caller" | "address";
+export type LimitName = "requests" | "bytes" | "connections";
+
+/** A limit that was reached. */
+export interface Excess {
+  readonly scope: Scope;
+  readonly limit: LimitName;
+  /** The value of the limit. */
+  readonly max: number;
+  readonly waitMs: number;
+}
+
+/** When a connection may be tried again. Nobody knows when another one closes. */
+export const CONNECTION_RETRY_MS = 1000;
+
+/** Makes the errors of limits, and counts them. No label names a caller, so the number of series is fixed. */
+export class Refusals {
+  /** Requests of transactions and cursors that waited on the server. */
+  readonly delayed: Counter;
+  readonly #counters = new Map<string, Counter>();
+  /** A frame may hold thousands of refused requests, and an error takes longer to make than a get. */
+  #last: { readonly excess: Excess; readonly error: KvsError } | undefined;
+
+  constructor(metrics: Metrics) {
+    const help = "Requests and connections that were refused with RATE_LIMITED.";
+    for (const scope of ["caller", "address"]) {
+      for (const limit of ["requests", "bytes", "connections"]) {
+        const counter = metrics.counter("kvs_rate_limited_total", help, { scope, limit });
+        this.#counters.set(`${scope} ${limit}`, counter);
+      }
+    }
+    this.delayed = metrics.counter(
+      "kvs_rate_delayed_total",
+      "Requests of transactions and cursors that waited for a limit.",
+    );
+  }
+
+  /** Counts a refusal and returns its `RATE_LIMITED`. */
+  refuse(excess: Excess, advice?: string): KvsError {
+    this.#counters.get(`${excess.scope} ${excess.limit}`)!.add();
+    if (advice !== undefined) return rateLimited(excess, advice);
+    if (this.#last === undefined || !isSame(this.#last.excess, excess)) {
+      this.#last = { excess, error: rateLimited(excess, "nothing happened, try again") };
+    }
+    return this.#last.error;
+  }
+}
+
+function isSame(left: Excess, right: Excess): boolean {
+  const isLimit = left.scope === right.scope && left.limit === right.limit;
+  return isLimit && left.max === right.max && left.waitMs === right.waitMs;
+}
+
+function rateLimited({ scope, limit, max, waitMs }: Excess, advice: string): KvsError {
+  const retryAfterMs = Math.max(1, Math.ceil(waitMs));
+  const who = scope === "caller" ? "this account" : "this address";
+  const what = limit === "connections" ? `${max} connections` : `${max} ${limit} a second`;
+  const message = `${who} has reached its limit of ${what} on this node; ${advice} in ${retryAfterMs} ms`;
+  return protocolError("RATE_LIMITED", message, { details: { retryAfterMs, scope, limit, max } });
+}

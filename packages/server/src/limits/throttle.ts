@@ -1,0 +1,200 @@
+/**
+ * The rates of one connection, which it shares with the others of its caller and of its address.
+ *
+ * 1. A request that its client can repeat is refused. A request of a transaction or a cursor waits on the server, since
+ *    a refusal would leave a gap between those before and after it.
+ * 2. The first request that must wait is paid for at once, and passes when its time has come, whatever others have
+ *    taken meanwhile. Connections therefore take turns, and none starves.
+ * 3. If the client repeats in order, all later requests are refused until that first one is back. A write that was
+ *    already on its way would otherwise overtake it.
+ * 4. Nothing is paid or promised for a request whose deadline comes before its turn.
+ *
+ *   open ──(refuses a request, and pays for it)──▶ promised ──(it is back, or overdue)──▶ open
+ */
+import { CancelSource, type Clock, sleep } from "@kvs/env";
+import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol";
+import { type Excess, type Refusals, type Scope } from "./refusals.ts";
+import { type Usage } from "./usage.ts";
+
+/** A promised request that is so late is given up, unless the order of writes depends on it. */
+const LATE_MS = 1000;
+/** A waiting request needs this much of its time to be executed. */
+const WORK_MS = 100;
+/** A step of a cursor takes this part of a second's bytes, so that the wait after it stays short. */
+const STEP_SHARE = 0.25;
+
+/** A caller or an address: what it has used, and what it may. Every limit is filled in; 0 is none. */
+export interface Share {
+  readonly scope: Scope;
+  readonly usage: Usage;
+  limits: Required<CallerLimits>;
+}
+
+export interface ThrottleParts {
+  readonly clock: Clock;
+  readonly refusals: Refusals;
+  readonly shares: readonly Share[];
+  /** Brings the limits of the shares up to date, and returns the memory of a query; 0 is no limit. */
+  readonly reload: () => number;
+  /** Whether the client repeats refused requests under their ids, in the order of their refusals. */
+  readonly repeatsInOrder: boolean;
+}
+
+/** A request as the limits see it. */
+export interface Asked {
+  readonly id: number;
+  readonly kind: RequestKind;
+  readonly bytes: number;
+  readonly deadlineMs: number;
+}
+
+/** A refused request that is paid for. */
+interface Turn {
+  readonly id: number;
+  readonly excess: Excess;
+  readonly dueMs: number;
+  readonly deadlineMs: number;
+  /** When the connection stops waiting for it. */
+  untilMs: number;
+}
+
+export class Throttle {
+  /** Whether there is a rate. If not, nothing but `refresh` needs to be called. */
+  isActive = false;
+  /** The memory of one query; `undefined` is no limit. */
+  queryMemoryBytes: number | undefined;
+  /** The most bytes in one step of a cursor. */
+  stepBytes: number = CURSOR_BATCH_BYTES;
+  readonly #parts: ThrottleParts;
+  readonly #ended = new CancelSource();
+  #turn: Turn | undefined;
+  #hasOpenedSession = false;
+
+  constructor(parts: ThrottleParts) {
+    this.#parts = parts;
+    this.refresh();
+  }
+
+  /** Reads the limits anew. Call it before each frame. */
+  refresh(): void {
+    const memoryBytes = this.#parts.reload();
+    this.queryMemoryBytes = memoryBytes === 0 ? undefined : memoryBytes;
+    this.isActive = this.#turn !== undefined;
+    this.stepBytes = CURSOR_BATCH_BYTES;
+    for (const { limits } of this.#parts.shares) {
+      const { requestsPerSecond, bytesPerSecond } = limits;
+      if (requestsPerSecond > 0 || bytesPerSecond > 0) this.isActive = true;
+      if (bytesPerSecond === 0) continue;
+      this.stepBytes = Math.min(this.stepBytes, Math.ceil(bytesPerSecond * STEP_SHARE));
+    }
+  }
+
+  /** Pays for a request that its client can repeat. @throws {KvsError} `RATE_LIMITED`. */
+  admit(asked: Asked, nowMs: number): void {
+    const { refusals } = this.#parts;
+    if (this.#turn !== undefined && nowMs >= this.#turn.untilMs) this.#turn = undefined;
+    const turn = this.#turn;
+    const excess = excessOf(this.#parts.shares, nowMs);
+    if (turn?.id === asked.id && (nowMs >= turn.dueMs || excess === undefined)) {
+      this.#turn = undefined;
+      return;
+    }
+    if (turn !== undefined) this.#keepOrder(turn, asked, nowMs);
+    if (excess === undefined) {
+      pay(this.#parts.shares, 1, asked.bytes, nowMs);
+      return;
+    }
+    if (turn === undefined) this.#promise(asked, excess, nowMs);
+    throw refusals.refuse(excess);
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED` if the request is the promised one, or must not pass it. */
+  #keepOrder(turn: Turn, { id, kind }: Asked, nowMs: number): void {
+    const { refusals, repeatsInOrder } = this.#parts;
+    if (!repeatsInOrder && id !== turn.id) return;
+    if (repeatsInOrder && kind.isWrite) turn.untilMs = turn.deadlineMs;
+    throw refusals.refuse({ ...turn.excess, waitMs: Math.max(0, turn.dueMs - nowMs) });
+  }
+
+  #promise({ id, kind, bytes, deadlineMs }: Asked, excess: Excess, nowMs: number): void {
+    const dueMs = nowMs + excess.waitMs;
+    if (dueMs + WORK_MS >= deadlineMs) return;
+    pay(this.#parts.shares, 1, bytes, nowMs);
+    const isOrdered = this.#parts.repeatsInOrder && kind.isWrite;
+    const untilMs = isOrdered ? deadlineMs : Math.min(deadlineMs, dueMs + LATE_MS);
+    this.#turn = { id, excess, dueMs, deadlineMs, untilMs };
+  }
+
+  /**
+   * Pays for a request of a transaction or a cursor. Returns what it has to wait for, which fails with `RATE_LIMITED` if
+   * its deadline comes first.
+   *
+   * @param advice What that error says of the transaction or the cursor.
+   */
+  wait({ bytes, deadlineMs }: Asked, advice: string): Promise<void> | undefined {
+    const { clock, refusals, shares } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const excess = excessOf(shares, nowMs);
+    if (excess !== undefined && nowMs + excess.waitMs + WORK_MS >= deadlineMs) {
+      return Promise.reject(refusals.refuse(excess, advice));
+    }
+    pay(shares, 1, bytes, nowMs);
+    if (excess === undefined) return undefined;
+    refusals.delayed.add();
+    return sleep(clock, Math.ceil(excess.waitMs), this.#ended.signal);
+  }
+
+  /**
+   * Pays for a new session. Writes and commits wait for it, and clients do not expect a refusal, so the first one of a
+   * connection always passes.
+   *
+   * @throws {KvsError} `RATE_LIMITED`.
+   */
+  admitSession(nowMs: number): void {
+    const { refusals, shares } = this.#parts;
+    const excess = this.#hasOpenedSession ? excessOf(shares, nowMs) : undefined;
+    if (excess !== undefined) throw refusals.refuse(excess);
+    this.#hasOpenedSession = true;
+    pay(shares, 1, 0, nowMs);
+  }
+
+  /** Pays for bytes that are not refused: an answer, or a request that is never limited. */
+  payBytes(bytes: number): void {
+    pay(this.#parts.shares, 0, bytes, this.#parts.clock.monotonicMs());
+  }
+
+  /** The connection is over: what waits fails. */
+  abandon(): void {
+    this.#ended.cancel();
+  }
+}
+
+/** The rate that keeps the next request waiting for the longest; `undefined` if it may pass. */
+export function excessOf(shares: readonly Share[], nowMs: number): Excess | undefined {
+  let longest: Excess | undefined;
+  for (const { scope, usage, limits } of shares) {
+    const { requestsPerSecond, bytesPerSecond } = limits;
+    const requestsMs = usage.requests.waitMs(requestsPerSecond, nowMs);
+    const bytesMs = usage.bytes.waitMs(bytesPerSecond, nowMs);
+    const waitMs = Math.max(requestsMs, bytesMs);
+    if (waitMs <= (longest?.waitMs ?? 0)) continue;
+    longest =
+      requestsMs >= bytesMs
+        ? { scope, limit: "requests", max: requestsPerSecond, waitMs }
+        : { scope, limit: "bytes", max: bytesPerSecond, waitMs };
+  }
+  return longest;
+}
+
+/** Takes tokens of each share, whether it has them or not. */
+export function pay(
+  shares: readonly Share[],
+  requests: number,
+  bytes: number,
+  nowMs: number,
+): void {
+  for (const { usage, limits } of shares) {
+    usage.requests.take(requests, limits.requestsPerSecond, nowMs);
+    usage.bytes.take(bytes, limits.bytesPerSecond, nowMs);
+  }
+}
