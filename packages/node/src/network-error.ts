@@ -45,9 +45,11 @@ export function networkError(
   code: NetworkErrorCode,
   fault: NetworkFault,
 ): KvsError<NetworkErrorCode> {
-  const why =
-    fault.details?.["reason"] ?? (fault.cause instanceof Error ? fault.cause.message : "");
-  const reason = why === "" ? "" : ` (${why})`;
+  const cause = fault.cause instanceof Error ? fault.cause.message : undefined;
+  const named = fault.details?.["reason"];
+  const reason =
+    (cause === undefined ? "" : ` (${cause})`) +
+    (named === undefined || named === cause ? "" : `; ${named}`);
   return new KvsError(code, `${fault.target}${reason}; ${ADVICE[code]}`, {
     outcome: fault.outcome ?? "none",
     retryable: fault.retryable ?? RETRYABLE.includes(code),

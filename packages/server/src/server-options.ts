@@ -1,4 +1,4 @@
-import { type Connection, type MemoryBudget, assert } from "@kvs/env";
+import { type CompressionMethod, type Connection, type MemoryBudget, assert } from "@kvs/env";
 import {
   type Authorize,
   type CallerLimits,
@@ -32,6 +32,8 @@ export interface ServerOptions {
   readonly insecure?: boolean;
   /** Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
+  /** How long requests and answers with data are compressed, for clients that offer it. Default: they are not. */
+  readonly compression?: CompressionMethod | undefined;
   /** Default: login is needed once there is an account, and beyond loopback without `insecure`. */
   readonly login?: LoginOptions | undefined;
   /**
@@ -157,6 +159,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   port: true,
   insecure: true,
   tls: true,
+  compression: true,
   login: true,
   allowedOrigins: true,
   authorize: true,

@@ -148,6 +148,7 @@ export class Server implements AsyncDisposable {
       databases: this.#databases,
       admission: this.#admission,
       metrics: this.#metrics,
+      compression: options.compression,
       flusher: new AnswerFlusher(environment.clock),
       budget: TurnBudget.of(environment.clock),
       isClosing: () => this.#closing !== undefined,
@@ -166,6 +167,7 @@ export class Server implements AsyncDisposable {
       metrics: this.#metrics.registry,
       cluster: options.clusterControl,
       nodeId,
+      audit,
       rules: options.networks,
       connections: options.addressLimits?.connections,
     });

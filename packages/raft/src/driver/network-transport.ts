@@ -5,8 +5,8 @@
  *   connection = hello frame*        hello: cluster and node id of who opened it, where it listens, the
  *                                    origin of its cluster, the node that it wants to reach, and whether it joins pieces
  *
- * 1. What is heard is from the node of the hello: messages of anybody else are dropped. (Who may say hello
- *    is the affair of TLS: give certificates.)
+ * 1. What is heard is from the node of the hello: messages of anybody else are dropped. `isPeer` decides
+ *    whether the other end of a connection is that node, in both directions, and is asked again at each ping.
  * 2. What waits for a peer is bounded; what does not fit is dropped, and Raft sends it again.
  * 3. A peer to which nothing else is said gets an empty frame now and then; one of which nothing is heard
  *    for some of these is lost. Both its connections are then cut: one that hangs in the network may go on
@@ -19,9 +19,11 @@
  *    disk; a peer then connects once for each of them, and each connection would replace the other for ever.
  * 7. A long message is sent in pieces, with heartbeats between them. As one frame it would delay them for longer than
  *    an election timeout, under each new leader again. Earlier programs do not join pieces, and get one frame.
+ * 8. Entries are compressed only for a peer whose own hello has said that it restores them.
  */
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import {
+  type KvsError,
   assert,
   type ClientTls,
   type Connection,
@@ -36,6 +38,7 @@ import { decodeFrame } from "../codec/frame-codec.ts";
 import { isPiece, PieceJoiner } from "../codec/piece-codec.ts";
 import { isId, type NodeId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
+import { type PeerCompression, compressing, restoring } from "./peer-compression.ts";
 import { PeerLink } from "./peer-link.ts";
 import { type RaftTransport, type TransportHandlers } from "./transport.ts";
 
@@ -51,7 +54,11 @@ export interface NetworkTransportOptions {
   readonly origin?: () => number;
   /** Somebody greets this node and says where it listens: a peer, or a node of another cluster, which is refused. */
   readonly greeted?: (cluster: number, address: string) => void;
+  /** Whether the other end of a connection is this node, as its certificate tells. Default: it is. */
+  readonly isPeer?: (node: NodeId, connection: Connection) => boolean;
   readonly clientTls?: ClientTls;
+  /** Default: nothing is compressed, in either direction. */
+  readonly compression?: PeerCompression | undefined;
 }
 
 export interface ListeningTransportOptions extends NetworkTransportOptions {
@@ -76,8 +83,9 @@ const SILENT_PINGS = 5;
 const HELLO_MAX_BYTES = 512;
 /** Of a name with its port. Longer ones are left out. */
 const ADDRESS_MAX_BYTES = 300;
-/** A bit in the last field of a hello. */
+/** Bits in the last field of a hello. */
 const TAKES_PIECES = 1;
+const TAKES_COMPRESSED = 2;
 const HELLO = "KVSRAFT1";
 
 export class NetworkTransport implements RaftTransport {
@@ -162,7 +170,9 @@ export class NetworkTransport implements RaftTransport {
   #linkTo(node: NodeId): PeerLink {
     let link = this.#links.get(node);
     if (link === undefined) {
-      const { cluster, self, addressOf, clientTls, ownAddress, origin } = this.#options;
+      const { cluster, self, addressOf, clientTls, ownAddress, origin, compression } =
+        this.#options;
+      const isTaken = (): boolean => this.#known.get(node)?.takesCompressed === true;
       link = new PeerLink(this.#environment, {
         cluster,
         hello: () =>
@@ -173,10 +183,16 @@ export class NetworkTransport implements RaftTransport {
             origin: origin?.() ?? 0,
             to: node,
             takesPieces: true,
+            takesCompressed: compression !== undefined,
           }),
         takesPieces: () => this.#known.get(node)?.takesPieces === true,
+        wrap: (connection, long) =>
+          compression === undefined
+            ? connection
+            : compressing(this.#environment, connection, { cluster, compression, isTaken, long }),
         address: () => addressOf(node),
         tls: clientTls,
+        isPeer: (connection) => this.#isPeer(node, connection),
         broken: () => this.#tellLost(node), // what it says may still be heard
       });
       this.#links.set(node, link);
@@ -188,11 +204,17 @@ export class NetworkTransport implements RaftTransport {
   accept(connection: Connection): void {
     let peer: NodeId | undefined;
     const joiner = new PieceJoiner();
-    connection.start({
+    const { compression } = this.#options;
+    const restored =
+      compression &&
+      restoring(this.#environment, connection, (error) => this.#refuse(connection, error));
+    (restored ?? connection).start({
       frame: (bytes) => {
         if (this.#isClosed) return;
-        if (peer === undefined) peer = this.#greet(bytes, connection);
-        else {
+        if (peer === undefined) {
+          peer = this.#greet(bytes, connection);
+          if (peer !== undefined) restored?.begin(compression!.method);
+        } else {
           const heard = this.#heard.get(peer);
           if (heard?.connection === connection) heard.lastMs = this.#nowMs();
           this.#take(peer, bytes, connection, joiner);
@@ -208,7 +230,7 @@ export class NetworkTransport implements RaftTransport {
   /** The first frame: who is it? */
   #greet(bytes: Uint8Array, connection: Connection): NodeId | undefined {
     const hello = this.#admit(bytes);
-    if (hello === undefined) {
+    if (hello === undefined || !this.#isPeer(hello.peer, connection)) {
       this.#counts.framesRefused++;
       connection.close("discard");
       return undefined;
@@ -233,6 +255,10 @@ export class NetworkTransport implements RaftTransport {
     return isSameNumber && !areOther(hello.to, self) ? hello : undefined;
   }
 
+  #isPeer(node: NodeId, connection: Connection): boolean {
+    return this.#options.isPeer?.(node, connection) ?? true;
+  }
+
   #take(peer: NodeId, bytes: Uint8Array, connection: Connection, joiner: PieceJoiner): void {
     const { cluster, self } = this.#options;
     try {
@@ -243,9 +269,15 @@ export class NetworkTransport implements RaftTransport {
       if (sound.length > 0) this.#handlers?.received(sound);
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      this.#counts.framesRefused++;
-      connection.close("discard"); // what follows may be damaged, too
+      this.#refuse(connection, error);
     }
+  }
+
+  #refuse(connection: Connection, { code }: KvsError): void {
+    this.#counts.framesRefused++;
+    const fields = { code, address: connection.remote.host };
+    this.#environment.trace.event("warn", "raft", "a frame of a peer is refused", fields);
+    connection.close("discard"); // what follows may be damaged, too
   }
 
   #nowMs(): number {
@@ -273,7 +305,7 @@ export class NetworkTransport implements RaftTransport {
     if (this.#isClosed) return;
     const silentBefore = this.#nowMs() - SILENT_PINGS * PING_MS;
     for (const [node, { connection, lastMs }] of this.#heard) {
-      if (lastMs >= silentBefore) continue;
+      if (lastMs >= silentBefore && this.#isPeer(node, connection)) continue;
       this.#lost(node);
       connection.close("discard");
       this.#links.get(node)?.cut();
@@ -296,9 +328,11 @@ interface Hello {
   /** 0 from earlier programs, which ignore one. */
   readonly to: NodeId;
   readonly takesPieces: boolean;
+  readonly takesCompressed: boolean;
 }
 
-function encodeHello({ cluster, peer, address, origin, to, takesPieces }: Hello): Uint8Array {
+function encodeHello(hello: Hello): Uint8Array {
+  const { cluster, peer, address, origin, to, takesPieces, takesCompressed } = hello;
   const writer = new ByteWriter({ initialBytes: HELLO_MAX_BYTES });
   writer.string(HELLO);
   writer.varint(cluster);
@@ -309,7 +343,7 @@ function encodeHello({ cluster, peer, address, origin, to, takesPieces }: Hello)
   if (isShort) writer.bytes(text);
   writer.varint(origin);
   writer.varint(to);
-  writer.varint(takesPieces ? TAKES_PIECES : 0);
+  writer.varint((takesPieces ? TAKES_PIECES : 0) | (takesCompressed ? TAKES_COMPRESSED : 0));
   return writer.toBytes();
 }
 
@@ -328,8 +362,11 @@ function decodeHello(bytes: Uint8Array): Hello | undefined {
     const address = reader.remaining === 0 ? "" : decodeUtf8(reader.bytes(reader.varint()));
     const origin = reader.remaining === 0 ? 0 : reader.varint();
     const to = reader.remaining === 0 ? 0 : reader.varint();
-    const takesPieces = reader.remaining > 0 && (reader.varint() & TAKES_PIECES) !== 0;
-    return isId(peer) ? { cluster, peer, address, origin, to, takesPieces } : undefined;
+    const flags = reader.remaining === 0 ? 0 : reader.varint();
+    const takesPieces = (flags & TAKES_PIECES) !== 0;
+    const takesCompressed = (flags & TAKES_COMPRESSED) !== 0;
+    const hello = { cluster, peer, address, origin, to, takesPieces, takesCompressed };
+    return isId(peer) ? hello : undefined;
   } catch (error) {
     if (!isKvsError(error)) throw error;
     return undefined;

@@ -37,8 +37,12 @@ interface LinkOptions {
   readonly hello: () => Uint8Array;
   readonly address: () => string | undefined;
   readonly tls: ClientTls | undefined;
+  /** Whether the other end of a connection is the peer. */
+  readonly isPeer: (connection: Connection) => boolean;
   /** Whether the peer has said that it joins pieces. */
   readonly takesPieces: () => boolean;
+  /** What stands in for a new connection. `long` gives the message that is being sent in pieces. */
+  readonly wrap: (connection: Connection, long: () => Message | undefined) => Connection;
   /** A connection that was open is not any more. */
   readonly broken: () => void;
 }
@@ -51,7 +55,9 @@ export class PeerLink {
   #queueBytes = 0;
   #connection: Connection | undefined;
   /** The message that is being sent in pieces. The queue waits for it. */
-  #long: { readonly group: GroupId; readonly pieces: Iterator<Uint8Array, undefined> } | undefined;
+  #long:
+    | { readonly message: Message; readonly pieces: Iterator<Uint8Array, undefined> }
+    | undefined;
   /** The latest heartbeat of each group, until `ping` finds it too old to be repeated. */
   readonly #heartbeats = new Map<
     GroupId,
@@ -93,6 +99,7 @@ export class PeerLink {
   }
 
   ping(): void {
+    if (this.#connection !== undefined && !this.#options.isPeer(this.#connection)) this.cut();
     if (!this.#hasSent && this.#queue.length === 0) this.#transmit([]);
     this.#hasSent = false;
     const nowMs = this.#nowMs();
@@ -129,7 +136,7 @@ export class PeerLink {
         const length = encodedBytesMax(message);
         bytes += length;
         if (length > LONG_MESSAGE_BYTES && this.#options.takesPieces()) {
-          this.#long = { group: message.group, pieces: encodePieces(message) };
+          this.#long = { message, pieces: encodePieces(message) };
         }
       }
       const sent = this.#queue.slice(0, this.#long === undefined ? count : count - 1);
@@ -157,7 +164,7 @@ export class PeerLink {
     const piece = this.#long.pieces.next().value;
     if (piece === undefined) this.#long = undefined;
     else {
-      const heartbeat = this.#heartbeats.get(this.#long.group);
+      const heartbeat = this.#heartbeats.get(this.#long.message.group);
       if (heartbeat !== undefined && this.#nowMs() < heartbeat.untilMs) {
         this.#overtake(heartbeat.message);
       }
@@ -205,12 +212,15 @@ export class PeerLink {
   }
 
   async #open(address: string): Promise<void> {
-    const { tls, hello } = this.#options;
+    const { tls, hello, wrap } = this.#options;
     try {
       const options = { timeoutMs: CONNECT_TIMEOUT_MS, ...(tls !== undefined && { tls }) };
       const connection = await this.#environment.network.connect(address, options);
       this.#isConnecting = false;
-      this.#use(connection, hello);
+      this.#use(
+        wrap(connection, () => this.#long?.message),
+        hello,
+      );
     } catch (error) {
       if (!isKvsError(error)) throw error;
       this.#isConnecting = false;
@@ -229,6 +239,11 @@ export class PeerLink {
     });
     if (this.#isClosed) {
       connection.close();
+      return;
+    }
+    if (!this.#options.isPeer(connection)) {
+      connection.close("discard");
+      this.#retryLater();
       return;
     }
     this.#connection = connection;

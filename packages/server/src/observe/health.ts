@@ -32,7 +32,15 @@ export interface HealthReport {
     readonly memory: CheckStatus;
     readonly disk_space: CheckStatus;
     readonly network: CheckStatus;
+    /** Only with TLS: it warns before the server's certificate expires. */
+    readonly certificate?: CheckStatus;
+    /** Only with an audit log: whether it can be written, and has lost nothing lately. */
+    readonly audit?: CheckStatus;
   };
+  /** Only with an audit log: the records that it has lost since the start. */
+  readonly audit_lost_records?: number;
+  /** What is open to other machines; absent if nothing is. */
+  readonly insecure?: readonly string[];
 }
 
 /** A node that lacks more entries than this lags. */
@@ -45,6 +53,11 @@ export interface HealthFacts {
   readonly isClosing: boolean;
   /** Whether connections or requests are at their limit. */
   readonly isAtLimit: boolean;
+  /** Absent without TLS. */
+  readonly certificate?: CheckStatus | undefined;
+  readonly insecure?: readonly string[];
+  /** Absent without an audit log. */
+  readonly audit?: { readonly status: CheckStatus; readonly lostCount: number } | undefined;
 }
 
 /** Runs all checks. */
@@ -58,7 +71,15 @@ export async function reportHealth(
     probe(probes.diskSpace),
   ]);
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
-  const checks = { storage, memory, disk_space: diskSpace, network };
+  const { certificate, audit, insecure = [] } = facts;
+  const checks = {
+    storage,
+    memory,
+    disk_space: diskSpace,
+    network,
+    ...(certificate && { certificate }),
+    ...(audit && { audit: audit.status }),
+  };
   return {
     status: overall(Object.values(checks)),
     node_id: facts.nodeId,
@@ -66,6 +87,8 @@ export async function reportHealth(
     cluster_size: facts.cluster.members.length,
     replication_status: replicationOf(facts.cluster),
     checks,
+    ...(audit && { audit_lost_records: audit.lostCount }),
+    ...(insecure.length > 0 && { insecure }),
   };
 }
 

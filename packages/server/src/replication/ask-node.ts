@@ -2,22 +2,24 @@ import { type DocumentValue, decodeUtf8 } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
 import { type NodeId } from "@kvs/raft";
+import { nodeNameOf } from "../tls/node-identity.ts";
 
 /** A healthy node answers well within this time. */
 const TIMEOUT_MS = 1000;
 /** Enough for the status of the largest cluster. */
 const BODY_MAX_BYTES: number = 256 << 10;
 
-/** What the node at an address knows of its cluster; `undefined` if none answers there. */
+/** What the node at an address knows of its cluster; `undefined` if none answers there, or one with another's certificate. */
 export async function askNode(
   { network }: Environment,
   address: string,
 ): Promise<ClusterStatus | undefined> {
   try {
     const options = { timeoutMs: TIMEOUT_MS, maxBodyBytes: BODY_MAX_BYTES };
-    const { status, body } = await network.request(`http://${address}/cluster`, options);
+    const { status, body, identity } = await network.request(`http://${address}/cluster`, options);
     if (status !== 200 || body === undefined) return undefined;
-    return parseClusterStatus(JSON.parse(decodeUtf8(body)) as DocumentValue);
+    const answer = parseClusterStatus(JSON.parse(decodeUtf8(body)) as DocumentValue);
+    return identity === undefined || nodeNameOf(identity) === answer.nodeName ? answer : undefined;
   } catch (error) {
     if (isKvsError(error) || error instanceof SyntaxError) return undefined;
     throw error;

@@ -166,7 +166,9 @@ export class PeerFinder {
     for (const [address, status] of answers) {
       for (const member of status.members) this.hint(member.address);
       const id = idOf(status);
-      if (id === undefined || !missing.has(id)) continue;
+      if (id === undefined || roster.node(id)?.name !== status.nodeName) continue;
+      roster.introduce(status.members);
+      if (!missing.has(id)) continue;
       const isWhereItWas = roster.node(id)?.address === address;
       if (isWhereItWas || !found.has(id)) found.set(id, address);
     }

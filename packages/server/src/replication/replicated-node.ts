@@ -1,5 +1,11 @@
 import { type Feature } from "@kvs/codec";
-import { type Connection, type Environment, type MemoryBudget, isKvsError } from "@kvs/env";
+import {
+  type CompressionMethod,
+  type Connection,
+  type Environment,
+  type MemoryBudget,
+  isKvsError,
+} from "@kvs/env";
 import {
   type ClusterStatus,
   type DatabaseProvider,
@@ -17,6 +23,7 @@ import {
   type GroupOptions,
   MultiRaft,
   NetworkTransport,
+  type PeerCompression,
   type RaftNode,
   type RaftSettings,
 } from "@kvs/raft";
@@ -30,6 +37,7 @@ import { amongNodes } from "../tls/node-network.ts";
 import { type ClusterOptions } from "./cluster-options.ts";
 import { DATA_GROUP, hasOwnData, logKeys, noteCommitted, openLog } from "./data-log.ts";
 import { COMMAND_HEAD_BYTES_MAX } from "./command.ts";
+import { isCompressibleCommand } from "./compressible-command.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { Founding, PeerGate, originOf } from "./founding.ts";
 import { type JoinOptions, hasData, identify } from "./identify.ts";
@@ -53,6 +61,8 @@ export interface ReplicatedNodeOptions {
   readonly membership?: Partial<MembershipSettings>;
   /** The same as the server's. Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
+  /** How the long writes of clients are compressed for other nodes that compress too. Default: they are not. */
+  readonly compression?: CompressionMethod | undefined;
   /** The node's store; `path` is its data directory. */
   readonly store: Omit<StoreOptions, "isReplicated" | "onFailure">;
   /** When the cluster's log is truncated. */
@@ -306,8 +316,15 @@ async function openParts(
   const { isWitness, nodeId: self } = identity;
   let members: MemberService | undefined;
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
-  const { transport, gate } = makeTransport(environment, { file, roster, greeted, tls });
   let replica: ReplicaAccess | undefined;
+  const compression = peerCompression(options, () => replica);
+  const { transport, gate } = makeTransport(environment, {
+    file,
+    roster,
+    greeted,
+    tls,
+    compression,
+  });
   const onRole = (): void => replica?.leadership.look();
   const diskSpace = await DiskSpace.open({
     environment,
@@ -377,11 +394,13 @@ function makeTransport(
     roster,
     greeted,
     tls,
+    compression,
   }: {
     readonly file: NodeFile;
     readonly roster: Roster;
     readonly greeted: MemberService["greeted"];
     readonly tls: NetworkTls | undefined;
+    readonly compression: PeerCompression | undefined;
   },
 ): { readonly transport: NetworkTransport; readonly gate: PeerGate } {
   const { self, clusterId: cluster } = roster;
@@ -392,9 +411,19 @@ function makeTransport(
     ownAddress: () => roster.node(self)?.address,
     origin: () => originOf(file.founders),
     greeted,
+    compression,
     ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
   return { transport, gate: new PeerGate(transport, !file.isFounding) };
+}
+
+function peerCompression(
+  { compression: method }: ReplicatedNodeOptions,
+  replica: () => ReplicaAccess | undefined,
+): PeerCompression | undefined {
+  const mayCompress = (command: Uint8Array): boolean =>
+    isCompressibleCommand(command, replica()?.leadership.engine);
+  return method && { method, mayCompress };
 }
 
 async function openLogStore(

@@ -26,6 +26,8 @@ export class Roster {
   #ownAddress: string | undefined;
   /** Members that answered at another address than the book's. That address counts until the book's changes. */
   readonly #found = new Map<NodeId, { readonly address: string; readonly inBook: string }>();
+  /** Members that joined after this node's list was written, as a known member told. */
+  #newcomers: readonly NodeRecord[] = [];
   /** As of the book; 0 before it was read. */
   #nextId: NodeId = 0;
   /** The version of the member list. It grows with every change, and is the same on all nodes. */
@@ -45,6 +47,7 @@ export class Roster {
   update({ members, nextId }: MemberList, version: number): void {
     this.version = version;
     this.#nextId = nextId;
+    this.#newcomers = this.#newcomers.filter(({ id }) => id >= nextId);
     this.#members = members.map((member) => {
       const found = this.#found.get(member.id);
       if (found?.inBook === member.address) return { ...member, address: found.address };
@@ -77,6 +80,21 @@ export class Roster {
     return this.#members.find((each) => each.id === id);
   }
 
+  /**
+   * Takes note of the later members in a known member's list. One of them may lead, and only the leader's entries can
+   * bring this node's list up to date.
+   */
+  introduce(members: readonly NodeRecord[]): void {
+    const firstId = Math.max(this.#nextId, ...this.#members.map(({ id }) => id + 1));
+    const later = members.filter(({ id, address }) => id >= firstId && address !== "");
+    if (later.length > 0) this.#newcomers = later;
+  }
+
+  /** A node that this one exchanges messages with: a member, or one that was introduced. */
+  peer(id: NodeId): NodeRecord | undefined {
+    return this.node(id) ?? this.#newcomers.find((each) => each.id === id);
+  }
+
   /** The number of a node; `undefined` if there is none of this name. */
   idOf(name: string): NodeId | undefined {
     return this.#members.find((each) => each.name === name)?.id;
@@ -89,7 +107,7 @@ export class Roster {
 
   /** The URL at which peers reach a node. */
   peerUrl(id: NodeId): string | undefined {
-    const node = this.node(id);
+    const node = this.peer(id);
     return node && `ws://${node.address}${PEER_PATH}`;
   }
 

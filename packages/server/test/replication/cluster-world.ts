@@ -14,6 +14,8 @@ import {
 } from "../../src/replication/replicated-node.ts";
 import { type ClusterRecovery, recoverCluster } from "../../src/replication/recover-cluster.ts";
 import { Server } from "../../src/server.ts";
+import { type NetworkTls } from "../../src/tls/network-tls.ts";
+import { amongNodes } from "../../src/tls/node-network.ts";
 import { type JoinOrder, Joining } from "./joining.ts";
 
 export interface ClusterWorldOptions extends Partial<SimulationOptions> {
@@ -29,6 +31,8 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly newer?: ReadonlySet<string>;
   /** Hosts with empty disks, on which nothing runs until a node joins there. Default: none. */
   readonly spares?: readonly string[];
+  /** Asked at each start of a host. Default: nothing is encrypted. */
+  readonly tls?: (host: string, environment: Environment) => NetworkTls | undefined;
 }
 
 /** Nodes with real servers, replicas and disks, and a body that looks at them from inside. */
@@ -84,6 +88,7 @@ export async function withNodes(
     membership = {},
     onDiskCall = () => undefined,
     newer,
+    tls: tlsOf,
     ...simulationOptions
   } = options;
   const simulation = new Simulation({ seed: 1, ...simulationOptions });
@@ -94,7 +99,7 @@ export async function withNodes(
   const run = async (
     world: Environment,
     host: string,
-    who: Pick<ReplicatedNodeOptions, "cluster" | "join">,
+    who: Pick<ReplicatedNodeOptions, "cluster" | "join" | "tls">,
   ): Promise<void> => {
     const environment = programOf(host, world, newer);
     const node = await ReplicatedNode.open(environment, {
@@ -117,6 +122,7 @@ export async function withNodes(
       port: ports.get(host)!,
       nodeId: node.name,
       insecure: true,
+      tls: who.tls,
     });
     nodes.set(host, node);
   };
@@ -124,7 +130,8 @@ export async function withNodes(
   for (const name of names) {
     mains.set(name, (environment) => {
       nodes.delete(name);
-      return run(environment, name, { cluster: { nodeName: name, nodes: listed() } });
+      const tls = tlsOf?.(name, environment);
+      return run(environment, name, { cluster: { nodeName: name, nodes: listed() }, tls });
     });
   }
   for (const name of spares) {
@@ -132,9 +139,10 @@ export async function withNodes(
       nodes.delete(name);
       const cluster = { nodeName: name, nodes: [{ name, host: name, port: PORT }] };
       joining.refusals.delete(name); // what its last process ended with
+      const tls = tlsOf?.(name, environment);
       while (!nodes.has(name)) {
-        const join = await joining.optionsFor(environment, name);
-        await joining.note(name, run(environment, name, { cluster, join }));
+        const join = await joining.optionsFor(amongNodes(environment, tls), name);
+        await joining.note(name, run(environment, name, { cluster, join, tls }));
       }
     });
   }
