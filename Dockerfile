@@ -16,5 +16,6 @@ USER node
 WORKDIR /data
 EXPOSE 5000
 # Not /ready: who kills unhealthy containers, as Swarm does, shall not kill nodes that wait for others.
-HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD node -e "fetch('http://127.0.0.1:' + (process.env.KVS_PORT || 5000) + '/health').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"
+# 426 means that the port takes only TLS. The check sends no secret, so it need not verify its own server.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD NODE_TLS_REJECT_UNAUTHORIZED=0 node --no-warnings -e "const ask = (scheme) => fetch(scheme + '://127.0.0.1:' + (process.env.KVS_PORT || 5000) + '/health'); ask('http').then((plain) => plain.status === 426 ? ask('https') : plain).then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"
 CMD ["kvs-server"]

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { type Environment, type Trace, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
@@ -32,6 +33,7 @@ export async function serve(
     stop: () => void (server === undefined ? stopEarly(log) : stop(server, log)),
     force: () => process.exit(EXIT_FAILED),
     hungUp: () => log.event("info", "server", "the terminal was closed, the server goes on"),
+    reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
   });
   const memory = makeMemoryBudget(config, log);
   server = await start({ ...createEnvironment(log), memory }, config);
@@ -123,11 +125,16 @@ function leaveBroken(error: Error, log: Trace): never {
 }
 
 function greet(config: ServerConfig, port: number): void {
-  const url = `kvs://${config.host}:${port}/default`;
-  const urlLine = port === SETTINGS.port.fallback ? "" : `  export KVS_URL=${url}\n`;
+  const s = config.networkEncryption === "none" ? "" : "s";
+  const url = `kvs${s}://${config.host}:${port}/default`;
+  const authority = config.tlsAuthorityFile
+    ? ` KVS_TLS_AUTHORITY=${resolve(config.tlsAuthorityFile)}`
+    : "";
+  const isUsual = port === SETTINGS.port.fallback && s === "";
+  const urlLine = isUsual ? "" : `  export KVS_URL=${url}${authority}\n`;
   process.stdout.write(`
 KVS is ready at ${url}
-Data: ${config.dataDir}   Health: http://${config.host}:${port}/health
+Data: ${config.dataDir}   Health: http${s}://${config.host}:${port}/health
 
 In another terminal:
 ${shellPathLine()}${urlLine}  kvsctl put greeting '{"hello":"world"}'

@@ -1,12 +1,14 @@
-import { connect } from "@kvs/client";
-import { type Environment, isKvsError } from "@kvs/env";
+import { connectWith } from "@kvs/client";
+import { type CompressionMethod, type Environment, isKvsError } from "@kvs/env";
 import { CLUSTER_VERSION, type Invitation, type JoinRequest, protocolError } from "@kvs/protocol";
 import {
   type ClusterOptions,
   type JoinOptions,
+  type NetworkTls,
   ReplicatedNode,
   type ReplicatedNodeOptions,
   addressOf,
+  amongNodes,
   parseClusterNodes,
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
@@ -29,10 +31,13 @@ const KEPT_SHARE = 0.1;
 export async function openData(
   environment: Environment,
   config: ServerConfig,
+  tls?: NetworkTls,
 ): Promise<ReplicatedNode> {
   return ReplicatedNode.open(environment, {
     cluster: clusterOf(config),
-    join: await joinOf(environment, config),
+    join: await joinOf(environment, config, tls),
+    tls,
+    compression: compressionOf(config),
     store: {
       path: config.dataDir,
       memoryBytes: config.memory,
@@ -62,6 +67,11 @@ export async function openData(
   });
 }
 
+/** The method for the network; `undefined` for none. */
+export function compressionOf({ networkCompression }: ServerConfig): CompressionMethod | undefined {
+  return networkCompression === "none" ? undefined : networkCompression;
+}
+
 /** Without a list the server is alone; data that belong to a cluster know better. */
 function clusterOf({ clusterNodes, nodeName, nodeId, host, port }: ServerConfig): ClusterOptions {
   if (clusterNodes === "") {
@@ -76,8 +86,9 @@ function clusterOf({ clusterNodes, nodeName, nodeId, host, port }: ServerConfig)
  * more, as those of pods that are gone, must not keep it from its start.
  */
 async function joinOf(
-  { trace }: Environment,
+  environment: Environment,
   config: ServerConfig,
+  tls: NetworkTls | undefined,
 ): Promise<JoinOptions | undefined> {
   const { join } = config;
   if (join === "") return undefined;
@@ -86,12 +97,15 @@ async function joinOf(
     seeds = await findMembers(join);
   } catch (error) {
     if (!isKvsError(error, "NET_UNREACHABLE")) throw error;
-    trace.event("warn", "server.members", "no member to join is found", { join });
+    environment.trace.event("warn", "server.members", "no member to join is found", { join });
   }
   return {
     seeds,
-    ask: async (attempt, newestFormat) =>
-      askToJoin(config, await findMembers(join), { attempt, newestFormat }),
+    ask: async (attempt, newestFormat) => {
+      tls?.checkNode(config.nodeId); // before the token is used up
+      const members = await findMembers(join);
+      return askToJoin(amongNodes(environment, tls), config, members, { attempt, newestFormat });
+    },
   };
 }
 
@@ -115,6 +129,7 @@ const JOIN_TIMEOUT_MS = 30_000;
  * @throws {KvsError} `CONNECTION_FAILED`, and as `Cluster.joinCluster`.
  */
 async function askToJoin(
+  environment: Environment,
   config: ServerConfig,
   seeds: readonly string[],
   identity: Pick<JoinRequest, "attempt" | "newestFormat">,
@@ -128,7 +143,7 @@ async function askToJoin(
     throw protocolError("BAD_OPTION", "a node that joins has a port that others know: say --port");
   }
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
-  await using database = await connect(`kvs://${seeds.join()}/default`, {
+  await using database = await connectWith(environment, `kvs://${seeds.join()}/default`, {
     timeoutMs: JOIN_TIMEOUT_MS,
     name: "kvs-server",
   });

@@ -11,10 +11,12 @@ export interface SignalHandlers {
   readonly force: () => void;
   /** The terminal was closed that the process was started from, and does not use. */
   readonly hungUp: () => void;
+  /** If given, it gets every SIGHUP, and that signal never ends the process. */
+  readonly reload?: (() => void) | undefined;
 }
 
 /** Calls what belongs to the signals that ask a server to end. */
-export function onStopSignal({ stop, force, hungUp }: SignalHandlers): void {
+export function onStopSignal({ stop, force, hungUp, reload }: SignalHandlers): void {
   let firstMs: number | undefined;
   const handle = (): void => {
     const nowMs = performance.now();
@@ -27,7 +29,7 @@ export function onStopSignal({ stop, force, hungUp }: SignalHandlers): void {
   };
   process.on("SIGINT", handle);
   process.on("SIGTERM", handle);
-  process.on("SIGHUP", hasLeftTerminal() ? hungUp : handle);
+  process.on("SIGHUP", reload ?? (hasLeftTerminal() ? hungUp : handle));
 }
 
 /**
