@@ -65,7 +65,12 @@ async function newestStatus(
   const leader = status.members.find(({ isLeader }) => isLeader);
   if (leader === undefined || status.role === "leader") return status;
   const { options, output } = invocation;
-  const toLeader = { ...options, url: `kvs://${leader.address}`, timeout: LEADER_MS };
+  // Only the hosts change: the scheme says whether to encrypt.
+  const url = options.url.replace(
+    /(?<=^kvss?:\/\/(?:[^/]*@)?)[^/@]*(?=\/|$)/,
+    () => leader.address,
+  );
+  const toLeader = { ...options, url, timeout: LEADER_MS };
   try {
     return await withDatabase({ output, options: toLeader }, (other) =>
       other.cluster().getClusterStatus(),

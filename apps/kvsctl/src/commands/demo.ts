@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { shellPathLine } from "@kvs/server-app/shell-path";
-import { DemoCluster } from "../demo/demo-cluster.ts";
+import { DemoCluster, type DemoOptions } from "../demo/demo-cluster.ts";
 import type { DemoNode } from "../demo/demo-node.ts";
 import { CommandFailure, type Invocation } from "../invocation.ts";
 
@@ -11,13 +11,13 @@ const POLL_MS = 100;
 const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Runs a throw-away cluster until Ctrl-C. On a terminal, Enter starts nodes again that have ended. */
-export async function demo(invocation: Invocation, nodesCount: number): Promise<void> {
+export async function demo(invocation: Invocation, options: DemoOptions): Promise<void> {
   const stopping = new AbortController();
   const stop = (): void => stopping.abort();
   for (const signal of STOP_SIGNALS) process.on(signal, stop);
-  const nodes = nodesCount === 1 ? "a server" : `${nodesCount} nodes`;
+  const nodes = options.nodes === 1 ? "a server" : `${options.nodes} nodes`;
   await invocation.output.say(`Starting ${nodes} …`);
-  const cluster = await DemoCluster.start(nodesCount);
+  const cluster = await DemoCluster.start(options);
   const killAll = (): void => cluster.kill();
   process.on("exit", killAll); // however this process ends, none is left behind
   try {
@@ -54,10 +54,16 @@ async function whenReady(cluster: DemoCluster, signal: AbortSignal): Promise<Dem
 }
 
 async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNode): Promise<void> {
-  const { nodes, url, folder } = cluster;
+  const { nodes, url, folder, security } = cluster;
   if (output.isJson) {
     const listed = nodes.map(({ name, port, pid }) => ({ name, port, pid }));
-    await output.value({ url, leader: leader.name, folder, nodes: listed });
+    await output.value({
+      url,
+      leader: leader.name,
+      folder,
+      nodes: listed,
+      ...(security && { variables: security.variables }),
+    });
     return;
   }
   await output.table(
@@ -68,14 +74,15 @@ async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNo
     }),
   );
   const others = nodes.length === 1 ? "Enter here starts it again" : "the others go on";
+  const variables = Object.entries({ KVS_URL: url, ...security?.variables });
+  const exports = variables.map(([name, value]) => `  export ${name}=${value}\n`).join("");
   await output.line(`
 In another terminal:
-${shellPathLine()}  export KVS_URL=${url}
-  kvsctl put greeting '{"hello":"world"}'
+${shellPathLine()}${exports}  kvsctl put greeting '{"hello":"world"}'
   kvsctl get greeting
   kill -9 ${leader.pid}          # ${others}
   kvsctl cluster status
-
+${security?.advice ?? ""}
 Data and logs: ${folder}
 Ctrl-C stops everything and removes them.`);
 }

@@ -4,7 +4,14 @@ import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { DemoNode } from "./demo-node.ts";
+import type { DemoSecurity } from "./demo-security.ts";
 import { freePorts } from "./free-ports.ts";
+
+export interface DemoOptions {
+  readonly nodes: number;
+  /** Whether it has TLS and login. */
+  readonly secure?: boolean;
+}
 
 /**
  * A throw-away cluster: each node a process on a free port of this machine, all data in a temporary
@@ -12,29 +19,48 @@ import { freePorts } from "./free-ports.ts";
  */
 export class DemoCluster {
   /** Where the data and logs are. */
-  readonly folder: string = mkdtempSync(join(tmpdir(), "kvs-demo-"));
+  readonly folder: string;
   readonly nodes: readonly DemoNode[];
+  readonly security: DemoSecurity | undefined;
 
-  private constructor(ports: readonly number[]) {
-    const list = ports.map((port, at) => `node${at + 1}=127.0.0.1:${port}`).join(",");
-    const { folder } = this;
-    this.nodes = ports.map(
-      (port, at) => new DemoNode({ name: `node${at + 1}`, port, nodes: list, folder }),
+  private constructor(folder: string, ports: readonly number[], security?: DemoSecurity) {
+    this.folder = folder;
+    this.security = security;
+    const list = ports.map((port, at) => `${nameOf(at)}=127.0.0.1:${port}`).join(",");
+    this.nodes = ports.map((port, at) => {
+      const flags = security?.nodeFlags[at] ?? [];
+      return new DemoNode({ name: nameOf(at), port, nodes: list, folder, flags });
+    });
+  }
+
+  static async start({ nodes, secure }: DemoOptions): Promise<DemoCluster> {
+    const ports = await freePorts(nodes);
+    const folder = mkdtempSync(join(tmpdir(), "kvs-demo-"));
+    if (secure !== true) return new DemoCluster(folder, ports);
+    const { secureDemo } = await import("./demo-security.ts");
+    return new DemoCluster(
+      folder,
+      ports,
+      await secureDemo(
+        folder,
+        ports.map((_, at) => nameOf(at)),
+      ),
     );
   }
 
-  static async start(nodesCount: number): Promise<DemoCluster> {
-    return new DemoCluster(await freePorts(nodesCount));
-  }
-
   get url(): string {
-    return `kvs://${this.nodes.map(({ port }) => `127.0.0.1:${port}`).join(",")}/default`;
+    const scheme = this.security === undefined ? "kvs" : "kvss";
+    return `${scheme}://${this.nodes.map(({ port }) => `127.0.0.1:${port}`).join(",")}/default`;
   }
 
   /** Who leads, if the nodes answer and agree on somebody. */
   async leader(): Promise<DemoNode | undefined> {
     try {
-      await using database = await connect(this.url, { timeoutMs: 1000, name: "kvsctl-demo" });
+      await using database = await connect(this.url, {
+        timeoutMs: 1000,
+        name: "kvsctl-demo",
+        tls: this.security?.tls,
+      });
       const leader = await database.cluster().getLeader();
       return this.nodes.find(({ name }) => name === leader?.name);
     } catch (error) {
@@ -53,4 +79,8 @@ export class DemoCluster {
   kill(): void {
     for (const node of this.nodes) node.kill();
   }
+}
+
+function nameOf(at: number): string {
+  return `node${at + 1}`;
 }

@@ -18,6 +18,8 @@ export interface DemoNodeOptions {
   readonly nodes: string;
   /** Where its data and its log are. */
   readonly folder: string;
+  /** Further flags of the server. */
+  readonly flags: readonly string[];
 }
 
 /** A server in a process of its own, which may end and be started again. */
@@ -79,7 +81,13 @@ export class DemoNode {
   #start(): [child: ChildProcess, ended: Promise<string>] {
     const { name, nodes, folder } = this.#options;
     const flags = ["--data-dir", join(folder, name), "--node-name", name, "--cluster-nodes", nodes];
-    const words = ["--max-semi-space-size=16", serverFile(), ...FLAGS, ...flags];
+    const words = [
+      "--max-semi-space-size=16",
+      serverFile(),
+      ...FLAGS,
+      ...flags,
+      ...this.#options.flags,
+    ];
     const child = spawn(process.execPath, words, {
       env: variablesOfOthers(),
       stdio: ["ignore", "pipe", "pipe"],

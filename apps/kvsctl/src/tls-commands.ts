@@ -1,0 +1,122 @@
+/** The command `certificates`, and the options with which other commands reach a server over TLS. */
+import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
+import type { TlsOptions } from "@kvs/client";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import type { CertificateFlags } from "./commands/certificates.ts";
+import { CommandFailure, type Invocation, callersPath, unreadable } from "./invocation.ts";
+
+const load = () => import("./commands/certificates.ts");
+
+const FILES = {
+  authority: "the authorities that sign the servers' certificates",
+  certificate: "this client's certificate",
+  key: "its private key",
+  revoked: "lists of revoked certificates",
+} as const;
+const AUTHORITY_DAYS = 3650;
+const HOLDER_DAYS = 365;
+const DAYS_MAX = 36_500;
+
+export function addCertificateCommands(
+  program: Command,
+  invocationOf: (command: Command) => Invocation,
+): void {
+  const group = program
+    .command("certificates")
+    .description("a small authority for TLS; needs no server");
+  const add = (name: string, description: string): Command =>
+    group
+      .command(name)
+      .description(description)
+      .option("--dir <folder>", "the authority's folder", "certificates");
+  const addHolder = (name: string, description: string): Command =>
+    add(name, description)
+      .option("--days <n>", "how long it is valid", days, HOLDER_DAYS)
+      .option("--replace", "renew a certificate that exists");
+  add("authority", "make the authority")
+    .option("--days <n>", "how long it is valid", days, AUTHORITY_DAYS)
+    .action(async (flags: CertificateFlags, command: Command) =>
+      (await load()).authority(invocationOf(command), flags),
+    );
+  addHolder("node <name>", "make the certificate of the node with this name")
+    .option(
+      "--host <host>",
+      "name or address at which clients reach it; may be repeated (default: its name)",
+      host,
+    )
+    .action(async (name: string, flags: CertificateFlags, command: Command) =>
+      (await load()).node(invocationOf(command), name, flags),
+    );
+  addHolder("client <user>", "make a certificate that logs in as this user").action(
+    async (name: string, flags: CertificateFlags, command: Command) =>
+      (await load()).client(invocationOf(command), name, flags),
+  );
+  add("revoke <file>", "add a certificate to the list of revoked ones").action(
+    async (file: string, flags: CertificateFlags, command: Command) =>
+      (await load()).revoke(invocationOf(command), file, flags),
+  );
+  add("show [files...]", "describe certificates; default: all in the folder").action(
+    async (files: string[], flags: CertificateFlags, command: Command) =>
+      (await load()).show(invocationOf(command), files, flags),
+  );
+}
+
+/** Only the program's own help lists them, to keep that of each command short. */
+export function addTlsOptions(command: Command): void {
+  const options = Object.entries(FILES).map(
+    ([name, what]) =>
+      new Option(`--tls-${name} <file>`, `for kvss://: ${what} (KVS_TLS_${name.toUpperCase()})`),
+  );
+  const what =
+    "for kvss://: the name in the servers' certificates, if not the host (KVS_TLS_SERVER_NAME)";
+  options.push(new Option("--tls-server-name <name>", what));
+  for (const option of options) command.addOption(option.hideHelp(command.parent !== null));
+}
+
+/**
+ * Gives the option `tls` for a URL, and reads the files only then. Variables are ignored for `kvs://`, since a shell
+ * may serve several clusters; a flag there is a mistake.
+ */
+export function tlsOf(command: Command): (url: string) => TlsOptions | undefined {
+  const flagOf = (name: string): string | undefined => {
+    const key = `tls-${name}`.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+    for (let each: Command | null = command; each !== null; each = each.parent) {
+      const value = each.getOptionValue(key) as string | undefined;
+      if (value !== undefined) return value;
+    }
+    return undefined;
+  };
+  const valueOf = (name: string): string | undefined =>
+    flagOf(name) ?? (process.env[`KVS_TLS_${name.toUpperCase().replace("-", "_")}`] || undefined);
+  return (url) => {
+    if (url.startsWith("kvss://")) {
+      const files = Object.keys(FILES).map((name) => [name, readFile(valueOf(name))] as const);
+      return { ...Object.fromEntries(files), serverName: valueOf("server-name") };
+    }
+    const flag = [...Object.keys(FILES), "server-name"].find((name) => flagOf(name) !== undefined);
+    if (flag === undefined) return undefined;
+    throw new CommandFailure(
+      `--tls-${flag} needs a URL that begins with kvss://; say --url, or KVS_URL`,
+    );
+  };
+}
+
+function readFile(file: string | undefined): string | undefined {
+  try {
+    return file === undefined ? undefined : readFileSync(callersPath(file), "utf8");
+  } catch (error) {
+    throw unreadable(file!, error);
+  }
+}
+
+function days(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= DAYS_MAX) return Number(text);
+  throw new InvalidArgumentError(`It has to be from 1 to ${DAYS_MAX}.`);
+}
+
+function host(text: string, earlier: readonly string[] = []): readonly string[] {
+  const isAddress = isIP(text) !== 0 && !text.includes("%");
+  if (isAddress || /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/.test(text)) return [...earlier, text];
+  throw new InvalidArgumentError("It is one host name or IP address, without a port.");
+}
