@@ -13,7 +13,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   port: ["0", 0, "65536"],
   insecure: ["true", true, "yes"],
   allowedOrigins: ["http://a.test:3000, *", "http://a.test:3000, *", "a.test"],
-  networkCompression: ["none", "none", "gzip"],
+  networkCompression: ["zstd", "zstd", "gzip"],
   networkEncryption: ["none", "none", "tls"],
   dataDir: ["/tmp/kvs", "/tmp/kvs", "{}"],
   memory: ["64MB", 64 << 20, "64 parsecs"],

@@ -10,6 +10,7 @@
 import {
   type CloseReason,
   type ClientTls,
+  CompressedConnection,
   type Connection,
   type Environment,
   KvsError,
@@ -31,6 +32,7 @@ import {
   protocolError,
   readError,
   readWelcome,
+  requestRanges,
 } from "@kvs/protocol";
 import { connectionFailed } from "./client-error.ts";
 import { type LoginSteps } from "./client-login.ts";
@@ -55,6 +57,8 @@ export interface ChannelTarget {
   readonly database: string;
   readonly clientName: string;
   readonly login: LoginSteps;
+  /** Whether the HELLO offers compression. */
+  readonly mayCompress: boolean;
   readonly timeoutMs: number;
   /** Ids of earlier connections to this node that are dead. */
   readonly replaces: readonly string[];
@@ -113,7 +117,7 @@ interface Greeting {
 export class Channel {
   readonly address: HostAddress;
   readonly #environment: Environment;
-  readonly #connection: Connection;
+  readonly #connection: CompressedConnection;
   readonly #handlers: ChannelHandlers;
   #state: "greeting" | "open" | "draining" | "gone" = "greeting";
   #target: ChannelTarget | undefined;
@@ -152,10 +156,14 @@ export class Channel {
   ) {
     this.address = address;
     this.#environment = environment;
-    this.#connection = connection;
+    this.#connection = new CompressedConnection(environment, connection, {
+      rangesOf: requestRanges,
+      failed: (error) => this.abandon(error),
+      cutsLongFrames: true,
+    });
     this.#handlers = handlers;
     this.#lastHeardMs = environment.clock.monotonicMs();
-    connection.start({
+    this.#connection.start({
       frame: (bytes) => this.#receive(bytes),
       closed: (reason) => this.#closed(reason),
       drained: () => {
@@ -273,6 +281,7 @@ export class Channel {
       client,
       takesNotes: true,
       repeatsInOrder: true,
+      ...(target.mayCompress && { compression: ["fast", "zstd"] }),
     };
     frame.message(helloDocument({ ...hello, replaces, suspects, credentials }));
     frame.end();
@@ -361,7 +370,7 @@ export class Channel {
 
   /** Counts the progress of a long frame, in either direction, as a sign of life: a ping may be queued behind it. */
   #look(nowMs: number): void {
-    const { receivedBytes = 0, bufferedBytes } = this.#connection;
+    const { receivedBytes, bufferedBytes } = this.#connection;
     const isMoving = receivedBytes > this.#receivedBytes || bufferedBytes < this.#bufferedBytes;
     this.#receivedBytes = receivedBytes;
     this.#bufferedBytes = bufferedBytes;
@@ -417,8 +426,10 @@ export class Channel {
     this.#hasSessions = welcome.hasSessions === true;
     this.#connectionId = welcome.connectionId;
     this.#held = welcome.held ?? [];
+    const method = this.#target!.mayCompress ? welcome.compression : undefined;
+    if (method !== undefined) this.#connection.begin(method);
     this.#state = "open";
-    this.#connection.keepProcess?.(false); // PendingRequests keeps the process alive
+    this.#connection.keepProcess(false); // PendingRequests keeps the process alive
     this.#greeting?.welcomed();
     this.#greeting = undefined;
     if (reader.remaining > 0) this.#handlers.answered(reader, this);

@@ -34,6 +34,8 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
   readonly requestsMax?: number;
   /** The most bytes of pending requests. Default: 256 MiB. */
   readonly bytesMax?: number;
+  /** Whether long requests and answers are compressed if the server is set to that. Default: true. */
+  readonly compression?: boolean;
   /** For a `kvss://` URL. A function is called for each new connection, so that certificates can be renewed. */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
 }
@@ -57,6 +59,7 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     name: true,
     requestsMax: true,
     bytesMax: true,
+    compression: true,
     tls: true,
     user: true,
     password: true,
@@ -82,6 +85,7 @@ export function resolveClientOptions(given: ClientOptions): ClientSettings {
     name: options.name ?? "kvs-client",
     requestsMax: options.requestsMax ?? 65_536,
     bytesMax: options.bytesMax ?? 256 << 20,
+    compression: options.compression ?? true,
   };
   const { consistency, maxStalenessMs } = options;
   stalenessOf({ consistency, maxStalenessMs });
@@ -93,6 +97,10 @@ export function resolveClientOptions(given: ClientOptions): ClientSettings {
   checkListener("onEvent", options.onEvent);
   if (typeof settings.name !== "string") {
     throw badArgument("name", `name is a text, not ${describeGiven(settings.name)}`);
+  }
+  if (typeof settings.compression !== "boolean") {
+    const shown = describeGiven(settings.compression);
+    throw badArgument("compression", `compression is true or false, not ${shown}`);
   }
   return { ...settings, consistency, maxStalenessMs };
 }

@@ -7,6 +7,12 @@ import { type HostAddress, describeHost } from "./connection-url.ts";
 /** The most dead connections reported in one handshake. Losing more than that has another cause. */
 const REPLACED_MAX = 16;
 
+interface DialerOptions {
+  readonly tls: TlsSource;
+  readonly login: ClientLogin;
+  readonly settings: { readonly compression: boolean };
+}
+
 /**
  * Opens connections to nodes, and tells each node which earlier ones are dead. The node cannot detect that, and would
  * keep their transactions and locks until they time out.
@@ -17,6 +23,7 @@ export class Dialer {
   readonly #clientName: string;
   readonly #tls: TlsSource;
   readonly #login: ClientLogin;
+  readonly #mayCompress: boolean;
   /** Ids of connections that broke, by address. */
   readonly #broken = new Map<string, readonly string[]>();
 
@@ -24,13 +31,14 @@ export class Dialer {
     environment: Environment,
     database: string,
     clientName: string,
-    { tls, login }: { readonly tls: TlsSource; readonly login: ClientLogin },
+    { tls, login, settings }: DialerOptions,
   ) {
     this.#environment = environment;
     this.#database = database;
     this.#clientName = clientName;
     this.#tls = tls;
     this.#login = login;
+    this.#mayCompress = settings.compression;
   }
 
   /**
@@ -50,7 +58,7 @@ export class Dialer {
     const open = (login: LoginSteps): Promise<Channel> =>
       openChannel(
         this.#environment,
-        { ...target, login },
+        { ...target, login, mayCompress: this.#mayCompress },
         {
           ...handlers,
           lost: (lost, cause) => {

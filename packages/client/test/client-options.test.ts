@@ -4,6 +4,7 @@ import { type ClientOptions, resolveClientOptions } from "../src/client-options.
 test("options have defaults", () => {
   expect(resolveClientOptions({})).toEqual({
     timeoutMs: 10_000,
+    compression: true,
     connectTimeoutMs: 5000,
     connections: 1,
     spreadReads: false,

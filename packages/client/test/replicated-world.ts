@@ -1,5 +1,5 @@
 import { type Environment, isKvsError, sleep } from "@kvs/env";
-import { ReplicatedNode, Server } from "@kvs/server";
+import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation, type SimulationOptions } from "@kvs/sim";
 import { type ClientOptions } from "../src/client-options.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
@@ -31,17 +31,27 @@ interface Running {
   readonly server: Server;
 }
 
+export interface ReplicasOptions extends Partial<SimulationOptions> {
+  readonly server?: Partial<ServerOptions>;
+  /** What one node runs with. */
+  readonly nodeOf?: (
+    name: NodeName,
+    environment: Environment,
+  ) => Pick<ServerOptions, "compression"> & { readonly environment: Environment };
+}
+
 export async function withReplicas(
-  options: Partial<SimulationOptions>,
+  { server, nodeOf, ...options }: ReplicasOptions,
   body: (world: ReplicatedWorld) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed: 1, ...options });
   const running = new Map<NodeName, Running>();
   for (const name of NODES) {
     simulation.addHost(name, {
-      main: async (environment) => {
+      main: async (given) => {
+        const { environment, ...own } = nodeOf?.(name, given) ?? { environment: given };
         running.delete(name);
-        running.set(name, await serve(environment, name));
+        running.set(name, await serve(environment, name, { ...server, ...own }));
       },
     });
   }
@@ -56,7 +66,11 @@ export async function withReplicas(
   if (!isDone) throw new Error("the body did not end within ten virtual minutes");
 }
 
-async function serve(environment: Environment, name: NodeName): Promise<Running> {
+async function serve(
+  environment: Environment,
+  name: NodeName,
+  options?: Partial<ServerOptions>,
+): Promise<Running> {
   const node = await ReplicatedNode.open(environment, {
     cluster: {
       nodeName: name,
@@ -64,12 +78,18 @@ async function serve(environment: Environment, name: NodeName): Promise<Running>
     },
     store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20 },
     raft: { snapshotEntries: 200, keptEntries: 50 },
+    compression: options?.compression,
     onFailure: (error) => {
       throw error;
     },
   });
   const parts = { databases: node, clusterControl: node, peers: node, nodeId: name };
-  const server = await Server.start(environment, { ...parts, host: name, insecure: true });
+  const server = await Server.start(environment, {
+    ...parts,
+    host: name,
+    insecure: true,
+    ...options,
+  });
   return { node, server };
 }
 

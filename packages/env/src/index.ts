@@ -35,6 +35,12 @@ export {
   type KeyProviderErrorCode,
   type WrappedKey,
 } from "./key-provider.ts";
+export { CompressedConnection, type CompressionOptions } from "./compressed-connection.ts";
+export {
+  COMPRESSED_BYTES_MIN,
+  type CompressibleRange,
+  type CompressionMethod,
+} from "./frame-pieces.ts";
 export { FreshMap } from "./fresh-map.ts";
 export {
   type ErrorDetails,

@@ -6,7 +6,9 @@ test("the package exports these names", () => {
     [
       "AssertionFailure",
       "BoundedQueue",
+      "COMPRESSED_BYTES_MIN",
       "CancelSource",
+      "CompressedConnection",
       "FRAME_MAX_BYTES",
       "FreshMap",
       "HTTP_BODY_MAX_BYTES",

@@ -1,4 +1,5 @@
 import type { DocumentObject } from "@kvs/codec";
+import type { CompressionMethod } from "@kvs/env";
 import * as z from "zod/mini";
 import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "./limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";
@@ -17,6 +18,8 @@ export interface Hello {
   readonly takesNotes?: boolean;
   /** Whether the client repeats what is refused with `RATE_LIMITED` in order, under the same ids. Default: false. */
   readonly repeatsInOrder?: boolean;
+  /** The methods of compression that the client knows, 16 at most. Default: none. */
+  readonly compression?: readonly string[];
   /** Ids of this client's earlier connections to the server that are dead, 16 at most. Default: none. */
   readonly replaces?: readonly string[];
   /** Ids of connections that may be dead. The answer lists those that the server has paused. Default: none. */
@@ -76,6 +79,8 @@ export interface Welcome {
   readonly connectionId?: string;
   /** The `suspects` that are alive: their requests wait until the server has capacity. */
   readonly held?: readonly string[];
+  /** The method with which both sides compress from the next frame on. Absent: neither does. */
+  readonly compression?: CompressionMethod | undefined;
   /** SCRAM's challenge. The connection is not open yet: the client sends another HELLO, with its proof. */
   readonly challenge?: string | undefined;
   /** Absent if the client is anonymous to the server. */
@@ -92,6 +97,7 @@ export function helloDocument(hello: Hello): DocumentObject {
     credentials: hello.credentials === undefined ? null : definedMembers(hello.credentials),
     ...(takesNotes ? { takesNotes } : {}),
     ...(hello.repeatsInOrder === true ? { repeatsInOrder: true } : {}),
+    ...(hello.compression === undefined ? {} : { compression: hello.compression }),
     ...(replaces.length > 0 ? { replaces } : {}),
     ...(suspects.length > 0 ? { suspects } : {}),
   };
@@ -106,6 +112,7 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     ...(hasSessions ? { hasSessions } : {}),
     ...(connectionId === undefined ? {} : { connectionId }),
     ...(held.length > 0 ? { held } : {}),
+    ...(welcome.compression === undefined ? {} : { compression: welcome.compression }),
     ...(welcome.challenge === undefined ? {} : { challenge: welcome.challenge }),
     ...(welcome.login === undefined ? {} : { login: definedMembers(welcome.login) }),
   };
@@ -126,7 +133,7 @@ function ifKnown<T>(schema: z.ZodMiniType<T>): z.ZodMiniOptional<z.ZodMiniType<T
   return z.optional(z.catch(z.optional(schema), undefined));
 }
 
-/** A list of connection ids. Unexpected values are ignored here too. */
+/** A list of connection ids, or of other names. Unexpected values are ignored here too. */
 const ids = z.optional(
   z.pipe(
     z.unknown(),
@@ -179,6 +186,7 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
   ),
   takesNotes: ifKnown(z.literal(true)),
   repeatsInOrder: ifKnown(z.literal(true)),
+  compression: ids,
   replaces: ids,
   suspects: ids,
   credentials: z.optional(
@@ -195,6 +203,7 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
   hasSessions: ifKnown(z.literal(true)),
   connectionId: ifKnown(z.string()),
   held: ids,
+  compression: ifKnown(z.enum(["fast", "zstd"])),
   challenge: z.optional(z.string()),
   login: z.optional(LOGIN),
 });

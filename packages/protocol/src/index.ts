@@ -328,3 +328,4 @@ export {
   type Users,
   maskClientKey,
 } from "./users.ts";
+export { requestRanges } from "./request-ranges.ts";

@@ -107,3 +107,4 @@ export {
   type StoredImage,
   type TermRun,
 } from "./deprecated.ts";
+export { type PeerCompression } from "./driver/peer-compression.ts";

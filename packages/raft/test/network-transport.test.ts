@@ -470,3 +470,20 @@ test("a message that is longer than the queue is kept, and so are its neighbours
 
   expect(transport.stats.messagesDropped).toBe(0);
 });
+
+const COMPRESSION = { method: "fast", mayCompress: () => true } as const;
+
+test("a bad compressed piece closes the connection, before a hello or after it", async () => {
+  const transport = await listen({ compression: COMPRESSION });
+  const piece = (): Uint8Array =>
+    Uint8Array.of(0xc1, 1, 0, 0, 0xc1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 4, 1, 0, 7);
+  const [stranger, peer] = [
+    await Stranger.connect(piece()),
+    await Stranger.connect(greeting(CLUSTER, 2)),
+  ];
+
+  await peer.say(piece());
+
+  expect([stranger.isClosed, peer.isClosed]).toEqual([true, true]);
+  expect([transport.stats.framesRefused, heard]).toEqual([2, []]);
+});

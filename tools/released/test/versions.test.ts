@@ -398,7 +398,7 @@ class Writer {
     while (!this.#isStopping) {
       const at = this.written;
       await database.kv.put([this.#name, at], at);
-      await database.collection(this.#name).insert({ _id: `${at}`, at });
+      await database.collection(this.#name).insert({ _id: `${at}`, at, long: "x".repeat(1100) });
       await database.transaction(async (tx) => {
         const sum = (await tx.get<number>(`sum of ${this.#name}`)) ?? 0;
         await tx.put(`sum of ${this.#name}`, sum + 1);

@@ -162,6 +162,11 @@ export class DatabaseEngine implements DatabaseProvider {
     return this.#spaces.databases();
   }
 
+  /** The database that a row of the main tree belongs to, if it is a key or document and this engine has used its space. */
+  databaseOf(row: Uint8Array): string | undefined {
+    return this.#spaces.databaseOf(row);
+  }
+
   #describe(row: Uint8Array, tree: number): string | undefined {
     return tree === this.#parts.preparedTree ? undefined : this.#spaces.describe(row);
   }

@@ -41,6 +41,7 @@ export class SpaceList {
   readonly #known = new Map<string, number>();
   /** What people call the spaces that are known. */
   readonly #titles = new Map<number, string>();
+  readonly #owners = new Map<number, string>();
   readonly #making = new Map<string, Promise<number>>();
   #closedFor: KvsError | undefined;
 
@@ -181,6 +182,11 @@ export class SpaceList {
     }
   }
 
+  /** The database of a key or document; `undefined` for other rows, and in a space that nobody has asked for. */
+  databaseOf(row: Uint8Array): string | undefined {
+    return this.#owners.get(spaceOfRow(row));
+  }
+
   /** A row for people, such as `key "a" of database app`; `undefined` for what is not theirs. */
   describe(row: Uint8Array): string | undefined {
     try {
@@ -205,6 +211,7 @@ export class SpaceList {
   ): void {
     const { database, kind, name } = place;
     this.#known.set(lockKey(database, kind, name), space);
+    this.#owners.set(space, database);
     const title = kind === "kv" ? "key …" : `document … of collection ${name}`;
     this.#titles.set(space, `${title} of database ${database}`);
   }

@@ -21,6 +21,7 @@ import {
   AssertionFailure,
   CancelSource,
   type CloseReason,
+  type CompressionMethod,
   type Connection,
   type Environment,
   type KvsError,
@@ -54,6 +55,7 @@ import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type DatabaseLease, type OpenDatabases } from "../open-databases.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
+import { AnswerCompression } from "./answer-compression.ts";
 import { Exchange, shuttingDown } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
 import { type Caller, type Guard, guarded } from "./guard.ts";
@@ -71,6 +73,8 @@ export interface ConnectionHost {
   /** From the wire inwards. */
   readonly guards: readonly (Guard | undefined)[];
   readonly limits: ServerLimits;
+  /** Absent: nothing is compressed. */
+  readonly compression?: CompressionMethod | undefined;
   readonly databases: OpenDatabases;
   readonly admission: Admission;
   /** Absent where callers have no limits. */
@@ -135,8 +139,13 @@ export class ClientConnection {
   /** When the server hung up. */
   #endedMs = 0;
 
-  constructor(host: ConnectionHost, connection: Connection) {
-    const { environment, flusher, metrics } = host;
+  constructor(host: ConnectionHost, accepted: Connection) {
+    const { environment, flusher, metrics, compression: method } = host;
+    const { frameBytesMax } = host.limits;
+    const failed = (error: KvsError): void => this.#hangUp(error);
+    const compression =
+      method && new AnswerCompression(environment, accepted, { method, frameBytesMax, failed });
+    const connection = compression?.connection ?? accepted;
     this.#host = host;
     this.#connection = connection;
     this.connectionId = toHex(environment.random.fill(new Uint8Array(12)));
@@ -148,7 +157,15 @@ export class ClientConnection {
     const sendsSingly = environment.hooks.buggify("server.single-answers");
     const { clock } = environment;
     const { memory } = environment;
-    this.#outbox = new Outbox({ connection, clock, flusher, metrics, sendsSingly, memory });
+    this.#outbox = new Outbox({
+      connection,
+      clock,
+      flusher,
+      metrics,
+      sendsSingly,
+      memory,
+      compression,
+    });
     connection.start({
       frame: (bytes) => this.#receive(bytes),
       closed: (reason) => this.#closed(reason),
@@ -489,10 +506,15 @@ export class ClientConnection {
     const { connectionId } = this;
     const hasSessions = replica !== undefined;
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
-    this.#answerHello(id, { ...welcome, hasSessions, connectionId, held });
+    const compression = this.#outbox.compression?.choose(hello.compression);
+    this.#answerHello(id, { ...welcome, hasSessions, connectionId, held, compression });
     if (takesNotes === true && replica !== undefined) {
       const members = (): number => cluster.membersVersion ?? 0;
       this.#outbox.noteVersions({ data: () => replica.version, members });
+    }
+    if (compression !== undefined) {
+      this.#outbox.flush();
+      this.#outbox.compression!.begin();
     }
     this.#proceed();
   }
@@ -518,7 +540,9 @@ export class ClientConnection {
   #hangUp(error: KvsError): void {
     const { environment, metrics } = this.#host;
     metrics.refusedConnections.add();
-    environment.trace.event("info", "server.session", "a connection is ended", {
+    // Refused logins have a line of their own, of which strangers can cause only so many.
+    const level = this.#isStranger ? "debug" : "info";
+    environment.trace.event(level, "server.session", "a connection is ended", {
       connection: this.#connection.id,
       code: error.code,
     });

@@ -317,14 +317,8 @@ async function openParts(
   let members: MemberService | undefined;
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
   let replica: ReplicaAccess | undefined;
-  const compression = peerCompression(options, () => replica);
-  const { transport, gate } = makeTransport(environment, {
-    file,
-    roster,
-    greeted,
-    tls,
-    compression,
-  });
+  const peers = { file, roster, greeted, tls, compression: compressionOf(options, () => replica) };
+  const { transport, gate } = makeTransport(environment, peers);
   const onRole = (): void => replica?.leadership.look();
   const diskSpace = await DiskSpace.open({
     environment,
@@ -417,7 +411,7 @@ function makeTransport(
   return { transport, gate: new PeerGate(transport, !file.isFounding) };
 }
 
-function peerCompression(
+function compressionOf(
   { compression: method }: ReplicatedNodeOptions,
   replica: () => ReplicaAccess | undefined,
 ): PeerCompression | undefined {

@@ -1,0 +1,37 @@
+import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
+import { type Compressor, type Compressors, KvsError, createRandom } from "../src/index.ts";
+
+/** DEFLATE behind a checksum, under both names. @param used Is told the plain bytes of each call. */
+export function deflaters(used: (plain: Uint8Array) => void = () => undefined): Compressors {
+  const compressor: Compressor = {
+    name: "deflate",
+    compress(plain) {
+      used(plain);
+      const stream = deflateRawSync(plain);
+      return Buffer.concat([checksumOf(stream), stream]);
+    },
+    decompress(packed, plainBytes) {
+      const stream = packed.subarray(4);
+      const plain = checksumOf(stream).equals(packed.subarray(0, 4)) && inflateRawSync(stream);
+      if (plain === false || plain.length !== plainBytes) {
+        throw new KvsError("CODEC_COMPRESSED", "it is damaged", { outcome: "none" });
+      }
+      used(plain);
+      return plain;
+    },
+  };
+  return { fast: compressor, zstd: compressor };
+}
+
+function checksumOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(Uint32Array.of(crc32(bytes)).buffer);
+}
+
+/** Bytes that do not shrink. */
+export function noise(length: number, seed = 1): Uint8Array {
+  return createRandom(seed).fill(new Uint8Array(length));
+}
+
+export function isSame(one: Uint8Array | undefined, other: Uint8Array): boolean {
+  return one !== undefined && Buffer.compare(one, other) === 0;
+}
