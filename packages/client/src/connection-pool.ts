@@ -6,7 +6,7 @@ import {
   isKvsError,
   scheduleUpkeep,
 } from "@kvs/env";
-import { CURSOR_IDLE_MS, leaderAddressOf } from "@kvs/protocol";
+import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientNotifier } from "./client-status.ts";
@@ -206,7 +206,7 @@ export class ConnectionPool {
     this.#options.notify("disconnected", address, error.message);
     slot.attempts++;
     if (this.#topology.isRight(address)) this.#turnFrom(address, error);
-    this.#openSoon(slot, this.#pauseMs(slot, false));
+    this.#openSoon(slot, this.#pauseMs(slot, false) + (retryAfterMsOf(error) ?? 0));
     if (this.pick() === undefined && !this.#isClosed) this.#handlers.failed(error);
   }
 

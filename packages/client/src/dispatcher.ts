@@ -82,6 +82,8 @@ export class Dispatcher implements RequestPath, ChannelPath {
   readonly #repeater: Repeater;
   /** Of the channels on which requests wait for a rate. */
   readonly #pacers = new Map<Channel, Pacer>();
+  /** Channels whose node no longer leads. It may still wait for a refused write that has gone to the new leader. */
+  readonly #deposed = new Set<Channel>();
   #isFlushScheduled = false;
   readonly #timer: SweepTimer;
   #closing: Promise<void> | undefined;
@@ -374,7 +376,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
   #refused(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
     request.lastError = error;
     if (error.code === "RATE_LIMITED") {
-      this.#limited(request, error);
+      this.#limited(request, error, redirected);
       return;
     }
     request.attempts++;
@@ -393,15 +395,15 @@ export class Dispatcher implements RequestPath, ChannelPath {
     else this.#repeater.sendAgain([request], backoffMs(request.attempts, this.#environment.random));
   }
 
-  #limited(request: PendingRequest, error: KvsError): void {
+  #limited(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
     const leftMs = request.deadlineMs - this.#environment.clock.monotonicMs();
     if (afterLimit(request, error, leftMs) === "fail") {
       this.#pending.reject(request, error);
       return;
     }
     const channel = request.channel!;
-    const pacer = this.#pacers.get(channel) ?? this.#pace(channel);
-    pacer.refused(request, error);
+    if (this.#deposed.has(channel)) redirected.push(request);
+    else (this.#pacers.get(channel) ?? this.#pace(channel)).refused(request, error);
   }
 
   #pace(channel: Channel): Pacer {
@@ -419,13 +421,16 @@ export class Dispatcher implements RequestPath, ChannelPath {
 
   /** The node that was asked does not lead, or has no data. */
   #misled({ lane, channel }: PendingRequest, error: KvsError): void {
-    if (lane === this.#frames) this.#nodes.pool.misled(channel!, error);
-    else this.#nodes.members.avoid(channel!);
+    if (lane === this.#frames) {
+      this.#deposed.add(channel!);
+      this.#nodes.pool.misled(channel!, error);
+    } else this.#nodes.members.avoid(channel!);
   }
 
   /** Handles a closed channel, whose pending answers will never arrive. */
   #lost(channel: Channel, cause: KvsError): void {
     this.#pinned.forget(channel);
+    this.#deposed.delete(channel);
     this.#leaveBehind(channel, cause, () => true);
   }
 

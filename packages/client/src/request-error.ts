@@ -1,9 +1,9 @@
-import { type KvsError } from "@kvs/env";
+import { type KvsError, isKvsError } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { connectionLost, cursorLost, transactionLost } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
 
-/** The error of a request that missed its deadline. */
+/** The error of a request that missed its deadline. One that still waited for a rate fails as the server refused. */
 export function overdue(
   request: PendingRequest,
   timeoutMs: number,
@@ -11,6 +11,7 @@ export function overdue(
 ): KvsError {
   const { kind, channel, lastError, isInDoubt } = request;
   const isSent = channel !== undefined || isInDoubt;
+  if (!isSent && isKvsError(lastError, "RATE_LIMITED")) return lastError;
   const outcome = isSent && kind.isWrite ? "unknown" : "none";
   const cause = lastError ?? connectError;
   const why = channel === undefined && cause instanceof Error ? ` (${cause.message})` : "";

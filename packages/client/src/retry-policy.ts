@@ -55,7 +55,7 @@ export function afterError(request: Repeatable, error: KvsError): RetryDecision 
   const isSafe = error.outcome === "none" ? error.retryable : isNumbered;
   // During an election every node answers NOT_LEADER. The deadline bounds these retries, and the pool paces them.
   // A write in doubt is also retried until its deadline.
-  const isPatient = error.code === "NOT_LEADER" || isInDoubt || attempts < attemptsMax(error);
+  const isPatient = isInDoubt || attempts < attemptsMax(error);
   return isSafe && isPatient ? "again" : "fail";
 }
 
@@ -71,6 +71,7 @@ export function afterLimit(request: Repeatable, error: KvsError, leftMs: number)
 }
 
 function attemptsMax({ code }: KvsError): number {
+  if (code === "NOT_LEADER") return Infinity;
   // The server has already freed what it could; an operator must do the rest.
   return code === "DISK_FULL" ? 1 : ATTEMPTS_MAX;
 }

@@ -1,0 +1,174 @@
+/**
+ * Sends the requests of one channel at the rate that its server allows, after it has answered `RATE_LIMITED`.
+ *
+ *   sending ──(a refusal)──▶ pausing ──(the time has passed, all refusals are here)──▶ sending ──(none waits)──▶ done
+ *
+ * 1. Refused requests and new ones wait in one queue, and leave in the order of their calls.
+ * 2. The first that was refused leaves first and on the same channel: the server refuses all others until it is back.
+ * 3. After a pause, as many leave as got through before it. Then 1, 2, 4 … more follow, each group when the one before
+ *    is answered. Repeating all of them each time would cost the server more than executing them.
+ */
+import { type Environment, type KvsError, type Timer } from "@kvs/env";
+import { FRAME_TARGET_BYTES, retryAfterMsOf } from "@kvs/protocol";
+import { type Channel } from "./channel.ts";
+import { type PendingRequest } from "./pending-request.ts";
+import { type PendingRequests } from "./pending-requests.ts";
+import { type RequestFrame, RequestFrames } from "./request-frames.ts";
+import { type WriteSession } from "./write-session.ts";
+
+/** The least pause, and the most that is added to each at random, so that clients do not return together. */
+const PAUSE_MS = 25;
+/** A slow request holds up the next group for this long at most. It may wait for a lock that one of them would free. */
+const GROUP_MS = 50;
+/** A request with less time left is not sent: its answer could be late, and the outcome of a write unknown. */
+const LAST_MS = 100;
+
+export interface PacerParts {
+  readonly environment: Environment;
+  readonly session: WriteSession;
+  readonly pending: PendingRequests;
+  readonly send: (channel: Channel, frame: RequestFrame, nowMs: number) => void;
+  /** Takes back requests whose channel accepts no more. */
+  readonly sendElsewhere: (requests: readonly PendingRequest[]) => void;
+  /** No request waits any more. */
+  readonly done: () => void;
+}
+
+export class Pacer {
+  readonly #channel: Channel;
+  readonly #parts: PacerParts;
+  readonly #frames: RequestFrames;
+  #queue: PendingRequest[] = [];
+  #isSorted = true;
+  /** The first request that was refused since the last pause. Set while pausing. */
+  #first: PendingRequest | undefined;
+  #error: KvsError | undefined;
+  /** Requests that were sent since the last pause, less those that were refused. */
+  #passed = 0;
+  /** The group that was sent last, and the size of the next. */
+  #group: readonly PendingRequest[] = [];
+  #nextCount = 1;
+  #timer: Timer | undefined;
+
+  constructor(channel: Channel, parts: PacerParts) {
+    this.#channel = channel;
+    this.#parts = parts;
+    this.#frames = new RequestFrames(parts.session);
+  }
+
+  /** Takes a request that the server has refused with `RATE_LIMITED`. */
+  refused(request: PendingRequest, error: KvsError): void {
+    const { random } = this.#parts.environment;
+    const waitMs = Math.max(PAUSE_MS, retryAfterMsOf(error)!);
+    this.#error = error;
+    this.#passed--;
+    request.channel = undefined;
+    if (this.#first !== undefined) {
+      this.hold([request]);
+      return;
+    }
+    this.#first = request;
+    this.#wake(waitMs + random.nextFloat() * PAUSE_MS);
+  }
+
+  /** Takes requests that would overtake those that wait. If they run out of time, they fail as those were refused. */
+  hold(requests: readonly PendingRequest[]): void {
+    for (const request of requests) {
+      request.lastError = this.#error;
+      if (request.id < (this.#queue.at(-1)?.id ?? 0)) this.#isSorted = false;
+      this.#queue.push(request);
+    }
+  }
+
+  /** Call it after each frame of answers. */
+  answered(): void {
+    if (this.#first === undefined && this.#group.every(({ isSettled }) => isSettled))
+      this.#proceed();
+  }
+
+  /** Gives up all that wait, in the order of their calls. */
+  takeAll(): PendingRequest[] {
+    const requests = this.#first === undefined ? this.#queue : [this.#first, ...this.#queue];
+    this.#first = undefined;
+    this.#queue = [];
+    this.#timer?.cancel();
+    this.#parts.done();
+    return requests.toSorted(byCall);
+  }
+
+  #wake(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#parts.environment.clock.schedule(delayMs, () => this.#proceed());
+  }
+
+  #proceed(): void {
+    if (!this.#channel.isOpen) this.#parts.sendElsewhere(this.takeAll());
+    else if (this.#isReady()) this.#sendGroup();
+    else this.#wake(PAUSE_MS);
+  }
+
+  #isReady(): boolean {
+    const { session } = this.#parts;
+    const first = this.#first;
+    if (!session.isOpen && [first, ...this.#queue].some((each) => each?.isNumbered === true)) {
+      void session.open(this.#channel);
+      return false;
+    }
+    return !this.#channel.isBlocked && (first === undefined || !this.#awaitsRefusals(first));
+  }
+
+  #sendGroup(): void {
+    const first = this.#first;
+    if (!this.#isSorted) this.#queue.sort(byCall);
+    this.#isSorted = true;
+    let count = this.#nextCount;
+    if (this.#group.every(({ isSettled }) => isSettled)) this.#nextCount *= 2;
+    if (first !== undefined) {
+      this.#queue.unshift(first);
+      this.#first = undefined;
+      count = Math.max(1, this.#passed);
+      this.#passed = 0;
+      this.#nextCount = 1;
+    }
+    this.#send(count, this.#parts.environment.clock.monotonicMs());
+    if (this.#queue.length > 0) this.#wake(GROUP_MS);
+    else this.takeAll();
+  }
+
+  /** Whether a request that followed the first refused one is unanswered. It would be overtaken by those that wait. */
+  #awaitsRefusals({ id, sentMs }: PendingRequest): boolean {
+    for (const other of this.#parts.pending.all()) {
+      const isAfter = other.id > id && other.sentMs >= sentMs;
+      if (isAfter && other.channel === this.#channel && !other.kind.isBound) return true;
+    }
+    return false;
+  }
+
+  #send(count: number, nowMs: number): void {
+    const frames = this.#frames;
+    const group: PendingRequest[] = [];
+    let taken = 0;
+    while (taken < this.#queue.length && group.length < count && !this.#channel.isBlocked) {
+      const request = this.#queue[taken++]!;
+      if (request.isSettled || request.deadlineMs - nowMs < LAST_MS) continue; // the sweep rejects it
+      if (request.sizeBytes >= FRAME_TARGET_BYTES) this.#flush(nowMs);
+      frames.addAgain(request, nowMs);
+      group.push(request);
+      if (frames.isLarge) this.#flush(nowMs);
+    }
+    this.#flush(nowMs);
+    this.#queue.splice(0, taken);
+    this.#group = group;
+    this.#passed += group.length;
+  }
+
+  #flush(nowMs: number): void {
+    const frames = this.#frames;
+    frames.cut();
+    while (frames.isWaiting(nowMs)) this.#parts.send(this.#channel, frames.take(nowMs), nowMs);
+  }
+}
+
+function byCall(left: PendingRequest, right: PendingRequest): number {
+  return left.id - right.id;
+}
