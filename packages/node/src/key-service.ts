@@ -90,7 +90,7 @@ export function badSource(what: string): KvsError<KeyProviderErrorCode> {
 }
 
 /** The data key was wrapped by a master key that is elsewhere. */
-export function otherMaster(source: string, wrapped: WrappedKey): KvsError<KeyProviderErrorCode> {
+function otherMaster(source: string, wrapped: WrappedKey): KvsError<KeyProviderErrorCode> {
   const name = quoted(wrapped.masterKeyName);
   const what = `does not have the master key ${name} that the data are sealed under; name its source as the other one`;
   return keyError("KEY_UNKNOWN_MASTER", source, what, { name });

@@ -18,7 +18,7 @@ import { tempFolder } from "./temp-folder.ts";
 
 export const VAULT_PROGRAM: string | undefined = process.env["VAULT_PROGRAM"];
 export const MOTO_PROGRAM: string | undefined = process.env["MOTO_PROGRAM"];
-export const ROOT_TOKEN = "root-token-of-the-test";
+const ROOT_TOKEN = "root-token-of-the-test";
 
 /** Serves until the test ends. Returns the address. */
 export async function serveHttp(listener: RequestListener): Promise<string> {
