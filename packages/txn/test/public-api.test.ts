@@ -5,11 +5,13 @@ test("exported names change only on purpose", () => {
   expect(Object.keys(txn).toSorted()).toMatchInlineSnapshot(`
     [
       "BATCH_BYTES_MAX",
+      "BatchReader",
       "HotCopy",
       "HybridClock",
       "KEY_BYTES_MAX",
       "KeyRing",
       "MAIN_TREE",
+      "MUTATION_DELETE",
       "Store",
       "Transaction",
       "Transactions",
