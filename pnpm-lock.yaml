@@ -163,6 +163,9 @@ importers:
       decimal.js:
         specifier: 10.6.0
         version: 10.6.0
+      ipaddr.js:
+        specifier: 2.5.0
+        version: 2.5.0
       msgpackr:
         specifier: 2.1.4
         version: 2.1.4

@@ -23,6 +23,7 @@ const LIBRARIES = [
   "node/node_modules/ws",
   "query/node_modules/decimal.js",
   "query/node_modules/re2js",
+  "server/node_modules/ipaddr.js",
   "protocol/node_modules/msgpackr",
   "protocol/node_modules/zod",
   "level/node_modules/abstract-level",
