@@ -70,8 +70,8 @@ export class FirstAdministrator {
     if (this.#configured === undefined) {
       this.#code = toHex(random.fill(new Uint8Array(CODE_BYTES)));
       const command = `kvsctl setup --code ${this.#code.replace(/(.{4})(?=.)/g, "$1-")}`;
-      const message = `login is needed and there is no account yet; create the first administrator with: ${command}`;
-      trace.event("warn", "server.login", message);
+      const message = "there is no account yet; this command creates the first administrator";
+      trace.event("warn", "server.login", message, { command });
       return;
     }
     const { name, password } = this.#configured;

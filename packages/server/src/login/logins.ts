@@ -8,7 +8,7 @@
  * 4. Every refusal is counted and logged here. The door logs a success, once it knows what came of it.
  */
 import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, type KvsError, hashesOf, isKvsError } from "@kvs/env";
+import { type Environment, type KvsError, hashesOf, isKvsError, sleep } from "@kvs/env";
 import {
   type ClusterStatus,
   type Principal,
@@ -37,6 +37,7 @@ import { PasswordCheck } from "./password-check.ts";
 const CATCH_UP_KNOWN_MS = 250;
 /** How long the others wait, who would be refused otherwise. */
 const CATCH_UP_MS = 3000;
+const CATCH_UP_PAUSE_MS = 100;
 
 const WRONG_PASSWORD = "the name or the password is wrong";
 const WRONG_KEY = "the API key is wrong, or was revoked";
@@ -146,7 +147,7 @@ export class Logins {
   async #withCertificate(origin: Origin): Promise<Principal> {
     const claim: Claim = { type: "user", name: origin.identity!.commonName, method: "certificate" };
     const find = (): UserAccount | undefined => this.#user(claim.name);
-    const isCurrent = this.isNeeded && find() === undefined && (await this.#catchUp(CATCH_UP_MS));
+    const isCurrent = this.isNeeded && find() === undefined && (await this.#catchUp());
     const user = find();
     if (user !== undefined) return userAs(origin, user, "certificate");
     if (!this.isNeeded) return principalOf(origin, NOBODY);
@@ -164,7 +165,7 @@ export class Logins {
     let key = this.#key(text);
     if (key === undefined) {
       this.#checkThrottle(origin, claim);
-      const isCurrent = await this.#catchUp(CATCH_UP_MS);
+      const isCurrent = await this.#catchUp();
       key = this.#key(text);
       if (key === undefined) throw this.#refuse({ origin, claim, isCurrent }, WRONG_KEY);
     }
@@ -264,11 +265,15 @@ export class Logins {
   ): Promise<{ attempt: Attempt; stamp: string | undefined; verifier: ScramVerifier }> {
     const claim: Claim = { type: "user", name, method: "password" };
     this.#checkThrottle(origin, claim);
-    await this.#prepareFirst();
     const isKnown = this.#user(name) !== undefined;
-    const isCurrent = await this.#catchUp(isKnown ? CATCH_UP_KNOWN_MS : CATCH_UP_MS);
+    const isCurrent = await (isKnown ? this.#catchUpWithin(CATCH_UP_KNOWN_MS) : this.#catchUp());
+    await this.#prepareFirst();
     const attempt = { origin, claim, isCurrent };
     const key = this.#parts.accounts?.tokenKey;
+    if (key === undefined && this.#parts.options.firstAdministrator !== undefined) {
+      const message = "the first administrator is not created yet; the leader's log says why";
+      throw protocolError("UNAUTHENTICATED", message, { retryable: true });
+    }
     if (key === undefined) throw this.#refuse(attempt, NO_ACCOUNTS);
     const decoy = this.#decoy(key, name);
     const user = this.#parts.accounts?.user(name); // a disabled user keeps the salt
@@ -344,8 +349,18 @@ export class Logins {
     return accounts?.hasAccounts === false && !hasOtherWay && !this.isWitness;
   }
 
-  /** Whether the node has caught up in time. */
-  #catchUp(patienceMs: number): Promise<boolean> {
+  /** Whether the node has caught up in time. For a caller that would be refused otherwise, it waits out an election. */
+  async #catchUp(): Promise<boolean> {
+    const { clock } = this.#environment;
+    const endMs = clock.monotonicMs() + CATCH_UP_MS;
+    while (!(await this.#catchUpWithin(Math.max(0, endMs - clock.monotonicMs())))) {
+      if (clock.monotonicMs() + CATCH_UP_PAUSE_MS >= endMs) return false;
+      await sleep(clock, CATCH_UP_PAUSE_MS);
+    }
+    return true;
+  }
+
+  #catchUpWithin(patienceMs: number): Promise<boolean> {
     const { accounts } = this.#parts;
     if (accounts === undefined) return Promise.resolve(true);
     return new Promise((resolve, reject) => {

@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import { loadConfig } from "../src/load-config.ts";
+import { loginOptionsOf } from "../src/login-settings.ts";
+import { type ServerConfig } from "../src/settings.ts";
+
+const load = (variables: Record<string, string>): ServerConfig =>
+  loadConfig({ variables, flags: {} });
+const JWT = { KVS_JWT_ISSUER: "issuer", KVS_JWT_AUDIENCE: "kvs" };
+
+test.each([
+  [{ KVS_FIRST_ADMIN: "root" }, /first_admin_password_file: name both/],
+  [{ KVS_JWT_ISSUER: "issuer", KVS_JWT_KEYS_FILE: "keys" }, /audience: JWTs need both/],
+  [JWT, /keys_url: JWTs need one of them/],
+  [{ KVS_LOGIN: "optional", KVS_HOST: "0.0.0.0" }, /security.login and network.host/],
+])("%j is refused", (variables, message) => {
+  expect(() => load(variables)).toThrow(message);
+});
+
+test("the settings become the server's option, beside the variables of kvsctl", async () => {
+  const keys = "https://issuer/keys";
+  const config = load({
+    ...JWT,
+    KVS_JWT_KEYS_URL: keys,
+    KVS_JWT_ALGORITHMS: "PS256, EdDSA",
+    KVS_PASSWORD: "x",
+  });
+
+  expect(await loginOptionsOf(config, false)).toEqual({
+    mode: "auto",
+    jwt: {
+      issuer: "issuer",
+      audience: "kvs",
+      algorithms: ["PS256", "EdDSA"],
+      keys,
+      clockToleranceMs: 30_000,
+      rolesClaim: "roles",
+    },
+  });
+});
+
+test("the file with the first password is needed only while there is no account", async () => {
+  const config = load({ KVS_FIRST_ADMIN: "root", KVS_FIRST_ADMIN_PASSWORD_FILE: "no-such-file" });
+
+  await expect(loginOptionsOf(config, false)).rejects.toThrow(/no-such-file cannot be read/);
+  expect((await loginOptionsOf(config, true)).firstAdministrator).toBeUndefined();
+});
