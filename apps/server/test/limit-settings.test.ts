@@ -31,8 +31,9 @@ test("a server takes its limits from a file, and a client gets through them in o
   onTestFinished(async () => void (await server.stop()));
   await using db = await connect(server.url, { timeoutMs: 120_000 });
 
-  const versions = await Promise.all(Array.from({ length: 800 }, (_, at) => db.kv.put("k", at)));
+  const written = await Promise.all(Array.from({ length: 800 }, (_, at) => db.kv.put("k", at)));
 
+  const versions = written.map(({ version }) => version);
   expect(versions).toEqual(versions.toSorted((left, right) => left - right));
   expect(await db.kv.get("k")).toBe(799);
   await expect(connect(server.url)).rejects.toMatchObject({

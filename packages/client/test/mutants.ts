@@ -87,4 +87,20 @@ export const mutants = [
     replace: "const [before, isNews] = [this.#leader, true];",
     tests: { "packages/client/test/cluster.test.ts": "a node whose news are old is not believed" },
   },
+  {
+    id: "client.limit-resumes-early",
+    breaks: "refused requests are repeated while later refusals are on their way",
+    file: "packages/client/src/pacer.ts",
+    find: "(first === undefined || !this.#awaitsRefusals(first))",
+    replace: "true",
+    tests: { "packages/client/test/pacer.test.ts": "a write that is on its way during the pause" },
+  },
+  {
+    id: "client.limit-waits-at-deposed",
+    breaks: "a refused request waits at a node that no longer leads",
+    file: "packages/client/src/dispatcher.ts",
+    find: "if (this.#deposed.has(channel)) redirected",
+    replace: "if (false) redirected",
+    tests: { "packages/client/test/pacer.test.ts": "a refusal that comes after its node has said" },
+  },
 ];

@@ -63,29 +63,42 @@ test("a burst gets through at the rate, and is not repeated over and over", asyn
   });
 });
 
-test.each([1, 2])(
-  "refused writes keep their order, also with those on their way: seed %i",
-  async (seed) => {
-    await withServer({ ...rate(100), seed }, async (world) => {
-      const [db, rival] = [await world.connect(), await world.connect()];
-      const { random } = world.environment;
-      const writes: Promise<number>[] = [];
-      const reads: Promise<unknown>[] = [];
+test("refused writes keep their order among reads and another client's requests", async () => {
+  await withServer(rate(100), async (world) => {
+    const [db, rival] = [await world.connect(), await world.connect()];
+    const { random } = world.environment;
+    const writes: Promise<{ readonly version: number }>[] = [];
+    const reads: Promise<unknown>[] = [];
 
-      for (const at of range(200)) {
-        // A long one is still on its way when the refusal of an earlier one comes.
-        writes.push(db.kv.put("k", at % 50 === 49 ? "v".repeat(100_000) : at));
-        if (at % 4 === 0) reads.push(rival.kv.get("k"), db.kv.get("other"));
-        if (random.nextFloat() < 0.5) await world.sleep(5 * random.nextFloat());
-      }
-      const versions = await Promise.all(writes);
-      await Promise.all(reads);
+    for (const at of range(200)) {
+      writes.push(db.kv.put("k", at));
+      if (at % 4 === 0) reads.push(rival.kv.get("k"), db.kv.get("other"));
+      if (random.nextFloat() < 0.5) await world.sleep(5 * random.nextFloat());
+    }
+    const versions = (await Promise.all(writes)).map(({ version }) => version);
+    await Promise.all(reads);
 
-      expect(metric(world, "kvs_rate_limited_total")).toBeGreaterThan(0);
-      expect(versions).toEqual(versions.toSorted((left, right) => left - right));
-    });
-  },
-);
+    expect(metric(world, "kvs_rate_limited_total")).toBeGreaterThan(0);
+    expect(versions).toEqual(versions.toSorted((left, right) => left - right));
+  });
+});
+
+test("a write that is on its way during the pause neither overtakes nor is overtaken", async () => {
+  await withServer(rate(10), async (world) => {
+    const { kv } = await world.connect();
+    world.simulation.network.override("client", "server", { bandwidthBytesPerSecond: 50_000 });
+    await world.sleep(1000);
+
+    const writes = range(11).map((at) => kv.put("k", at));
+    await new Promise<void>((resolve) => world.environment.clock.defer(resolve)); // they have left
+    writes.push(kv.put("k", "v".repeat(40_000)));
+    for (const at of range(10)) await world.sleep(50).then(() => writes.push(kv.put("k", at)));
+    const versions = (await Promise.all(writes)).map(({ version }) => version);
+
+    expect(metric(world, "kvs_rate_limited_total")).toBeGreaterThan(1);
+    expect(versions).toEqual(versions.toSorted((left, right) => left - right));
+  });
+});
 
 test("several connections of one client all get through", async () => {
   await withServer(rate(20), async (world) => {

@@ -26,7 +26,7 @@ test("a sort and a distinct stay within the memory of a query, and give all", as
     const sorted = await notes.find({ sort: { rank: 1 } }).toArray();
     const texts = await notes.distinct("text");
 
-    expect(sorted.map(({ rank }) => rank)).toEqual(DOCUMENTS.map((_, at) => at));
+    expect(sorted).toMatchObject(DOCUMENTS.map((_, rank) => ({ rank })));
     expect(texts).toHaveLength(80);
     expect(mostBytes).toBe(0);
   });

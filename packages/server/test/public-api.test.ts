@@ -5,15 +5,26 @@ import * as testing from "../src/testing/index.ts";
 test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
+      "DEFAULT_LIMITS",
+      "JWT_ALGORITHMS",
+      "NetworkTls",
       "ReplicatedNode",
       "Server",
       "addressOf",
+      "amongNodes",
       "findStoppedNode",
+      "formatAuditPosition",
       "isLoopback",
+      "networkFault",
       "parseAddress",
+      "parseAuditKeys",
+      "parseAuditPosition",
+      "parseAuditRules",
       "parseClusterNodes",
       "parseOrigin",
+      "readAudit",
       "recoverCluster",
+      "verifyAudit",
       "warmUp",
     ]
   `);
