@@ -163,7 +163,7 @@ test("a stop does not wait for ever for a hanging disk, and fails the answers th
 
 function addNumber(log: AuditLog, number: number): Promise<void> {
   const members = `,"category":"write","action":"put","details":{"number":${number}}`;
-  return log.whenWritten(log.add({ last: undefined }, members, true))!;
+  return log.whenWritten(log.add(new Map(), members, { hasBegun: true, isOrdered: true }))!;
 }
 
 test("through power cuts, kills and failing disks the chain holds, and has every answered record", async () => {

@@ -79,6 +79,9 @@ test("the rows that others ask for by name are there", () => {
       "server.put.1@redis",
       "server.put.64@redis",
       "server.put.512@redis",
+      "server.audited-put.64@plain",
+      "server.tls-get.64@plain",
+      "server.tls-put.64@plain",
       "server.latency-get.1@etcd",
       "server.latency-get.1@redis",
       "server.latency-put.1@etcd",
@@ -115,7 +118,7 @@ test("the rows that others ask for by name are there", () => {
 
 /** The suites that start servers or fill stores, in groups that take about as long. One group runs, and all other suites. */
 const GROUPS = [
-  ["embedded", "recovery"],
+  ["embedded", "recovery", "login"],
   ["server", "documents"],
   ["cluster", "failover"],
 ];

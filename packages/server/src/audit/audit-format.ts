@@ -44,15 +44,15 @@ export const HASH_MEMBER_BYTES = 75;
 /** Names in KVS have at most 200 characters; what is longer has not been checked yet. */
 const TEXT_CHARACTERS_MAX = 256;
 
-/** The hash of a line that is `covered` and its hash member. */
+/** The hash of a line. @param previous The digits of the hash before it. */
 export function chainHash(
   hashes: Hashes,
   key: Uint8Array | undefined,
-  previous: string,
-  covered: string,
-): string {
-  const bytes = encodeUtf8(previous + covered);
-  return toHex(key === undefined ? hashes.sha256(bytes) : hashes.hmacSha256(key, bytes));
+  previous: Uint8Array,
+  covered: Uint8Array,
+): Uint8Array {
+  if (key === undefined) return hashes.sha256(previous, covered);
+  return hashes.hmacSha256(key, previous, covered);
 }
 
 /** Names a key without revealing it. */
@@ -87,8 +87,10 @@ export function scalar(value: string | number | boolean): string {
 
 /** A JSON string in printable ASCII, so that no text can end a line or command a terminal. */
 export function quote(text: string, charactersMax: number = TEXT_CHARACTERS_MAX): string {
-  const cut = text.length > charactersMax ? `${text.slice(0, charactersMax)}...` : text;
-  if (/^[ !#-[\]-~]*$/.test(cut)) return `"${cut}"`;
+  const isLong = text.length > charactersMax;
+  if (!isLong && /^[ !#-[\]-~]*$/.test(text)) return `"${text}"`;
+  // JSON.stringify copies: a slice would keep all of a long text in memory.
+  const cut = isLong ? `${text.slice(0, charactersMax)}...` : text;
   return JSON.stringify(cut.toWellFormed()).replaceAll(
     /[^ -~]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,

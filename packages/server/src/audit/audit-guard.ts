@@ -5,7 +5,7 @@
  * 2. A transaction with a recorded request also has a record of its end, whatever the rules.
  * 3. A rollback never waits to begin: it frees locks.
  *
- * For speed, the texts of a connection and of its last request of each type are kept, and an answer that need not wait is
+ * For speed, the texts of a connection and of its recent kinds of requests are kept, and an answer that need not wait is
  * observed from the side. A put that repeats the one before it then costs a promise and a comparison.
  */
 import { AssertionFailure, type Clock, isKvsError } from "@kvs/env";
@@ -37,7 +37,6 @@ export function auditGuard(clock: Clock, log: AuditLog): Guard {
 /** What all requests of one type to one collection have in common. */
 interface Subject {
   readonly type: RequestType;
-  readonly collection: string | undefined;
   /** Whether the rules ask for all of these requests, and for those that are denied. */
   readonly isAudited: boolean;
   readonly isAuditedIfDenied: boolean;
@@ -75,6 +74,10 @@ const ENDS: ReadonlySet<RequestType> = new Set(["commit", "prepare", "rollback"]
 const MARKS: ReadonlySet<RequestType> = new Set(["savepoint", "rollbackTo"]);
 /** From this many transactions on, those that have expired unnoticed are looked for. */
 const UNENDED_SWEEP = 64;
+/** Subjects that a connection keeps, each of about a kilobyte. */
+const SUBJECTS_MAX = 32;
+/** The longest valid name of a collection; the database has not checked this one yet. */
+const NAME_CHARACTERS_MAX = 128;
 
 class AuditedConnection implements DatabaseExecutor {
   readonly #log: AuditLog;
@@ -83,8 +86,10 @@ class AuditedConnection implements DatabaseExecutor {
   readonly #who: string;
   readonly #database: Scope;
   readonly #waiting: WaitingRequests;
-  readonly #trail: Trail = { last: undefined };
-  readonly #subjects = new Map<RequestType, Subject>();
+  readonly #trail: Trail = new Map();
+  /** By type and collection. */
+  readonly #subjects = new Map<RequestType, Map<string | undefined, Subject>>();
+  #subjectCount = 0;
   /** Transactions that have records, and whose end was not requested. */
   readonly #unended = new Set<Scope>();
 
@@ -224,22 +229,24 @@ class AuditedConnection implements DatabaseExecutor {
       member("transaction", scope.transaction?.id) +
       (isRepeated ? ',"repeated":true' : "") +
       requestMembers(request, subject.isAudited ? data : "none");
-    const recorder = this.#recorder(subject, members);
+    const recorder = this.#recorder(subject, members, !isPlain);
     if (isPlain && hasNoMembers(subject.type, subject.isAudited ? data : "none")) {
       subject.plain = recorder;
     }
     return recorder;
   }
 
-  #recorder(subject: Subject, members: string): Recorder {
+  #recorder(subject: Subject, members: string, isSpecial: boolean): Recorder {
     const log = this.#log;
     const { type, category, place, isAudited } = subject;
     const start = `,"category":"${category}","action":"${type}"`;
     const ok = `${start},"outcome":"ok"${place}${members}`;
     const isFixed = hasNoMembers(type, log.data);
+    const isOrdered = isSpecial || category === "admin" || log.data !== "none";
+    const adding = { hasBegun: true, isOrdered };
     return {
       succeed: (answer) =>
-        log.add(this.#trail, isFixed ? ok : ok + answerMembers(type, answer, log.data), true),
+        log.add(this.#trail, isFixed ? ok : ok + answerMembers(type, answer, log.data), adding),
       fail: (error) => {
         const isDenied = isKvsError(error, "FORBIDDEN", "UNAUTHENTICATED");
         if (error instanceof AssertionFailure || (!isAudited && !isDenied)) return undefined;
@@ -247,11 +254,11 @@ class AuditedConnection implements DatabaseExecutor {
         const { code, outcome } = toKvsError(error, isWrite ? "unknown" : "none");
         const failure = member("outcome", code) + member("effect", outcome);
         // A refusal whose answer waits counts as in flight, so the server bounds these records as well.
-        return log.add(
-          this.#trail,
-          start + failure + place + members,
-          isAudited || log.isSynchronous,
-        );
+        const hasBegun = isAudited || log.isSynchronous;
+        return log.add(this.#trail, start + failure + place + members, {
+          hasBegun,
+          isOrdered: true,
+        });
       },
     };
   }
@@ -259,14 +266,20 @@ class AuditedConnection implements DatabaseExecutor {
   #subjectOf(scope: Scope, request: DataRequest): Subject {
     const { type } = request;
     const collection = (request as { readonly collection?: string }).collection;
-    let subject = this.#subjects.get(type);
-    if (subject === undefined || subject.collection !== collection) {
-      subject = this.#newSubject(type, collection);
-      this.#subjects.set(type, subject);
-    }
+    const subject =
+      this.#subjects.get(type)?.get(collection) ?? this.#keepSubject(type, collection);
     const { category } = scope;
     if (category === undefined || !this.#unended.has(scope)) return subject;
     return ENDS.has(type) || MARKS.has(type) ? { ...subject, category, isAudited: true } : subject;
+  }
+
+  #keepSubject(type: RequestType, collection: string | undefined): Subject {
+    const subject = this.#newSubject(type, collection);
+    if (collection !== undefined && collection.length > NAME_CHARACTERS_MAX) return subject;
+    if (++this.#subjectCount % SUBJECTS_MAX === 0) this.#subjects.clear();
+    const ofType = this.#subjects.get(type) ?? new Map<string | undefined, Subject>();
+    this.#subjects.set(type, ofType.set(collection, subject));
+    return subject;
   }
 
   #newSubject(type: RequestType, collection: string | undefined): Subject {
@@ -282,7 +295,6 @@ class AuditedConnection implements DatabaseExecutor {
     const isByRule = !ROUTINE.has(type) && !ENDS.has(type) && !MARKS.has(type);
     return {
       type,
-      collection,
       isAudited: isByRule && categories.some((each) => isAskedFor(rules, each, target)),
       isAuditedIfDenied: isAskedFor(rules, "denied", target),
       category: access,

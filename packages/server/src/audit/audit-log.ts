@@ -3,7 +3,7 @@
  *
  *   writing ──(a write fails, or takes 2 s)──▶ failing ──(the same write succeeds)──▶ writing
  *
- * 1. Records are written in the order in which they were added. A record that repeats the last one of its connection is
+ * 1. Records are written in the order in which they were added. A record that repeats one of its connection's `Trail` is
  *    counted in that one's line, as long as the line has not been written.
  * 2. The queue is bounded. With `onFailure: "wait"` no audited request begins while the log fails or the queue is half
  *    full, and the record of a request that has begun is never dropped: the server bounds their number.
@@ -43,14 +43,24 @@ export interface AuditOptions extends AuditFileOptions {
   readonly onFailure?: "wait" | "continue" | undefined;
 }
 
-/** The last record of one connection. */
-export interface Trail {
-  last: QueuedRecord | undefined;
+/**
+ * The lines in which the next record of one connection may be counted, by their members: its last line, or its last lines
+ * whose order says nothing. An insert and a delete of unnamed documents are such lines; a drop between them is not.
+ */
+export type Trail = Map<string, QueuedRecord>;
+
+/** How a record is added. */
+export interface Adding {
+  /** Whether it is that of a request which began while the log was not blocked. */
+  readonly hasBegun: boolean;
+  /** Whether it keeps its place among the other records of its connection. */
+  readonly isOrdered: boolean;
 }
 
 /** A line that waits to be written: one record, or a run of equal ones. */
 export interface QueuedRecord {
   readonly members: string;
+  readonly isOrdered: boolean;
   readonly timeMs: number;
   untilMs: number;
   count: number;
@@ -60,7 +70,7 @@ export interface QueuedRecord {
   written: PromiseWithResolvers<void> | undefined;
 }
 
-export const DEFAULT_AUDIT_RULES = "login,admin,denied";
+const DEFAULT_AUDIT_RULES = "login,admin,denied";
 /** A durable write beside those of the database costs little at this pace. */
 const WRITE_DELAY_MS = 200;
 /** About 25,000 lines. */
@@ -74,6 +84,9 @@ const CLOSE_MS = 5000;
 /** Health warns of lost records for so long, so that a monitor that asks seldom sees it. */
 const LOSS_SHOWN_MS = 600_000;
 const DETAILS_MAX = 12;
+/** Kinds of requests that one connection may mix without a line for each. */
+const TRAIL_LINES_MAX = 16;
+const EVENT: Adding = { hasBegun: false, isOrdered: true };
 /** The length of `count` and `until`. */
 const RUN_BYTES = 64;
 const LOST = ',"category":"server","action":"lost"';
@@ -100,8 +113,9 @@ export class AuditLog implements AuditSink {
   readonly #options: AuditOptions;
   readonly #waits: boolean;
   readonly #writer: AuditWriter;
-  readonly #events: Trail = { last: undefined };
-  readonly #losses: Trail = { last: undefined };
+  readonly #events: Trail = new Map();
+  /** The last record of a loss. */
+  #loss: QueuedRecord | undefined;
   /** Its first records may be on their way to the disk. */
   readonly #queue: QueuedRecord[] = [];
   #queueBytes = 0;
@@ -185,30 +199,34 @@ export class AuditLog implements AuditSink {
       principalMembers(principal) +
       member("database", target.database) +
       (facts.length === 0 ? "" : `,"details":{${facts.join(",")}}`);
-    this.add(this.#events, members, false);
+    this.add(this.#events, members, EVENT);
   }
 
   /**
    * Queues a record.
    *
    * @param members From `category` on, each with a comma before it.
-   * @param hasBegun Whether it is that of a request which began while the log was not blocked.
    * @returns Its line; `undefined` if it is lost.
    */
-  add(trail: Trail, members: string, hasBegun: boolean): QueuedRecord | undefined {
+  add(trail: Trail, members: string, { hasBegun, isOrdered }: Adding): QueuedRecord | undefined {
     const timeMs = this.#environment.clock.wallMs();
-    const { last } = trail;
+    const equal = trail.get(members);
     this.#recordCount++;
-    if (last?.isOpen === true && last.members === members) {
-      last.count++;
-      last.untilMs = timeMs;
-      return last;
+    if (equal?.isOpen === true) {
+      equal.count++;
+      equal.untilMs = timeMs;
+      return equal;
     }
+    const [first] = trail.values();
+    if (isOrdered || first?.isOrdered === true || trail.size >= TRAIL_LINES_MAX) trail.clear();
     const hasRoom = this.#queueBytes < QUEUE_BYTES_MAX || (hasBegun && this.#waits);
-    if (hasRoom && this.#state === "open") return this.#enqueue(trail, members, timeMs);
-    trail.last = undefined;
-    this.#lose(timeMs);
-    return undefined;
+    if (!hasRoom || this.#state !== "open") {
+      this.#lose(timeMs);
+      return undefined;
+    }
+    const line = this.#enqueue(members, isOrdered, timeMs);
+    trail.set(members, line);
+    return line;
   }
 
   /**
@@ -267,9 +285,16 @@ export class AuditLog implements AuditSink {
     await this.#writer.close();
   }
 
-  #enqueue(trail: Trail, members: string, timeMs: number): QueuedRecord {
-    const line = { members, timeMs, untilMs: timeMs, count: 1, isOpen: true, written: undefined };
-    trail.last = line;
+  #enqueue(members: string, isOrdered: boolean, timeMs: number): QueuedRecord {
+    const line = {
+      members,
+      isOrdered,
+      timeMs,
+      untilMs: timeMs,
+      count: 1,
+      isOpen: true,
+      written: undefined,
+    };
     this.#queue.push(line);
     this.#queueBytes += this.#bytesOf(line);
     if (this.#queueBytes >= BATCH_BYTES_MAX) this.#writeSoon();
@@ -283,14 +308,15 @@ export class AuditLog implements AuditSink {
   #lose(timeMs: number): void {
     this.#lostCount++;
     this.#lostMs = this.#environment.clock.monotonicMs();
-    const { last } = this.#losses;
+    const last = this.#loss;
     if (last?.isOpen === true) {
       last.count++;
       last.untilMs = timeMs;
       return;
     }
+    if (this.#state !== "open") return;
     this.#environment.trace.event("error", "server.audit", "records of the audit log are lost");
-    if (this.#state === "open") this.#enqueue(this.#losses, LOST, timeMs);
+    this.#loss = this.#enqueue(LOST, true, timeMs);
   }
 
   #bytesOf({ members }: QueuedRecord): number {

@@ -7,14 +7,13 @@
  * 3. Each start begins a new file. Of older files only a torn end is ever cut off: other damage is evidence.
  * 4. A file is removed only after a durable record says so.
  */
-import { encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8, encodeUtf8Into } from "@kvs/codec";
 import {
   type Disk,
   type Environment,
   type File,
   type FileLock,
   type Hashes,
-  assert,
   hashesOf,
   isKvsError,
   parentOf,
@@ -67,16 +66,20 @@ export interface LastRun {
   readonly tornBytes: number;
 }
 
-export const DEFAULT_FILE_BYTES: number = 64 << 20;
-export const DEFAULT_FILE_MS = 86_400_000;
+const DEFAULT_FILE_BYTES: number = 64 << 20;
+const DEFAULT_FILE_MS = 86_400_000;
 /** How often a write first looks whether the file was removed or shortened, which the open file would not show. */
 const LOOK_MS = 1000;
+const LINE_END: Uint8Array = encodeUtf8(`,"hash":"${CHAIN_START.hash}"}\n`);
+const DIGITS: Uint8Array = encodeUtf8("0123456789abcdef");
 
 export class AuditWriter {
   readonly #environment: Environment;
   readonly #hashes: Hashes;
   readonly #options: AuditFileOptions;
   readonly #node: string;
+  /** Of the write under way. No write is longer than what counts as torn. */
+  readonly #buffer = new Uint8Array(BATCH_BYTES_MAX);
   #lock: FileLock | undefined;
   #head: AuditPosition = CHAIN_START;
   /** The newest file; `undefined`: the next write begins one. */
@@ -236,20 +239,25 @@ export class AuditWriter {
     if (records.length === 0) return;
     const current = this.#current!;
     const batch = `,"batch":${this.#head.seq + 1}`;
-    let { seq, hash } = this.#head;
-    let lines = "";
+    const bytes = this.#buffer;
+    let { seq } = this.#head;
+    let digits = encodeUtf8(this.#head.hash);
+    let end = 0;
     let [lastMs, time] = [Number.NaN, ""];
     for (const { timeMs, members } of records) {
       if (timeMs !== lastMs) [lastMs, time] = [timeMs, timeText(timeMs)];
+      const start = end;
       const covered = `{"seq":${++seq},"time":"${time}"${this.#node}${members}${batch}`;
-      hash = chainHash(this.#hashes, this.#options.key, hash, covered);
-      lines += `${covered},"hash":"${hash}"}\n`;
+      end += encodeUtf8Into(covered, bytes, start);
+      const hash = chainHash(this.#hashes, this.#options.key, digits, bytes.subarray(start, end));
+      bytes.set(LINE_END, end);
+      end += LINE_END.length;
+      digits = bytes.subarray(end - 67, end - 3);
+      writeDigits(hash, digits);
     }
-    const bytes = encodeUtf8(lines);
-    assert(bytes.length <= BATCH_BYTES_MAX, "a write is no longer than what counts as torn");
-    await this.#file!.writeDurableAt(bytes, current.sizeBytes);
-    current.sizeBytes += bytes.length;
-    this.#head = { seq, hash };
+    await this.#file!.writeDurableAt(bytes.subarray(0, end), current.sizeBytes);
+    current.sizeBytes += end;
+    this.#head = { seq, hash: decodeUtf8(digits) };
   }
 
   /** The server's own log often goes elsewhere, where it can vouch for the chain. */
@@ -298,6 +306,13 @@ interface CurrentFile {
   sizeBytes: number;
   /** When it is too old, by the monotonic clock. */
   dueMs: number;
+}
+
+function writeDigits(hash: Uint8Array, target: Uint8Array): void {
+  for (let at = 0; at < hash.length; at++) {
+    target[2 * at] = DIGITS[hash[at]! >> 4]!;
+    target[2 * at + 1] = DIGITS[hash[at]! & 15]!;
+  }
 }
 
 /** Cuts a torn end off a file and makes the rest durable; a file of which nothing is left is removed. */

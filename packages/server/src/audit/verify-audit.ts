@@ -1,4 +1,6 @@
+import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, type Hashes, hashesOf } from "@kvs/env";
+import { toHex } from "../hex.ts";
 import { auditError } from "./audit-error.ts";
 import {
   AUDIT_FORMAT,
@@ -181,8 +183,8 @@ class ChainCheck {
         "if the key was set later, begin at its first file with --from";
       this.#problem = { type: "unkeyed", ...place, seq, message };
     }
-    if (this.#last !== undefined || seq === 1 || typeof previous !== "string") return;
-    this.#head = { seq: seq - 1, hash: previous };
+    if (this.#last !== undefined || seq === 1) return;
+    this.#head = { seq: seq - 1, hash: String(previous).toWellFormed() };
     this.#compareHead(place);
   }
 
@@ -190,8 +192,8 @@ class ChainCheck {
     if (seq !== this.#head.seq + 1) return false;
     // Until a file has named its key, any line would pass for one that has none.
     if (this.#keys.size > 0 && this.#key === undefined) return false;
-    const covered = text.slice(0, -HASH_MEMBER_BYTES);
-    return chainHash(this.#hashes, this.#key, this.#head.hash, covered) === hash;
+    const covered = encodeUtf8(text.slice(0, -HASH_MEMBER_BYTES));
+    return toHex(chainHash(this.#hashes, this.#key, encodeUtf8(this.#head.hash), covered)) === hash;
   }
 
   #accept(record: AuditRecord, place: Place): void {
@@ -228,7 +230,7 @@ class ChainCheck {
     if (isOpening(record)) {
       this.#key = this.#keys.get(record["keyId"]);
       if (this.#last === undefined)
-        this.#head = { ...this.#head, hash: String(record["previous"]) };
+        this.#head = { ...this.#head, hash: String(record["previous"]).toWellFormed() };
     }
     if (this.#continues(line.text, record)) broken.foundAt = place;
   }

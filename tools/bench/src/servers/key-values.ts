@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
@@ -13,6 +14,7 @@ import { KvsCluster, leaderOf } from "./kvs-cluster.ts";
 import { KvsServer } from "./kvs-server.ts";
 import { RedisServer } from "./redis-server.ts";
 
+const KVSCTL = join(import.meta.dirname, "../../../../apps/kvsctl/bin/kvsctl.js");
 const KEYS_FULL = 100_000;
 const KEYS_QUICK = 1000;
 /** What each key has. */
@@ -66,6 +68,44 @@ export async function openKvs(context: RunContext): Promise<KvsKeyValues> {
   if (!isLoaded) await loadKvs(database, keyCountOf(context));
   return kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop());
 }
+
+/** One server that checks the role of its client, and records every write in its audit log. */
+export const openAuditedKvs: OpenKeyValues = async (context) => {
+  const folder = join(context.folder, "kvs-audited");
+  const isLoaded = existsSync(folder);
+  const audit = ["--audit-dir", `${folder}-log`, "--audit-rules", "login,admin,denied,write"];
+  const server = await KvsServer.start(folder, ...audit);
+  const password = "for a server that lives a minute";
+  if (!isLoaded) {
+    await using first = await connect(server.url("app"));
+    await loadKvs(first, keyCountOf(context));
+    await first.users().create("admin", { password, roles: ["admin"] });
+    await using admin = await connect(server.url("app"), { user: "admin", password });
+    await admin.users().create("writer", { password, roles: ["write@app"] });
+  }
+  const database = await connect(server.url("app"), { user: "writer", password });
+  return kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop());
+};
+
+/** One server that requires TLS. */
+export const openTlsKvs: OpenKeyValues = async (context) => {
+  const folder = join(context.folder, "kvs-tls");
+  const certificates = `${folder}-certificates`;
+  const isLoaded = existsSync(folder);
+  for (const words of existsSync(certificates) ? [] : [["authority"], ["node", "n1"]]) {
+    execFileSync(process.execPath, [KVSCTL, "certificates", ...words, "--dir", certificates]);
+  }
+  const server = await KvsServer.start(
+    folder,
+    "--network-encryption=required",
+    `--tls-certificate-file=${join(certificates, "node-n1.pem")}`,
+    `--tls-key-file=${join(certificates, "node-n1.key")}`,
+  );
+  const tls = { authority: readFileSync(join(certificates, "authority.pem")) };
+  const database = await connect(server.url("app").replace("kvs:", "kvss:"), { tls });
+  if (!isLoaded) await loadKvs(database, keyCountOf(context));
+  return kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop());
+};
 
 /** Three servers with their defaults. The processor time is the leader's. */
 export const openKvsCluster: OpenKeyValues = async (context) => {

@@ -10,9 +10,11 @@ import {
   type KvsKeyValues,
   VALUE,
   keyAt,
+  openAuditedKvs,
   openEtcd,
   openKvs,
   openRedis,
+  openTlsKvs,
 } from "../servers/key-values.ts";
 import { type ImportRun, importRun, importedFolder, warmUpImport } from "../servers/import-runs.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
@@ -44,6 +46,9 @@ export const serverSuite: Suite = {
     rate("put", 1, 1500),
     rate("put", 64, 20_000),
     rate("put", 512, 50_000),
+    auditedPuts(),
+    overTls("get", 60_000),
+    overTls("put", 20_000),
     latency("get", 2500),
     latency("put", 1500),
     cpuMicros("get", 200_000),
@@ -132,6 +137,33 @@ function rate(operation: KeyLoad["operation"], callers: number, operations: numb
     operations,
     open: openKvs,
     peers: { redis: openRedis },
+  });
+}
+
+/** `server.put.64` of a user with a role, with every write in the audit log, beside the same without either. */
+function auditedPuts(): Measure {
+  return keyValueLoad({
+    id: "server.audited-put.64",
+    unit: "1/s",
+    operation: "put",
+    callers: 64,
+    operations: 20_000,
+    open: openAuditedKvs,
+    peers: { plain: openKvs },
+  });
+}
+
+/** `server.get.64` or `server.put.64` over TLS, beside the same without. */
+function overTls(operation: KeyLoad["operation"], operations: number): Measure {
+  const id = `server.tls-${operation}.64`;
+  return keyValueLoad({
+    id,
+    unit: "1/s",
+    operation,
+    callers: 64,
+    operations,
+    open: openTlsKvs,
+    peers: { plain: openKvs },
   });
 }
 
