@@ -148,6 +148,9 @@ importers:
 
   .:
     devDependencies:
+      '@peculiar/x509':
+        specifier: 3.1.0
+        version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
       abstract-level:
         specifier: 3.1.1
         version: 3.1.1
@@ -175,6 +178,9 @@ importers:
       re2js:
         specifier: 2.10.0
         version: 2.10.0
+      reflect-metadata:
+        specifier: 0.2.2
+        version: 0.2.2
       rolldown:
         specifier: 1.2.19
         version: 1.2.19
