@@ -79,7 +79,8 @@ export class ClientLogin {
   identity: Identity = ANONYMOUS;
   readonly #environment: Environment;
   readonly #options: CredentialOptions;
-  readonly #isEncrypted: boolean;
+  /** By TLS, or by the word of the program. */
+  readonly #isEveryWayPrivate: boolean;
   readonly #timeoutMs: number;
   /** By address. */
   readonly #refusals = new Map<string, Refusal>();
@@ -97,7 +98,7 @@ export class ClientLogin {
     const { user = target.user, password = target.password } = options;
     this.#environment = environment;
     this.#options = checkCredentials({ ...options, user, password });
-    this.#isEncrypted = target.isEncrypted;
+    this.#isEveryWayPrivate = target.isEncrypted || options.allowPlainCredentials === true;
     this.#timeoutMs = timeoutMs;
     this.#setupCode = options.setupCode;
   }
@@ -108,9 +109,9 @@ export class ClientLogin {
    * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, and what `open` throws.
    */
   async attempt<T>(address: HostAddress, open: (steps: LoginSteps) => Promise<T>): Promise<T> {
-    const { user, apiKey, jwt, allowPlainCredentials = false } = this.#options;
+    const { user, apiKey, jwt } = this.#options;
     const name = describeHost(address);
-    const isPrivate = this.#isEncrypted || allowPlainCredentials || LOOPBACK.test(address.host);
+    const isPrivate = this.#isEveryWayPrivate || LOOPBACK.test(address.host);
     if (!isPrivate && (apiKey ?? jwt ?? this.#setupCode) !== undefined) throw overheard(name);
     const secret = jwt === undefined ? apiKey : await this.#jwt();
     const refusal = this.#refusals.get(name);
@@ -237,12 +238,20 @@ const LOOPBACK = /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/i;
 
 /** No message shows a value: any of them may be a secret in the wrong place. @throws {KvsError} `BAD_OPTION`. */
 function checkCredentials(options: CredentialOptions): CredentialOptions {
-  const { user, password, apiKey, jwt, setupCode } = options;
+  const { user, password, apiKey, jwt } = options;
   const texts = { user, password, apiKey, jwt: typeof jwt === "function" ? undefined : jwt };
   for (const [name, value] of Object.entries(texts)) {
     if (value === undefined || isSecret(value)) continue;
     throw badArgument(name, `${name} is a text of 1 to ${SECRET_MAX} characters`);
   }
+  if (typeof (options.allowPlainCredentials ?? false) !== "boolean") {
+    throw badArgument("allowPlainCredentials", "allowPlainCredentials is true or false");
+  }
+  checkCombination(options);
+  return options;
+}
+
+function checkCombination({ user, password, apiKey, jwt, setupCode }: CredentialOptions): void {
   if ((user === undefined) !== (password === undefined)) {
     const message = "user and password go together; a certificate, a key or a JWT needs neither";
     throw badArgument(user === undefined ? "user" : "password", message);
@@ -256,10 +265,6 @@ function checkCredentials(options: CredentialOptions): CredentialOptions {
       "setupCode is a text, and needs the user and password to create",
     );
   }
-  if (typeof (options.allowPlainCredentials ?? false) !== "boolean") {
-    throw badArgument("allowPlainCredentials", "allowPlainCredentials is true or false");
-  }
-  return options;
 }
 
 function isSecret(value: unknown): value is string {

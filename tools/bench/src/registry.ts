@@ -3,6 +3,7 @@ import { clusterSuite } from "./suites/cluster.ts";
 import { documentsSuite } from "./suites/documents.ts";
 import { embeddedSuite } from "./suites/embedded.ts";
 import { failoverSuite } from "./suites/failover.ts";
+import { loginSuite } from "./suites/login.ts";
 import { nodeSuite } from "./suites/node.ts";
 import { raftSuite } from "./suites/raft.ts";
 import { recoverySuite } from "./suites/recovery.ts";
@@ -17,6 +18,7 @@ export const suites: readonly Suite[] = [
   recoverySuite,
   raftSuite,
   serverSuite,
+  loginSuite,
   documentsSuite,
   clusterSuite,
   failoverSuite,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, type KvsError, type Network } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { type JWTPayload, SignJWT, UnsecuredJWT } from "jose";
+import { SignJWT, UnsecuredJWT } from "jose";
 import { expect, test } from "vitest";
 import { JwtVerifier } from "../../src/login/jwt-verifier.ts";
 import {
@@ -26,7 +26,7 @@ const [OLD, NEW] = ["old", "new"].map((kid) => {
 });
 
 function sign(claims: object = {}, key = OLD!, header: object = {}): Promise<string> {
-  return new SignJWT({ ...CLAIMS, ...claims } as JWTPayload)
+  return new SignJWT({ ...CLAIMS, ...claims })
     .setProtectedHeader({ alg: "ES256", kid: key.kid, ...header })
     .sign(key.privateKey);
 }
