@@ -162,19 +162,26 @@ export class Server implements AsyncDisposable {
     const { tls } = options;
     this.#tlsDoor =
       tls && new TlsDoor({ environment, tls, registry: this.#metrics.registry, audit });
-    this.#gate = new AddressGate({
-      environment,
+    this.#gate = this.#makeGate(options);
+    this.#addMetrics(options);
+  }
+
+  #makeGate(options: ServerOptions): AddressGate {
+    return new AddressGate({
+      environment: this.#environment,
       metrics: this.#metrics.registry,
       cluster: options.clusterControl,
-      nodeId,
-      audit,
+      nodeId: this.#settings.nodeId,
+      audit: this.#audit,
       rules: options.networks,
       connections: options.addressLimits?.connections,
     });
+  }
+
+  #addMetrics({ databases }: ServerOptions): void {
     this.#addGauges();
     this.#logins.log.addMetrics(this.#metrics.registry);
     addClusterMetrics(this.#metrics.registry, this.#host.cluster);
-    const { databases } = options;
     if (databases.transactionFigures !== undefined) {
       addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
     }
