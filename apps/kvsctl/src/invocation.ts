@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
 import type { ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
-import { closestName } from "@kvs/env";
+import { closestName, isKvsError } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
 import type { ReadNotes } from "./json/exact-text.ts";
 import { Output } from "./output.ts";
@@ -64,7 +64,11 @@ export async function missingCollection(
   database: Database,
   collection: string,
 ): Promise<string | undefined> {
-  const { collections } = await database.stats();
+  const stats = await database.stats().catch((error: unknown) => {
+    if (!isKvsError(error, "FORBIDDEN")) throw error; // else a role allows the command, and not the list
+  });
+  if (stats === undefined) return undefined;
+  const { collections } = stats;
   if (collections.includes(collection)) return undefined;
   const closest = closestName(collection, collections);
   const hint = closest === undefined ? "" : `; did you mean ${closest}?`;

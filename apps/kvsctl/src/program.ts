@@ -1,4 +1,5 @@
 import { Command, InvalidArgumentError, Option } from "commander";
+import { addAccountCommands } from "./account-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
 import type { DeleteFlags, ReplaceFlags } from "./commands/change-documents.ts";
 import type { AddFlags } from "./commands/cluster.ts";
@@ -78,6 +79,7 @@ export function createProgram(version: string): Command {
   addClusterCommands(program);
   addCertificateCommands(program, invocationOf);
   addLoginCommands(program, invocationOf);
+  addAccountCommands(program, invocationOf);
   addAuditCommands(program, invocationOf, count);
   program.commandsGroup("Data directory of a stopped server:");
   addOfflineCommands(program);

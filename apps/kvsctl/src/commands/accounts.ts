@@ -1,0 +1,199 @@
+import { text as readText } from "node:stream/consumers";
+import type { CallerLimits, Grant, Users } from "@kvs/protocol";
+import { askNewPassword, askPerson } from "../ask-person.ts";
+import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
+
+export interface AccountFlags {
+  readonly role?: readonly string[];
+  readonly withoutRole?: readonly string[];
+  readonly limit?: CallerLimits;
+  /** Milliseconds from now. */
+  readonly expires?: number;
+  readonly passwordStdin?: boolean;
+  readonly certificateOnly?: boolean;
+}
+
+type Action = (invocation: Invocation, words: string[], flags: AccountFlags) => Promise<void>;
+
+interface Change extends AccountFlags {
+  readonly name: string;
+  /** The words after the name. */
+  readonly rest: string[];
+}
+
+export const createUser: Action = changing("user", "created", async (users, change) => {
+  if (change.certificateOnly === true && change.passwordStdin === true) {
+    throw new CommandFailure("--certificate-only and --password-stdin contradict each other");
+  }
+  const password = change.certificateOnly === true ? undefined : await newPassword(change);
+  await users.create(change.name, { password, roles: change.role, limits: change.limit });
+});
+
+export const grant: Action = changing("user", "changed", (users, { name, rest }) =>
+  users.grant(name, ...rest),
+);
+
+export const revoke: Action = changing("user", "changed", (users, { name, rest }) =>
+  users.revoke(name, ...rest),
+);
+
+export const limitUser: Action = changing("user", "changed", (users, { name, limit = {} }) =>
+  users.change(name, { limits: limit }),
+);
+
+export const disable: Action = changing("user", "disabled", (users, { name }) =>
+  users.change(name, { isDisabled: true }),
+);
+
+export const enable: Action = changing("user", "enabled", (users, { name }) =>
+  users.change(name, { isDisabled: false }),
+);
+
+export const removeUser: Action = changing("user", "removed", (users, { name }) =>
+  users.remove(name),
+);
+
+export const setRole: Action = changing("role", "set", (users, { name, rest }) =>
+  users.setRole(name, rest.map(parseGrant)),
+);
+
+export const removeRole: Action = changing("role", "removed", (users, { name }) =>
+  users.removeRole(name),
+);
+
+export const changeKey: Action = changing("API key", "changed", (users, change) => {
+  const { name, role, withoutRole, limit } = change;
+  return users.changeApiKey(name, { grant: role, revoke: withoutRole, limits: limit });
+});
+
+export const revokeKey: Action = changing("API key", "revoked", (users, { name }) =>
+  users.revokeApiKey(name),
+);
+
+/** With a name an administrator sets that user's password. Without one the caller proves its own old one. */
+export const setPassword: Action = (invocation, [name], flags) =>
+  withDatabase(invocation, async (database) => {
+    const users = database.users();
+    if (name === undefined)
+      await users.changePassword(await oldPassword(invocation), await newPassword(flags));
+    else await users.change(name, { password: await newPassword(flags) });
+    await tell(invocation, {
+      what: "user",
+      name: name ?? database.whoami().name,
+      outcome: "changed",
+    });
+  });
+
+/** Only the key goes to standard output, so that a script can take it. */
+export const createKey: Action = (
+  invocation,
+  [name = ""],
+  { role: roles, limit: limits, expires },
+) =>
+  withDatabase(invocation, async (database) => {
+    const { output } = invocation;
+    const expiry = expires === undefined ? {} : { expiresAtMs: Date.now() + expires };
+    const key = await database.users().createApiKey(name, { roles, limits, ...expiry });
+    await (output.isJson ? output.value({ name, key, ...expiry }) : output.line(key));
+    if (output.isTerminal) process.stderr.write("keep this key: it cannot be shown again\n");
+  });
+
+export const listUsers: Action = listing(
+  (users) => users.list(),
+  ["name", "roles", "login", "limits"],
+  ({ name, roles, hasPassword, isDisabled, limits }) => {
+    const login = isDisabled ? "disabled" : hasPassword ? "password" : "certificate";
+    return [[name, roles.join(" "), login, showLimits(limits)]];
+  },
+);
+
+export const listRoles: Action = listing(
+  (users) => users.roles(),
+  ["role", "grant"],
+  ({ name, grants }) =>
+    grants.length === 0 ? [[name, ""]] : grants.map((each) => [name, showGrant(each)]),
+);
+
+export const listKeys: Action = listing(
+  (users) => users.apiKeys(),
+  ["name", "id", "roles", "expires", "limits"],
+  ({ name, id, roles, expiresAtMs, limits }) => {
+    const expires = expiresAtMs === undefined ? "never" : new Date(expiresAtMs).toISOString();
+    return [[name, id, roles.join(" "), expires, showLimits(limits)]];
+  },
+);
+
+function changing(
+  what: string,
+  outcome: string,
+  body: (users: Users, change: Change) => Promise<void>,
+): Action {
+  return (invocation, [name = "", ...rest], flags) =>
+    withDatabase(invocation, async (database) => {
+      await body(database.users(), { ...flags, name, rest });
+      await tell(invocation, { what, name, outcome });
+    });
+}
+
+async function tell(
+  { output }: Invocation,
+  { what, name, outcome }: Readonly<Record<"what" | "name" | "outcome", string>>,
+): Promise<void> {
+  if (output.isJson) await output.value({ name, outcome });
+  await output.say(`the ${what} ${name} is ${outcome}`);
+}
+
+function listing<T>(
+  list: (users: Users) => Promise<T[]>,
+  headings: readonly string[],
+  rowsOf: (item: T) => string[][],
+): Action {
+  return (invocation) =>
+    withDatabase(invocation, async (database) => {
+      const { output } = invocation;
+      const items = await list(database.users());
+      if (output.isJson) for (const item of items) await output.value(item);
+      else if (items.length === 0) await output.say("there are none");
+      else await output.table(headings, items.flatMap(rowsOf));
+    });
+}
+
+async function newPassword({ passwordStdin }: AccountFlags): Promise<string> {
+  if (passwordStdin === true) return (await readText(process.stdin)).replace(/\r?\n$/, "");
+  const otherWay = "give the new password in KVS_NEW_PASSWORD, or with --password-stdin";
+  return process.env["KVS_NEW_PASSWORD"] || askNewPassword(otherWay);
+}
+
+/** The password of the login, unless that was by certificate or by the URL. */
+async function oldPassword({ options }: Invocation): Promise<string> {
+  const password = (await options.credentials?.(options.url))?.password;
+  const otherWay = "give the old password in KVS_PASSWORD";
+  return password ?? (process.env["KVS_PASSWORD"] || askPerson("Old password: ", otherWay, true));
+}
+
+/** `write@shop/orders:insert,update`. The database checks the names. */
+function parseGrant(text: string): Grant {
+  const [, access, database, collection, operations] =
+    /^(read|write|admin)(?:@([^/:]+)(?:\/([^:]+))?)?(?::(.+))?$/.exec(text) ?? [];
+  if (access === undefined) {
+    const examples = "read, admin@shop, write@shop/orders:insert, read@*/prices";
+    throw new CommandFailure(`${JSON.stringify(text)} is no grant; write one such as ${examples}`);
+  }
+  return {
+    access: access as Grant["access"],
+    database: database === "*" ? undefined : database,
+    collection,
+    operations: operations?.split(","),
+  };
+}
+
+function showGrant({ access, database, collection, operations }: Grant): string {
+  const place = collection === undefined ? database : `${database ?? "*"}/${collection}`;
+  return `${access}${place === undefined ? "" : `@${place}`}${operations === undefined ? "" : `:${operations.join()}`}`;
+}
+
+function showLimits(limits: CallerLimits): string {
+  return Object.entries(limits)
+    .map(([name, amount]) => `${name}=${String(amount)}`)
+    .join(" ");
+}
