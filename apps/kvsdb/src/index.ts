@@ -97,6 +97,16 @@ export {
 } from "@kvs/client";
 export { type KeySource, type OpenOptions } from "@kvs/query";
 export {
+  type ApiKeyChange,
+  type ApiKeyDescription,
+  type CallerLimits,
+  type Grant,
+  type NewApiKey,
+  type NewUser,
+  type RoleDescription,
+  type UserChange,
+  type UserDescription,
+  type Users,
   type BulkOperation,
   type BulkOptions,
   type BulkResult,

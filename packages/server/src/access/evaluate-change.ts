@@ -198,11 +198,15 @@ class Evaluation {
     changed?: readonly [name: string, user: UserAccount | undefined],
   ): void {
     // A role that is held in one database administers no accounts, so the name of each role decides.
-    const names = [...BUILT_IN_ROLES.keys(), ...roles.keys()];
-    const able = new Set(names.filter((role) => administers([role], roles)));
+    const decided = new Map<string, boolean>();
+    const isAble = (held: string): boolean => {
+      if (held.includes("@")) return false;
+      if (!decided.has(held)) decided.set(held, administers([held], roles));
+      return decided.get(held)!;
+    };
     for (const stored of this.#rows.users.values()) {
       const user = stored.name === changed?.[0] ? changed[1] : stored;
-      if (user?.isDisabled === false && user.roles.some((held) => able.has(held))) return;
+      if (user?.isDisabled === false && user.roles.some(isAble)) return;
     }
     const message =
       "no user could administer the accounts after this; grant admin to another first";

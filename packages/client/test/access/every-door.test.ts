@@ -1,0 +1,338 @@
+/** Every request, wire code, route of HTTP and the peers' path, with no, expired, wrong and sufficient rights. */
+import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
+import { type ClientTls } from "@kvs/env";
+import {
+  CLUSTER_VERSION,
+  type DataRequest,
+  Encoded,
+  FrameWriter,
+  type Grant,
+  REQUEST_FORMATS,
+  REQUEST_KINDS,
+  RequestCode,
+  type RequestFormat,
+  type RequestOf,
+  type RequestType,
+  requestFormat,
+} from "@kvs/protocol";
+import { simulatedCertificate } from "@kvs/sim";
+import { expect, test } from "vitest";
+import {
+  type AccessWorld,
+  type Asked,
+  type Wire,
+  codeOf,
+  helloOf,
+  nodeCertificate,
+  withAccess,
+} from "./access-world.ts";
+
+/** A request without its type, where it needs a grant, and for which operations. */
+type Door<T extends RequestType> = readonly [
+  fields: Omit<RequestOf<T>, "type">,
+  place: "keys" | "collection" | "part" | "server" | "nowhere",
+  ...needs: `${Grant["access"]} ${string}`[],
+];
+
+const key = "k";
+const collection = "c";
+const query = {};
+const rules = new Encoded(encodeDocument({}));
+const range = { from: undefined, to: undefined, isReverse: false, isKeysOnly: false, limit: 1 };
+const node = { token: "t", name: "n9", address: "n9:1", attempt: "a", version: CLUSTER_VERSION };
+
+/** Written down apart from the server's table, so that each checks the other. */
+const DOORS: { readonly [T in RequestType]: Door<T> } = {
+  get: [{ key }, "keys", "read get"],
+  put: [{ key, value: 1 }, "keys", "write put"],
+  delete: [{ key }, "keys", "write delete"],
+  batch: [{ operations: [{ type: "delete", key }] }, "keys", "write batch"],
+  scan: [{ range }, "keys", "read scan"],
+  getForUpdate: [{ key }, "keys", "write getForUpdate", "read get"],
+  insert: [{ collection, documents: [{}] }, "collection", "write insert"],
+  fetch: [{ collection, id: "a" }, "collection", "read fetch"],
+  fetchEnvelope: [{ collection, id: "a" }, "collection", "read fetch"],
+  update: [{ collection, id: "a", replacement: {} }, "collection", "write update"],
+  remove: [{ collection, id: "a" }, "collection", "write remove"],
+  drop: [{ collection }, "collection", "admin drop"],
+  find: [{ collection, query }, "collection", "read find"],
+  count: [{ collection, query }, "collection", "read count"],
+  explain: [{ collection, query }, "collection", "read explain"],
+  distinct: [{ collection, query, field: "a" }, "collection", "read distinct"],
+  modify: [
+    { collection, operations: [{ type: "delete", query }], onError: "undo" },
+    "collection",
+    "write modify",
+    "read find",
+  ],
+  createIndex: [{ collection, definition: rules }, "collection", "admin createIndex", "read find"],
+  awaitIndex: [{ collection, id: 99 }, "collection", "admin createIndex", "read find"],
+  dropIndex: [{ collection, name: "a_1" }, "collection", "admin dropIndex"],
+  indexes: [{ collection }, "collection", "read indexes"],
+  setSchema: [{ collection, rules: undefined }, "collection", "admin setSchema"],
+  schema: [{ collection }, "collection", "write schema"],
+  checkSchema: [{ collection, rules, from: undefined }, "collection", "read checkSchema"],
+  stats: [{}, "part", "read stats"],
+  prepare: [{ globalId: "g", coordinator: "c" }, "part", "write prepare"],
+  inDoubt: [{}, "server", "admin inDoubt"],
+  decidePrepared: [{ globalId: "g", isCommit: false }, "server", "admin decidePrepared"],
+  checkpoint: [{}, "server", "admin checkpoint"],
+  copy: [{}, "server", "admin copy"],
+  transferLeadership: [{ to: "n1" }, "server", "admin transferLeadership"],
+  addNode: [{ name: undefined, ttlMs: 1000 }, "server", "admin addNode"],
+  joinCluster: [{ node }, "server", "admin joinCluster"],
+  leaveCluster: [{ name: "n9" }, "server", "admin leaveCluster"],
+  accounts: [{ of: "users" }, "server", "admin accounts"],
+  changeAccounts: [
+    { change: { action: "removeKey", name: "x" } },
+    "server",
+    "admin changeAccounts",
+  ],
+  savepoint: [{}, "nowhere"],
+  rollbackTo: [{ mark: 0 }, "nowhere"],
+  commit: [{}, "nowhere"],
+  rollback: [{}, "nowhere"],
+  clusterStatus: [{}, "nowhere"],
+};
+
+const TYPES = Object.keys(DOORS) as RequestType[];
+const OPERATIONS = [
+  ...new Set(TYPES.flatMap((type) => needsOf(type).map(({ operations }) => operations![0]!))),
+];
+
+/** The messages of the connection, but for HELLO. The tests below say what each may do. */
+const OF_CONNECTION: readonly Asked[] = [
+  [RequestCode.PING],
+  [RequestCode.CURSOR_NEXT, 1, 10],
+  [RequestCode.CURSOR_CLOSE, 1],
+  [RequestCode.BEGIN, encodeDocument({})],
+  [RequestCode.WITHIN, 1, ...onWire("get")],
+  [RequestCode.OPEN_SESSION],
+  [RequestCode.ONCE, 0, 1, 1, 0, ...onWire("put")],
+  [RequestCode.OUTCOME, 1, 1],
+  [RequestCode.RELAXED, null, 0, ...onWire("get")],
+];
+
+function onWire(type: RequestType, transaction = 1): Asked {
+  const { kind, fields, scope, write, answer } = REQUEST_FORMATS[type] as RequestFormat;
+  const frame = new FrameWriter();
+  frame.beginRequest(fields, 1, kind.code, 0);
+  write(frame, { type, ...DOORS[type][0] } as DataRequest);
+  frame.end();
+  const written = (decodeDocument(frame.take().slice()) as DocumentValue[][])[0]!.slice(3);
+  const before = scope === "transaction" ? [transaction] : [];
+  return [kind.code, ...before, ...written, ...(answer.type === "batches" ? [10] : [])];
+}
+
+/** The least grants that allow a request. */
+function needsOf(type: RequestType): Grant[] {
+  const [, place, ...needs] = DOORS[type];
+  return needs.map((need) => ({
+    access: need.split(" ")[0] as Grant["access"],
+    operations: [need.split(" ")[1]!],
+    ...(place !== "server" && { database: "app" }),
+    ...((place === "collection" || place === "part") && { collection }),
+  }));
+}
+
+/** Grants that come close to allowing a request. */
+function wrongFor(type: RequestType): Grant[][] {
+  const needs = needsOf(type);
+  const place = DOORS[type][1];
+  const elsewhere: Grant[] = [{ access: "admin", database: "other" }];
+  if (place === "server") elsewhere.push({ access: "admin", database: "app" });
+  if (place === "server" || place === "keys") elsewhere.push({ access: "admin", collection });
+  if (place === "collection") elsewhere.push({ access: "admin", collection: "other" });
+  return needs.map(({ access, operations }) => {
+    const others = OPERATIONS.filter((each) => each !== operations![0]);
+    const isOfBoth = type === "indexes" || type === "schema";
+    const lower = (["read", "write"] as const).filter((each) => each !== access && !isOfBoth);
+    return [{ access: "admin", operations: others }, ...elsewhere, ...lower.map(accessAlone)];
+  });
+}
+
+function accessAlone(access: Grant["access"]): Grant {
+  return { access };
+}
+
+/** Sends a request in every wrapping that the wire has for it. Returns the codes of the answers. */
+async function askAllWays(wire: Wire, type: RequestType): Promise<string[]> {
+  const { kind, scope } = REQUEST_FORMATS[type];
+  const codes: string[] = [];
+  const ask = async (asked: Asked): Promise<void> => void codes.push((await wire.ask(asked)).code);
+  const number = async (asked: Asked): Promise<number> =>
+    (await wire.ask(asked)).fields[0] as number;
+  const once = async (): Promise<Asked> => {
+    const session = await number([RequestCode.OPEN_SESSION]);
+    return [RequestCode.ONCE, 0, session, 1, 0];
+  };
+  const within = async (wrap: (transaction: number) => Asked): Promise<void> => {
+    const transaction = await number([RequestCode.BEGIN, encodeDocument({})]);
+    await ask(wrap(transaction));
+    await wire.ask([RequestCode.ROLLBACK, transaction]);
+  };
+  const numbered = kind.isWrite ? await once() : undefined;
+  if (scope === "transaction") {
+    await within((transaction) => onWire(type, transaction));
+    if (numbered) await within((transaction) => [...numbered, ...onWire(type, transaction)]);
+    return codes;
+  }
+  await ask(onWire(type));
+  if (numbered) await ask([...numbered, ...onWire(type)]);
+  if (scope !== "data") return codes;
+  if (!kind.isWrite) await ask([RequestCode.RELAXED, null, 0, ...onWire(type)]);
+  await within((transaction) => [RequestCode.WITHIN, transaction, ...onWire(type)]);
+  return codes;
+}
+
+async function expiringKey(world: AccessWorld): Promise<string> {
+  const expiresAtMs = Math.floor(world.environment.clock.wallMs()) + 3000;
+  return world.users.createApiKey("expiring", { roles: ["admin"], expiresAtMs });
+}
+
+test("the lists of this file have every code of the wire", () => {
+  const asked = [...TYPES.map((type) => onWire(type)), ...OF_CONNECTION, helloOf(undefined)];
+
+  const codes = asked.map(([code]) => code).toSorted((a, b) => a - b);
+
+  expect(codes).toEqual(REQUEST_KINDS.map(({ code }) => code));
+  expect(codes).toEqual(Object.values(RequestCode).toSorted((a, b) => a - b));
+  expect(OF_CONNECTION.filter(([code]) => requestFormat(code) !== undefined)).toEqual([]);
+});
+
+test("without credentials, and with expired ones, nothing is answered", () =>
+  withAccess({}, async (world) => {
+    const expired = await expiringKey(world);
+    const all = [...TYPES.map((type) => onWire(type)), ...OF_CONNECTION];
+    const open = await world.loggedIn("n1", expired);
+    await world.until(() => open.isClosed);
+
+    const codes = new Set([(await open.ask(all[0]!)).code]);
+    for (const asked of all) {
+      expect((await (await world.wire()).ask(asked)).code).toBe("PROTOCOL_HANDSHAKE");
+      for (const apiKey of [undefined, expired]) {
+        codes.add((await (await world.wire()).ask(helloOf(apiKey), asked)).code);
+      }
+    }
+
+    expect([...codes]).toEqual(["UNAUTHENTICATED"]);
+  }));
+
+test("every request is refused with all rights but its own, and allowed with those alone", () =>
+  withAccess({}, async (world) => {
+    const { users } = world;
+    // Something in the database, so that the key may open it and begin transactions.
+    const lobby: Grant = { access: "read", collection: "lobby", operations: ["count"] };
+    await users.setRole("probe", [lobby]);
+    const wire = await world.loggedIn("n1", await users.createApiKey("k", { roles: ["probe"] }));
+
+    for (const type of TYPES) {
+      for (const grants of wrongFor(type)) {
+        await users.setRole("probe", [lobby, ...grants]);
+        expect([type, ...new Set(await askAllWays(wire, type))]).toEqual([type, "FORBIDDEN"]);
+      }
+      await users.setRole("probe", [lobby, ...needsOf(type)]);
+      const refusals = (await askAllWays(wire, type)).filter((code) =>
+        /FORBIDDEN|UNAUTHENTICATED|^PROTOCOL|INTERNAL|closed/.test(code),
+      );
+      expect([type, ...refusals]).toEqual([type]);
+    }
+  }));
+
+test("an account without rights opens the default database alone, and begins nothing there", () =>
+  withAccess({}, async (world) => {
+    const apiKey = await world.users.createApiKey("k", { roles: ["admin@app"] });
+    const wire = await world.wire();
+
+    const opened = await wire.ask(helloOf(apiKey, "default"));
+    const codes = [];
+    for (const asked of OF_CONNECTION) codes.push((await wire.ask(asked)).code);
+
+    expect(await codeOf(world.connect({ apiKey }, "other"))).toBe("FORBIDDEN");
+    expect(await codeOf(world.connect({ apiKey }, "_cluster"))).toBe("FORBIDDEN");
+    expect(opened.code).toBe("ok");
+    expect(codes.join(" ")).toBe(
+      "ok CURSOR_EXPIRED ok FORBIDDEN TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN",
+    );
+  }));
+
+test("a node may ask about the cluster and join it, and nothing else", () =>
+  withAccess({ isEncrypted: true }, async (world) => {
+    const tls = { certificate: nodeCertificate("n2"), key: "key" };
+    const wire = await world.wire("n1", "/v1", tls);
+    await wire.ask(helloOf(undefined, "default"));
+
+    const answered = [];
+    for (const asked of [...TYPES.map((type) => onWire(type)), ...OF_CONNECTION]) {
+      const { code } = await wire.ask(asked);
+      if (!/FORBIDDEN|TXN_ENDED|CURSOR_EXPIRED|PROTOCOL_BAD_REQUEST/.test(code)) {
+        answered.push(REQUEST_KINDS.find((kind) => kind.code === asked[0])!.name);
+      }
+    }
+
+    expect(answered).toEqual([
+      "cluster-join",
+      "rollback",
+      "cluster-status",
+      "ping",
+      "cursor-close",
+    ]);
+    expect((await (await world.wire("n1", "/v1", tls)).ask(helloOf(undefined))).code).toBe(
+      "FORBIDDEN",
+    );
+  }));
+
+test("every route of HTTP shows its content to a monitor alone", () =>
+  withAccess({ isEncrypted: true }, async (world) => {
+    const { users, environment } = world;
+    const get = async (path: string, apiKey?: string): Promise<[status: number, body: string]> => {
+      const headers = new Map(apiKey === undefined ? [] : [["authorization", `Bearer ${apiKey}`]]);
+      const { status, body } = await environment.network.request(`https://n1:5000${path}`, {
+        headers,
+      });
+      return [status, new TextDecoder().decode(body)];
+    };
+    const routes = (await get("/"))[1].match(/\/\w+/g)!; // the answer names all that there are
+    const keys = [
+      undefined,
+      await expiringKey(world),
+      await users.createApiKey("wrong", { roles: ["write", "backup", "admin@app", "monitor@app"] }),
+      await users.createApiKey("right", { roles: ["monitor"] }),
+    ];
+    await world.sleep(3000);
+
+    const seen: Record<string, string> = {};
+    for (const route of routes) {
+      const answers = [];
+      for (const apiKey of keys) answers.push(await get(route, apiKey));
+      seen[route] = answers
+        .map(([status, body]) => `${status}${/n1|kvs_/.test(body) ? "!" : ""}`)
+        .join(" ");
+    }
+
+    // "!": the body tells of the node.
+    expect(seen).toEqual({
+      "/ready": "200 200 200 200",
+      "/health": "200 401 200 200!",
+      "/cluster": "401 401 403 200!",
+      "/metrics": "401 401 403 200!",
+    });
+  }));
+
+test("the peers' path takes a node's certificate, and no other", () =>
+  withAccess({ isEncrypted: true }, async (world) => {
+    const reach = (certificate?: string): Promise<string> => {
+      const tls: ClientTls = certificate === undefined ? {} : { certificate, key: "key" };
+      return codeOf(world.wire("n1", "/peer", tls));
+    };
+    const past = Math.floor(world.environment.clock.wallMs()) - 1000;
+
+    const codes = [
+      await reach(),
+      await reach(nodeCertificate("n2", past)),
+      await reach(simulatedCertificate({ commonName: "root" })),
+      await reach(nodeCertificate("n2")),
+    ];
+
+    expect(codes.map((code) => code === "ok")).toEqual([false, false, false, true]);
+  }));
