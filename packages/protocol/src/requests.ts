@@ -5,7 +5,8 @@
  *
  * A new request changes four files: this one (type, answer, row), request-kind.ts (code), the executor of `@kvs/query` that does the
  * work, and the class with the method for users. A write also needs a row in `ANSWERS` of the server's
- * replicated-executor.ts, which says how to answer its repetition. Its access/rights.ts says what else it shows.
+ * replicated-executor.ts, which says how to answer its repetition.
+ * Every request needs a row in the server's access/rights.ts.
  */
 import type { DocumentValue, Key } from "@kvs/codec";
 import { ACCOUNT_FORMATS, type AccountAnswers, type AccountRequest } from "./account-requests.ts";

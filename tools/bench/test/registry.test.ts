@@ -79,6 +79,8 @@ test("the rows that others ask for by name are there", () => {
       "server.put.1@redis",
       "server.put.64@redis",
       "server.put.512@redis",
+      "server.roles-get.64@plain",
+      "server.roles-put.64@plain",
       "server.audited-put.64@plain",
       "server.tls-get.64@plain",
       "server.tls-put.64@plain",

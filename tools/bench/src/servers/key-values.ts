@@ -70,11 +70,23 @@ export async function openKvs(context: RunContext): Promise<KvsKeyValues> {
 }
 
 /** One server that checks the role of its client, and records every write in its audit log. */
-export const openAuditedKvs: OpenKeyValues = async (context) => {
+export const openAuditedKvs: OpenKeyValues = (context) => {
   const folder = join(context.folder, "kvs-audited");
-  const isLoaded = existsSync(folder);
   const audit = ["--audit-dir", `${folder}-log`, "--audit-rules", "login,admin,denied,write"];
-  const server = await KvsServer.start(folder, ...audit);
+  return openAsWriter(context, folder, audit);
+};
+
+/** One server whose client has logged in as a user with a role. */
+export const openKvsWithRoles: OpenKeyValues = (context) =>
+  openAsWriter(context, join(context.folder, "kvs-roles"), []);
+
+async function openAsWriter(
+  context: RunContext,
+  folder: string,
+  flags: readonly string[],
+): Promise<KvsKeyValues> {
+  const isLoaded = existsSync(folder);
+  const server = await KvsServer.start(folder, ...flags);
   const password = "for a server that lives a minute";
   if (!isLoaded) {
     await using first = await connect(server.url("app"));
@@ -85,7 +97,7 @@ export const openAuditedKvs: OpenKeyValues = async (context) => {
   }
   const database = await connect(server.url("app"), { user: "writer", password });
   return kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop());
-};
+}
 
 /** One server that requires TLS. */
 export const openTlsKvs: OpenKeyValues = async (context) => {

@@ -13,6 +13,7 @@ import {
   openAuditedKvs,
   openEtcd,
   openKvs,
+  openKvsWithRoles,
   openRedis,
   openTlsKvs,
 } from "../servers/key-values.ts";
@@ -46,6 +47,8 @@ export const serverSuite: Suite = {
     rate("put", 1, 1500),
     rate("put", 64, 20_000),
     rate("put", 512, 50_000),
+    withRoles("get", 60_000),
+    withRoles("put", 20_000),
     auditedPuts(),
     overTls("get", 60_000),
     overTls("put", 20_000),
@@ -138,6 +141,13 @@ function rate(operation: KeyLoad["operation"], callers: number, operations: numb
     open: openKvs,
     peers: { redis: openRedis },
   });
+}
+
+/** `server.get.64` or `server.put.64` of a user with a role, beside the same without accounts. */
+function withRoles(operation: KeyLoad["operation"], operations: number): Measure {
+  const load = { operation, callers: 64, operations, peers: { plain: openKvs } };
+  const id = `server.roles-${operation}.64`;
+  return keyValueLoad({ ...load, id, unit: "1/s", open: openKvsWithRoles });
 }
 
 /** `server.put.64` of a user with a role, with every write in the audit log, beside the same without either. */

@@ -1,0 +1,58 @@
+const ACCESS = "packages/server/src/access";
+const REVOCATION = "packages/client/test/access/revocation.test.ts";
+
+/** Deliberate bugs in the check of rights, and the tests that notice them. */
+export const mutants = [
+  {
+    id: "access.server-right-in-database",
+    breaks: "the administrator of one database may copy all, and change the accounts",
+    file: `${ACCESS}/rights.ts`,
+    find: "grant.database === undefined && isCovered(grant)",
+    replace: "isCovered(grant)",
+    tests: {
+      "packages/client/test/access/every-door.test.ts": "refused with all rights but its own",
+    },
+  },
+  {
+    id: "access.no-second-check",
+    breaks: "a read that has waited shows newer data under older rights",
+    file: `${ACCESS}/rights-guard.ts`,
+    find: "if (answer instanceof Promise) return this.#checkedLater(request, answer);",
+    replace: "if (answer instanceof Promise) return answer;",
+    tests: { [REVOCATION]: "a read that waits for its node to catch up is checked again" },
+  },
+  {
+    id: "access.transaction-outlives-right",
+    breaks: "a transaction commits writes whose right was revoked",
+    file: `${ACCESS}/rights-guard.ts`,
+    find: "for (const watched of this.#transactions) this.#check(watched);",
+    replace: "",
+    tests: { [REVOCATION]: "a transaction is rolled back when a right is lost" },
+  },
+  {
+    id: "access.snapshot-keeps-accounts",
+    breaks: "a node serves a snapshot under the accounts of its old store",
+    file: "packages/server/src/replication/replica-state.ts",
+    find: "useCopy?.();\n    this.#store = store;",
+    replace: "this.#store = store;",
+    tests: { [REVOCATION]: "shows nothing newer than the rights of its caller" },
+  },
+  {
+    id: "access.empty-disk-is-open",
+    breaks: "a new node lets strangers read while it replays the time before the accounts",
+    file: `${ACCESS}/replicated-accounts.ts`,
+    find: "isInvited ? isListed : store.publishedTs > 0",
+    replace: "store.publishedTs > 0",
+    tests: { [REVOCATION]: "a stranger on a node with an empty disk" },
+  },
+  {
+    id: "access.foreign-session",
+    breaks: "anybody may use a session whose id it guesses",
+    file: "packages/server/src/replication/write-claims.ts",
+    find: "if (session.owner !== write.owner) throw sessionExpired(write);",
+    replace: "",
+    tests: {
+      "packages/client/test/access/what-shows.test.ts": "another principal can neither read",
+    },
+  },
+];
