@@ -169,6 +169,9 @@ importers:
       ipaddr.js:
         specifier: 2.5.0
         version: 2.5.0
+      jose:
+        specifier: 6.3.1
+        version: 6.3.1
       msgpackr:
         specifier: 2.1.4
         version: 2.1.4
