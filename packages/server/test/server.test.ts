@@ -31,6 +31,10 @@ test("GET /health tells how the node is", async () => {
       role: "leader",
       cluster_size: 1,
       replication_status: "single",
+      insecure: [
+        "connections need no encryption, and nodes no certificate",
+        "clients need no login",
+      ],
       checks: { storage: "ok", memory: "ok", disk_space: "ok", network: "ok" },
     });
   });
