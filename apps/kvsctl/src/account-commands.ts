@@ -1,11 +1,15 @@
 /** The commands `user`, `role` and `api-key`. */
 import { type Command, InvalidArgumentError } from "commander";
-import type { AccountFlags } from "./commands/accounts.ts";
+import type * as Accounts from "./commands/accounts.ts";
 import type { Invocation } from "./invocation.ts";
 
-type Commands = typeof import("./commands/accounts.ts");
+type Commands = typeof Accounts;
 /** What a command does with its words, the first of which is a name. */
-type Action = (invocation: Invocation, words: string[], flags: AccountFlags) => Promise<void>;
+type Action = (
+  invocation: Invocation,
+  words: string[],
+  flags: Accounts.AccountFlags,
+) => Promise<void>;
 /** Adds a command to a group. */
 type Add = (
   group: Command,

@@ -33,5 +33,6 @@ test("all that changes data is a write", () => {
     "create-index",
     "drop-index",
     "set-schema",
+    "change-accounts",
   ]);
 });

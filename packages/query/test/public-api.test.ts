@@ -31,6 +31,7 @@ test("its engine exports these names", () => {
       "FILTER_DEPTH_MAX",
       "FILTER_TESTS_MAX",
       "FILTER_VALUES_MAX",
+      "KeyFollower",
       "KeyValueView",
       "LocalDatabase",
       "PATH_MAX_CHARACTERS",

@@ -220,7 +220,7 @@ test.for([1, 2])("rights are revoked while leaders change and nodes fail, seed %
     };
     const readers = THREE.flatMap((name) => [read(name, GET), read(name, GET_STALE)]);
     const faults = [
-      async (leader: string) => void world.simulation.after(400, world.isolate(leader)),
+      async (leader: string) => world.simulation.after(400, world.isolate(leader)),
       (leader: string) => world.restart(leader),
       async () => void (await codeOf(root.cluster().transferLeadership())),
     ];
