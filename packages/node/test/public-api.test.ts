@@ -4,12 +4,14 @@ import * as api from "../src/index.ts";
 test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
+      "TlsFiles",
       "createNodeEnvironment",
       "createStderrTrace",
       "fileKeyProvider",
       "keyProvider",
       "newMasterKeyLine",
       "parseKeySource",
+      "readKeyFile",
       "variableKeyProvider",
     ]
   `);

@@ -48,7 +48,8 @@ function requestsIn(records: readonly AuditRecord[]): AuditRecord[] {
 }
 
 function brief({ action, collection, outcome, count }: AuditRecord): string {
-  return [action, collection, outcome, count].filter((each) => each !== undefined).join(" ");
+  const words = [action, collection, outcome, count] as (string | number | undefined)[];
+  return words.filter((each) => each !== undefined).join(" ");
 }
 
 const put = (key: string, value: DocumentValue = 1): DocumentValue[] => [
@@ -336,7 +337,7 @@ test("no secret of an account or a node is recorded, even with `values`", async 
   const records = await recordsFor({ data: "values" }, [
     [{ type: "changeAccounts", change }],
     [{ type: "addNode", name: "n2", ttlMs: 1 }, { token: "abababab" }],
-    [{ type: "joinCluster", node } as DataRequest, { secret }],
+    [{ type: "joinCluster", node }, { secret }],
   ]);
 
   expect(records.map((record) => record["change"] ?? record["member"])).toEqual([

@@ -181,7 +181,8 @@ test("through power cuts, kills and failing disks the chain holds, and has every
     let next = 0;
     const serve = async (environment: Environment): Promise<void> => {
       const log = await openLog(environment, options).catch(() => undefined);
-      while (log !== undefined) {
+      if (log === undefined) return;
+      for (;;) {
         const numbers = range(1 + environment.random.below(8)).map(() => next++);
         await Promise.all(numbers.map((number) => addNumber(log, number)));
         answered.push(...numbers);

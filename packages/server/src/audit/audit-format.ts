@@ -75,6 +75,11 @@ export function parseRecord(line: string): AuditRecord | undefined {
   return hasNumbers && hasTexts ? (record as AuditRecord) : undefined;
 }
 
+/** Whether it is the record of a stop, which is the last of its file. */
+export function isStop(record: Partial<AuditRecord> | undefined): boolean {
+  return record?.category === "server" && record.action === "stop";
+}
+
 /** `,"name":value`; nothing for `undefined`. */
 export function member(name: string, value: string | number | boolean | undefined): string {
   return value === undefined ? "" : `,"${name}":${scalar(value)}`;

@@ -7,6 +7,7 @@ import {
   BATCH_BYTES_MAX,
   LINE_BYTES_MAX,
   auditFilesIn,
+  isStop,
   parseRecord,
 } from "./audit-format.ts";
 
@@ -90,7 +91,7 @@ export class TornEnd {
     this.from = first.from;
     this.#to = first.from;
     this.#nextSeq = last.seq + 1;
-    this.#isPossible = last.category !== "server" || last.action !== "stop";
+    this.#isPossible = !isStop(last);
     this.add(first);
   }
 

@@ -29,6 +29,7 @@ import {
   auditFilesIn,
   chainHash,
   formatAuditPosition,
+  isStop,
   keyIdOf,
   member,
   stampOf,
@@ -112,9 +113,9 @@ export class AuditWriter {
       const end = await repairEnd(disk, `${directory}/${name}`, firstSeq);
       tornBytes += end.tornBytes;
       if (end.last === undefined) continue;
-      const { seq, hash, category, action } = end.last;
+      const { seq, hash } = end.last;
       this.#head = { seq, hash };
-      return { end: category === "server" && action === "stop" ? "stop" : "crash", tornBytes };
+      return { end: isStop(end.last) ? "stop" : "crash", tornBytes };
     }
     return { end: "none", tornBytes };
   }
@@ -156,13 +157,21 @@ export class AuditWriter {
     const oldest = keepMs === 0 ? "" : stampOf(clock.wallMs() - keepMs);
     // A file's records are older than the next file.
     const young = files.findIndex(({ stamp }) => stamp >= oldest);
-    let count = (young === -1 ? files.length : young) - 1;
-    for (let at = files.length - 1, bytes = 0; keepBytes > 0 && at >= Math.max(count, 0); at--) {
-      bytes += (await disk.stat(`${directory}/${files[at]!.name}`))?.sizeBytes ?? 0;
-      if (bytes > keepBytes) count = Math.min(at + 1, files.length - 1);
-    }
+    const byAge = (young === -1 ? files.length : young) - 1;
+    const count = Math.max(byAge, keepBytes === 0 ? 0 : await this.#excess(files, keepBytes));
     if (count <= 0) return undefined;
     return { files: files.slice(0, count), throughSeq: files[count]!.firstSeq - 1 };
+  }
+
+  /** How many of the oldest files do not fit beside the newer ones. The newest always stays. */
+  async #excess(files: readonly AuditFile[], keepBytes: number): Promise<number> {
+    let bytes = 0;
+    for (let at = files.length - 1; at >= 0; at--) {
+      const path = `${this.#options.directory}/${files[at]!.name}`;
+      bytes += (await this.#environment.disk.stat(path))?.sizeBytes ?? 0;
+      if (bytes > keepBytes) return Math.min(at + 1, files.length - 1);
+    }
+    return 0;
   }
 
   /** Removes the oldest first, each durably, so that a crash leaves no gap. */
@@ -315,14 +324,38 @@ function writeDigits(hash: Uint8Array, target: Uint8Array): void {
   }
 }
 
+/** The end of a file: its last record that counts, and the torn bytes after that. */
+interface FileEnd {
+  readonly last: AuditRecord | undefined;
+  readonly tornBytes: number;
+}
+
 /** Cuts a torn end off a file and makes the rest durable; a file of which nothing is left is removed. */
-async function repairEnd(
+async function repairEnd(disk: Disk, path: string, firstSeq: number): Promise<FileEnd> {
+  const sizeBytes = (await disk.stat(path))?.sizeBytes ?? 0;
+  const end = await readEnd(disk, path, Math.max(0, sizeBytes - 2 * BATCH_BYTES_MAX), firstSeq);
+  if (end.tornBytes === sizeBytes) {
+    await disk.unlink(path);
+    await disk.syncDirectory(parentOf(path));
+    return end;
+  }
+  const file = await disk.open(path);
+  try {
+    if (end.tornBytes > 0) await file.truncate(sizeBytes - end.tornBytes);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+  return end;
+}
+
+/** @param start Before the last write; it may be within a line. */
+async function readEnd(
   disk: Disk,
   path: string,
+  start: number,
   firstSeq: number,
-): Promise<{ readonly last: AuditRecord | undefined; readonly tornBytes: number }> {
-  const sizeBytes = (await disk.stat(path))?.sizeBytes ?? 0;
-  const start = Math.max(0, sizeBytes - 2 * BATCH_BYTES_MAX);
+): Promise<FileEnd> {
   let last: AuditRecord | undefined;
   let lastWhole: AuditRecord | undefined;
   let damage: TornEnd | undefined;
@@ -334,18 +367,7 @@ async function repairEnd(
       damage = new TornEnd(line, lastWhole ?? { seq: firstSeq - 1 });
     }
   }
-  const tornBytes = damage?.isTorn === true ? damage.bytes : 0;
-  if (tornBytes === sizeBytes) {
-    await disk.unlink(path);
-    await disk.syncDirectory(parentOf(path));
-    return { last: undefined, tornBytes };
-  }
-  const file = await disk.open(path);
-  try {
-    if (tornBytes > 0) await file.truncate(sizeBytes - tornBytes);
-    await file.datasync();
-  } finally {
-    await file.close();
-  }
-  return { last: tornBytes > 0 ? lastWhole : last, tornBytes };
+  return damage?.isTorn === true
+    ? { last: lastWhole, tornBytes: damage.bytes }
+    : { last, tornBytes: 0 };
 }

@@ -60,7 +60,7 @@ class AuditReader {
   async *readOn(): AsyncGenerator<AuditItem> {
     // Listed first: a file that has a successor is complete.
     const files = await requireAuditFiles(this.#environment.disk, this.#directory);
-    const seq = this.#last?.seq ?? 0;
+    const seq = this.#lastSeq;
     const at = Math.max(
       0,
       files.findLastIndex(({ firstSeq }) => firstSeq <= seq),
@@ -77,34 +77,37 @@ class AuditReader {
   }
 
   async *#readFile({ name }: AuditFile, isNewest: boolean): AsyncGenerator<AuditItem> {
-    const start = this.#place?.name === name ? this.#place.from : 0;
-    let damage: AuditLine | undefined;
-    for await (const line of readLines(
-      this.#environment.disk,
-      `${this.#directory}/${name}`,
-      start,
-    )) {
-      const { record, text, from } = line;
-      const afterSeq = this.#last?.seq ?? 0;
-      if (record === undefined) {
-        if (!this.#isSeeking) damage ??= line;
-        continue;
-      }
-      if (this.#isSeeking && !this.#seek(record)) {
-        if (!this.#isSeeking) this.#place = { name, from };
-        continue;
-      }
-      // The rest of a torn write, which the server cuts off at its next start.
-      if (damage !== undefined && isNewest && record.batch <= afterSeq + 1) continue;
-      const isGap = this.#last !== undefined && record.seq !== afterSeq + 1;
-      if (damage !== undefined || isGap) yield { type: "damage", file: name, afterSeq };
-      damage = undefined;
+    let isDamaged = false;
+    for await (const { record, text, from } of this.#newLines(name)) {
+      const afterSeq = this.#lastSeq;
+      isDamaged ||= record === undefined;
+      // A record in the batch of the damage is the rest of a torn write, which the server cuts off at its next start.
+      if (record === undefined || (isDamaged && isNewest && record.batch <= afterSeq + 1)) continue;
+      if (isDamaged || this.#isGap(record)) yield { type: "damage", file: name, afterSeq };
+      isDamaged = false;
       this.#last = record;
       this.#place = { name, from };
       yield { type: "record", record, text };
     }
-    if (damage !== undefined && !isNewest) {
-      yield { type: "damage", file: name, afterSeq: this.#last?.seq ?? 0 };
+    if (isDamaged && !isNewest) yield { type: "damage", file: name, afterSeq: this.#lastSeq };
+  }
+
+  get #lastSeq(): number {
+    return this.#last?.seq ?? 0;
+  }
+
+  #isGap({ seq }: AuditRecord): boolean {
+    return this.#last !== undefined && seq !== this.#last.seq + 1;
+  }
+
+  /** The lines of a file after the last record that was read. */
+  async *#newLines(name: string): AsyncGenerator<AuditLine> {
+    const start = this.#place?.name === name ? this.#place.from : 0;
+    const path = `${this.#directory}/${name}`;
+    for await (const line of readLines(this.#environment.disk, path, start)) {
+      const { record, from } = line;
+      if (!this.#isSeeking || (record !== undefined && this.#seek(record))) yield line;
+      else if (record?.seq === this.#lastSeq) this.#place = { name, from };
     }
   }
 

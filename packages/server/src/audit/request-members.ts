@@ -239,7 +239,7 @@ function decoded(encoded: Encoded): unknown {
 function primitive(value: unknown): string {
   if (value === null || value === undefined) return "null";
   const isJson = typeof value === "boolean" || Number.isFinite(value);
-  return isJson ? scalar(value as number) : quote(String(value as string));
+  return isJson ? scalar(value as number) : quote((value as string | number | bigint).toString());
 }
 
 function hexOf(bytes: Uint8Array): string {

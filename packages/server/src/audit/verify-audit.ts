@@ -10,6 +10,7 @@ import {
   CHAIN_START,
   HASH_MEMBER_BYTES,
   chainHash,
+  isStop,
   keyIdOf,
 } from "./audit-format.ts";
 import { type AuditLine, TornEnd, readLines, requireAuditFiles } from "./audit-lines.ts";
@@ -159,7 +160,7 @@ class ChainCheck {
       files: this.#files.length,
       lostRecords: this.#lostRecords,
       crashes: this.#crashes,
-      isStopped: this.#last?.category === "server" && this.#last.action === "stop",
+      isStopped: isStop(this.#last),
       tornBytes: isTorn ? torn.bytes : 0,
       ...(problem !== undefined && { problem }),
     };
@@ -235,36 +236,24 @@ class ChainCheck {
     if (this.#continues(line.text, record)) broken.foundAt = place;
   }
 
-  #explain({ place, line, foundAt, isRepeated, hasPredecessor, nextSeq }: Break): AuditProblem {
+  #explain(broken: Break): AuditProblem {
+    const { place, line } = broken;
     const seq = this.#head.seq + 1;
-    const found = line.record?.seq;
-    const problem = (type: AuditProblem["type"], message: string): AuditProblem => ({
-      type,
-      ...place,
-      seq,
-      message,
-    });
-    const isLater = found !== undefined && found > seq;
-    if (foundAt !== undefined && isLater && hasPredecessor && !isRepeated) {
-      const where = `${foundAt.file}:${foundAt.line}`;
-      return problem(
-        "reordered",
-        `record ${found} stands before record ${seq}, which is at ${where}`,
-      );
-    }
-    const isAfterStop =
-      place.line > 1 && this.#last?.category === "server" && this.#last.action === "stop";
-    const isOld = found !== undefined && found < seq && nextSeq !== seq + 1;
-    if (foundAt !== undefined || isOld || isAfterStop) {
+    const isAfterStop = place.line > 1 && isStop(this.#last);
+    const moved = reordering(broken, seq);
+    if (moved !== undefined) return { type: "reordered", ...place, seq, message: moved };
+    if (isAfterStop || isInserted(broken, seq)) {
       const what = line.to - line.from <= "\r\n".length ? "an empty line" : "a line";
-      return problem("inserted", `${what} was inserted after record ${seq - 1}`);
+      const message = `${what} was inserted after record ${seq - 1}`;
+      return { type: "inserted", ...place, seq, message };
     }
+    const found = line.record?.seq;
     // After a gap the numbers go on from there; after a changed number they go on as before.
-    if (isLater && (nextSeq === undefined || nextSeq > found)) {
-      return problem("removed", `${recordsText(seq, found - 1)} removed`);
+    if (found !== undefined && found > seq && (broken.nextSeq ?? Infinity) > found) {
+      return { type: "removed", ...place, seq, message: `${recordsText(seq, found - 1)} removed` };
     }
     const what = found === undefined ? "the line is no record" : "its hash does not fit";
-    return problem("changed", `record ${seq} was changed: ${what}`);
+    return { type: "changed", ...place, seq, message: `record ${seq} was changed: ${what}` };
   }
 
   #missingStart(): AuditProblem | undefined {
@@ -289,6 +278,21 @@ class ChainCheck {
     const message = `the log ends before the head that was kept: ${recordsText(seq, head.seq)} cut off`;
     return { type: "cut", file: this.#place.file, line: this.#place.line + 1, seq, message };
   }
+}
+
+/** What was moved, if the line is a later record that is missing at its own place. */
+function reordering(
+  { line, foundAt, hasPredecessor, isRepeated }: Break,
+  seq: number,
+): string | undefined {
+  const found = line.record?.seq ?? 0;
+  if (foundAt === undefined || found <= seq || !hasPredecessor || isRepeated) return undefined;
+  return `record ${found} stands before record ${seq}, which is at ${foundAt.file}:${foundAt.line}`;
+}
+
+/** Whether the record that belongs there follows, or the line is an old record that takes the place of none. */
+function isInserted({ line, foundAt, nextSeq }: Break, seq: number): boolean {
+  return foundAt !== undefined || ((line.record?.seq ?? seq) < seq && nextSeq !== seq + 1);
 }
 
 function isOpening({ category, action }: AuditRecord): boolean {
