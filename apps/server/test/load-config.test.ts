@@ -15,6 +15,11 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   allowedOrigins: ["http://a.test:3000, *", "http://a.test:3000, *", "a.test"],
   networkCompression: ["zstd", "zstd", "gzip"],
   networkEncryption: ["none", "none", "tls"],
+  tlsCertificateFile: ["n1.pem", "n1.pem", "{}"],
+  tlsKeyFile: ["n1.key", "n1.key", "{}"],
+  tlsAuthorityFile: ["authority.pem", "authority.pem", "{}"],
+  tlsRevokedFile: ["revoked.pem", "revoked.pem", "{}"],
+  tlsRequireClientCertificate: ["true", true, "always"],
   dataDir: ["/tmp/kvs", "/tmp/kvs", "{}"],
   memory: ["64MB", 64 << 20, "64 parsecs"],
   requestMemory: ["256MB", 256 << 20, "plenty"],
@@ -48,9 +53,21 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   slowQuery: ["2s", 2000, "soon"],
 };
 
+const TLS = {
+  networkEncryption: "required",
+  tlsCertificateFile: "c",
+  tlsKeyFile: "k",
+  tlsAuthorityFile: "a",
+};
+
 /** Settings without which another one is a mistake. */
 const NEEDS: { readonly [Name in SettingName]?: ConfigSources["flags"] } = {
   otherKeySource: { keyFile: "master.keys" },
+  tlsCertificateFile: { ...TLS, tlsCertificateFile: undefined },
+  tlsKeyFile: { ...TLS, tlsKeyFile: undefined },
+  tlsAuthorityFile: { ...TLS, tlsAuthorityFile: undefined },
+  tlsRevokedFile: TLS,
+  tlsRequireClientCertificate: TLS,
 };
 
 const NAMES = Object.keys(SETTINGS) as SettingName[];
@@ -283,4 +300,18 @@ test.each([
   [{ nodeAddress: "nowhere" }, 'node.address: "nowhere" is no address'],
 ])("settings that contradict each other are refused: %o", (flags, message) => {
   expect(mistakeOf({ variables: {}, flags })).toContain(message);
+});
+
+test.each([
+  [{ tlsKeyFile: "k" }, "nothing is encrypted while network.encryption is none"],
+  [{ networkEncryption: "required" }, "needs a certificate and its key"],
+  [{ ...TLS, tlsAuthorityFile: "", join: "a:1" }, "cannot be verified without it"],
+  [{ ...TLS, networkEncryption: "optional", tlsRequireClientCertificate: true }, "would need none"],
+  [{ ...TLS, networkEncryption: "optional", host: "0.0.0.0" }, "encryption is not required"],
+])("the settings of TLS %j are a mistake", (flags, message) => {
+  expect(mistakeOf({ ...NOTHING, flags })).toContain(message);
+});
+
+test("a server that requires TLS may listen beyond its machine", () => {
+  expect(loadConfig({ ...NOTHING, flags: { ...TLS, host: "0.0.0.0" } }).insecure).toBe(false);
 });

@@ -131,9 +131,14 @@ export class TlsFiles {
     const isEarly = this.#problems.includes("is not valid before"); // time mends that
     if (!isChanged && !isAsked && !isEarly) return;
     this.#texts = texts;
+    this.#apply(isAsked || isChanged);
+  }
+
+  /** Takes the texts, and tells the handlers if the texts or the result are new. */
+  #apply(areNew: boolean): void {
     const before = this.#credentials;
     const problems = this.#take().join("; ");
-    const isNews = isAsked || isChanged || problems !== this.#problems;
+    const isNews = areNew || problems !== this.#problems;
     this.#problems = problems;
     if (!isNews) return;
     if (problems === "" || differ(before, this.#credentials))

@@ -76,7 +76,7 @@ function openWebSocket(
   let isSecured = false;
   let isSettled = false;
   const webSocket = new WebSocket(target, {
-    ...(target.protocol === "wss:" && (clientTlsOptions(options.tls) as object)),
+    ...(target.protocol === "wss:" && clientTlsOptions(options.tls)),
     maxPayload: options.maxFrameBytes,
     perMessageDeflate: false,
     skipUTF8Validation: true, // a text message is refused whatever it holds

@@ -50,6 +50,7 @@ test("the package exports these names", () => {
       "setOperations",
       "shrinkScenario",
       "simulatedCertificate",
+      "simulatedCredentials",
       "startNemesis",
       "toyCiphers",
       "toyCompressors",

@@ -114,6 +114,11 @@ export function readRevocations(text: string): Revocations {
   return new Map(entries.map((each) => [each.serialNumber.toUpperCase(), each.revocationDate]));
 }
 
+/** Not by `toLegacyObject` of Node.js 24.21: called before `node:tls` is loaded, it leaves that module incomplete. */
+export function commonNameIn(certificate: string): string {
+  return new x509.X509Certificate(certificate).subjectName.getField("CN").join();
+}
+
 function makeKeys(): Promise<webcrypto.CryptoKeyPair> {
   return crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
 }

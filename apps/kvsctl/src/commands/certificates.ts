@@ -1,6 +1,7 @@
 import { type X509Certificate } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
+import { commonNameIn } from "../certificates/authority.ts";
 import {
   CertificateFolder,
   type IssueOptions,
@@ -113,10 +114,11 @@ function describe(
 ): Record<"kind" | "name" | "names" | "expires" | "serial" | "fingerprint", string> {
   const names = certificate.subjectAltName ?? "";
   const isNode = /(?:^|, )URI:"?kvs:\/\/node\//.test(names);
-  const isClient = certificate.keyUsage?.includes("1.3.6.1.5.5.7.3.1") === false; // serverAuth
+  const usages = certificate.keyUsage as readonly string[] | undefined; // absent without the extension
+  const isClient = usages !== undefined && !usages.includes("1.3.6.1.5.5.7.3.1"); // serverAuth
   return {
     kind: certificate.ca ? "authority" : isNode ? "node" : isClient ? "client" : "server",
-    name: String(certificate.toLegacyObject().subject?.CN ?? ""),
+    name: commonNameIn(certificate.toString()),
     names,
     expires: certificate.validToDate.toISOString(),
     serial: certificate.serialNumber,

@@ -35,8 +35,8 @@ export async function secureDemo(folder: string, names: readonly string[]): Prom
       "--tls-key-file": key,
       "--tls-authority-file": authority,
       "--tls-revoked-file": certificates.revokedFile,
-      "--security-first-admin": ADMINISTRATOR,
-      "--security-first-admin-password-file": passwordFile,
+      "--first-admin": ADMINISTRATOR,
+      "--first-admin-password-file": passwordFile,
     };
     nodeFlags.push(Object.entries(flags).flat());
   }

@@ -161,7 +161,7 @@ export class PeerFinder {
 
   /** Records which node answered at which address. @returns Whether a member has moved. */
   #note(missing: ReadonlySet<NodeId>, answers: ReadonlyMap<string, ClusterStatus>): boolean {
-    const { environment, roster } = this.#parts;
+    const { roster } = this.#parts;
     const found = new Map<NodeId, string>();
     for (const [address, status] of answers) {
       for (const member of status.members) this.hint(member.address);
@@ -172,6 +172,12 @@ export class PeerFinder {
       const isWhereItWas = roster.node(id)?.address === address;
       if (isWhereItWas || !found.has(id)) found.set(id, address);
     }
+    return this.#move(found);
+  }
+
+  /** @returns Whether a member was found at another address than it had. */
+  #move(found: ReadonlyMap<NodeId, string>): boolean {
+    const { environment, roster } = this.#parts;
     let hasMoved = false;
     for (const [id, address] of found) {
       const member = roster.node(id);

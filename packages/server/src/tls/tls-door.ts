@@ -4,14 +4,15 @@ import {
   type Environment,
   type KvsError,
   type Listener,
+  type PeerIdentity,
   type ServerTls,
 } from "@kvs/env";
 import { type Principal, WIRE_PATH } from "@kvs/protocol";
-import { type AuditSink } from "../audit/audit-sink.ts";
+import { type AuditEvent, type AuditSink } from "../audit/audit-sink.ts";
 import { type CheckStatus } from "../observe/health.ts";
 import { type Metrics } from "../observe/metrics.ts";
 import { serverError } from "../server-error.ts";
-import { type NetworkTls, type TlsEvent, prefixed } from "./network-tls.ts";
+import { type NetworkTls, type Refusal, type TlsEvent, prefixed } from "./network-tls.ts";
 import { nodeNameOf } from "./node-identity.ts";
 
 /** Health warns this long before the certificate expires, or in the last fifth of a shorter life. */
@@ -160,42 +161,8 @@ export class TlsDoor {
     const { audit, tls } = this.#parts;
     this.#counts[event.type]++;
     if (event.type === "renewed") this.#listener?.renewTls?.(this.serverTls);
-    if (event.type !== "refused") {
-      const { identity } = tls.credentials;
-      audit?.note({
-        category: "admin",
-        action: "reload-certificates",
-        principal: {
-          type: "node",
-          name: nodeNameOf(identity) ?? "",
-          method: "none",
-          connection: 0,
-          address: "",
-        },
-        outcome: event.type === "renewed" ? "ok" : "NET_TLS",
-        details:
-          event.type === "renewed"
-            ? { fingerprint: identity.fingerprint }
-            : { reason: event.reason },
-      });
-    } else if (!event.isRepeated) {
-      const { host, identity, reason } = event;
-      const node = nodeNameOf(identity);
-      const principal: Principal = {
-        type: identity === undefined ? "anonymous" : node === undefined ? "user" : "node",
-        name: node ?? identity?.commonName ?? "",
-        method: "certificate",
-        connection: 0,
-        address: host.replace(/^::ffff:(?=\d+\.)/, ""),
-      };
-      audit?.note({
-        category: "login",
-        action: "certificate",
-        principal,
-        outcome: "CERTIFICATE_REFUSED",
-        details: { reason },
-      });
-    }
+    if (event.type !== "refused") audit?.note(reloadEvent(event, tls.credentials.identity));
+    else if (!event.isRepeated) audit?.note(refusalEvent(event));
   }
 
   #addMetrics(): void {
@@ -225,4 +192,29 @@ export class TlsDoor {
       () => counts.refused,
     );
   }
+}
+
+function reloadEvent(event: TlsEvent, own: PeerIdentity): AuditEvent {
+  const name = nodeNameOf(own) ?? "";
+  const isDone = event.type === "renewed";
+  return {
+    category: "admin",
+    action: "reload-certificates",
+    principal: { type: "node", name, method: "none", connection: 0, address: "" },
+    outcome: isDone ? "ok" : "NET_TLS",
+    details: isDone ? { fingerprint: own.fingerprint } : { reason: event.reason },
+  };
+}
+
+function refusalEvent({ host, identity, reason }: Refusal): AuditEvent {
+  const node = nodeNameOf(identity);
+  const principal: Principal = {
+    type: identity === undefined ? "anonymous" : node === undefined ? "user" : "node",
+    name: node ?? identity?.commonName ?? "",
+    method: "certificate",
+    connection: 0,
+    address: host.replace(/^::ffff:(?=\d+\.)/, ""),
+  };
+  const outcome = "CERTIFICATE_REFUSED";
+  return { category: "login", action: "certificate", principal, outcome, details: { reason } };
 }

@@ -90,28 +90,31 @@ export function shakeHands(
     const plainSide = target.isSecure ? "server" : "client";
     return { type: "failed", reason: "one side speaks TLS and the other does not", plainSide };
   }
-  const shown = parse(server.certificate);
-  if (!authoritiesOf(client?.authority).includes(shown.issuer)) {
-    return { type: "failed", reason: "the server's certificate has an unknown issuer" };
+  const reason = refusalOfServer(server, client ?? {}, target.host);
+  return reason === undefined ? checkClient(server, client) : { type: "failed", reason };
+}
+
+function refusalOfServer(server: ServerTls, client: ClientTls, host: string): string | undefined {
+  const { identity, issuer } = parse(server.certificate);
+  if (!authoritiesOf(client.authority).includes(issuer)) {
+    return "the server's certificate has an unknown issuer";
   }
-  const reason = client?.refusalOf?.(shown.identity);
-  if (reason !== undefined) return { type: "failed", reason };
-  if (
-    client?.refusalOf === undefined &&
-    !covers(shown.identity, client?.serverName ?? target.host)
-  ) {
-    return { type: "failed", reason: "the server's certificate is for another name" };
+  if (client.revoked?.includes(identity.fingerprint) === true) {
+    return "the server's certificate is revoked";
   }
-  if (client?.revoked?.includes(shown.identity.fingerprint) === true) {
-    return { type: "failed", reason: "the server's certificate is revoked" };
-  }
+  if (client.refusalOf !== undefined) return client.refusalOf(identity);
+  const isNamed = covers(identity, client.serverName ?? host);
+  return isNamed ? undefined : "the server's certificate is for another name";
+}
+
+function checkClient(server: ServerTls, client: ClientTls | undefined): Handshake {
   const ofClient = verifiedClient(server, client);
   if (ofClient === undefined && server.requireClientCertificate === true) {
     return { type: "failed", reason: "the server wants a client certificate it can verify" };
   }
   const isShown = client?.certificate !== undefined && server.authority !== undefined;
   const certificateProblem = "the certificate is not signed by a known authority";
-  const done = { type: "done", ofServer: shown.identity, ofClient } as const;
+  const done = { type: "done", ofServer: parse(server.certificate).identity, ofClient } as const;
   return isShown && ofClient === undefined ? { ...done, certificateProblem } : done;
 }
 
