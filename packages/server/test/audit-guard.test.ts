@@ -205,30 +205,43 @@ test("with `continue`, requests go on while the disk hangs, also if answers wait
     expect((await requests()).map(brief)).toEqual(["put ok", "put ok"]);
   }));
 
-test.each([
-  ["answer", ["put ok", "put ok", "get ok 2", "count c ok", "find c ok", "drop c FORBIDDEN"]],
-  ["periodic", []],
-] as const)("with sync %s, a power cut right after the answers leaves %j", (sync, kept) =>
-  audited(
-    { rules: "all", sync },
-    async ({ client, host }) => {
-      host.configureDisk({ latencyMinMicros: 5000 });
-      for (const key of ["a", "b"]) await client.ask(PUT, ...put(key, key));
-      client.send([1, GET, 9000, keyOf("a")], [2, GET, 9000, keyOf("b")]);
-      const found = [await client.answerTo(1), await client.answerTo(2)];
-      await client.ask(COUNT, "c", encodeDocument({}));
-      await client.ask(FIND, "c", encodeDocument({}), 10);
-      await client.ask(DROP, "c");
+test.each<[string, RequestCode, DocumentValue[]]>([
+  ["put ok", PUT, put("a")],
+  ["get ok", GET, [keyOf("a")]],
+  ["count c ok", COUNT, ["c", encodeDocument({})]],
+  ["find c ok", FIND, ["c", encodeDocument({}), 10]],
+  ["drop c FORBIDDEN", DROP, ["c"]],
+])(
+  "a power cut right after the answers leaves %s only with sync `answer`",
+  async (line, code, fields) => {
+    for (const sync of ["answer", "periodic"] as const) {
+      await audited(
+        { rules: "all", sync },
+        async ({ client, host }) => {
+          host.configureDisk({ latencyMinMicros: 20_000 });
+          await client.ask(code, ...fields);
 
-      host.crash("worst-case");
-      host.restart(() => undefined);
+          host.crash("worst-case");
+          host.restart(() => undefined);
 
-      expect(found.map((answer) => decodeDocument(answer[2] as Uint8Array))).toEqual(["a", "b"]);
-      expect(requestsIn(await recordsOf(host.environment)).map(brief)).toEqual(kept);
-    },
-    { authorize: ({ request }) => request.type !== "drop" },
-  ),
+          const kept = requestsIn(await recordsOf(host.environment)).map(brief);
+          expect(kept).toEqual(sync === "answer" ? [line] : []);
+        },
+        { authorize: ({ request }) => request.type !== "drop" },
+      );
+    }
+  },
 );
+
+test("reads that wait for their records keep their own values", () =>
+  audited({ rules: "read", sync: "answer" }, async ({ client }) => {
+    for (const key of ["a", "b"]) await client.ask(PUT, ...put(key, key));
+
+    client.send([1, GET, 9000, keyOf("a")], [2, GET, 9000, keyOf("b")]);
+    const found = [await client.answerTo(1), await client.answerTo(2)];
+
+    expect(found.map((answer) => decodeDocument(answer[2] as Uint8Array))).toEqual(["a", "b"]);
+  }));
 
 /** The records of requests to an executor that answers each with `answer`. */
 async function recordsFor(
