@@ -659,6 +659,9 @@ importers:
 
   packages/sim:
     dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
