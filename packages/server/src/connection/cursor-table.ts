@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { FreshMap, assert } from "@kvs/env";
 import { type Batch, type Batches, type ItemWriter, protocolError } from "@kvs/protocol";
 import { type ClientTransaction } from "./client-transaction.ts";
 
@@ -34,7 +34,7 @@ export interface CursorTableOptions {
  */
 export class CursorTable {
   readonly #options: CursorTableOptions;
-  readonly #cursors = new Map<number, OpenCursor>();
+  readonly #cursors = new FreshMap<number, OpenCursor>();
   #lastId = 0;
 
   constructor(options: CursorTableOptions) {
