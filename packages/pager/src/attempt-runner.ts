@@ -56,6 +56,11 @@ export class AttemptRunner {
     throw miss;
   }
 
+  /** Makes up for a miss within this turn, if that is possible. */
+  loadNow(id: PageId): void {
+    if (!this.#isClosed && this.#parts.loader.loadNow(id)) this.misses++;
+  }
+
   runNow<T>(body: () => T): T {
     for (let loads = 0; ; loads++) {
       try {

@@ -144,6 +144,20 @@ export class Pager {
     return frame;
   }
 
+  /**
+   * As `fetch`, for a reader that needs one page at a time: a page that the system has in its memory is brought in at
+   * once, while the turn has time left. Other pages may leave the cache for it.
+   */
+  fetchOrLoad(id: PageId, view: PageView): Frame {
+    const frame = this.#cache.fetch(id, view);
+    if (frame !== ABSENT) {
+      this.#hits++;
+      return frame;
+    }
+    if (id >= HEADER_COPIES) this.#attempts.loadNow(id);
+    return this.fetch(id, view);
+  }
+
   /** Points `view` at the page in this frame. */
   point(frame: Frame, view: PageView): void {
     this.#cache.memory.point(frame, view);

@@ -1,6 +1,7 @@
 import {
   Cursor,
   NEWEST_VERSION,
+  type PageReader,
   Probe,
   RangeEstimator,
   type TreeState,
@@ -41,7 +42,7 @@ export class ShortScan {
   /**
    * The first entries of a range as of a timestamp: `limit` of them, or all.
    *
-   * @returns `undefined` if a page is not resident, a value is long, or the range has many dead rows.
+   * @returns `undefined` if a page has to be waited for, a value is long, or the range has many dead rows.
    */
   // oxlint-disable-next-line eslint/max-params -- an object for them would be most of the garbage
   read(
@@ -105,9 +106,14 @@ export class ShortScan {
   }
 
   #cursorAt(tree: TreeState, key: Uint8Array): Cursor {
-    if (this.#tree !== tree) this.#cursor = new Cursor(tree, this.#pager);
+    if (this.#tree !== tree) this.#cursor = new Cursor(tree, loadingPages(this.#pager));
     this.#tree = tree;
     this.#cursor!.place(this.#probe.set(key, key.length, NEWEST_VERSION));
     return this.#cursor!;
   }
+}
+
+/** Reads pages by `Pager.fetchOrLoad`. A miss that is thrown and waited for takes several times as long as reading the page. */
+export function loadingPages(pager: Pager): PageReader {
+  return { fetch: (id, view) => pager.fetchOrLoad(id, view) };
 }

@@ -27,7 +27,7 @@ import {
   Scan,
   type ScanRange,
 } from "./scan.ts";
-import { type KeyInterval, ShortScan } from "./short-scan.ts";
+import { type KeyInterval, ShortScan, loadingPages } from "./short-scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
@@ -256,6 +256,8 @@ export interface VersionedValue {
 class RowReader {
   readonly #pager: Pager;
   readonly #finder: RowFinder;
+  /** For the first try. Blocking reads do without it: they have the neighbours of a slow page read as well. */
+  readonly #loadingFinder: RowFinder;
   readonly #probe = new Probe();
   readonly #packing: ValuePacking;
   readonly #memory: ValueMemory | undefined;
@@ -268,6 +270,7 @@ class RowReader {
     this.#packing = packing;
     this.#memory = memory;
     this.#finder = new RowFinder(pager);
+    this.#loadingFinder = new RowFinder(loadingPages(pager));
   }
 
   /**
@@ -284,8 +287,8 @@ class RowReader {
     holdsLocks: boolean,
   ): VersionedValue | undefined {
     this.#probe.set(key, key.length, timestamp);
-    if (!this.#finder.find(tree, this.#probe)) return undefined;
-    const found = this.#found();
+    if (!this.#loadingFinder.find(tree, this.#probe)) return undefined;
+    const found = this.#found(this.#loadingFinder);
     return found instanceof LongValue ? this.#readLong(found, holdsLocks) : found;
   }
 
@@ -361,12 +364,11 @@ class RowReader {
   #steps(descent: Descent, key: Uint8Array, timestamp: Timestamp): () => Found {
     descent.restart();
     descent.probe.set(key, key.length, timestamp);
-    return () => (this.#finder.findBy(descent) ? this.#found() : undefined);
+    return () => (this.#finder.findBy(descent) ? this.#found(this.#finder) : undefined);
   }
 
   /** What the finder stands on: a value at hand, or one to be read from its pages. */
-  #found(): Found {
-    const { view, slot } = this.#finder;
+  #found({ view, slot }: RowFinder): Found {
     const flags = entryInfo(view, slot);
     if ((flags & INFO_TOMBSTONE) !== 0) return undefined;
     const version = leafVersion(view, slot);

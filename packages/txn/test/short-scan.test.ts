@@ -80,3 +80,18 @@ test.each([false, true])(
       expect(await batchSizes(store, { keeps, reverse, firstBatch: 2 })).toEqual([2, 4, 8, 6]);
     }),
 );
+
+test("a short read brings in pages that the system has in its memory, without waiting", async () => {
+  const world = { disk: { plan: { inMemory: 1 } } };
+  const readEach = async (store: Store): Promise<void> => {
+    await fill(store, 3000);
+    await store.checkpoint();
+
+    for (let at = 0; at < 3000; at += 250) {
+      expect(store.read(bytes(keyAt(at)))).toMatchObject({ value: bytes("0") });
+      expect(store.readFirst(range(2990 - at, 3000 - at), 20)).toHaveLength(10);
+    }
+  };
+
+  await withStore(newStorage(), readEach, { world });
+});
