@@ -217,6 +217,10 @@ export class Dispatcher implements RequestPath, ChannelPath {
     return this.#pinned.cut(channel);
   }
 
+  sent(): Promise<void> {
+    return new Promise((resolve) => this.#environment.clock.defer(resolve));
+  }
+
   submitOn<T>(
     channel: Channel,
     kind: RequestKind,

@@ -79,6 +79,13 @@ export class RemoteBatches<I> implements Batches<I> {
     return { items: items ?? [], isEnd: !isMore };
   }
 
+  /** Requests leave at the end of the turn, so a caller that went on at once would hold this one back. */
+  readAhead(itemsMax: number): Promise<void> | undefined {
+    if (this.#cursor === 0 || this.#ahead.length > 0) return undefined;
+    void this.#read(itemsMax);
+    return this.#path.pinned.sent();
+  }
+
   /** Does not wait for the server: if the request is lost, the cursor expires. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -101,11 +108,11 @@ export class RemoteBatches<I> implements Batches<I> {
     this.#ahead.push(first.items);
     if (this.#isClosed) await this.close();
     else if (this.#cursor !== 0) {
-      this.#ignoreDraining = first.channel.onDraining(() => void this.#readAhead(itemsMax));
+      this.#ignoreDraining = first.channel.onDraining(() => void this.#readRest(itemsMax));
     }
   }
 
-  async #readAhead(itemsMax: number): Promise<void> {
+  async #readRest(itemsMax: number): Promise<void> {
     while (this.#cursor !== 0 && this.#aheadBytes < AHEAD_BYTES_MAX) await this.#read(itemsMax);
   }
 

@@ -33,6 +33,8 @@ export interface ChannelPath {
   /** As `begin`; then `submitOn`, or `abortOn`. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter;
   abortOn(channel: Channel): void;
+  /** Resolves at the end of this turn, when its requests have left. */
+  sent(): Promise<void>;
   /**
    * As `submit`, for what `beginOn` began.
    *

@@ -256,6 +256,17 @@ test("a find walks over more than one step", async () => {
   });
 });
 
+test("toArray has each document of many steps once, in order", async () => {
+  await withServer({}, async ({ connect }) => {
+    await using db = await connect();
+    const documents = Array.from({ length: 2600 }, (_, n) => ({ _id: String(10_000 + n), n }));
+    await db.collection("numbers").insertMany(documents);
+
+    expect(await db.collection("numbers").find().toArray()).toEqual(documents);
+    expect((await db.stats()).openCursors).toBe(0);
+  });
+});
+
 test("what cannot be sent is refused where it was asked, and nothing is sent", async () => {
   await withServer({}, async ({ connect, storage }) => {
     const db = await connect();

@@ -163,6 +163,7 @@ export async function readAll(open: () => Batches<FoundDocument>): Promise<Docum
     try {
       for (let itemsMax = CURSOR_BATCH_DEFAULT; ; itemsMax = READ_ALL_ITEMS) {
         const { items, isEnd } = await found.next(itemsMax, CURSOR_BATCH_BYTES);
+        if (!isEnd) await found.readAhead?.(READ_ALL_ITEMS);
         for (const item of items) all.push(decoded(item, decoder));
         if (isEnd) return all;
       }

@@ -90,6 +90,11 @@ export interface Batches<T> {
    * than once.
    */
   close(): Promise<void>;
+  /**
+   * Has a server begin the next step while the caller works on this one; resolves once it is asked. For a caller that
+   * will read to the end.
+   */
+  readAhead?(itemsMax: number): Promise<void> | undefined;
   /** Whether the request may be restarted if its node goes away. Default: false. */
   readonly isRepeatable?: boolean;
 }
@@ -128,6 +133,10 @@ export class OpenBatches<T> implements Batches<T> {
   async next(itemsMax: number, bytesMax: number): Promise<Batch<T>> {
     const batches = this.#batches ?? (await this.#opening!);
     return batches.next(itemsMax, bytesMax);
+  }
+
+  readAhead(itemsMax: number): Promise<void> | undefined {
+    return this.#batches?.readAhead?.(itemsMax);
   }
 
   async close(): Promise<void> {
