@@ -390,9 +390,25 @@ export function prependMember(
   object: Uint8Array,
 ): void {
   writeObjectHeader(writer, readLength(object, 0) + 1);
-  encodeDocumentInto(name, writer);
-  encodeDocumentInto(value, writer);
+  writeValue(writer, name);
+  writeValue(writer, value);
   writer.bytes(membersOf(object));
+}
+
+/** As `encodeDocumentInto`. Setting that up takes longer than writing a short text, as most ids are. */
+function writeValue(writer: ByteWriter, value: DocumentValue): void {
+  const at = writer.position;
+  if (typeof value === "string" && value.length < 32) {
+    writer.claim(1 + value.length);
+    const { buffer } = writer;
+    let seen = 0;
+    buffer[at] = Token.STRING | value.length;
+    for (let unit = 0; unit < value.length; unit++)
+      seen |= buffer[at + 1 + unit] = value.charCodeAt(unit);
+    if (seen < 0x80) return;
+    writer.truncate(at);
+  }
+  encodeDocumentInto(value, writer);
 }
 
 /** An encoded object with `count` more members, names and values encoded one behind the other. None of the names is in it. */

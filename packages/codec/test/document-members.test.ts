@@ -152,3 +152,14 @@ test("a long list or object that is taken out is not decoded", async () => {
     expect(taken.value).toEqual(value);
   }
 });
+
+test.each(["", "a".repeat(31), "a".repeat(32), "zoë", "\u0141", 7])(
+  "a member %j in front is encoded as in a document",
+  (id) => {
+    const writer = new ByteWriter();
+
+    prependMember(writer, "_id", id, encodeDocument({ a: 1 }));
+
+    expect(writer.view()).toEqual(encodeDocument({ _id: id, a: 1 }));
+  },
+);
