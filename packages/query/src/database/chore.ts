@@ -20,7 +20,7 @@ export class Chore {
     this.#step = step;
   }
 
-  /** Has a step begin within so many milliseconds, or after the one that is under way. */
+  /** Has a step begin within so many milliseconds, or after the one that is under way and the pause that follows its failure. */
   wake(delayMs = 0): void {
     const dueMs = this.#clock.monotonicMs() + delayMs;
     if (this.#isStopped || dueMs >= this.#dueMs) return;
@@ -60,6 +60,7 @@ export class Chore {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       this.failure = error;
+      this.#dueMs = Infinity; // the step may have woken its own chore, and would fail again at once
       return RETRY_MS;
     }
   }
