@@ -1,5 +1,6 @@
 /** Documents on their way into rows: checked, and with their `_id` taken out. */
 import {
+  type ByteSlabs,
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
@@ -25,7 +26,7 @@ import {
   isDocumentId,
   protocolError,
 } from "@kvs/protocol";
-import { writeDocumentHead } from "./rows.ts";
+import { encodeDocumentRow, writeDocumentHead } from "./rows.ts";
 
 /** What a row takes at most besides its document. */
 export const ROW_HEAD_BYTES = 16;
@@ -38,10 +39,14 @@ export interface SplitDocument {
 }
 
 /** The row of a document. @param rest Encoded, without `_id`. */
-export function documentRow(version: number, id: DocumentValue, rest: Uint8Array): Uint8Array {
-  const writer = new ByteWriter({
-    initialBytes: ROW_HEAD_BYTES + rest.length + (isDocumentId(id) ? 0 : 64),
-  });
+export function documentRow(
+  version: number,
+  id: DocumentValue,
+  rest: Uint8Array,
+  memory: ByteSlabs,
+): Uint8Array {
+  if (isDocumentId(id)) return encodeDocumentRow({ version, data: rest, hasId: false }, memory);
+  const writer = new ByteWriter({ initialBytes: ROW_HEAD_BYTES + rest.length + 64 });
   writeRow(writer, version, id, rest);
   return writer.take();
 }
@@ -112,7 +117,11 @@ export class Insertion {
     this.#end(id);
   }
 
-  rows(): Uint8Array[] {
+  /** @param memory Where a single short row is to lie. */
+  rows(memory: ByteSlabs): Uint8Array[] {
+    const { buffer, position } = this.#writer;
+    if (this.#ends.length === 1 && position <= SHORT_DOCUMENT_BYTES)
+      return [memory.copy(buffer, 0, position)];
     const bytes = this.#writer.take();
     return this.#ends.map((end, at) => bytes.subarray(this.#ends[at - 1] ?? 0, end));
   }

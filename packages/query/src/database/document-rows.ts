@@ -1,4 +1,5 @@
 import {
+  ByteSlabs,
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
@@ -68,6 +69,8 @@ export interface DocumentRowsParts {
 export class DocumentRows {
   readonly rows: RowAccess;
   readonly catalogs: Catalogs;
+  /** Where new rows lie. */
+  readonly memory: ByteSlabs = new ByteSlabs();
   readonly #database: string;
   readonly #spaces: SpaceList;
   #encoder: ByteWriter | undefined;
@@ -106,8 +109,8 @@ export class DocumentRows {
     const { ids } = insertion;
     const idKeys = ids.map(checkedIdKey);
     if (ids.length > 1) requireDistinct(collection, ids, new Set());
-    const rows = insertion.rows(); // the next call uses the encoder again
-    const write = (space: number, call?: WriteCall): Promise<void> => {
+    const rows = insertion.rows(this.memory); // the next call uses the encoder again
+    const write = (space: number, call?: WriteCall): Promise<unknown> => {
       const keys = idKeys.map((key) => rowKey(space, key));
       return this.#writeNew({ collection, space, keys, ids, rows, call, number: context.write });
     };
@@ -147,7 +150,7 @@ export class DocumentRows {
         if (hasTime !== undefined) await hasTime;
         keys.push(rowKey(space, checkedIdKey(id)));
       }
-      const rows = insertion.rows();
+      const rows = insertion.rows(this.memory);
       const named = keys.length > KEYS_AT_ONCE_MAX ? await this.#nameKeys(call, keys) : call;
       const written = this.#writeNew({
         collection,
@@ -208,17 +211,20 @@ export class DocumentRows {
     const target = { collection, idKey: checkedIdKey(id), makes: upsert, number: context.write };
     if (!(replacement instanceof Encoded)) {
       const document = splitChecked(encodeDocument(replacement as DocumentObject));
-      return this.#writeOne(target, replacing(request, document));
+      return this.#writeOne(target, replacing(request, document, this.memory));
     }
     if (replacement.bytes.length <= SHORT_DOCUMENT_BYTES) {
-      return this.#writeOne(target, replacing(request, splitReplacement(replacement.bytes)));
+      return this.#writeOne(
+        target,
+        replacing(request, splitReplacement(replacement.bytes), this.memory),
+      );
     }
     const call = this.rows.begin();
     const release = context.hold?.();
     try {
       const document = await splitReplacementInTurns(replacement.bytes, this.rows.budget);
       const long = { ...target, call, isLong: document.rest.length > LONG_BYTES };
-      const written = this.#writeOne(long, replacing(request, document));
+      const written = this.#writeOne(long, replacing(request, document, this.memory));
       release?.();
       return await written;
     } finally {
@@ -358,15 +364,7 @@ export class DocumentRows {
   }
 
   /** Writes rows none of which is there yet. It has its place when this returns. */
-  async #writeNew({
-    collection,
-    space,
-    keys,
-    ids,
-    rows,
-    call,
-    number,
-  }: NewDocuments): Promise<void> {
+  #writeNew({ collection, space, keys, ids, rows, call, number }: NewDocuments): Promise<unknown> {
     const { budget } = this.rows;
     const target = { space, rows: this.rows, catalogs: this.catalogs };
     const changes: DocumentChange[] = [];
@@ -393,7 +391,7 @@ export class DocumentRows {
       }
       return changes.length === keys.length ? mutationsFor(target, changes) : addRest();
     };
-    await this.rows.write(keys, evaluate, number, call);
+    return this.rows.write(keys, evaluate, number, call);
   }
 }
 
@@ -426,6 +424,7 @@ type Evaluation = (key: Uint8Array, before: Uint8Array | undefined) => readonly 
 function replacing(
   { id, ifVersion, upsert = false }: UpdateRequest,
   { id: given, rest }: SplitDocument,
+  memory: ByteSlabs,
 ): Evaluation {
   if (given !== undefined && compareValues(given, id) !== 0) {
     throw protocolError(
@@ -439,7 +438,7 @@ function replacing(
     // Equal numbers of different types are one id, and the document keeps its own.
     const kept =
       before === undefined || typeof id === "string" ? id : idOf(storedDocument(key, before));
-    return [{ type: "put", key, value: documentRow(version + 1, kept, rest), before }];
+    return [{ type: "put", key, value: documentRow(version + 1, kept, rest, memory), before }];
   };
 }
 

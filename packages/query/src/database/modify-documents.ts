@@ -17,7 +17,8 @@ import {
 import { BATCH_BYTES_MAX, type Evaluated, type Mutation, type WriteCall } from "@kvs/txn";
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { type UpdateContext } from "../update/compile-update.ts";
+import { type CompiledUpdate, type UpdateContext } from "../update/compile-update.ts";
+import { type Steps, awaited, finish } from "../update/effort.ts";
 import { type DocumentSource } from "./collection-view.ts";
 import { duplicateId, idOf, checkedIdKey, rowKeyOfId, versionMismatch } from "./document-id.ts";
 import { documentRow, splitChecked, splitInTurns } from "./document-input.ts";
@@ -25,13 +26,15 @@ import { type DocumentRows } from "./document-rows.ts";
 import { mutationsFor } from "./mutations-for.ts";
 import { QUERIES } from "./queries.ts";
 import { QueryExecution } from "./query-execution.ts";
-import { decodeDocumentRow, storedDocument } from "./rows.ts";
+import { type DocumentRow, decodeDocumentRow, encodeDocumentRow, storedDocument } from "./rows.ts";
 import { type StoredAnswers } from "./stored-answers.ts";
 import { WriteOperation, wholeBytes } from "./write-operation.ts";
 
 /** Documents that are evaluated together, and their bytes with those of the update. */
 const CHUNK_DOCUMENTS = 256;
 const CHUNK_BYTES: number = 1 << 20;
+/** The limit of a document counts its `_id`. A result of this length fits with any, and is copied within a turn. */
+const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** How often a write of any one document looks for another, after others have changed the one that it found. */
 const LOOKS_MAX = 2;
 /** Errors of a list that keep their messages: 100,000 of these would not fit an answer. */
@@ -71,16 +74,26 @@ export class ModifyDocuments {
   }
 
   /** Everything that a caller may change afterwards is read before the first wait. */
-  async run(): Promise<ModifyAnswer> {
+  run(): Promise<ModifyAnswer> {
+    try {
+      return this.#run();
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** No async function: each on the way of a write of one `_id` would cost it three promises. */
+  #run(): Promise<ModifyAnswer> {
     const { collection, operations, onError, returns } = this.#request;
     const { write, executedAt } = this.#context;
     checkCollectionName(collection);
     if (write !== undefined && executedAt !== undefined) {
-      const stored = await this.#answers.find(write, executedAt);
-      return stored === undefined ? usualAnswer(operations[0]!) : decodeModifyAnswer(stored);
+      return this.#answers
+        .find(write, executedAt)
+        .then((stored) => (stored ? decodeModifyAnswer(stored) : usualAnswer(operations[0]!)));
     }
     const [only] = operations;
-    if (only === undefined) return {};
+    if (only === undefined) return Promise.resolve({});
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
       return this.#counted(() => this.#runList());
     const compiling = WriteOperation.of(only, this.#documents.rows.budget, returns);
@@ -112,7 +125,7 @@ export class ModifyDocuments {
     return answer;
   }
 
-  async #runOne(space: number, operation: WriteOperation, call?: WriteCall): Promise<ModifyAnswer> {
+  #runOne(space: number, operation: WriteOperation, call?: WriteCall): Promise<ModifyAnswer> {
     const documents = this.#documents;
     const key = keyOf(space, operation);
     if (key !== undefined)
@@ -270,74 +283,111 @@ export class ModifyDocuments {
   }
 
   /** Locks documents, and writes those that match then. */
-  async #write(batch: Batch): Promise<ModifyAnswer> {
+  #write(batch: Batch): Promise<ModifyAnswer> {
     const { documents, space, keys, isWithin = false, call } = batch;
     const { rows, catalogs } = documents;
     const isCounted = isWithin && batch.operation.given.isMany === true;
     let answer: ModifyAnswer = {};
     let changedBytes = 0;
-    const evaluate = async (): Promise<Evaluated> => {
-      const changes: DocumentChange[] = [];
-      answer = await this.#evaluate(batch, changes);
-      const evaluated = await mutationsFor({ space, rows, catalogs }, changes);
+    const withAnswer = (evaluated: Evaluated): Evaluated => {
       if (isCounted) changedBytes = bytesOf("basis" in evaluated ? evaluated.mutations : evaluated);
       const stored = isWithin ? [] : this.#stored(answer);
       if (stored.length === 0 || !("basis" in evaluated)) return evaluated;
       return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
     };
-    await rows.write(keys, evaluate, this.#context.write, call);
-    if (isCounted) this.#hold(changedBytes);
-    return answer;
+    const evaluate = (): Evaluated | Promise<Evaluated> => {
+      const changes: DocumentChange[] = [];
+      return andThen(finish(this.#evaluate(batch, changes)), (found) => {
+        answer = found;
+        return andThen(mutationsFor({ space, rows, catalogs }, changes), withAnswer);
+      });
+    };
+    return rows.write(keys, evaluate, this.#context.write, call).then(() => {
+      if (isCounted) this.#hold(changedBytes);
+      return answer;
+    });
   }
 
-  /** @param changes Takes what becomes of the documents. */
-  async #evaluate(batch: Batch, changes: DocumentChange[]): Promise<ModifyAnswer> {
+  /**
+   * A write that waits for nothing here is proposed within its call, and needs no place in a queue.
+   *
+   * @param changes Takes what becomes of the documents.
+   */
+  *#evaluate(batch: Batch, changes: DocumentChange[]): Steps<ModifyAnswer> {
     const { documents, operation, keys, isLast } = batch;
     const matches = this.#matcher(batch);
     let [matched, bytes] = [0, 0];
     let returned: StoredDocument | undefined;
     for (const key of keys) {
-      if (matched > 0) await documents.rows.budget.wait();
-      const row = await documents.rows.readForWrite(key);
-      if (row === undefined || !(await matches(key, row.value))) {
-        if (isLast) return this.#evaluateUnmatched(batch, row !== undefined, changes);
+      if (matched > 0) yield documents.rows.budget.wait();
+      const row = yield* settled(documents.rows.readForWrite(key));
+      if (row === undefined || !(yield* settled(matches(key, row.value)))) {
+        if (isLast)
+          return yield* awaited(this.#evaluateUnmatched(batch, row !== undefined, changes));
         continue;
       }
       matched++;
-      const change = await this.#changeOf(operation, key, row.value);
+      const change = yield* settled(this.#changeOf(operation, key, row.value));
       returned = this.#toReturn(key, row.value, change);
       if (change === undefined) continue;
       changes.push(change);
       if (change.type === "put" && (bytes += change.value.length) > BATCH_BYTES_MAX)
         throw tooLarge();
     }
-    const document = returned && (await this.#returned(operation, returned));
+    const document = returned && (yield* awaited(this.#returned(operation, returned)));
     return { matched, [operation.counted]: changes.length, document };
   }
 
-  #matcher({
-    documents,
-    operation: { plan },
-  }: Batch): (key: Uint8Array, row: Uint8Array) => boolean | Promise<boolean> {
-    if (plan.id !== undefined && plan.filter.type === "field") return () => true; // the key has decided it
-    const execution = new QueryExecution(plan, this.#source(documents), false);
+  #matcher({ documents, operation }: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
+    if (operation.isById) return () => true; // the key has decided it
+    const execution = new QueryExecution(operation.plan, this.#source(documents), false);
     return (key, row) => execution.matches(storedDocument(key, row));
   }
 
   /** What becomes of a document that matches; `undefined`: it stays as it is. */
-  async #changeOf(
+  #changeOf(
     operation: WriteOperation,
     key: Uint8Array,
     before: Uint8Array,
-  ): Promise<DocumentChange | undefined> {
-    const update = await operation.update();
-    const document = storedDocument(key, before);
-    const { version } = decodeDocumentRow(before);
-    const { ifVersion = version } = operation.given;
-    if (ifVersion !== version) throw versionMismatch(idOf(document), ifVersion, version);
-    if (update === undefined) return { type: "delete", key, before };
-    const updated = await update.apply(wholeBytes(document), this.#updateContext());
-    return updated && { type: "put", key, value: await this.#rowOf(version + 1, updated), before };
+  ): Soon<DocumentChange | undefined> {
+    return andThen(operation.update(), (update): Soon<DocumentChange | undefined> => {
+      const row = decodeDocumentRow(before);
+      const { ifVersion = row.version } = operation.given;
+      if (ifVersion !== row.version)
+        throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, row.version);
+      if (update === undefined) return { type: "delete", key, before };
+      const whole = (): Soon<Uint8Array | undefined> =>
+        this.#updatedWhole(update, storedDocument(key, before), row.version);
+      const isInPlace = update.ignoresId && row.data.length <= SHORT_DOCUMENT_BYTES;
+      return andThen(
+        isInPlace ? this.#updatedInPlace(update, row, whole) : whole(),
+        (value) => value && { type: "put", key, value, before },
+      );
+    });
+  }
+
+  /** The next row of a document that is updated as it is stored: a text `_id` is not put in and taken out again. */
+  #updatedInPlace(
+    update: CompiledUpdate,
+    { version, data: old, hasId }: DocumentRow,
+    whole: () => Soon<Uint8Array | undefined>,
+  ): Soon<Uint8Array | undefined> {
+    return andThen(update.apply(old, this.#updateContext()), (data) => {
+      if (data === undefined) return undefined;
+      if (data.length > WITHOUT_ID_BYTES_MAX) return whole();
+      return encodeDocumentRow({ version: version + 1, data, hasId }, this.#documents.memory);
+    });
+  }
+
+  #updatedWhole(
+    update: CompiledUpdate,
+    document: StoredDocument,
+    version: number,
+  ): Soon<Uint8Array | undefined> {
+    return andThen(
+      update.apply(wholeBytes(document), this.#updateContext()),
+      (updated) => updated && this.#rowOf(version + 1, updated),
+    );
   }
 
   #toReturn(
@@ -373,13 +423,12 @@ export class ModifyDocuments {
   }
 
   /** @param bytes A document with its `_id`. */
-  async #rowOf(version: number, bytes: Uint8Array): Promise<Uint8Array> {
-    const { budget } = this.#documents.rows;
-    const { id, rest } =
-      bytes.length <= SHORT_DOCUMENT_BYTES
-        ? splitChecked(bytes)
-        : await splitInTurns(bytes, budget);
-    return documentRow(version, id!, rest);
+  #rowOf(version: number, bytes: Uint8Array): Soon<Uint8Array> {
+    const { rows, memory } = this.#documents;
+    return andThen(
+      bytes.length <= SHORT_DOCUMENT_BYTES ? splitChecked(bytes) : splitInTurns(bytes, rows.budget),
+      ({ id, rest }) => documentRow(version, id!, rest, memory),
+    );
   }
 
   async #returned({ projecting }: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
@@ -439,16 +488,27 @@ function bytesOf(mutations: readonly Mutation[]): number {
   return bytes;
 }
 
+/** A value, or a promise of it if something had to be waited for. */
+type Soon<T> = T | Promise<T>;
+
+function* settled<T>(value: Soon<T>): Steps<T> {
+  return value instanceof Promise ? yield* awaited(value) : value;
+}
+
+function andThen<T, R>(value: Soon<T>, next: (value: T) => Soon<R>): Soon<R> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
 /** The row key of the only document that can match. */
-function keyOf(space: number, { plan }: WriteOperation): Uint8Array | undefined {
-  return plan.id === undefined ? undefined : rowKeyOfId(space, plan.id);
+function keyOf(space: number, { id }: WriteOperation): Uint8Array | undefined {
+  return id === undefined ? undefined : rowKeyOfId(space, id);
 }
 
 /** A malformed update is an error whatever the collection holds. */
 async function nothingFound(operation: WriteOperation): Promise<ModifyAnswer> {
   await operation.update();
   const { ifVersion = 0 } = operation.given;
-  if (ifVersion !== 0) throw versionMismatch(operation.plan.id, ifVersion, 0);
+  if (ifVersion !== 0) throw versionMismatch(operation.id, ifVersion, 0);
   return { matched: 0 };
 }
 

@@ -1,4 +1,12 @@
-import { ByteReader, type ByteSlabs, ByteWriter, compareBytes, decodeKey } from "@kvs/codec";
+import {
+  ByteReader,
+  type ByteSlabs,
+  ByteWriter,
+  compareBytes,
+  decodeKey,
+  varintLength,
+  writeVarint,
+} from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { KEY_BYTES_MAX } from "@kvs/txn";
 import { type QueryErrorCode } from "../query-error.ts";
@@ -111,6 +119,17 @@ export interface DocumentRow {
   readonly data: Uint8Array;
   /** Whether its `_id` is its first member. Otherwise it is a text, and only in the key. */
   readonly hasId: boolean;
+}
+
+/** @param memory Where the row is to lie. */
+export function encodeDocumentRow(
+  { version, data, hasId }: DocumentRow,
+  memory: ByteSlabs,
+): Uint8Array {
+  const row = memory.take(1 + varintLength(version) + data.length);
+  row[0] = hasId ? FORM_WITH_ID : 0;
+  row.set(data, writeVarint(row, 1, version));
+  return row;
 }
 
 /** @throws {KvsError} `QUERY_DAMAGED_ROW`. */

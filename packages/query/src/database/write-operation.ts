@@ -1,6 +1,7 @@
 import {
   ByteWriter,
   type DocumentValue,
+  ObjectId,
   SHORT_DOCUMENT_BYTES,
   type Turns,
   decodeExact,
@@ -18,12 +19,15 @@ import {
   QUERY_VALUES_MAX,
   decodeQuery,
   decodeQueryInTurns,
+  isDocumentId,
   protocolError,
 } from "@kvs/protocol";
+import { type FilterNode } from "../filter/filter-node.ts";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import {
   type CompiledUpdate,
+  type UpdateOptions,
   compileEncodedReplacement,
   compileUpdate,
 } from "../update/compile-update.ts";
@@ -33,13 +37,17 @@ import { type QueryPlan, planOf } from "./query-plan.ts";
 /** An update, replacement or removal of the documents that a query finds, checked and compiled. */
 export class WriteOperation {
   readonly given: Modification;
-  /** Finds its documents: whole, and only one unless it writes many. */
-  readonly plan: QueryPlan;
+  /** The only `_id` that can match, if the filter names one. */
+  readonly id: DocumentValue | undefined;
+  /** Whether the document with that `_id` matches whatever it holds. */
+  readonly isById: boolean;
   /** The query that gives a returned document its form; `undefined`: it is returned whole. */
   readonly projecting: QueryPlan | undefined;
   /** Whether it asks for the first document in an order, and not for any. */
   readonly isSorted: boolean;
   readonly #turns: Turns;
+  readonly #selection: UpdateOptions;
+  #plan: QueryPlan | undefined;
   #update: CompiledUpdate | Promise<CompiledUpdate> | undefined;
 
   /** @throws {KvsError} `QUERY_…`, `BAD_OPTION`. */
@@ -49,15 +57,30 @@ export class WriteOperation {
     turns: Turns,
     returns: ModifyRequest["returns"],
   ) {
-    const { projection, skip: _skip, limit: _limit, ...finding } = query;
     this.given = given;
     this.#turns = turns;
-    this.plan = planOf(given.isMany === true ? finding : { ...finding, limit: 1 });
-    this.isSorted = finding.sort !== undefined;
+    this.isSorted = query.sort !== undefined;
+    this.id = soleId(query);
+    this.isById = this.id !== undefined;
+    if (this.id !== undefined) {
+      this.#selection = { filter: idFilter(this.id) };
+      return;
+    }
+    const { projection, skip: _skip, limit: _limit, ...finding } = query;
+    const plan = planOf(given.isMany === true ? finding : { ...finding, limit: 1 });
+    this.#plan = plan;
+    this.#selection = plan;
+    this.id = plan.id;
+    this.isById = plan.id !== undefined && plan.filter.type === "field";
     if (projection === undefined) return;
     // The positional `$` needs the filter, which only the document before the write is known to match.
     const { sort: _sort, hint: _hint, ...before } = finding;
     this.projecting = planOf(returns === "before" ? { ...before, projection } : { projection });
+  }
+
+  /** Finds its documents: whole, and only one unless it writes many. */
+  get plan(): QueryPlan {
+    return (this.#plan ??= planOf({ filter: { _id: this.id } }));
   }
 
   /** What the answer calls the documents that it changes. */
@@ -93,7 +116,7 @@ export class WriteOperation {
   }
 
   #replacement(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
-    const compile = (): CompiledUpdate => compileEncodedReplacement(bytes, this.plan);
+    const compile = (): CompiledUpdate => compileEncodedReplacement(bytes, this.#selection);
     if (bytes.length > SHORT_DOCUMENT_BYTES)
       return splitReplacementInTurns(bytes, this.#turns).then(compile);
     splitReplacement(bytes);
@@ -105,7 +128,7 @@ export class WriteOperation {
       if (content === undefined) throw tooManyValues();
       if (!isDocument(content))
         throw protocolError("PROTOCOL_BAD_REQUEST", "an update is not an object");
-      const { filter, collation } = this.plan;
+      const { filter, collation } = this.#selection;
       const arrayFilters = memberOf(content, "arrayFilters");
       return compileUpdate(memberOf(content, "change"), { filter, arrayFilters, collation });
     };
@@ -116,6 +139,23 @@ export class WriteOperation {
       this.#turns,
     ).then(compile);
   }
+}
+
+/** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */
+function soleId(query: FindQuery): DocumentValue | undefined {
+  const filter: unknown = query.filter;
+  if (typeof filter !== "object" || filter === null || Object.keys(query).length !== 1)
+    return undefined;
+  if (Object.getPrototypeOf(filter) !== Object.prototype) return undefined;
+  const names = Object.keys(filter);
+  if (names.length !== 1 || names[0] !== "_id") return undefined;
+  const { _id: id } = filter as { _id: unknown };
+  if (isDocumentId(id)) return id.isWellFormed() ? id : undefined;
+  return id instanceof ObjectId || typeof id === "number" ? id : undefined;
+}
+
+function idFilter(value: DocumentValue): FilterNode {
+  return { type: "field", path: "_id", test: { type: "compare", operator: "$eq", value } };
 }
 
 /** A stored document with its `_id` as the first member. */

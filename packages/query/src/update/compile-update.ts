@@ -16,6 +16,8 @@ export { type UpdateContext } from "./effort.ts";
  * have to wait for a turn, and fail by throwing or by rejecting it. The `buffer` of a result may be wider than the result.
  */
 export interface CompiledUpdate {
+  /** Whether `apply` takes a document without its `_id` as well, and then gives one. */
+  readonly ignoresId: boolean;
   /**
    * The updated document, or `undefined` if the update counts as no modification.
    *
@@ -52,6 +54,7 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
   }
   const operators = new OperatorUpdate(members, options);
   return {
+    ignoresId: operators.ignoresId,
     apply: (document, context) => finish(operators.apply(document, context, false)),
     upsert: (context) => finish(upsertByOperators(operators, options, context)),
   };
@@ -90,6 +93,7 @@ function replacing(
   seedScope: "all" | "id",
 ): CompiledUpdate {
   return {
+    ignoresId: false,
     apply: (document, context) => finish(replace(replacement, document, context)),
     upsert: (context) =>
       finish(upsertByReplacing(replacement, upsertSeed(filter, seedScope, context), context)),

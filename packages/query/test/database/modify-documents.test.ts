@@ -1,4 +1,4 @@
-import { encodeDocument } from "@kvs/codec";
+import { ObjectId, encodeDocument } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import { type ModifyRequest, type NumberedWrite } from "@kvs/protocol";
 import { expect, test } from "vitest";
@@ -151,3 +151,27 @@ test("an answer is removed once the client has it, or after an hour; the usual o
       outcome: "applied",
     });
   }));
+
+test.each<unknown>(["text", 7, 0.5, new ObjectId("0123456789abcdef01234567")])(
+  "a write of the id %s alone keeps that id, first and unchanged",
+  (_id) =>
+    withThings(newStorage(), async ({ database }) => {
+      const things = database.collection<object, unknown>("things");
+      const only = { _id } as never;
+
+      await things.updateOne(only, { $inc: { n: 1 } }, { upsert: true });
+      await things.updateOne(only, { $inc: { n: 1 }, $set: { A: 0 } });
+      for (const change of [
+        { $rename: { n: "_id" } },
+        { $rename: { _id: "m" } },
+        { $unset: { _id: 1 } },
+      ]) {
+        await expect(things.updateOne(only, change as never)).rejects.toThrow("_id");
+      }
+
+      const found = await things.find().toArray();
+      expect(found.map((each) => Object.entries(each))).toEqual([
+        Object.entries({ _id, n: 2, A: 0 }),
+      ]);
+    }),
+);
