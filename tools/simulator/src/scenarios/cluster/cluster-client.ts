@@ -64,6 +64,7 @@ export class ClusterClient {
   /** @returns Whether the condition held. */
   async delete(key: string, ifVersion?: number): Promise<boolean> {
     const asked = { type: "delete", key, ifVersion } as const;
+    this.notes.removable.add(key);
     return this.change(asked, async () => {
       const options = ifVersion === undefined ? {} : { ifVersion };
       const existed = await this.database.kv.delete(key, options);

@@ -32,6 +32,8 @@ export class ClusterNotes {
   readonly #world: NotedWorld;
   readonly #isExpected: (error: KvsError) => boolean;
   readonly violations: string[] = [];
+  /** Keys that a client has asked to remove: a disk may have their removal before a put is answered. */
+  readonly removable: Set<string> = new Set();
   /** Told, at once, of each write that was answered. */
   onAcknowledged: (key: string, version: number) => void = () => undefined;
 

@@ -33,7 +33,7 @@ export class DurableAnswers {
     this.#random = random;
   }
 
-  /** A client is told that a key has this version, or a newer one, and is never removed. */
+  /** A client is told that a key has this version. */
   onAcknowledged(key: string, version: number): void {
     if (this.#moments.length >= MOMENTS_MAX || !this.#random.chance(MOMENT_PROBABILITY)) return;
     const { nodes } = this.#fleet.parts.knobs;
@@ -72,6 +72,7 @@ export class DurableAnswers {
     await simulation.run({ untilMs: RECOVERY_MS, until: () => found !== undefined });
     notes.probe("images-recovered");
     if (found !== undefined && found >= version) return;
+    if (found === 0 && notes.removable.has(key)) return;
     const facts = `${key} had version ${version}, and ${found ?? "no answer"} if all power failed then`;
     notes.broke("what is answered is durable on a majority", facts);
   }

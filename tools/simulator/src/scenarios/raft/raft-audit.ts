@@ -105,6 +105,11 @@ export class RaftAudit {
   async requireCommit(): Promise<void> {
     const { judge, knobs } = this.#fleet;
     const floor = judge.maxCommitted;
+    // Clients that read wait for the leader to apply its log, and a call of the disk for that may still be slow.
+    await this.untilHolds(
+      () => (this.#leading()?.node.core.appliedIndex ?? floor) >= floor,
+      DISKS_MS,
+    );
     this.#fleet.needsWrites = true; // else clients may do nothing but read all that time
     const isDone = await this.untilHolds(
       () => judge.maxCommitted > floor || this.#isIdle(),

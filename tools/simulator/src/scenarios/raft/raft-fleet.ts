@@ -136,6 +136,14 @@ export class RaftFleet {
       for (const { incoming, outgoing } of [membership.current, membership.at(commitIndex)]) {
         if (!this.#keepsQuorum(incoming, gone) || !this.#keepsQuorum(outgoing, gone)) return false;
       }
+      // The last answer of a learner may still be on its way, and make a voter of it.
+      const { incoming, learners } = membership.current;
+      if (
+        learners.some(
+          (learner) => !this.#keepsQuorum([...incoming, learner], gone) && gone.has(learner),
+        )
+      )
+        return false;
     }
     return true;
   }
