@@ -51,6 +51,41 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   logFormat: ["text", "text", "xml"],
   logDir: ["/var/log/kvs", "/var/log/kvs", "{}"],
   slowQuery: ["2s", 2000, "soon"],
+  login: ["required", "required", "off"],
+  firstAdmin: ["root", "root", "{}"],
+  firstAdminPasswordFile: ["password", "password", "{}"],
+  jwtIssuer: ["https://id.test", "https://id.test", "{}"],
+  jwtAudience: ["kvs", "kvs", "{}"],
+  jwtAlgorithms: ["ES256", "ES256", '""'],
+  jwtKeysFile: ["jwks.json", "jwks.json", "{}"],
+  jwtKeysUrl: ["https://id.test/jwks", "https://id.test/jwks", "{}"],
+  jwtClockTolerance: ["10s", 10_000, "1h"],
+  jwtRolesClaim: ["groups", "groups", '""'],
+  networkAllow: ["127.0.0.0/8", "127.0.0.0/8", "10.0.0.0/33"],
+  networkDeny: ["10.0.0.0/8", "10.0.0.0/8", "the office"],
+  limitUserRequests: ["100", 100, "-1"],
+  limitUserBytes: ["1MB", 1 << 20, "much"],
+  limitUserConnections: ["10", 10, "some"],
+  limitAddressRequests: ["100", 100, "1.5"],
+  limitAddressBytes: ["1MB", 1 << 20, "much"],
+  limitAddressConnections: ["10", 10, "some"],
+  limitQueryMemory: ["16MB", 16 << 20, "5"],
+  limitConnections: ["500", 500, "0"],
+  handshakeTimeout: ["5s", 5000, "1ms"],
+  idleTimeout: ["5m", 300_000, "1ms"],
+  slowSenderTimeout: ["5s", 5000, "1ms"],
+  slowReaderTimeout: ["5s", 5000, "1ms"],
+  transactionTimeout: ["5s", 5000, "1ms"],
+  auditDir: ["audit", "audit", "{}"],
+  auditRules: ["read", "read", "everything"],
+  auditData: ["keys", "keys", "all"],
+  auditSync: ["answer", "answer", "always"],
+  auditOnFailure: ["continue", "continue", "stop"],
+  auditKeyFile: ["audit.key", "audit.key", "{}"],
+  auditFileSize: ["1MB", 1 << 20, "5"],
+  auditFileAge: ["1h", 3_600_000, "1s"],
+  auditKeepFor: ["2d", 172_800_000, "1m"],
+  auditKeepSize: ["1GB", 1 << 30, "5"],
 };
 
 const TLS = {
@@ -60,6 +95,9 @@ const TLS = {
   tlsAuthorityFile: "a",
 };
 
+const JWT = { jwtIssuer: "i", jwtAudience: "a", jwtKeysFile: "k" };
+const AUDIT = { auditDir: "audit" };
+
 /** Settings without which another one is a mistake. */
 const NEEDS: { readonly [Name in SettingName]?: ConfigSources["flags"] } = {
   otherKeySource: { keyFile: "master.keys" },
@@ -68,6 +106,21 @@ const NEEDS: { readonly [Name in SettingName]?: ConfigSources["flags"] } = {
   tlsAuthorityFile: { ...TLS, tlsAuthorityFile: undefined },
   tlsRevokedFile: TLS,
   tlsRequireClientCertificate: TLS,
+  firstAdmin: { firstAdminPasswordFile: "password" },
+  firstAdminPasswordFile: { firstAdmin: "root" },
+  jwtIssuer: { ...JWT, jwtIssuer: undefined },
+  jwtAudience: { ...JWT, jwtAudience: undefined },
+  jwtKeysFile: { ...JWT, jwtKeysFile: undefined },
+  jwtKeysUrl: { ...JWT, jwtKeysFile: undefined },
+  auditRules: AUDIT,
+  auditData: AUDIT,
+  auditSync: AUDIT,
+  auditOnFailure: AUDIT,
+  auditKeyFile: AUDIT,
+  auditFileSize: AUDIT,
+  auditFileAge: AUDIT,
+  auditKeepFor: AUDIT,
+  auditKeepSize: AUDIT,
 };
 
 const NAMES = Object.keys(SETTINGS) as SettingName[];
@@ -111,7 +164,9 @@ test.each(NAMES)("%s is read from the file, the environment and the flags", (nam
 test.each(NAMES)("a bad %s is refused, with its name and its line", (name) => {
   const bad = SAMPLES[name][2];
 
-  expect(mistakeOf(fileWith(name, bad))).toContain(`kvs.yaml:2: ${SETTINGS[name].path} is `);
+  expect(mistakeOf(fileWith(name, bad))).toMatch(
+    new RegExp(`kvs.yaml:2: ${SETTINGS[name].path} (is|has a mistake:) `),
+  );
 });
 
 test("master keys are in one place, and their variable is no unknown setting", () => {
