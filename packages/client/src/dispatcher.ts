@@ -338,14 +338,14 @@ export class Dispatcher implements RequestPath, ChannelPath {
       if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
       else this.#refused(request, readError(reader), redirected);
     }
-    const pacer = this.#pacers.get(channel);
-    if (redirected.length === 0) {
-      pacer?.answered();
-      return;
-    }
-    // In the order of the calls, whatever the order of the refusals.
-    const misled = [...redirected, ...(pacer?.takeAll() ?? [])];
-    const inOrder = misled.toSorted((left, right) => left.id - right.id);
+    if (redirected.length === 0) this.#pacers.get(channel)?.answered();
+    else this.#sendInOrder(redirected, channel);
+  }
+
+  /** Resends requests of a channel, and those that wait for its rate, in the order of their calls. */
+  #sendInOrder(requests: readonly PendingRequest[], channel: Channel): void {
+    const all = [...requests, ...(this.#pacers.get(channel)?.takeAll() ?? [])];
+    const inOrder = all.toSorted((left, right) => left.id - right.id);
     this.#repeater.sendAgain(inOrder, 0);
   }
 
@@ -453,8 +453,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
         again.push(request);
       } else this.#pending.reject(request, lossOf(request, cause, "unknown"));
     }
-    this.#repeater.sendAgain(again, 0);
-    this.#repeater.sendAgain(this.#pacers.get(channel)?.takeAll() ?? [], 0);
+    this.#sendInOrder(again, channel);
   }
 
   #opened(): void {

@@ -268,6 +268,38 @@ test("a refusal that comes after its node has said that it does not lead goes to
   });
 });
 
+test("a refused write stays before a later one whose refusal is lost with the connection", async () => {
+  const executed: number[] = [];
+  let refusing: Connection | undefined;
+  const script = (connection: Connection, frame: Uint8Array): void => {
+    refusing ??= connection;
+    for (const reader = new FrameReader(frame); reader.next();) {
+      const { id, code } = reader;
+      const answer = new FrameWriter();
+      if (code === RequestCode.ONCE && connection === refusing) {
+        writeError(answer, id, protocolError("RATE_LIMITED", "no"));
+        connection.send(answer.take());
+        connection.close();
+        return;
+      }
+      if (code === RequestCode.CLUSTER_STATUS) continue;
+      if (code === RequestCode.ONCE) executed.push(id);
+      answer.beginResponse(1, id);
+      if (code !== RequestCode.HELLO) answer.uint(1);
+      else answer.message(welcomeDocument({ version: 1, nodeId: "n1", hasSessions: true }));
+      answer.end();
+      connection.send(answer.take());
+    }
+  };
+  await withScript(script, async (environment) => {
+    const { kv } = await connectWith(environment, SERVER_URL);
+
+    await Promise.all([kv.put("k", 1), kv.put("k", 2)]);
+
+    expect(executed).toEqual([1, 2]);
+  });
+});
+
 test("the limits of an account replace the defaults, and act on open connections", async () => {
   const server = { callerLimits: { requestsPerSecond: 10 } };
   await withReplicas({ server }, async (world) => {
