@@ -1,5 +1,5 @@
-import { decodeDocument, encodeKey } from "@kvs/codec";
-import { RequestCode } from "@kvs/protocol";
+import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
+import { RequestCode, SCRAM_ITERATIONS_MIN, SCRAM_SALT_BYTES } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import {
   type AccessWorld,
@@ -38,6 +38,26 @@ test("removing, disabling, a new password and a name used anew each end the user
       expect((await world.root.stats()).transactions.locks).toBe(0);
       expect([name, await codeOf(database.kv.get("k"))]).toEqual([name, "UNAUTHENTICATED"]);
     }
+  }));
+
+test("refused changes of a password do not hold up the removal of their sender", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    const leader = await world.leader();
+    const wire = await world.wire(leader);
+    await wire.ask(helloOf(await world.users.createApiKey("k", { roles: [] }), "default"));
+    for (const name of THREE) {
+      if (name !== leader) world.simulation.network.override(leader, name, { delayMinMs: 60 });
+    }
+    const [salt, proof] = [new Uint8Array(SCRAM_SALT_BYTES), new Uint8Array(32)];
+    const verifier = { salt, iterations: SCRAM_ITERATIONS_MIN, storedKey: proof, serverKey: proof };
+    const change = encodeDocument({ action: "changePassword", name: "root", verifier, proof });
+    const refused = wire.ask(
+      ...Array.from({ length: 500 }, (): Asked => [RequestCode.CHANGE_ACCOUNTS, change]),
+    );
+    await world.sleep(50);
+
+    expect(await codeOf(world.users.revokeApiKey("k"))).toBe("ok");
+    expect((await refused).code).toBe("FORBIDDEN");
   }));
 
 test("a cursor and a copy end at their next step", () =>

@@ -68,23 +68,21 @@ export class AccountRequests {
   ): Promise<undefined> {
     const { change } = request;
     const isOwn = change.action === "changePassword";
-    let isTried = false;
+    const accounts = this.#require();
+    // Changes take turns, and this one needs no right: unchecked, thousands of it would keep a revocation waiting.
+    if (isOwn) this.#beginGuess(change, caller.principal);
     try {
-      await this.#require().change(change, context, () => {
-        // The caller may have lost its rights while earlier changes were made.
-        this.#access.require(caller, request);
-        if (isOwn) this.#beginGuess(change, caller.principal);
-        isTried = isOwn;
-      });
+      // The caller may have lost its rights while earlier changes were made.
+      await accounts.change(change, context, () => this.#access.require(caller, request));
     } catch (error) {
-      if (!isKvsError(error, "FORBIDDEN") && isTried) this.#pausedUntilMs.delete(change.name);
+      if (!isKvsError(error, "FORBIDDEN") && isOwn) this.#pausedUntilMs.delete(change.name);
       throw error;
     }
-    if (isTried) this.#pausedUntilMs.delete(change.name);
+    if (isOwn) this.#pausedUntilMs.delete(change.name);
     await this.#access.untilEnforced();
   }
 
-  /** @throws {KvsError} `FORBIDDEN` for the password of another user; `RATE_LIMITED` soon after a wrong guess. */
+  /** @throws {KvsError} `FORBIDDEN` for the password of another user; `RATE_LIMITED` during a guess, or soon after a wrong one. */
   #beginGuess({ name }: AccountChange, principal: Principal): void {
     if (principal.type !== "user" || principal.name !== name) {
       throw protocolError("FORBIDDEN", "only a user with a password can change it; log in as one");
@@ -96,7 +94,7 @@ export class AccountRequests {
     const untilMs = this.#pausedUntilMs.get(name);
     if (untilMs !== undefined) {
       const retryAfterMs = Math.ceil(untilMs - nowMs);
-      const message = `a wrong password was tried just now; try again in ${retryAfterMs} ms`;
+      const message = `a password was tried just now; try again in ${retryAfterMs} ms`;
       throw protocolError("RATE_LIMITED", message, { details: { retryAfterMs } });
     }
     this.#pausedUntilMs.set(name, nowMs + GUESS_PAUSE_MS);
