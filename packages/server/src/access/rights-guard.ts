@@ -230,7 +230,7 @@ export class RightsGuard implements DatabaseExecutor {
       },
       (error: unknown) => {
         if (--writes.count === 0) writes.ended?.();
-        return this.#fail(request, error);
+        return this.#fail(request, error, context.write?.isRepeated);
       },
     );
   }
@@ -244,10 +244,12 @@ export class RightsGuard implements DatabaseExecutor {
   }
 
   /** Errors may name what is stored, so they are checked like answers. */
-  #fail(request: DataRequest, error: unknown): never {
+  #fail(request: DataRequest, error: unknown, isRepeated = false): never {
     if (!isKvsError(error)) throw error;
     const refusal = this.#refusalOf(request);
-    if (refusal !== undefined) throw withOutcome(refusal, error.outcome);
+    // The client does not try again after a refusal, so it cannot learn what became of the first copy.
+    const outcome = isRepeated && error.outcome === "none" ? "unknown" : error.outcome;
+    if (refusal !== undefined) throw withOutcome(refusal, outcome);
     throw shownError(this.#rights!, request, error);
   }
 

@@ -1,0 +1,34 @@
+import { type Clock } from "@kvs/env";
+import { type DatabaseExecutor, notLeader } from "@kvs/protocol";
+import { expect, test } from "vitest";
+import { type Accounts } from "../src/access/account-view.ts";
+import { Rights } from "../src/access/rights.ts";
+import { RightsGuard } from "../src/access/rights-guard.ts";
+import { ANN } from "./audit-world.ts";
+
+test.for([
+  { isRepeated: false, outcome: "none" },
+  { isRepeated: true, outcome: "unknown" },
+])(
+  "a write that loses its leader and its right has the outcome $outcome, if isRepeated is $isRepeated",
+  async ({ isRepeated, outcome }) => {
+    const accounts = { revision: 0, isLeading: true, isComplete: true, user: () => undefined };
+    const execute = (): Promise<never> => {
+      accounts.revision++;
+      return Promise.reject(notLeader(undefined));
+    };
+    const caller = { principal: ANN, database: "app", client: "", end() {}, onEnd() {} };
+    const guard = new RightsGuard({ execute } as unknown as DatabaseExecutor, caller, {
+      clock: {} as Clock,
+      accounts: accounts as unknown as Accounts,
+      owner: 1,
+      rightsOf: () => new Rights(accounts.revision === 0 ? [{ access: "write" }] : [], "app"),
+      outlasting() {},
+    });
+    const write = { session: 1, sequence: 1, floor: 1, isRepeated };
+
+    const answer = guard.execute({ type: "put", key: "k", value: 1 }, { write });
+
+    await expect(answer).rejects.toMatchObject({ code: "FORBIDDEN", outcome });
+  },
+);
