@@ -4,6 +4,8 @@ import {
   type DataRequest,
   type DatabaseExecutor,
   Encoded,
+  FrameWriter,
+  REQUEST_FORMATS,
   type RequestContext,
   RequestCode,
 } from "@kvs/protocol";
@@ -126,6 +128,23 @@ test("rules choose the requests; refusals and a backup are recorded wherever the
     },
     { authorize: ({ collection }) => collection !== "secret" },
   ));
+
+test("a rule for reads records a write that returns its document, and no other write", () =>
+  audited({ rules: "read@app/pay" }, async ({ client, requests }) => {
+    await client.ask(INSERT, "pay", [encodeDocument({ _id: 1 })]);
+    const operations = [{ type: "delete", query: { filter: { _id: 1 } } }] as const;
+
+    for (const returns of [undefined, "before", undefined] as const) {
+      const frame = new FrameWriter();
+      const { fields, kind, write } = REQUEST_FORMATS.modify;
+      frame.beginRequest(fields, 1000, kind.code, 10_000);
+      write(frame, { type: "modify", collection: "pay", operations, onError: "undo", returns });
+      frame.end();
+      client.connection.send(frame.take());
+    }
+
+    expect((await requests()).map(brief)).toEqual(["modify pay ok"]);
+  }));
 
 test("a transaction with a recorded request has one record of its end, however it ends", () =>
   audited({ rules: "write" }, async ({ client, requests, sleep }) => {

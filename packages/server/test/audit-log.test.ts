@@ -248,3 +248,20 @@ test("a follower reads each record once, across files and a line that is half wr
     expect(seen).toEqual(range(head.seq).map((at) => at + 1));
     expect(await failure).toMatchObject({ code: "AUDIT_NO_POSITION" });
   }));
+
+test("records that may be lost keep no request waiting; those of requests that have begun do", () =>
+  withHost(async ({ environment }, wait) => {
+    const log = await openLog(environment);
+    const blocksAfter = (hasBegun: boolean): boolean => {
+      for (const number of range(100)) {
+        const members = `,"category":"read","action":"${String(number).padEnd(50_000)}"`;
+        log.add(new Map(), members, { hasBegun, isOrdered: true });
+      }
+      return log.isBlocked;
+    };
+
+    const blocks = [blocksAfter(false), blocksAfter(true)];
+    await wait(60_000);
+
+    expect([...blocks, log.isBlocked]).toEqual([false, true, false]);
+  }));

@@ -61,12 +61,16 @@ interface Scope {
   category: AuditCategory | undefined;
 }
 
+/** The type of a request; `findAndModify` is a `modify` that returns its document. */
+type Kind = RequestType | "findAndModify";
+
 /** A rule for either category asks for these requests. */
-const SECOND_CATEGORY: { readonly [T in RequestType]?: AuditCategory } = {
+const SECOND_CATEGORY: { readonly [K in Kind]?: AuditCategory } = {
   drop: "write",
   decidePrepared: "write",
   copy: "read",
   getForUpdate: "read",
+  findAndModify: "read",
 };
 /** Clients ask these by themselves, again and again. They show no data, and are recorded only if denied. */
 const ROUTINE: ReadonlySet<RequestType> = new Set(["clusterStatus", "awaitIndex"]);
@@ -87,8 +91,8 @@ class AuditedConnection implements DatabaseExecutor {
   readonly #database: Scope;
   readonly #waiting: WaitingRequests;
   readonly #trail: Trail = new Map();
-  /** By type and collection. */
-  readonly #subjects = new Map<RequestType, Map<string | undefined, Subject>>();
+  /** By kind and collection. */
+  readonly #subjects = new Map<Kind, Map<string | undefined, Subject>>();
   #subjectCount = 0;
   /** Transactions that have records, and whose end was not requested. */
   readonly #unended = new Set<Scope>();
@@ -266,23 +270,25 @@ class AuditedConnection implements DatabaseExecutor {
   #subjectOf(scope: Scope, request: DataRequest): Subject {
     const { type } = request;
     const collection = (request as { readonly collection?: string }).collection;
+    const kind = type === "modify" && request.returns !== undefined ? "findAndModify" : type;
     const subject =
-      this.#subjects.get(type)?.get(collection) ?? this.#keepSubject(type, collection);
+      this.#subjects.get(kind)?.get(collection) ?? this.#keepSubject(kind, collection);
     const { category } = scope;
     if (category === undefined || !this.#unended.has(scope)) return subject;
     return ENDS.has(type) || MARKS.has(type) ? { ...subject, category, isAudited: true } : subject;
   }
 
-  #keepSubject(type: RequestType, collection: string | undefined): Subject {
-    const subject = this.#newSubject(type, collection);
+  #keepSubject(kind: Kind, collection: string | undefined): Subject {
+    const subject = this.#newSubject(kind, collection);
     if (collection !== undefined && collection.length > NAME_CHARACTERS_MAX) return subject;
     if (++this.#subjectCount % SUBJECTS_MAX === 0) this.#subjects.clear();
-    const ofType = this.#subjects.get(type) ?? new Map<string | undefined, Subject>();
-    this.#subjects.set(type, ofType.set(collection, subject));
+    const ofKind = this.#subjects.get(kind) ?? new Map<string | undefined, Subject>();
+    this.#subjects.set(kind, ofKind.set(collection, subject));
     return subject;
   }
 
-  #newSubject(type: RequestType, collection: string | undefined): Subject {
+  #newSubject(kind: Kind, collection: string | undefined): Subject {
+    const type = kind === "findAndModify" ? "modify" : kind;
     const { rules } = this.#log;
     const { access, scope } = REQUEST_FORMATS[type];
     const isOfServer = scope === "cluster" || type === "copy" || type === "checkpoint";
@@ -291,7 +297,7 @@ class AuditedConnection implements DatabaseExecutor {
       database: isOfServer ? undefined : this.#caller.database,
       collection: type === "copy" || collection,
     };
-    const categories = [access, SECOND_CATEGORY[type] ?? access];
+    const categories = [access, SECOND_CATEGORY[kind] ?? access];
     const isByRule = !ROUTINE.has(type) && !ENDS.has(type) && !MARKS.has(type);
     return {
       type,

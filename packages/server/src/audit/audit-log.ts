@@ -5,9 +5,10 @@
  *
  * 1. Records are written in the order in which they were added. A record that repeats one of its connection's `Trail` is
  *    counted in that one's line, as long as the line has not been written.
- * 2. The queue is bounded. With `onFailure: "wait"` no audited request begins while the log fails or the queue is half
- *    full, and the record of a request that has begun is never dropped: the server bounds their number.
- * 3. Any other record that finds the queue full is lost, and counted by a record in its place.
+ * 2. The queue is bounded. With `onFailure: "wait"` no audited request begins while the log fails or the records of
+ *    such requests fill half of the queue. They are never dropped: the server bounds their number.
+ * 3. Any other record that finds the queue full is lost, and counted by a record in its place. It keeps no request
+ *    waiting, since a caller without rights can cause any number of them.
  * 4. The record of a stop is a batch of its own, and the last of its file.
  */
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
@@ -58,9 +59,8 @@ export interface Adding {
 }
 
 /** A line that waits to be written: one record, or a run of equal ones. */
-export interface QueuedRecord {
+export interface QueuedRecord extends Adding {
   readonly members: string;
-  readonly isOrdered: boolean;
   readonly timeMs: number;
   untilMs: number;
   count: number;
@@ -119,6 +119,8 @@ export class AuditLog implements AuditSink {
   /** Its first records may be on their way to the disk. */
   readonly #queue: QueuedRecord[] = [];
   #queueBytes = 0;
+  /** Those of the lines with `hasBegun`. */
+  #begunBytes = 0;
   /** The work on the files that is under way. */
   #working: Promise<void> | undefined;
   #writeTimer: Timer | undefined;
@@ -165,7 +167,7 @@ export class AuditLog implements AuditSink {
 
   /** Whether audited requests have to wait before they begin. */
   get isBlocked(): boolean {
-    return this.#waits && (this.#isFailing || this.#queueBytes > QUEUE_BYTES_MAX / 2);
+    return this.#waits && (this.#isFailing || this.#begunBytes > QUEUE_BYTES_MAX / 2);
   }
 
   get isClosed(): boolean {
@@ -208,7 +210,8 @@ export class AuditLog implements AuditSink {
    * @param members From `category` on, each with a comma before it.
    * @returns Its line; `undefined` if it is lost.
    */
-  add(trail: Trail, members: string, { hasBegun, isOrdered }: Adding): QueuedRecord | undefined {
+  add(trail: Trail, members: string, adding: Adding): QueuedRecord | undefined {
+    const { hasBegun, isOrdered } = adding;
     const timeMs = this.#environment.clock.wallMs();
     const equal = trail.get(members);
     this.#recordCount++;
@@ -224,7 +227,7 @@ export class AuditLog implements AuditSink {
       this.#lose(timeMs);
       return undefined;
     }
-    const line = this.#enqueue(members, isOrdered, timeMs);
+    const line = this.#enqueue(members, adding, timeMs);
     trail.set(members, line);
     return line;
   }
@@ -285,9 +288,10 @@ export class AuditLog implements AuditSink {
     await this.#writer.close();
   }
 
-  #enqueue(members: string, isOrdered: boolean, timeMs: number): QueuedRecord {
+  #enqueue(members: string, { hasBegun, isOrdered }: Adding, timeMs: number): QueuedRecord {
     const line = {
       members,
+      hasBegun,
       isOrdered,
       timeMs,
       untilMs: timeMs,
@@ -297,6 +301,7 @@ export class AuditLog implements AuditSink {
     };
     this.#queue.push(line);
     this.#queueBytes += this.#bytesOf(line);
+    if (hasBegun) this.#begunBytes += this.#bytesOf(line);
     if (this.#queueBytes >= BATCH_BYTES_MAX) this.#writeSoon();
     this.#writeTimer ??= this.#environment.clock.schedule(WRITE_DELAY_MS, () => {
       this.#writeTimer = undefined;
@@ -316,7 +321,7 @@ export class AuditLog implements AuditSink {
     }
     if (this.#state !== "open") return;
     this.#environment.trace.event("error", "server.audit", "records of the audit log are lost");
-    this.#loss = this.#enqueue(LOST, true, timeMs);
+    this.#loss = this.#enqueue(LOST, EVENT, timeMs);
   }
 
   #bytesOf({ members }: QueuedRecord): number {
@@ -361,7 +366,10 @@ export class AuditLog implements AuditSink {
     if (lines.length === 0 || !(await this.#append(lines.map(unchained)))) return;
     this.#queue.splice(0, lines.length);
     this.#queueBytes -= bytes;
-    for (const { written } of lines) written?.resolve();
+    for (const line of lines) {
+      if (line.hasBegun) this.#begunBytes -= this.#bytesOf(line);
+      line.written?.resolve();
+    }
   }
 
   /** Rotation by age and retention. What fails is tried again at the next upkeep. */
