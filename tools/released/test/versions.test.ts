@@ -146,6 +146,24 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
     await database.close();
   });
 
+  test("a released client is told that a server needs a login, and loses what it had open", async () => {
+    const server = await ServerProcess.start({ dataDir: folder });
+    onTestFinished(() => endAll([server]));
+    const options = { timeoutMs: PATIENCE_MS };
+    await using early = await connectReleased(server.url, options);
+    await early.kv.put("k", 1);
+    const root = { user: "root", password: "correct horse", setupCode: "" };
+    await using admin = await connect(server.url, { ...options, ...root });
+
+    await expect(early.kv.put("k", 2)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+    await expect(connectReleased(server.url, options)).rejects.toMatchObject({
+      code: "UNAUTHENTICATED",
+      retryable: false,
+      message: expect.stringContaining("must be upgraded") as string,
+    });
+    expect(await admin.kv.get("k")).toBe(1);
+  });
+
   test("clients and servers of both understand each other, and open each other's data", async () => {
     const today = { dataDir: join(folder, "today") };
     const before = { dataDir: join(folder, "released") };
@@ -258,6 +276,7 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
       () => database.kv.put("new", value),
       () => database.kv.batch([{ type: "put", key: "new", value }]),
       () => database.transaction((tx) => tx.put("new", value)),
+      () => database.users().create("root", { password: "secret", roles: ["admin"] }),
     ];
 
     await lead(first.running, nodes);
