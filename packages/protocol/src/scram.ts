@@ -146,6 +146,8 @@ export class ScramClient {
 export class ScramServer {
   /** Who the client claims to be. */
   readonly user: string;
+  /** Known once `verify` has succeeded. It stands for the password, and no verifier holds it. */
+  clientKey: Uint8Array | undefined;
   readonly #hashes: Hashes;
   readonly #header: string;
   readonly #firstBare: string;
@@ -178,6 +180,7 @@ export class ScramServer {
     const signed = encodeUtf8(`${this.#firstBare},${this.#challenge},${bare}`);
     const clientKey = xor(proof, hashes.hmacSha256(verifier.storedKey, signed));
     if (!hashes.areEqual(hashes.sha256(clientKey), verifier.storedKey)) return undefined;
+    this.clientKey = clientKey;
     return `v=${encodeBase64(hashes.hmacSha256(verifier.serverKey, signed))}`;
   }
 }

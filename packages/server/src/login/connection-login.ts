@@ -41,6 +41,8 @@ export class ConnectionLogin {
   #origin: Origin;
   #scram: ScramLogin | undefined;
   #principal: Principal | undefined;
+  /** Only once a password is proven. */
+  #newToken: (() => string) | undefined;
 
   /** @param evict Ends the connection, to make room for a newer one that has not logged in either. */
   constructor(environment: Environment, logins: Logins, connection: Connection, evict: () => void) {
@@ -108,8 +110,9 @@ export class ConnectionLogin {
   #finish(scram: ScramLogin, credentials: Credentials | undefined): Proven {
     this.#scram = undefined;
     if (credentials?.method !== "proof") throw outOfOrder("a challenge is answered by a proof");
-    const { principal, signature } = scram.finish(credentials.text);
-    const token = credentials.takesToken === true ? this.#token(principal) : {};
+    const { principal, signature, newToken } = scram.finish(credentials.text);
+    this.#newToken = newToken;
+    const token = credentials.takesToken === true ? this.#token() : {};
     return this.#proven(principal, { signature, ...token });
   }
 
@@ -141,7 +144,7 @@ export class ConnectionLogin {
   async renew({ method, text }: Credentials): Promise<Login | undefined> {
     const principal = this.#principal!;
     if (method === "token" && principal.method === "password") {
-      return this.#describe(principal, this.#token(principal));
+      return this.#describe(principal, this.#token());
     }
     if (method !== "jwt" || principal.type !== "jwt") {
       throw outOfOrder("an open connection renews only its JWT or its token");
@@ -156,8 +159,8 @@ export class ConnectionLogin {
     return this.#describe(principal, {});
   }
 
-  #token(principal: Principal): Partial<Login> {
-    return { token: this.#logins.tokenFor(principal), expiresInMs: TOKEN_MS };
+  #token(): Partial<Login> {
+    return { token: this.#newToken?.(), expiresInMs: TOKEN_MS };
   }
 
   #proven(principal: Principal, more: Partial<Login> = {}): Proven {

@@ -38,6 +38,11 @@ const CATCH_UP_KNOWN_MS = 250;
 /** How long the others wait, who would be refused otherwise. */
 const CATCH_UP_MS = 3000;
 const CATCH_UP_PAUSE_MS = 100;
+/**
+ * No account has a longer name or password. Longer ones are not normalized: that takes quadratic time, 40 ms for a HELLO
+ * full of combining marks.
+ */
+const CHARACTERS_MAX = { name: 512, password: 1024 } as const;
 
 const WRONG_PASSWORD = "the name or the password is wrong";
 const WRONG_KEY = "the API key is wrong, or was revoked";
@@ -61,7 +66,14 @@ export interface LoginParts {
 export interface ScramLogin {
   readonly challenge: string;
   /** Takes the client's final message, once. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`. */
-  finish(final: string): { readonly principal: Principal; readonly signature: string };
+  finish(final: string): ProvenPassword;
+}
+
+export interface ProvenPassword {
+  readonly principal: Principal;
+  readonly signature: string;
+  /** Makes a token. A token earns no other, or a stolen one would never end. */
+  readonly newToken: () => string;
 }
 
 /** One attempt, and whether the node has caught up since it began. */
@@ -209,21 +221,22 @@ export class Logins {
 
   /** The user of a valid token; `undefined` for any other text. */
   withToken(origin: Origin, token: string): Principal | undefined {
+    const hashes = hashesOf(this.#environment);
     const key = this.#parts.accounts?.tokenKey;
-    const claims = key && readToken(hashesOf(this.#environment), key, token);
+    const claims = key && readToken(hashes, key, token);
     if (claims === undefined || claims.expiresAtMs <= this.#environment.clock.wallMs()) {
       return undefined;
     }
     const user = this.#user(claims.name);
-    return user?.stamp === claims.stamp ? userAs(origin, user, "token") : undefined;
+    if (user?.scram === undefined || user.stamp !== claims.stamp) return undefined;
+    const isProven = hashes.areEqual(hashes.sha256(claims.clientKey), user.scram.storedKey);
+    return isProven ? userAs(origin, user, "token") : undefined;
   }
 
-  /** A token for a principal that has proven its password. A token earns no other, or a stolen one would never end. */
-  tokenFor({ name, method, stamp }: Principal): string | undefined {
-    const key = this.#parts.accounts?.tokenKey;
-    if (key === undefined || method !== "password") return undefined;
+  #tokenFor({ name, stamp }: Principal, clientKey: Uint8Array): string {
     const expiresAtMs = this.#environment.clock.wallMs() + TOKEN_MS;
-    return signToken(hashesOf(this.#environment), key, { name, stamp: stamp!, expiresAtMs });
+    const claims = { name, stamp: stamp!, expiresAtMs, clientKey };
+    return signToken(hashesOf(this.#environment), this.#parts.accounts!.tokenKey!, claims);
   }
 
   /**
@@ -242,16 +255,25 @@ export class Logins {
         this.#checkThrottle(origin, attempt.claim); // or many exchanges could begin before the first fails
         const signature = scram.verify(final, verifier);
         const principal = this.#endPassword(attempt, signature === undefined ? undefined : stamp);
-        return { principal, signature: signature! };
+        const newToken = (): string => this.#tokenFor(principal, scram.clientKey!);
+        return { principal, signature: signature!, newToken };
       },
     };
   }
 
   /** For a password that has arrived as it is. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`. */
-  async withPassword(origin: Origin, name: string, password: string): Promise<Principal> {
-    const { attempt, stamp, verifier } = await this.#beginPassword(origin, name);
+  async withPassword(origin: Origin, given: string, password: string): Promise<Principal> {
+    const { attempt, stamp, verifier } = await this.#beginPassword(origin, given);
+    const { name } = attempt.claim;
     this.#passwords ??= new PasswordCheck(hashesOf(this.#environment), this.#environment.random);
-    const isRight = await this.#passwords.matches(password, verifier);
+    const isRight =
+      password.length <= CHARACTERS_MAX.password &&
+      (await this.#passwords.matches(password, verifier).catch((error: unknown) => {
+        // A remembered password needs no place in the queue, so "overloaded" tells a guesser that this one is wrong.
+        this.#checkThrottle(origin, attempt.claim);
+        this.#throttle.failed(origin.address, name);
+        throw error;
+      }));
     // The hash has cost its time, whether or not the answer is held back.
     if (this.#throttle.waitMs(origin.address, name) > 0) this.#throttle.failed(origin.address);
     this.#checkThrottle(origin, attempt.claim);
@@ -261,8 +283,9 @@ export class Logins {
   /** Always catches up, because the salt of an old password would fail the new one, and so that all names take as long. */
   async #beginPassword(
     origin: Origin,
-    name: string,
+    given: string,
   ): Promise<{ attempt: Attempt; stamp: string | undefined; verifier: ScramVerifier }> {
+    const name = given.length <= CHARACTERS_MAX.name ? given : "";
     const claim: Claim = { type: "user", name, method: "password" };
     this.#checkThrottle(origin, claim);
     const isKnown = this.#user(name) !== undefined;
