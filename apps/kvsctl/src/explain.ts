@@ -19,6 +19,13 @@ function explainKvsError(error: KvsError): string {
       "  another one: --url kvs://host:port/database, or KVS_URL"
     );
   }
+  if (
+    code === "CONNECTION_FAILED" &&
+    /server's certificate .* known authority/.test(error.message)
+  ) {
+    const ways = "name the authority with --tls-authority FILE, or KVS_TLS_AUTHORITY";
+    return `${withoutCode(error)} (${code})\n  ${ways}`;
+  }
   if (code === "UNAUTHENTICATED" && details["reason"] === "missing") {
     const ways = "say --user NAME, or set KVS_API_KEY or KVS_JWT";
     return `${withoutCode(error)} (${code})\n  ${ways}`;

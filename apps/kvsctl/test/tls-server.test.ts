@@ -10,6 +10,7 @@ import { type ClientTls } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type KeyPair } from "../src/certificates/authority.ts";
+import { explain } from "../src/explain.ts";
 import { TestAuthority, TestServer, type Texts, days, selfSigned } from "./tls-world.ts";
 
 const WAIT_MS = 120_000;
@@ -170,6 +171,14 @@ describe("a client", () => {
 
     await listener.close();
     expect(arrivals).toBe(0);
+  });
+
+  test("that knows another authority is told kvsctl's flag", async () => {
+    const tls = { authority: other.certificate };
+
+    const error: unknown = await connect(server.url, { tls }).catch((thrown: unknown) => thrown);
+
+    expect(explain(error)).toMatch(/not signed by a known authority.*\n.*--tls-authority FILE/);
   });
 
   test("does not fall back at a server without TLS", async () => {

@@ -23,6 +23,7 @@ test("the settings become the server's option, beside the variables of kvsctl", 
     KVS_JWT_KEYS_URL: keys,
     KVS_JWT_ALGORITHMS: "PS256, EdDSA",
     KVS_PASSWORD: "x",
+    KVS_NEW_PASSWORD: "y",
   });
 
   expect(await loginOptionsOf(config, false)).toEqual({

@@ -217,13 +217,13 @@ export class ClientLogin {
   /** @throws {KvsError} `UNAUTHENTICATED`, retryable: the issuer may be back soon. */
   async #jwt(): Promise<string> {
     const { jwt } = this.#options;
-    if (typeof jwt !== "function") return jwt!;
+    if (typeof jwt !== "function") return jwt!.trim();
     const late = Promise.withResolvers<undefined>();
     const timer = this.#environment.clock.schedule(this.#timeoutMs, () => late.resolve(undefined));
     let cause: unknown;
     try {
       const text = await Promise.race([jwt(), late.promise]);
-      if (isSecret(text)) return text;
+      if (isSecret(text)) return text.trim();
     } catch (error) {
       cause = error;
     } finally {
@@ -248,7 +248,8 @@ function checkCredentials(options: CredentialOptions): CredentialOptions {
     throw badArgument("allowPlainCredentials", "allowPlainCredentials is true or false");
   }
   checkCombination(options);
-  return options;
+  // A key that was read from a file ends with a line break.
+  return { ...options, apiKey: apiKey?.trim() };
 }
 
 function checkCombination({ user, password, apiKey, jwt, setupCode }: CredentialOptions): void {

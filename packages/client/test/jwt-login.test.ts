@@ -72,6 +72,15 @@ test("a function's JWT is renewed on the open connection, so that a transaction 
   expect(database.whoami()).toEqual({ type: "jwt", name: "ann", method: "jwt", roles: ["write"] });
 });
 
+test("a JWT may end with the line break of its file", async () => {
+  const { issue, connect: open } = await newWorld();
+
+  await using fromText = await open({ jwt: `${issue()}\n` });
+  await using fromFunction = await open({ jwt: () => `${issue()}\r\n` });
+
+  expect([fromText.whoami().name, fromFunction.whoami().name]).toEqual(["ann", "ann"]);
+});
+
 test("a JWT with other roles takes effect on a new connection", async () => {
   const { state, issue, connect: open } = await newWorld();
   await using database = await open({ jwt: () => Promise.resolve(issue()) });
