@@ -20,7 +20,7 @@ x-environment: &environment
   KVS_CLUSTER_NODES: node1=node1:5000,node2=node2:5000,node3=node3:5000
   KVS_DATA_DIR: /data
   KVS_LOG_DIR: /logs
-  # There is no login and no encryption yet. The nodes are reached by containers of this network, and by this machine.
+  # This file sets up no login and no TLS. The nodes are reached by containers of this network, and by this machine.
   KVS_INSECURE: "true"
 services:
   node1:

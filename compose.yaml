@@ -9,7 +9,7 @@ services:
       KVS_NODE_ID: node1
       KVS_DATA_DIR: /data
       KVS_LOG_DIR: /logs
-      # There is no login and no encryption yet. The server is reached by containers of this network, and by this machine.
+      # This file sets up no login and no TLS. The server is reached by containers of this network, and by this machine.
       KVS_INSECURE: "true"
     ports: ["127.0.0.1:5000:5000"]
     volumes: ["data:/data", "logs:/logs"]
