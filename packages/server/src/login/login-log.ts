@@ -26,7 +26,7 @@ export function plainAddress(host: string): string {
   return host.replace(/^::ffff:(?=[\d.]+$)/i, "");
 }
 
-/** Refusals that are written down in a second. Strangers must not be able to fill a disk faster. */
+/** Refusals and unproven nodes that are written down in a second. Strangers must not be able to fill a disk faster. */
 const REFUSALS_PER_SECOND = 50;
 const NAME_SHOWN_MAX = 128;
 
@@ -56,24 +56,36 @@ export class LoginLog {
   /** @param outcome `ok`, or the code with which the caller was turned away although it is known. */
   accepted({ action, details }: Origin, principal: Principal, outcome: string = "ok"): void {
     if (principal.type !== "anonymous") this.#acceptedCount++;
-    this.#audit?.note({ category: "login", action, principal, outcome, details });
+    // Anybody can say that it is a node that joins.
+    const omitted = principal.method === "join" ? this.#takeLine() : {};
+    if (omitted === undefined) return;
+    const all = { ...details, ...omitted };
+    this.#audit?.note({ category: "login", action, principal, outcome, details: all });
   }
 
-  /** Returns the error, for the caller to throw. */
-  refused(origin: Origin, claim: Claim, error: KvsError): KvsError {
-    const { clock, trace } = this.#environment;
-    if (error.code === "RATE_LIMITED") this.#throttledCount++;
-    else this.#refusedCount++;
+  /** What the next line about a stranger says of those left out before it; `undefined` if it is left out itself. */
+  #takeLine(): { omitted?: number } | undefined {
+    const { clock } = this.#environment;
     if (clock.monotonicMs() - this.#secondBeganMs >= 1000) {
       this.#secondBeganMs = clock.monotonicMs();
       this.#writtenCount = 0;
     }
     if (++this.#writtenCount > REFUSALS_PER_SECOND) {
       this.#omittedCount++;
-      return error;
+      return undefined;
     }
     const omitted = this.#omittedCount > 0 ? { omitted: this.#omittedCount } : {};
     this.#omittedCount = 0;
+    return omitted;
+  }
+
+  /** Returns the error, for the caller to throw. */
+  refused(origin: Origin, claim: Claim, error: KvsError): KvsError {
+    const { trace } = this.#environment;
+    if (error.code === "RATE_LIMITED") this.#throttledCount++;
+    else this.#refusedCount++;
+    const omitted = this.#takeLine();
+    if (omitted === undefined) return error;
     const name = claim.name.slice(0, NAME_SHOWN_MAX).toWellFormed();
     const { action, address } = origin;
     const fields = { address, user: name, method: claim.method, code: error.code, ...omitted };
