@@ -26,6 +26,16 @@ export class HttpLogin {
    */
   async refusalOf(request: HttpRequest, operation: HttpOperation): Promise<KvsError | undefined> {
     const logins = this.#logins;
+    if (operation !== "cluster" && logins.isBehind) {
+      await logins.catchUpBriefly();
+      // A node that knows of no accounts goes on answering: its cluster may have none, and no leader either.
+      if (logins.isBehind && logins.hasAccounts) return operation === "health" ? PROBE : BEHIND;
+    }
+    return this.#judge(request, operation);
+  }
+
+  async #judge(request: HttpRequest, operation: HttpOperation): Promise<KvsError | undefined> {
+    const logins = this.#logins;
     const { identity, remote } = request;
     const header = request.headers.get("authorization");
     // A proxy in front of a server without accounts may pass on a header of its own.
@@ -86,3 +96,7 @@ function textOf(base64: string): string {
 }
 
 const PROBE: KvsError = protocolError("FORBIDDEN", "the details of health need a login");
+const BEHIND: KvsError = protocolError(
+  "OVERLOADED",
+  "this node is still catching up with the accounts of its cluster; try again later",
+);

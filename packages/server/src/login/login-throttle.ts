@@ -30,9 +30,23 @@ export class LoginThrottle {
   readonly #names = new Debts(NAME);
   /** Pairs that have logged in, so that one wrong program behind a shared address does not stop the others. */
   readonly #known = new Map<string, true>();
+  /** The end of the last check of each pair that has one under way. */
+  readonly #lastChecks = new Map<string, Promise<unknown>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Runs the checks of one name at one address one after the other, so that each sees the failures before it. */
+  async inTurn<T>(address: string, name: string, check: () => Promise<T>): Promise<T> {
+    const pair = pairOf(networkOf(address), name);
+    const checked = this.#lastChecks.get(pair)?.then(check, check) ?? check();
+    this.#lastChecks.set(pair, checked);
+    try {
+      return await checked;
+    } finally {
+      if (this.#lastChecks.get(pair) === checked) this.#lastChecks.delete(pair);
+    }
   }
 
   /** How long the caller must wait before its credentials are looked at; 0 if not at all. */

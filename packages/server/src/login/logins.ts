@@ -83,6 +83,12 @@ interface Attempt {
   readonly isCurrent: boolean;
 }
 
+interface PasswordAttempt {
+  readonly attempt: Attempt;
+  readonly stamp: string | undefined;
+  readonly verifier: ScramVerifier;
+}
+
 export class Logins {
   readonly log: LoginLog;
   /** Ends each connection that has not logged in yet, the oldest first. */
@@ -122,6 +128,17 @@ export class Logins {
   /** Whether this node votes without data, and so without accounts. */
   get isWitness(): boolean {
     return this.#parts.status().role === "witness";
+  }
+
+  /** Whether this node came with an empty disk, and still has the accounts of the past. */
+  get isBehind(): boolean {
+    const { accounts } = this.#parts;
+    return accounts !== undefined && !this.isWitness && !accounts.isComplete;
+  }
+
+  /** Gives a node that is behind a moment to catch up. */
+  async catchUpBriefly(): Promise<void> {
+    await this.#catchUpWithin(CATCH_UP_KNOWN_MS);
   }
 
   /** Loads what JWTs need, if any are accepted. @throws {KvsError} as `JwtVerifier.open`. */
@@ -263,8 +280,16 @@ export class Logins {
 
   /** For a password that has arrived as it is. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`. */
   async withPassword(origin: Origin, given: string, password: string): Promise<Principal> {
-    const { attempt, stamp, verifier } = await this.#beginPassword(origin, given);
+    const begun = await this.#beginPassword(origin, given);
+    const check = (): Promise<Principal> => this.#checkPassword(begun, password);
+    return this.#throttle.inTurn(origin.address, begun.attempt.claim.name, check);
+  }
+
+  async #checkPassword(begun: PasswordAttempt, password: string): Promise<Principal> {
+    const { attempt, stamp, verifier } = begun;
+    const { origin } = attempt;
     const { name } = attempt.claim;
+    this.#checkThrottle(origin, attempt.claim);
     this.#passwords ??= new PasswordCheck(hashesOf(this.#environment), this.#environment.random);
     const isRight =
       password.length <= CHARACTERS_MAX.password &&
@@ -281,10 +306,7 @@ export class Logins {
   }
 
   /** Always catches up, because the salt of an old password would fail the new one, and so that all names take as long. */
-  async #beginPassword(
-    origin: Origin,
-    given: string,
-  ): Promise<{ attempt: Attempt; stamp: string | undefined; verifier: ScramVerifier }> {
+  async #beginPassword(origin: Origin, given: string): Promise<PasswordAttempt> {
     const name = given.length <= CHARACTERS_MAX.name ? given : "";
     const claim: Claim = { type: "user", name, method: "password" };
     this.#checkThrottle(origin, claim);

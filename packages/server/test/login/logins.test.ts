@@ -102,3 +102,16 @@ test("long names and passwords are refused without being normalized, which takes
   expect(codes).toEqual(["UNAUTHENTICATED", "UNAUTHENTICATED", "UNAUTHENTICATED"]);
   expect(Math.max(...normalize.mock.contexts.map((text) => String(text).length))).toBeLessThan(100);
 });
+
+test("guesses that are sent at once get no more tries than those that are sent in turn", async () => {
+  const { logins } = newLogins();
+  const tryAll = (address: string, passwords: string[]): Promise<string[]> =>
+    Promise.all(passwords.map((each) => codeOf(logins.withPassword(from(address), "ann", each))));
+  const polls = await tryAll("monitor", Array<string>(40).fill(PASSWORD));
+  const guesses = Array.from({ length: 12 }, (_, at) => `guess ${at}`);
+
+  const codes = await tryAll("guesser", [...guesses, PASSWORD]);
+
+  expect(new Set(polls)).toEqual(new Set(["ok"]));
+  expect(codes.slice(9)).toEqual(["UNAUTHENTICATED", ...Array<string>(3).fill("RATE_LIMITED")]);
+});
