@@ -6,8 +6,10 @@ import {
   type Grant,
   type HostedReplica,
   type Principal,
+  protocolError,
 } from "@kvs/protocol";
 import { type Caller, type Guard } from "../connection/guard.ts";
+import { Bucket } from "../limits/usage.ts";
 import { ReplicatedNode } from "../replication/replicated-node.ts";
 import { type Accounts } from "./account-view.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
@@ -34,6 +36,8 @@ const OF_NODES: readonly Grant[] = [{ access: "admin", operations: ["cluster", "
 const REMEMBERED_MAX = 10_000;
 /** How long a change of the accounts waits for writes that began under the rights from before it. */
 const OLD_WRITES_MS = 5000;
+/** Of one connection. Each is a replicated write that needs no right; a client needs one, until that expires. */
+const SESSIONS_PER_SECOND = 32;
 
 /**
  * Says what each principal may do, and keeps open connections to that.
@@ -144,14 +148,34 @@ export class Access {
     if (replica === undefined || principal.type === "node") return undefined;
     const owner = this.#ownerOf(principal);
     if (owner === undefined) return replica;
+    const opened = new Bucket();
     return {
       get version() {
         return replica.version;
       },
-      openSession: () => replica.openSession(owner),
+      openSession: () => this.#openSession(replica, owner, opened),
       outcomeOf: (write) => replica.outcomeOf({ ...write, owner }),
       relaxed: (freshness) => replica.relaxed(freshness),
     };
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED`, and as the replica. */
+  async #openSession(replica: HostedReplica, owner: number, opened: Bucket): Promise<number> {
+    const { clock } = this.#parts.environment;
+    const max = SESSIONS_PER_SECOND;
+    const retryAfterMs = Math.ceil(opened.waitMs(max, clock.monotonicMs()));
+    if (retryAfterMs > 0) {
+      const message = `a connection opens at most ${max} sessions a second; try again in ${retryAfterMs} ms`;
+      const details = { retryAfterMs, scope: "caller", limit: "requests", max };
+      throw protocolError("RATE_LIMITED", message, { details });
+    }
+    opened.take(1, max, clock.monotonicMs());
+    try {
+      return await replica.openSession(owner);
+    } catch (error) {
+      opened.take(-1, max, clock.monotonicMs()); // clients ask again and again during an election
+      throw error;
+    }
   }
 
   /** Waits until this node has applied the accounts to all connections, and their earlier writes have ended. */

@@ -377,7 +377,7 @@ export class Exchange implements HandledRequest {
     writer.write(frame, value);
     frame.end();
     this.#parts.outbox.compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer);
-    if (this.#throttle === undefined || NEVER_LIMITED.has(kind.code)) return;
+    if (this.#throttle === undefined || this.#isNeverLimited(kind)) return;
     this.#throttle.payBytes(frame.sizeBytes - frame.messageFrom);
   }
 
@@ -454,10 +454,16 @@ export class Exchange implements HandledRequest {
   #checkRates(throttle: Throttle, kind: RequestKind, reader: FrameReader): void {
     if (this.#parts.isClosing()) return; // the client is to go elsewhere, not to wait
     const asked = { id: reader.id, kind, bytes: reader.wholeBytes, deadlineMs: this.#deadlineMs };
-    if (NEVER_LIMITED.has(kind.code)) throttle.payBytes(Math.max(0, asked.bytes - FREE_BYTES));
+    if (this.#isNeverLimited(kind)) throttle.payBytes(Math.max(0, asked.bytes - FREE_BYTES));
     else if (kind.code === RequestCode.OPEN_SESSION) throttle.admitSession(this.#nowMs);
     else if (kind.isBound) this.#asked = asked;
     else throttle.admit(asked, this.#nowMs);
+  }
+
+  /** A node that is known as one has no throttle. Where no login is needed, one that joins is anonymous. */
+  #isNeverLimited({ code }: RequestKind): boolean {
+    if (code === RequestCode.CLUSTER_JOIN) return this.#parts.principal.type === "anonymous";
+    return NEVER_LIMITED.has(code);
   }
 
   /** ONCE isRepeated, session, sequence, floor, code, field … → as the request with this code. */
@@ -562,12 +568,11 @@ const FREES_CAPACITY: ReadonlySet<RequestCode> = new Set([
   RequestCode.ROLLBACK,
 ]);
 
-/** Those, and what else releases locks or comes from other nodes. */
+/** Those, and what else releases locks. */
 const NEVER_LIMITED: ReadonlySet<RequestCode> = new Set([
   ...FREES_CAPACITY,
   RequestCode.PREPARE,
   RequestCode.ROLLBACK_TO,
-  RequestCode.CLUSTER_JOIN,
 ]);
 
 /** Requests that end the transaction in their first field. */
