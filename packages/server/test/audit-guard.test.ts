@@ -413,3 +413,22 @@ test("a waiting write that takes several turns to begin holds back those behind 
       ["put", "batch", "delete"],
     ]);
   }));
+
+test.for([
+  { rules: "denied", code: "FORBIDDEN", lines: ["begin FORBIDDEN"] },
+  { rules: "denied@other,write", code: "FORBIDDEN", lines: [] },
+  { rules: "all", code: "NOT_LEADER", lines: [] },
+] as const)("a begin that fails with $code leaves $lines by $rules", ({ rules, code, lines }) =>
+  withHost(async ({ environment }) => {
+    const log = await openLog(environment, { rules });
+    const caller = { principal: ANN, database: "app", client: "", end() {}, onEnd() {} };
+    const refusal = new KvsError(code, "refused", { outcome: "none" });
+    const inner = { begin: () => Promise.reject(refusal) } as unknown as DatabaseExecutor;
+
+    const begun = auditGuard(environment.clock, log)(inner, caller).begin({});
+
+    expect(await begun.catch((error: unknown) => error)).toBe(refusal);
+    await log.close();
+    expect(requestsIn(await recordsOf(environment)).map(brief)).toEqual(lines);
+  }),
+);

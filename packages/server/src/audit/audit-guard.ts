@@ -115,7 +115,13 @@ class AuditedConnection implements DatabaseExecutor {
 
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
     if (this.#unended.size >= UNENDED_SWEEP) this.#sweep(false);
-    const transaction = await this.#inner.begin(options);
+    let transaction: TransactionExecutor;
+    try {
+      transaction = await this.#inner.begin(options);
+    } catch (error) {
+      await this.#written(this.#recordDeniedBegin(options, error), false);
+      throw error;
+    }
     const scope: Scope = { executor: transaction, transaction, category: undefined };
     return {
       execute: (request, context) => this.#execute(scope, request, context) as never,
@@ -127,6 +133,17 @@ class AuditedConnection implements DatabaseExecutor {
         return transaction.isAwaited;
       },
     };
+  }
+
+  #recordDeniedBegin(options: TransactionOptions, error: unknown): QueuedRecord | undefined {
+    const log = this.#log;
+    const { principal, database } = this.#caller;
+    const target = { user: principal.name, database, collection: undefined };
+    if (!isKvsError(error, "FORBIDDEN", "UNAUTHENTICATED")) return undefined;
+    if (!isAskedFor(log.rules, "denied", target)) return undefined;
+    const start = `,"category":"${options.readOnly === true ? "read" : "write"}","action":"begin"`;
+    const members = start + member("outcome", error.code) + member("effect", "none") + this.#who;
+    return log.add(this.#trail, members, { hasBegun: log.isSynchronous, isOrdered: true });
   }
 
   #execute(scope: Scope, request: DataRequest, context: RequestContext): unknown {
