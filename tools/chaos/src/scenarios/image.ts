@@ -216,8 +216,8 @@ function accessVariables(): Record<string, string> {
 }
 
 function accessFiles(): string[] {
-  const file = process.env["NODE_EXTRA_CA_CERTS"];
-  return file !== undefined && existsSync(file) ? [file] : [];
+  const file = process.env["NODE_EXTRA_CA_CERTS"] ?? run("npm", "config", "get", "cafile").trim();
+  return existsSync(file) ? [file] : [];
 }
 
 function settings(stage: Stage, more: Readonly<Record<string, string>> = {}): string[] {
