@@ -24,6 +24,7 @@ const LIBRARIES = [
   "query/node_modules/decimal.js",
   "query/node_modules/re2js",
   "server/node_modules/ipaddr.js",
+  "server/node_modules/jose",
   "protocol/node_modules/msgpackr",
   "protocol/node_modules/zod",
   "level/node_modules/abstract-level",
