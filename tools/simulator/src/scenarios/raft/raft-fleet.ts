@@ -35,6 +35,8 @@ export class RaftFleet {
   onAcknowledged: (node: RaftNode, index: number, payload: Uint8Array) => void = () => undefined;
   /** Hosts that stay down, or cut off, in the phase of liveness. */
   readonly down: Set<number> = new Set();
+  /** Hosts that were told to take over as leader, and have not: the message may still reach them. */
+  readonly summoned: Set<number> = new Set();
   /** What must be on the disk of each node that ever was. */
   readonly known: Map<number, KnownLog> = new Map();
   /** Nodes whose disks are lost, or may be. */

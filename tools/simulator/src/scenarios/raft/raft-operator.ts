@@ -40,7 +40,10 @@ function ignoreRefusal(error: unknown): void {
 
 async function transfer(fleet: RaftFleet, node: RaftNode, random: Random): Promise<void> {
   const { incoming } = node.configuration;
-  await node.transferLeadership(pick(random, [...incoming]));
+  const to = pick(random, [...incoming]);
+  fleet.summoned.add(fleet.hostOf(to));
+  await node.transferLeadership(to);
+  fleet.summoned.delete(fleet.hostOf(to));
   fleet.judge.probe("transferred");
 }
 

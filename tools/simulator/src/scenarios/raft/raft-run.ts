@@ -130,7 +130,8 @@ export class RaftRun {
     // Until connections that hung are open again, and what the leader had begun is done, a leader may go.
     await this.audit.untilCalm();
     await this.audit.requireLeader("a healed quorum keeps a leader");
-    const before = this.audit.settledLeader();
+    const mayStand = [...fleet.down].some((number) => fleet.summoned.has(number));
+    const before = mayStand ? undefined : this.audit.settledLeader();
     fleet.down.clear();
     simulation.heal();
     await this.audit.forTicks(QUIESCE_TICKS);
