@@ -215,8 +215,9 @@ function accessVariables(): Record<string, string> {
   };
 }
 
+/** A proxy may have an authority of its own, which Debian's list then has. */
 function accessFiles(): string[] {
-  const file = process.env["NODE_EXTRA_CA_CERTS"] ?? run("npm", "config", "get", "cafile").trim();
+  const file = process.env["NODE_EXTRA_CA_CERTS"] ?? "/etc/ssl/certs/ca-certificates.crt";
   return existsSync(file) ? [file] : [];
 }
 
