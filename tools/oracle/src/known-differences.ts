@@ -140,6 +140,14 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: refusesWith(/^QUERY_BAD_REGEX: .* it compiles to/),
   },
   {
+    name: "zero-in-pattern",
+    reason: "MongoDB keeps patterns as texts of C; the first release took this character",
+    documented: ["query-language.md", "A `$regex` may hold the character U+0000"],
+    explains: ({ ours, theirs }) =>
+      ours.errors === undefined &&
+      theirs.errors?.some(({ message }) => message.includes("embedded null byte")) === true,
+  },
+  {
     name: "distant-date",
     reason: "dates have the range of JavaScript's",
     documented: ["expressions.md", "Dates lie within 100,000,000 days of 1970"],
