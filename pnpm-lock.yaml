@@ -477,6 +477,43 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  packages/mongodb:
+    dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
+      '@kvs/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+    devDependencies:
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../node
+      '@kvs/query':
+        specifier: workspace:*
+        version: link:../query
+      '@kvs/server':
+        specifier: workspace:*
+        version: link:../server
+      '@kvs/sim':
+        specifier: workspace:*
+        version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      bson:
+        specifier: 'catalog:'
+        version: 7.4.0
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
+
   packages/node:
     dependencies:
       '@kvs/env':

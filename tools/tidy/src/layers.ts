@@ -62,6 +62,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     externals: ["zod"],
     areas: [wiring("env", "codec", "protocol")],
   }),
+  mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "query", "server"] }),
   level: pure(["env", "codec", "txn"], {
     externals: ["abstract-level"],
     areas: [wiring("env", "codec", "txn")],
@@ -76,6 +77,7 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
   codec: ["bson", "msgpackr"],
   node: ["ws"],
   level: ["@keyv/test-suite", "abstract-level", "keyv", "keyv-5", "tape"],
+  mongodb: ["bson", "mongodb"],
   protocol: ["zod"],
   query: ["bson", "mingo"],
 };

@@ -1,0 +1,61 @@
+/**
+ * A command of MongoDB's protocol on its way through the gateway:
+ *
+ *   stream ─▶ message ─▶ connection (hello, login) ─▶ sessions (transactions, repeated writes) ─▶ handler ─▶ executor
+ */
+import type { DocumentValue } from "@kvs/codec";
+import type { CancelSignal } from "@kvs/env";
+import type { DatabaseExecutor, Executor, RequestContext } from "@kvs/protocol";
+
+export interface Command {
+  /** The first name of its body, as it was sent. */
+  readonly name: string;
+  /** Its `$db`. */
+  readonly database: string;
+  readonly body: CommandBody;
+  /** The same text for all connections of one account. Cursors and sessions serve only the owner that opened them. */
+  readonly owner: string;
+  /** Set when the connection has closed. */
+  readonly signal: CancelSignal;
+  /** The database behind all guards of the server. @throws {KvsError} if the caller may not use it. */
+  open(database: string): DatabaseUse | Promise<DatabaseUse>;
+}
+
+/** The members of a command. Each is converted from BSON when it is asked for. */
+export interface CommandBody {
+  /** In the order in which they were sent; those of document sequences come last. */
+  readonly names: readonly string[];
+  /** As `decodeExact` gives it. */
+  value(name: string): DocumentValue | undefined;
+  /** In the stored encoding. */
+  stored(name: string): Uint8Array | undefined;
+  /** The documents of an array or a document sequence, each in the stored encoding. */
+  list(name: string): readonly Uint8Array[] | undefined;
+}
+
+/** A use of a database, which may outlive the connection that opened it, as cursors and transactions do. */
+export interface DatabaseUse {
+  readonly executor: DatabaseExecutor;
+  /** Called once. */
+  release(): void;
+}
+
+/** Where a handler executes the requests of its command. */
+export interface Scope {
+  /** The command's database, or its transaction. */
+  readonly executor: Executor;
+  /** Carries deadline, consistency and cancellation. */
+  readonly context: RequestContext;
+  readonly isInTransaction: boolean;
+  /** Keeps `executor` usable after the command, until the returned function is called. */
+  keep(): () => void;
+}
+
+/**
+ * The members of an answer; `ok: 1` is added. Values are those of documents. An `Encoded` and a `Found` go from the
+ * stored encoding to BSON without being decoded.
+ */
+export type Reply = Readonly<Record<string, unknown>>;
+
+/** @throws {KvsError} which the connection turns into MongoDB's form of an error. */
+export type Handler = (command: Command, scope: Scope) => Reply | Promise<Reply>;

@@ -1,0 +1,1 @@
+export type { Command, CommandBody, DatabaseUse, Handler, Reply, Scope } from "./command.ts";
