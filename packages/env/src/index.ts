@@ -1,5 +1,11 @@
 export { AssertionFailure, assert, unreachable } from "./assert.ts";
 export { BoundedQueue } from "./bounded-queue.ts";
+export {
+  type ByteStream,
+  type StreamConnectOptions,
+  type StreamHandlers,
+  type StreamListenOptions,
+} from "./byte-stream.ts";
 export { type CancelSignal, CancelSource, throwIfCanceled } from "./cancel-signal.ts";
 export {
   type Cipher,

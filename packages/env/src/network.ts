@@ -10,6 +10,8 @@
  * 3. A dead peer is not noticed by itself: protocols need their own heartbeats and deadlines.
  * 4. Nothing is called inside the call that caused it: handlers run in later turns.
  */
+import type { ByteStream, StreamConnectOptions, StreamListenOptions } from "./byte-stream.ts";
+
 export interface Network {
   /**
    * Listens for connections and HTTP requests.
@@ -32,6 +34,18 @@ export interface Network {
    * @throws {KvsError} as `connect`; `NET_TOO_LARGE` if the body exceeds `maxBodyBytes`.
    */
   request(url: string, options?: HttpRequestOptions): Promise<HttpResponse>;
+  /**
+   * Listens for plain streams of bytes, on a port of their own. Missing where the network has none.
+   *
+   * @throws {KvsError} as `listen`.
+   */
+  listenStreams?(options: StreamListenOptions): Promise<Listener>;
+  /**
+   * Opens a stream. A server that refuses it may do so by closing it right afterwards.
+   *
+   * @throws {KvsError} `NET_REFUSED`, `NET_UNREACHABLE`, `NET_TIMEOUT` (retryable), `NET_TLS`.
+   */
+  connectStream?(options: StreamConnectOptions): Promise<ByteStream>;
 }
 
 export interface Listener {
