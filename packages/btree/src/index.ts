@@ -62,5 +62,5 @@ export {
 } from "./tree-page.ts";
 export { TreeFill } from "./tree-fill.ts";
 export { type TreeState, newTreeState } from "./tree-state.ts";
-export { hasSameKey } from "./vacuum.ts";
+export { countValues, hasSameKey } from "./vacuum.ts";
 export { TreeWriter, type TreeWriterOptions } from "./tree-writer.ts";

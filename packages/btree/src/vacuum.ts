@@ -11,6 +11,8 @@ import {
   entryWord,
   leafVersion,
   restLength,
+  versionHigh,
+  versionLow,
 } from "./tree-page.ts";
 
 /**
@@ -117,4 +119,22 @@ export function hasSameKey(page: PageView, a: number, b: number): boolean {
   const rest = restLength(length);
   for (let at = 0; at < rest; at++) if (u8[restA + at] !== u8[restB + at]) return false;
   return true;
+}
+
+/** How many keys of the rows [from, to) of a leaf have a value at a version. No newer row of the first key is visible. */
+export function countValues(page: PageView, from: number, to: number, version: number): number {
+  const { u8, u16, u32, base } = page;
+  const high = Math.floor(version / 0x1_0000_0000);
+  const low = version >>> 0;
+  let count = 0;
+  let wasVisible = false;
+  for (let slot = from, word = entryWord(page, from); slot < to; slot++, word += 2) {
+    const cell = base + u16[2 * word + 2]!;
+    const own = versionHigh(u8, cell);
+    const isVisible = own < high || (own === high && versionLow(u8, cell) <= low);
+    const isHidden = wasVisible && u32[word] === u32[word - 2] && hasSameKey(page, slot - 1, slot);
+    if (isVisible && !isHidden && (u16[2 * word + 3]! & INFO_TOMBSTONE) === 0) count++;
+    wasVisible = isVisible;
+  }
+  return count;
 }

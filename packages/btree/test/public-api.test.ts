@@ -43,6 +43,7 @@ test("the package exports these names", () => {
       "checkTree",
       "copyBytes",
       "copyKey",
+      "countValues",
       "describePage",
       "describeTree",
       "entryCount",

@@ -13,6 +13,7 @@ import {
   cellValueLength,
   copyBytes,
   copyKey,
+  countValues,
   entryCount,
   entryInfo,
   hasSameKey,
@@ -42,6 +43,11 @@ export interface ScanRange {
    * count for `limit`. A transaction does not test its own writes.
    */
   readonly keeps?: ValueTest | undefined;
+  /**
+   * Is offered the number of entries in a leaf, and returns whether it has counted them: then they are left out,
+   * untested. A reverse scan offers none, and a transaction does not offer its own writes.
+   */
+  readonly counts?: ((entries: number) => boolean) | undefined;
 }
 
 /** Looks at the value in [from, to) and keeps no reference to it. For a value in pages of its own, `from` equals `to`. */
@@ -211,6 +217,7 @@ export class Scan {
     const { view, slot: first } = this.#cursor;
     const end = this.#endWithin(view);
     let isDecided = this.#isKey(this.#cursor.key, this.#cursor.keyBytes);
+    if (this.#range.counts !== undefined && !isDecided && this.#isCounted(end)) return end - first;
     let slot = first;
     for (;;) {
       if (!isDecided && leafVersion(view, slot) <= this.#timestamp) {
@@ -224,6 +231,17 @@ export class Scan {
     this.#cursor.skipTo(slot);
     if (isDecided) this.#remember();
     return slot - first + 1;
+  }
+
+  /** Offers the leaf's rows from the cursor's on, and passes them if they were counted. */
+  #isCounted(end: number): boolean {
+    const cursor = this.#cursor;
+    const count = countValues(cursor.view, cursor.slot, end, this.#timestamp);
+    if (!this.#range.counts!(count)) return false;
+    this.#entryCount += count;
+    cursor.skipTo(end - 1);
+    if (cursor.version <= this.#timestamp) this.#remember();
+    return true;
   }
 
   /** The end of the leaf's rows that are surely within the range, the cursor's included. */

@@ -7,6 +7,8 @@ const range = (from: number, to: number) => ({ gte: bytes(keyAt(from)), lt: byte
 const shown = (entries: readonly Entry[] | undefined): string[] | undefined =>
   entries?.map(({ key, value }) => `${text(key)}=${text(value)}`);
 
+const sum = (sizes: number[]): number => sizes.reduce((all, size) => all + size, 0);
+
 async function fill(store: Store, count: number): Promise<void> {
   await store.batch(Array.from({ length: count }, (_, at) => put(keyAt(at), String(at % 10))));
 }
@@ -80,6 +82,31 @@ test.each([false, true])(
       expect(await batchSizes(store, { keeps, reverse, firstBatch: 2 })).toEqual([2, 4, 8, 6]);
     }),
 );
+
+test("a scan counts what it would give, at each snapshot, with versions and tombstones across leaves", () =>
+  withStore(newStorage(), async (store) => {
+    await fill(store, 600);
+    const snapshots = [store.snapshot()];
+    for (const step of [2, 3, 5, 7]) {
+      const changed = Array.from({ length: 700 / step }, (_, at) => keyAt(at * step));
+      await store.batch(changed.map((key) => (step === 3 ? del(key) : put(key, "x".repeat(90)))));
+      snapshots.push(store.snapshot());
+    }
+
+    for (const snapshot of snapshots) {
+      const options = { ...range(13, 655), snapshot };
+      let [offers, counted] = [0, 0];
+      const counts = (entries: number): boolean => {
+        if (++offers % 3 === 0) return false;
+        counted += entries;
+        return true;
+      };
+      const given = sum(await batchSizes(store, { ...options, counts }));
+
+      expect(counted).toBeGreaterThan(given);
+      expect(counted + given).toBe(sum(await batchSizes(store, options)));
+    }
+  }));
 
 test("a short read brings in pages that the system has in its memory, without waiting", async () => {
   const world = { disk: { plan: { inMemory: 1 } } };

@@ -28,7 +28,7 @@ export class IdSieve {
     this.#reader = readerOf(
       view,
       { ...plan, mergedFields: 0, isReverse: false },
-      { firstRows: STEP_ROWS, keeps: undefined },
+      { firstRows: STEP_ROWS },
     );
   }
 

@@ -13,7 +13,7 @@ import { type IndexPlan, type Plans, idIndex, isIdIndex } from "./index-plan.ts"
 import { ALL, holds, stringOf } from "./intervals.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, scanOf } from "./planner.ts";
-import { type RowReader, type Rows, readerOf } from "./range-reader.ts";
+import { type InPage, type RowReader, type Rows, readerOf } from "./range-reader.ts";
 import { SeenIds } from "./seen-ids.ts";
 
 /** Some of the documents that may match, perhaps none. */
@@ -45,6 +45,8 @@ const STEP_BYTES: number = 256 << 10;
 const BYTE_TEST_BYTES_MAX = 1024;
 /** A test in the page lets one row in so many through, so that the query notices if it is given up. */
 const RETURN_ROWS = 2048;
+/** A count does so with the rows of one leaf in so many. */
+const RETURN_LEAVES = 256;
 
 const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
 
@@ -145,7 +147,7 @@ export class PlanReader {
       : compileByteFilter(query.filter, query.collation !== undefined);
     const isLimited = plan.isSorted && query.wanted < Infinity;
     const firstRows = isLimited ? Math.min(query.wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
-    this.#reader = readerOf(view.rows, plan, { firstRows, keeps: this.#testInPage() });
+    this.#reader = readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
     return true;
   }
 
@@ -166,7 +168,7 @@ export class PlanReader {
   }
 
   /** Drops and counts rows where they lie, so that they are never copied. */
-  #testInPage(): ScanRange["keeps"] {
+  #testInPage(): InPage | undefined {
     const { view, query, examined } = this.#parts;
     const { isExact, index, testsKeys } = this.#plan;
     // A row of the store may stand for a write of the transaction. With a limit, rows behind it would count as unread.
@@ -174,18 +176,21 @@ export class PlanReader {
       query.isCount && query.wanted === Infinity && !view.rows.hasWrites && !this.#seen;
     const isDocument = isIdIndex(index);
     const test = this.#test;
-    let rows = 0;
     if (isExact && counts && !testsKeys) {
-      return () => {
-        if (++rows % (8 * RETURN_ROWS) === 0) return true;
-        this.counted++;
-        if (isDocument) examined.documentsExamined++;
-        else examined.keysExamined++;
-        return false;
+      let leaves = 0;
+      return {
+        counts: (entries) => {
+          if (++leaves % RETURN_LEAVES === 0) return false;
+          this.counted += entries;
+          if (isDocument) examined.documentsExamined += entries;
+          else examined.keysExamined += entries;
+          return true;
+        },
       };
     }
     if (!isDocument || test === undefined) return undefined;
-    return (bytes, from, to) => {
+    let rows = 0;
+    const keeps: ScanRange["keeps"] = (bytes, from, to) => {
       const start = from === to || ++rows % RETURN_ROWS === 0 ? -1 : documentStart(bytes, from);
       const answer = start < 0 ? MAYBE : test(bytes, start);
       if (answer === MAYBE || (answer === YES && !counts)) return true;
@@ -193,6 +198,7 @@ export class PlanReader {
       examined.documentsExamined++;
       return false;
     };
+    return { keeps };
   }
 
   /** `undefined` if the entry is passed over, or only counted. */

@@ -20,8 +20,10 @@ export interface ReaderOptions {
   /** Rows of the first step at most. Steps double. */
   readonly firstRows: number;
   /** May leave out rows. */
-  readonly keeps: ScanRange["keeps"];
+  readonly inPage?: InPage | undefined;
 }
+
+export type InPage = Pick<ScanRange, "keeps" | "counts">;
 
 /** A step ends with so many rows, ranges or bytes. */
 const STEP_ROWS = 512;
@@ -49,7 +51,7 @@ export function readerOf(rows: RowView, plan: IndexPlan, options: ReaderOptions)
 class RangeReader implements RowReader {
   readonly #rows: RowView;
   readonly #plan: IndexPlan;
-  readonly #keeps: ScanRange["keeps"];
+  readonly #inPage: InPage | undefined;
   readonly #end: number;
   #next: number;
   #stepRows: number;
@@ -66,7 +68,7 @@ class RangeReader implements RowReader {
   ) {
     this.#rows = rows;
     this.#plan = plan;
-    this.#keeps = options.keeps;
+    this.#inPage = options.inPage;
     this.#stepRows = options.firstRows;
     this.#next = numbers[0];
     this.#end = numbers[1];
@@ -133,7 +135,8 @@ class RangeReader implements RowReader {
       lt,
       reverse,
       firstBatch: this.#stepRows,
-      keeps: this.#keeps,
+      keeps: this.#inPage?.keeps,
+      counts: this.#inPage?.counts,
     });
     let found: Entry[] = [];
     // A short answer finds its end in its first step: its transaction may commit right after that.
