@@ -24,7 +24,7 @@ export class CancelSource {
    * Cancels the signal and calls its listeners, in the order in which they were added. A second
    * call changes nothing. A listener must not throw.
    */
-  cancel(reason: unknown = canceled()): void {
+  cancel(reason?: unknown): void {
     this.#signal.cancel(reason);
   }
 }
@@ -32,7 +32,13 @@ export class CancelSource {
 class OwnSignal implements CancelSignal {
   readonly #listeners = new Set<() => void>();
   aborted = false;
-  reason: unknown = undefined;
+  #reason: unknown = undefined;
+
+  /** The default is made when it is asked for: most cancellations have no listener, and an error costs a stack trace. */
+  get reason(): unknown {
+    if (this.aborted && this.#reason === undefined) this.#reason = canceled();
+    return this.#reason;
+  }
 
   addEventListener(_type: "abort", listener: () => void): void {
     if (!this.aborted) this.#listeners.add(listener);
@@ -45,7 +51,7 @@ class OwnSignal implements CancelSignal {
   cancel(reason: unknown): void {
     if (this.aborted) return;
     this.aborted = true;
-    this.reason = reason;
+    this.#reason = reason;
     const listeners = [...this.#listeners];
     this.#listeners.clear();
     for (const listener of listeners) listener();
