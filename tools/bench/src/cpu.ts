@@ -20,6 +20,11 @@ export function cpuMicrosOf(pid?: number): number {
   return parseCpuMicros(readFileSync(`/proc/${pid}/stat`, "utf8"));
 }
 
+/** As `cpuMicrosOf`, of the thread that runs a process's event loop. */
+export function mainThreadMicrosOf(pid: number): number {
+  return parseCpuMicros(readFileSync(`/proc/${pid}/task/${pid}/stat`, "utf8"));
+}
+
 /** Reads user and system time out of a line of /proc/PID/stat. */
 export function parseCpuMicros(stat: string): number {
   // The name may hold spaces and parentheses: what counts follows the last one.

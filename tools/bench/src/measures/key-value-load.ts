@@ -3,7 +3,7 @@ import { type Sample } from "../sample.ts";
 import { type KeyLoad, type KeyValues, type OpenKeyValues } from "../servers/key-values.ts";
 import { type Contender, type Measure } from "../suite.ts";
 
-export interface KeyValueLoad extends Pick<Measure, "id" | "unit" | "better">, KeyLoad {
+export interface KeyValueLoad extends Pick<Measure, "id" | "unit" | "better" | "samples">, KeyLoad {
   readonly open: OpenKeyValues;
   /** By name. */
   readonly peers: Readonly<Record<string, OpenKeyValues>>;
@@ -13,11 +13,12 @@ export interface KeyValueLoad extends Pick<Measure, "id" | "unit" | "better">, K
 
 /** Gets or puts of one random key each, through one client whose callers wait for their answers. */
 export function keyValueLoad(shape: KeyValueLoad): Measure {
-  const { id, unit, better, open, peers } = shape;
+  const { id, unit, better, samples, open, peers } = shape;
   return {
     id,
     unit,
     ...(better === undefined ? {} : { better }),
+    ...(samples === undefined ? {} : { samples }),
     ...contender(shape, open),
     peers: Object.entries(peers).map(([name, openPeer]) => ({
       name,

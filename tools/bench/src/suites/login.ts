@@ -1,45 +1,53 @@
+import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ConnectedDatabase, connect, connectWith } from "@kvs/client";
-import { type Environment, assert, hashesOf, isKvsError } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
-import { runCallers, runCallersUntil } from "../load.ts";
+import { type ConnectedDatabase, connect } from "@kvs/client";
+import { cpuMicrosOf, mainThreadMicrosOf } from "../cpu.ts";
+import { runCallersUntil } from "../load.ts";
 import { type Sample } from "../sample.ts";
+import { endChild, startChild } from "../servers/child-process.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
+import type { CrowdOrder } from "../servers/login-crowd.ts";
 import { type Measure, type RunContext, type Suite } from "../suite.ts";
 
+const CROWD = join(import.meta.dirname, "../servers/login-crowd.ts");
 const ADMIN = { user: "admin", password: "bench" };
-const LOGINS_PER_S = 100;
-const WRONG_PER_S = 1000;
+const RIGHT = { credentials: ADMIN, perS: 100 };
+const WRONG = { perS: 1000 };
 
 /** What logins by password cost a server, and its other callers. */
 export const loginSuite: Suite = {
   name: "login",
   description: "one server: the cost of a login, and gets beside right and wrong logins",
   measures: [
-    measure("login.cpu-ms", "ms", 5, async ({ server, logIn }, context) => {
-      const sample = await runCallers(1, context.operations(1000), () => logIn(ADMIN), server.pid);
-      return { ...sample, value: sample.cpuMicrosPerOp! / 1000 };
+    measure("login.event-loop-ms", "ms", 5, async ({ server: { pid }, logIn }, context) => {
+      const count = context.operations(300);
+      const [mainBefore, allBefore] = [mainThreadMicrosOf(pid), cpuMicrosOf(pid)];
+      await logIn({ ...RIGHT, count });
+      return {
+        value: (mainThreadMicrosOf(pid) - mainBefore) / count / 1000,
+        cpuMicrosPerOp: (cpuMicrosOf(pid) - allBefore) / count,
+      };
     }),
-    measure("login.p99-ratio-beside-logins", "1", 5, (subject, context) =>
-      p99Ratio(subject.other, context.operations(300), LOGINS_PER_S, () => subject.logIn(ADMIN)),
+    ...[1, 64].map((callers) =>
+      measure(`login.p99-ratio-beside-logins.${callers}`, "1", 5, (subject, context) =>
+        p99Ratio(subject, callers, { ...RIGHT, count: context.operations(200) }),
+      ),
     ),
-    measure("login.p99-ratio-beside-wrong", "1", 1, (subject, context) =>
-      p99Ratio(subject.other, context.operations(10_000), WRONG_PER_S, async (index) => {
-        const wrong = subject.logIn({ user: `user${index}`, password: "wrong" });
-        const failure = await wrong.catch((error: unknown) => error);
-        assert(isKvsError(failure, "UNAUTHENTICATED", "RATE_LIMITED"), "a wrong login is refused");
-      }),
+    measure("login.p99-ratio-beside-wrong.64", "1", 1, (subject, context) =>
+      p99Ratio(subject, 64, { ...WRONG, count: context.operations(10_000) }),
     ),
   ],
 };
 
+type Logins = Omit<CrowdOrder, "url">;
+
 interface Subject {
   readonly server: KvsServer;
-  /** The caller that stays. */
+  /** The client that stays. */
   readonly other: ConnectedDatabase;
-  /** Connects as a new client, which has no token, and closes. */
-  readonly logIn: (credentials: typeof ADMIN) => Promise<void>;
+  /** Has another process connect, log in and close, again and again. */
+  readonly logIn: (logins: Logins) => Promise<void>;
 }
 
 function measure(
@@ -58,52 +66,46 @@ function measure(
       const server = await KvsServer.start(join(folder, id));
       const url = server.url("default");
       const other = await connect(url, { ...ADMIN, setupCode: "" });
-      const environment = withOneSlowHash();
-      const logIn: Subject["logIn"] = async (credentials) =>
-        (await connectWith(environment, url, credentials)).close();
+      const crowd = startChild(process.execPath, [CROWD], {
+        stdio: ["ignore", "inherit", "inherit", "ipc"],
+      });
+      const ended = once(crowd, "exit");
+      const logIn = async (logins: Logins): Promise<void> => {
+        crowd.send({ ...logins, url } satisfies CrowdOrder);
+        const [answer] = await Promise.race([once(crowd, "message"), ended]);
+        if (answer !== "done") throw new Error("the process that logs in has ended");
+      };
       await other.kv.put("key", 1);
-      await logIn(ADMIN);
+      await logIn({ ...RIGHT, count: 1 });
       subject = { server, other, logIn };
-      return { type: "ready", dispose: () => other.close().then(() => server.stop()) };
+      const dispose = async (): Promise<void> => {
+        await endChild(crowd);
+        await other.close();
+        await server.stop();
+      };
+      return { type: "ready", dispose };
     },
     run: (context) => run(subject, context),
   };
 }
 
-/** Clients derive their keys on machines of their own. Here that would take the server's processors. */
-function withOneSlowHash(): Environment {
-  const environment = createNodeEnvironment();
-  const hashes = hashesOf(environment);
-  let salted: Promise<Uint8Array> | undefined;
-  const pbkdf2Sha256: typeof hashes.pbkdf2Sha256 = (...given) =>
-    (salted ??= hashes.pbkdf2Sha256(...given));
-  return { ...environment, hashes: { ...hashes, pbkdf2Sha256 } };
-}
-
-/**
- * The 99th percentile of one caller's gets beside logins, over that without them. Caller and logins share this process,
- * so the figure includes what the logins cost their client.
- */
+/** The 99th percentile of gets beside logins, over that without them. */
 async function p99Ratio(
-  other: ConnectedDatabase,
-  count: number,
-  perS: number,
-  logIn: (index: number) => Promise<void>,
+  { other, logIn }: Subject,
+  callers: number,
+  logins: Logins,
 ): Promise<Sample> {
   const getsDuring = async (work: Promise<unknown>): Promise<Sample> => {
     let isDone = false;
     const ended = work.finally(() => (isDone = true));
     const gets = runCallersUntil(
-      1,
+      callers,
       () => isDone,
       () => other.kv.get("key"),
     );
     return (await Promise.all([gets, ended]))[0];
   };
-  const alone = await getsDuring(sleep((1000 * count) / perS));
-  const logins = Array.from({ length: count }, (_, index) =>
-    sleep((1000 * index) / perS).then(() => logIn(index)),
-  );
-  const beside = await getsDuring(Promise.all(logins));
+  const alone = await getsDuring(sleep((1000 * logins.count) / logins.perS));
+  const beside = await getsDuring(logIn(logins));
   return { ...beside, value: beside.p99! / alone.p99! };
 }

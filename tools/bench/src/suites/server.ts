@@ -24,6 +24,9 @@ import { type Measure, type Suite } from "../suite.ts";
 
 const openOneEtcd = openEtcd(1);
 const TRANSACTIONS = 20_000;
+/** Five pairs vary by more than the 5 % that roles and audit may cost. Many short ones see the same machine. */
+const CLOSE_PAIRS = 41;
+
 /** The server as a process of its own, over loopback, with one client in this process. */
 export const serverSuite: Suite = {
   name: "server",
@@ -47,8 +50,8 @@ export const serverSuite: Suite = {
     rate("put", 1, 1500),
     rate("put", 64, 20_000),
     rate("put", 512, 50_000),
-    withRoles("get", 60_000),
-    withRoles("put", 20_000),
+    withRoles("get", 30_000),
+    withRoles("put", 6000),
     auditedPuts(),
     overTls("get", 60_000),
     overTls("put", 20_000),
@@ -147,7 +150,7 @@ function rate(operation: KeyLoad["operation"], callers: number, operations: numb
 function withRoles(operation: KeyLoad["operation"], operations: number): Measure {
   const load = { operation, callers: 64, operations, peers: { plain: openKvs } };
   const id = `server.roles-${operation}.64`;
-  return keyValueLoad({ ...load, id, unit: "1/s", open: openKvsWithRoles });
+  return keyValueLoad({ ...load, id, unit: "1/s", samples: CLOSE_PAIRS, open: openKvsWithRoles });
 }
 
 /** `server.put.64` of a user with a role, with every write in the audit log, beside the same without either. */
@@ -157,7 +160,8 @@ function auditedPuts(): Measure {
     unit: "1/s",
     operation: "put",
     callers: 64,
-    operations: 20_000,
+    operations: 6000,
+    samples: CLOSE_PAIRS,
     open: openAuditedKvs,
     peers: { plain: openKvs },
   });
