@@ -27,8 +27,9 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
   return [
     command("format", "oxfmt", "--check"),
     command("lint", "oxlint", "--type-aware", "--deny-warnings"),
-    task("types", "types"),
-    // One program for all tests: each project would check the sources below it once more.
+    // One program each: every project would check the sources below it once more.
+    command("types", "tsc", "-p", "tsconfig.sources.json"),
+    command("pure-types", "tsc", "-p", "tsconfig.pure.json"),
     command("test-types", "tsc", "-p", "tsconfig.tests.json"),
     ...CHECKS.map(({ name, check }) => ({
       name,
