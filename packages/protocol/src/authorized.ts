@@ -1,4 +1,5 @@
 import type { KvsError } from "@kvs/env";
+import { pipelineTargets } from "./aggregate.ts";
 import type { DatabaseExecutor, Executor, RequestContext } from "./executor.ts";
 import { protocolError } from "./protocol-error.ts";
 import { type Access, type DataRequest, REQUEST_FORMATS } from "./requests.ts";
@@ -23,6 +24,7 @@ export type Authorize = (asked: AccessRequest) => boolean;
  * 1. Every client may begin a transaction and roll it back: neither shows or changes data.
  * 2. A refused commit or prepare ends its transaction, as every failed one does.
  * 3. A long answer is authorized once, before its first batch.
+ * 4. A pipeline is authorized once for each collection that it reads or writes.
  */
 export function authorized(
   inner: DatabaseExecutor,
@@ -33,6 +35,13 @@ export function authorized(
     (executor: Executor): Executor["execute"] =>
     (request, context) => {
       if (request.type === "rollback") return executor.execute(request, context);
+      if (request.type === "aggregate" || request.type === "aggregateInto") {
+        for (const target of pipelineTargets(request)) {
+          const refusal = refusalOf({ ...target, database, request, context }, authorize);
+          if (refusal !== undefined) throw refusal;
+        }
+        return executor.execute(request, context);
+      }
       const { access } = REQUEST_FORMATS[request.type];
       const collection = "collection" in request ? request.collection : undefined;
       const refusal = refusalOf({ access, database, collection, request, context }, authorize);

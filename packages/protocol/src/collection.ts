@@ -1,4 +1,6 @@
-import type { DocumentValue } from "@kvs/codec";
+import type { DocumentObject, DocumentValue } from "@kvs/codec";
+import type { AggregateCursor } from "./aggregate-cursor.ts";
+import type { Aggregation } from "./aggregate.ts";
 import type { Cursor, FindQuery } from "./cursor.ts";
 import type { IndexDescription, IndexFields, IndexOptions } from "./index-options.ts";
 import type { ReadOptions } from "./read-options.ts";
@@ -113,6 +115,18 @@ export interface Collection<T extends object, Id = string> {
     options?: DocumentReadOptions & Pick<FindQuery, "collation">,
   ): Promise<V[]>;
   /**
+   * Passes the documents through the stages of a pipeline: docs/aggregation.md. All collections that it reads are of one
+   * moment.
+   *
+   * @typeParam R The type of the results, which nothing checks.
+   * @throws {KvsError} When the cursor is used: `QUERY_…`, `MEMORY_LIMIT`; with `$out` and `$merge` the errors of writes;
+   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  aggregate<R = DocumentObject>(
+    pipeline: readonly object[],
+    options?: AggregateOptions,
+  ): AggregateCursor<R>;
+  /**
    * Updates the first document that matches.
    *
    * @param update Update operators, or a pipeline.
@@ -197,6 +211,8 @@ export interface DocumentReadOptions extends ReadOptions {
    */
   readonly exact?: boolean | undefined;
 }
+
+export type AggregateOptions = Omit<Aggregation, "pipeline" | "explain"> & DocumentReadOptions;
 
 export type FindOneOptions = Omit<FindQuery, "filter" | "limit"> & DocumentReadOptions;
 

@@ -177,7 +177,7 @@ export async function readAll(open: () => Batches<FoundDocument>): Promise<Docum
 }
 
 /** The results of a query, in batches of at least one document. */
-async function* stepsOf(
+export async function* stepsOf(
   found: Batches<FoundDocument>,
 ): AsyncGenerator<readonly DocumentObject[], void, undefined> {
   const decoder = new SeriesDecoder(FOUND_LIMITS);

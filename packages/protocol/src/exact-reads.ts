@@ -13,7 +13,7 @@ export function exactReads(inner: Executor): Executor {
         const found = Promise.resolve(answer as FoundDocument | undefined);
         return found.then((document) => (document && exact(document)) as Answer);
       }
-      if (request.type !== "find" && request.type !== "distinct") return answer;
+      if (!["find", "distinct", "aggregate"].includes(request.type)) return answer;
       return exactBatches(new OpenBatches(answer as Batches<FoundDocument>)) as Answer;
     },
   };

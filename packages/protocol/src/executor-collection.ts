@@ -5,6 +5,7 @@ import {
   memberOf,
   toPlain,
 } from "@kvs/codec";
+import { type AggregateCursor, PipelineCursor } from "./aggregate-cursor.ts";
 import {
   badArgument,
   batchTooLarge,
@@ -13,6 +14,7 @@ import {
   refuseCallback,
 } from "./arguments.ts";
 import type {
+  AggregateOptions,
   Collection,
   DocumentCondition,
   DocumentEnvelope,
@@ -41,7 +43,13 @@ import {
   type IndexOptions,
   indexDefinition,
 } from "./index-options.ts";
-import { DELETE_OPTIONS, FIND_QUERY, UPDATE_OPTIONS, VALIDATION_OPTIONS } from "./known-options.ts";
+import {
+  AGGREGATE_OPTIONS,
+  DELETE_OPTIONS,
+  FIND_QUERY,
+  UPDATE_OPTIONS,
+  VALIDATION_OPTIONS,
+} from "./known-options.ts";
 import { BATCH_OPERATIONS_MAX } from "./limits.ts";
 import type { Modification, ModifyAnswer, ModifyRequest } from "./modify.ts";
 import { protocolError } from "./protocol-error.ts";
@@ -214,6 +222,23 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
       () => new OpenBatches(this.#reader(read).execute(request, context)),
     );
     return found.map(({ v }) => v as V);
+  }
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  aggregate<R>(pipeline: readonly object[], options?: AggregateOptions): AggregateCursor<R> {
+    if (!Array.isArray(pipeline)) {
+      const problem = `aggregate takes a list of stages first, not ${describeGiven(pipeline)}`;
+      throw badArgument("pipeline", problem);
+    }
+    const {
+      exact: isExact,
+      consistency,
+      maxStalenessMs,
+      ...rest
+    } = AGGREGATE_OPTIONS.read(options);
+    const read = { exact: isExact, consistency, maxStalenessMs } as DocumentReadOptions;
+    const context = reading(options && read);
+    return new PipelineCursor(this.#reader(read), this.name, { pipeline, ...rest }, context);
   }
 
   async updateOne(

@@ -13,6 +13,27 @@ export interface Explanation {
   readonly timeMs: number;
 }
 
+/** How a pipeline was answered: docs/aggregation.md. */
+export interface PipelineExplanation {
+  /** The query that the leading stages became. Absent if the pipeline begins with `$documents`. */
+  readonly query?: Explanation;
+  /** The stages after it. */
+  readonly stages: readonly StageExplanation[];
+  readonly documentsReturned: number;
+  /** In the database, without the network. */
+  readonly timeMs: number;
+}
+
+export interface StageExplanation {
+  /** Such as `$group`. */
+  readonly name: string;
+  readonly documentsReturned: number;
+  /** Of a join, `index`, `hash` or `scan`; of a `$group` or `$count` that the query answered, `count`. */
+  readonly method?: "index" | "hash" | "scan" | "count";
+  /** Whether its groups did not fit in memory, and were sorted. */
+  readonly hasSpilled?: true;
+}
+
 export interface PlanDescription {
   /**
    * `scan` reads every document, `id` some by their `_id`, `index` one index, `union` one for each branch of an `$or`,

@@ -11,6 +11,7 @@ export {
 } from "./cluster-status.ts";
 export {
   type Collection,
+  type AggregateOptions,
   type CollectionOptions,
   type DocumentCondition,
   type DocumentEnvelope,
@@ -119,6 +120,14 @@ export {
   requestKind,
 } from "./requests.ts";
 export { NO_REQUEST, OperationCode, ResponseStatus, ScanFlag } from "./wire-code.ts";
+export {
+  type AggregateIntoRequest,
+  type AggregateRequest,
+  type Aggregation,
+  aggregateRequest,
+  pipelineTargets,
+} from "./aggregate.ts";
+export { type AggregateCursor } from "./aggregate-cursor.ts";
 export { type AccessRequest, type Authorize, authorized } from "./authorized.ts";
 export { Encoded, type FoundDocument, keyBytes, objectOf } from "./encoded.ts";
 export {

@@ -1,6 +1,11 @@
 import { closestName } from "@kvs/env";
 import { describeGiven } from "./arguments.ts";
-import type { CollectionOptions, DocumentCondition, UpdateOptions } from "./collection.ts";
+import type {
+  AggregateOptions,
+  CollectionOptions,
+  DocumentCondition,
+  UpdateOptions,
+} from "./collection.ts";
 import type { FindQuery } from "./cursor.ts";
 import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from "./key-value.ts";
 import { protocolError } from "./protocol-error.ts";
@@ -100,6 +105,16 @@ export const FIND_QUERY: KnownOptions<FindQuery> = new KnownOptions(
   },
   (name) => `conditions belong in the filter: find({filter: {${name.slice(0, 40)}: …}})`,
 );
+export const AGGREGATE_OPTIONS: KnownOptions<AggregateOptions> = new KnownOptions("aggregate", {
+  let: true,
+  collation: true,
+  hint: true,
+  maxTimeMS: true,
+  comment: true,
+  bypassValidation: true,
+  exact: true,
+  ...READ,
+});
 export const READ_OPTIONS: KnownOptions<ReadOptions> = new KnownOptions("a read", READ, (name) =>
   FIND_QUERY.has(name) ? `it is part of the query: find({filter: …, ${name}: …})` : undefined,
 );

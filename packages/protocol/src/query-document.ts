@@ -61,6 +61,11 @@ export function queryDocument(query: FindQuery): DocumentObject {
   return expressions.length === 0 ? plain : { ...plain, expressions };
 }
 
+/** Refuses `undefined` and what is no value within one member of a request, and what is too deep or too large. */
+export function checkMember(name: string, member: unknown): void {
+  new QueryWalk(name).without(member);
+}
+
 /** An object of 1 and -1 stays one; all else becomes pairs, which keep their order whatever their names. */
 function spellSort(sort: DocumentValue | undefined): DocumentValue | undefined {
   if (sort === undefined || sort === null) return undefined;

@@ -11,6 +11,12 @@
 import type { DocumentValue, Key } from "@kvs/codec";
 import { ACCOUNT_FORMATS, type AccountAnswers, type AccountRequest } from "./account-requests.ts";
 import {
+  type AggregateIntoRequest,
+  type AggregateRequest,
+  readPipeline,
+  writePipeline,
+} from "./aggregate.ts";
+import {
   type AnswerFormat,
   CHUNKS,
   DOCUMENT,
@@ -105,6 +111,8 @@ export type DataRequest =
   | ({ readonly type: "explain" } & QueryFields)
   | ({ readonly type: "distinct"; readonly field: string } & QueryFields)
   | ModifyRequest
+  | AggregateRequest
+  | AggregateIntoRequest
   // `definition` is an encoded `IndexDefinition`.
   | { readonly type: "createIndex"; readonly collection: string; readonly definition: Encoded }
   | { readonly type: "awaitIndex"; readonly collection: string; readonly id: number }
@@ -216,6 +224,9 @@ export interface Answers extends AccountAnswers {
   /** For each value a document whose member `v` holds it. */
   readonly distinct: Batches<FoundDocument>;
   readonly modify: ModifyAnswer;
+  readonly aggregate: Batches<FoundDocument>;
+  /** Whether something was written. */
+  readonly aggregateInto: boolean;
   /** Once the index is in the catalog; it is built afterwards. */
   readonly createIndex: MadeIndex;
   /** Whether the index is ready; `false` after a second of waiting. A build that has failed is an error. */
@@ -270,7 +281,7 @@ export interface RequestFormat<T extends RequestType = RequestType> {
   read(this: void, reader: FrameReader): RequestOf<T>;
   /** As `read`, for a request with a list that may be long. It pauses where a server can serve other connections. */
   readInSteps?(this: void, reader: FrameReader): ReadSteps<RequestOf<T>>;
-  /** Whether it is a read that may take long: it is canceled once its answer is no longer awaited. */
+  /** Whether it may take long before it has an effect: it is canceled once its answer is no longer awaited. */
   readonly isLong?: boolean;
   readonly answer: AnswerFormats[T];
 }
@@ -497,6 +508,28 @@ export const REQUEST_FORMATS: Formats = {
     write: writeModify,
     ...inSteps(readModify),
     answer: MODIFIED,
+  },
+  aggregate: {
+    kind: kind(RequestCode.AGGREGATE, "aggregate"),
+    access: "read",
+    scope: "data",
+    fields: 3,
+    write: writePipeline,
+    read: (reader) => ({ type: "aggregate", ...readPipeline(reader) }),
+    answer: DOCUMENTS,
+  },
+  aggregateInto: {
+    kind: kind(RequestCode.AGGREGATE_INTO, "aggregate-into", "write"),
+    access: "write",
+    scope: "database",
+    fields: 4,
+    write(frame, request) {
+      writePipeline(frame, request);
+      frame.text(request.into);
+    },
+    read: (reader) => ({ type: "aggregateInto", ...readPipeline(reader), into: reader.text() }),
+    isLong: true,
+    answer: FLAG,
   },
   createIndex: {
     kind: kind(RequestCode.CREATE_INDEX, "create-index", "write"),

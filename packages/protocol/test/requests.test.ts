@@ -33,6 +33,7 @@ test("all that changes data is a write", () => {
     "create-index",
     "drop-index",
     "set-schema",
+    "aggregate-into",
     "change-accounts",
   ]);
 });

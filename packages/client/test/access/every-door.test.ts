@@ -65,6 +65,13 @@ const DOORS: { readonly [T in RequestType]: Door<T> } = {
     "write modify",
     "read find",
   ],
+  aggregate: [{ collection, pipeline: rules, reads: [] }, "collection", "read find"],
+  aggregateInto: [
+    { collection, pipeline: rules, reads: [], into: collection },
+    "collection",
+    "write modify",
+    "read find",
+  ],
   createIndex: [{ collection, definition: rules }, "collection", "admin createIndex", "read find"],
   awaitIndex: [{ collection, id: 99 }, "collection", "admin createIndex", "read find"],
   dropIndex: [{ collection, name: "a_1" }, "collection", "admin dropIndex"],

@@ -342,6 +342,7 @@ export class RightsGuard implements DatabaseExecutor {
 /** As much of a write as its rights depend on. */
 function withoutContent(request: DataRequest): DataRequest {
   const { type } = request;
+  if (type === "aggregateInto") return { ...request, pipeline: undefined as never };
   if (type !== "modify") {
     return ("collection" in request ? { type, collection: request.collection } : { type }) as never;
   }

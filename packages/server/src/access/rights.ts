@@ -9,6 +9,7 @@ import {
   type Grant,
   REQUEST_FORMATS,
   type RequestType,
+  pipelineTargets,
   splitHeldRole,
 } from "@kvs/protocol";
 
@@ -56,6 +57,9 @@ const RULES: Readonly<Record<Operation, Rule>> = {
   count: TARGET,
   explain: TARGET,
   distinct: TARGET,
+  // These two rules hold for each collection that a pipeline reads or writes.
+  aggregate: { place: "target", grantedAs: "find" },
+  aggregateInto: { place: "target", grantedAs: "modify", shows: "find" },
   // A filter tests what is stored, and the number of matches tells the result.
   modify: { place: "target", shows: "find" },
   // A unique index that fails names two documents and their key.
@@ -145,6 +149,12 @@ export class Rights {
     const operation = request.type;
     if (this.#everywhere.get(operation) === true) return undefined;
     if (isOwnPassword(request)) return undefined;
+    if (request.type === "aggregate" || request.type === "aggregateInto") {
+      const needs = pipelineTargets(request).map(({ collection, access }) =>
+        this.missing({ operation: access === "read" ? "aggregate" : "aggregateInto", collection }),
+      );
+      return needs.find((need) => need !== undefined);
+    }
     const collection = "collection" in request ? request.collection : undefined;
     if (operation !== "modify" || request.operations.some(({ type }) => type !== "insert")) {
       return this.missing({ operation, collection });

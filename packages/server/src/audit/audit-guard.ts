@@ -18,9 +18,11 @@ import {
   OpenBatches,
   REQUEST_FORMATS,
   type RequestContext,
+  type RequestOf,
   type RequestType,
   type TransactionExecutor,
   type TransactionOptions,
+  pipelineTargets,
   toKvsError,
 } from "@kvs/protocol";
 import { type Caller, type Guard } from "../connection/guard.ts";
@@ -290,9 +292,24 @@ class AuditedConnection implements DatabaseExecutor {
     const kind = type === "modify" && request.returns !== undefined ? "findAndModify" : type;
     const subject =
       this.#subjects.get(kind)?.get(collection) ?? this.#keepSubject(kind, collection);
+    if (type === "aggregate" || type === "aggregateInto") return this.#ofPipeline(subject, request);
     const { category } = scope;
     if (category === undefined || !this.#unended.has(scope)) return subject;
     return ENDS.has(type) || MARKS.has(type) ? { ...subject, category, isAudited: true } : subject;
+  }
+
+  /** A rule for any of the collections of a pipeline asks for its record. */
+  #ofPipeline(subject: Subject, request: RequestOf<"aggregate" | "aggregateInto">): Subject {
+    const { principal, database } = this.#caller;
+    const isAsked = (category?: AuditCategory): boolean =>
+      pipelineTargets(request).some(({ collection, access }) =>
+        isAskedFor(this.#log.rules, category ?? access, {
+          user: principal.name,
+          database,
+          collection,
+        }),
+      );
+    return { ...subject, isAudited: isAsked(), isAuditedIfDenied: isAsked("denied") };
   }
 
   #keepSubject(kind: Kind, collection: string | undefined): Subject {

@@ -42,6 +42,8 @@ const FACTS: Table<Requests, string> = {
   batch: ({ operations }) => member("items", operations.length),
   insert: ({ documents }) => member("items", documents.length),
   modify: ({ operations }) => member("items", operations.length),
+  aggregate: readsMember,
+  aggregateInto: (request) => readsMember(request) + member("into", request.into),
   dropIndex: ({ name }) => member("index", name),
   setSchema: ({ rules }) => member("removes", rules === undefined || undefined),
   rollbackTo: ({ mark }) => member("savepoint", mark),
@@ -72,6 +74,10 @@ const FACTS: Table<Requests, string> = {
   },
 };
 
+function readsMember({ reads }: { readonly reads: readonly string[] }): string {
+  return reads.length === 0 ? "" : `,"reads":${new Excerpt(CHANGE_CHARACTERS_MAX).of(reads, 0)}`;
+}
+
 const unchanged = (hasChanged: boolean): string => (hasChanged ? "" : ',"changed":false');
 
 const RESULTS: Table<Answers, string> = {
@@ -81,6 +87,7 @@ const RESULTS: Table<Answers, string> = {
   drop: unchanged,
   dropIndex: unchanged,
   setSchema: unchanged,
+  aggregateInto: unchanged,
   modify: ({ matched, modified, deleted, inserted, upserted, errors }) =>
     member("matched", matched) +
     member("modified", modified) +
@@ -129,6 +136,8 @@ const VALUES: Table<Requests, object> = {
   count: byQuery,
   explain: byQuery,
   distinct: ({ field, query }) => ({ field, query }),
+  aggregate: ({ pipeline }) => ({ pipeline }),
+  aggregateInto: ({ pipeline }) => ({ pipeline }),
   modify: ({ operations }) => ({ operations: lazily(operations, modificationOf) }),
   createIndex: ({ definition }) => ({ definition }),
   setSchema: ({ rules }) => ({ rules }),

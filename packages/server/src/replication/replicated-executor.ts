@@ -195,6 +195,7 @@ const ANSWERS: {
   createIndex: (_request, recall) => ({ isProof: () => false, recall }),
   dropIndex: () => CHANGED,
   setSchema: () => CHANGED,
+  aggregateInto: () => CHANGED,
 };
 
 /** Whatever it answers was committed. */
