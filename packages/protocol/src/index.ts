@@ -148,7 +148,13 @@ export {
   listOf,
 } from "./document-input.ts";
 export { readError, toKvsError, writeError, writeGoodbye } from "./error-message.ts";
-export type { Explanation, IndexRead, PlanDescription } from "./explanation.ts";
+export type {
+  Explanation,
+  IndexRead,
+  PipelineExplanation,
+  PlanDescription,
+  StageExplanation,
+} from "./explanation.ts";
 export { FrameReader } from "./frame-reader.ts";
 export { checkFrame } from "./frame-scan.ts";
 export { FrameWriter } from "./frame-writer.ts";
