@@ -47,6 +47,8 @@ export interface Scope {
   /** Carries deadline, consistency and cancellation. */
   readonly context: RequestContext;
   readonly isInTransaction: boolean;
+  /** Of a transaction: the same signal for all its commands, set when it ends. Its cursors end with it. */
+  readonly transactionEnd?: CancelSignal | undefined;
   /** Keeps `executor` usable after the command, until the returned function is called. */
   keep(): () => void;
 }
