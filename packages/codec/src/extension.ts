@@ -30,7 +30,7 @@ import {
  *
  * Format: docs/formats/document.md.
  */
-const Type = {
+export const Type = {
   OBJECT_ID: 1,
   DECIMAL: 2,
   /** The subtype, which is not 0, and the bytes. */

@@ -70,15 +70,27 @@ export {
   type ValueClass,
 } from "./document-value.ts";
 export { toExact, toPlain } from "./exact-value.ts";
+export { Type as ExtensionType } from "./extension.ts";
 export { type HexdumpNote, type HexdumpOptions, hexdump } from "./hexdump.ts";
 export { type Key, type KeyPart, compareKeys } from "./key.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";
 export { ListedObject } from "./listed-object.ts";
+export {
+  SHAPE_OF,
+  Shape,
+  TIMESTAMP_TYPE,
+  Token,
+  WIDTH_OF,
+  readLength,
+  readUnsigned,
+  tokenEnd,
+} from "./msgpack.ts";
 export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
 export { rewriteCount } from "./rewrite-count.ts";
 export { SeriesDecoder } from "./series-decoder.ts";
+export { readTimestampMs } from "./timestamp.ts";
 export { type BsonType } from "./typed-value.ts";
 export { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "./utf8.ts";
 export {

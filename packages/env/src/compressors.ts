@@ -23,4 +23,12 @@ export interface Compressors {
   readonly zstd: Compressor;
   /** Cheap: the log, the network. */
   readonly fast: Compressor;
+  /** For protocols of others: RFC 1950 and RFC 8878, with nothing around them. Absent in simulations. */
+  readonly standard?: { readonly zlib: StandardCompressor; readonly zstd: StandardCompressor };
+}
+
+/** As `Compressor`, but it works outside the event loop, and notices only the damage that its format shows. */
+export interface StandardCompressor {
+  compress(plain: Uint8Array): Promise<Uint8Array>;
+  decompress(packed: Uint8Array, plainBytes: number): Promise<Uint8Array>;
 }

@@ -20,7 +20,7 @@ import { type Compressor, type Compressors } from "./compressors.ts";
 import { KvsError } from "./kvs-error.ts";
 
 /** A method of `Environment.compressors`. */
-export type CompressionMethod = keyof Compressors;
+export type CompressionMethod = "zstd" | "fast";
 
 /** Bytes [from, to) of a frame that may be compressed together. */
 export type CompressibleRange = readonly [from: number, to: number];

@@ -13,13 +13,24 @@
  *
  * Why these two: docs/decisions/0011-fast-compressor.md.
  */
-import { type Compressor, type Compressors, KvsError, assert } from "@kvs/env";
+import {
+  type Compressor,
+  type Compressors,
+  KvsError,
+  type StandardCompressor,
+  assert,
+} from "@kvs/env";
+import { promisify } from "node:util";
 import {
   constants,
   crc32,
+  deflate,
   deflateRawSync,
+  inflate,
   inflateRawSync,
+  zstdCompress,
   zstdCompressSync,
+  zstdDecompress,
   zstdDecompressSync,
 } from "node:zlib";
 
@@ -46,7 +57,26 @@ export const nodeCompressors: Compressors = {
     (stream, plainBytes) =>
       isSmall(plainBytes) ? inflated(stream, plainBytes) : fromZstdFrame(stream, plainBytes),
   ),
+  standard: {
+    zlib: standard("zlib", promisify(deflate), promisify(inflate)),
+    zstd: standard("zstd", promisify(zstdCompress), promisify(zstdDecompress)),
+  },
 };
+
+type Coding = (bytes: Uint8Array, options: { readonly chunkSize: number }) => Promise<Uint8Array>;
+
+function standard(name: string, pack: Coding, unpack: Coding): StandardCompressor {
+  return {
+    compress: (plain) => pack(plain, { chunkSize: chunkBytes(plain.length) }),
+    async decompress(packed: Uint8Array, plainBytes: number): Promise<Uint8Array> {
+      const plain = await unpack(packed, restoreOptions(plainBytes)).catch((cause: unknown) => {
+        throw damaged(name, packed, plainBytes, cause);
+      });
+      if (plain.length !== plainBytes) throw damaged(name, packed, plainBytes);
+      return new Uint8Array(plain.buffer, plain.byteOffset, plain.length);
+    },
+  };
+}
 
 function compressor(
   name: string,

@@ -1,0 +1,266 @@
+/**
+ * The stored encoding to BSON, byte to byte, and the values of a reply around it.
+ *
+ * An integer from 2^63 on, which only KVS's own interface can store, becomes a decimal: a long would change its sign.
+ */
+import {
+  ByteWriter,
+  type DocumentValue,
+  ExtensionType,
+  SHAPE_OF,
+  Shape,
+  TIMESTAMP_TYPE,
+  Token,
+  WIDTH_OF,
+  encodeDocument,
+  readLength,
+  readTimestampMs,
+  readUnsigned,
+  tokenEnd,
+} from "@kvs/codec";
+import { Encoded, type FoundDocument } from "@kvs/protocol";
+import { appendRange } from "./bson-converter.ts";
+import { Bson, MESSAGE_MAX_BYTES, OLD_BINARY, conversionError } from "./bson-element.ts";
+import { storedPath } from "./stored-path.ts";
+
+/** A document that is in BSON already. */
+export class BsonDocument {
+  readonly bson: Uint8Array;
+
+  constructor(bson: Uint8Array) {
+    this.bson = bson;
+  }
+}
+
+/** The upper half of a decimal whose exponent is 0 and whose coefficient has at most 64 bits. */
+const WHOLE_DECIMAL = Uint8Array.of(0, 0, 0, 0, 0, 0, 0x40, 0x30);
+
+/**
+ * Appends BSON to `output`. Each method for a value returns the value's type.
+ *
+ * All throw {KvsError} `CODEC_UNSUPPORTED` for a name or pattern with a zero byte, and `CODEC_TOO_LARGE` beyond a message.
+ */
+export class BsonWriter {
+  readonly output: ByteWriter;
+  readonly #number = new DataView(new ArrayBuffer(8));
+  #stored: Uint8Array = WHOLE_DECIMAL;
+  #at = 0;
+
+  constructor(initialBytes: number) {
+    this.output = new ByteWriter({ initialBytes, maxBytes: MESSAGE_MAX_BYTES });
+  }
+
+  /** Writes a document. Members that are `undefined` are left out. */
+  members(members: Iterable<readonly [string, unknown]>): number {
+    const { output } = this;
+    const start = output.claim(4);
+    for (const [name, value] of members) {
+      if (value === undefined) continue;
+      if (name.includes("\0")) throw zeroByte([name]);
+      const typeAt = output.claim(1);
+      output.string(name);
+      output.u8(0);
+      this.#setType(typeAt, this.#any(value));
+    }
+    return this.#finish(start, Bson.DOCUMENT);
+  }
+
+  /** Writes a found document, with its `_id` first. */
+  found({ id, data }: FoundDocument): void {
+    const { output } = this;
+    const start = output.claim(4);
+    if (id !== undefined) {
+      output.u8(Bson.STRING);
+      output.string("_id\0");
+      this.#string(id);
+    }
+    this.#stored = data;
+    this.#elements(0, true);
+    this.#finish(start, Bson.DOCUMENT);
+  }
+
+  #any(value: unknown): number {
+    if (typeof value === "string") return this.#string(value.toWellFormed()); // a message may be cut anywhere
+    if (value instanceof BsonDocument) {
+      this.output.bytes(value.bson);
+      return Bson.DOCUMENT;
+    }
+    if (Array.isArray(value)) return this.#array(value);
+    if (value instanceof Map) return this.members(value as Map<string, unknown>);
+    if (isPlainObject(value)) return this.members(Object.entries(value));
+    this.#stored = value instanceof Encoded ? value.bytes : encodeDocument(value as DocumentValue);
+    return this.#value(0);
+  }
+
+  #array(values: readonly unknown[]): number {
+    const start = this.output.claim(4);
+    for (let index = 0; index < values.length; index++) {
+      const typeAt = this.output.claim(1);
+      this.#index(index);
+      this.#setType(typeAt, this.#any(values[index] ?? null));
+    }
+    return this.#finish(start, Bson.ARRAY);
+  }
+
+  #string(text: string): number {
+    const start = this.output.claim(4);
+    this.output.patchU32(start, this.output.string(text) + 1);
+    this.output.u8(0);
+    return Bson.STRING;
+  }
+
+  /** Converts the stored value at an offset, and moves behind it. */
+  #value(at: number): number {
+    const stored = this.#stored;
+    const { output } = this;
+    const token = stored[at]!;
+    const shape = SHAPE_OF[token]!;
+    if (shape === Shape.MAP || shape === Shape.ARRAY) {
+      const start = output.claim(4);
+      this.#elements(at, shape === Shape.MAP);
+      return this.#finish(start, shape === Shape.MAP ? Bson.DOCUMENT : Bson.ARRAY);
+    }
+    const from = at + 1 + WIDTH_OF[token]!;
+    const to = (this.#at = tokenEnd(stored, at));
+    if (shape === Shape.SCALAR) return this.#scalar(token, at + 1);
+    if (shape === Shape.BYTES) return this.#binary(0, from, to);
+    if (shape === Shape.TIMESTAMP) return this.#date(at + 2, to);
+    if (shape === Shape.EXTENSION) return this.#extension(stored[from]!, from + 1, to);
+    output.u32(to - from + 1);
+    this.#terminated(from, to);
+    return Bson.STRING;
+  }
+
+  #elements(headerAt: number, isMap: boolean): void {
+    const stored = this.#stored;
+    const count = readLength(stored, headerAt);
+    this.#at = tokenEnd(stored, headerAt);
+    for (let index = 0; index < count; index++) {
+      const typeAt = this.output.claim(1);
+      let at = this.#at;
+      if (isMap) {
+        const from = at + 1 + WIDTH_OF[stored[at]!]!;
+        at = from + readLength(stored, at);
+        this.#name(from, at);
+      } else this.#index(index);
+      this.#setType(typeAt, this.#value(at));
+    }
+  }
+
+  #scalar(token: number, from: number): number {
+    if (token < Token.MAP || token >= Token.NEGATIVE) return this.#int((token << 24) >> 24);
+    if (token === Token.NULL) return Bson.NULL;
+    if (token <= Token.TRUE) {
+      this.output.u8(token - Token.FALSE);
+      return Bson.BOOLEAN;
+    }
+    const width = WIDTH_OF[token]!;
+    if (width === 8) return this.#wideNumber(token, from);
+    const unsigned = readUnsigned(this.#stored, from, width);
+    const unusedBits = 32 - 8 * width;
+    if (token >= Token.SIGNED_8) return this.#int((unsigned << unusedBits) >> unusedBits);
+    if (token !== Token.FLOAT_32 && unsigned < 2 ** 31) return this.#int(unsigned);
+    this.#number.setUint32(0, unsigned);
+    this.output.f64(token === Token.FLOAT_32 ? this.#number.getFloat32(0) : unsigned);
+    return Bson.DOUBLE;
+  }
+
+  #wideNumber(token: number, from: number): number {
+    this.#reversed(from);
+    if (token === Token.FLOAT_64) return Bson.DOUBLE;
+    if (token === Token.SIGNED_64 || this.#stored[from]! < 0x80) return Bson.LONG;
+    this.output.bytes(WHOLE_DECIMAL);
+    return Bson.DECIMAL;
+  }
+
+  #int(value: number): number {
+    this.output.u32(value >>> 0);
+    return Bson.INT;
+  }
+
+  #date(from: number, to: number): number {
+    const ms = readTimestampMs(this.#stored, from, to - from);
+    this.output.u32(ms >>> 0);
+    this.output.u32(Math.floor(ms / 2 ** 32) >>> 0);
+    return Bson.DATE;
+  }
+
+  #extension(type: number, from: number, to: number): number {
+    const stored = this.#stored;
+    switch (type) {
+      case ExtensionType.OBJECT_ID:
+      case ExtensionType.DECIMAL:
+        appendRange(this.output, stored, from, to);
+        return type === ExtensionType.DECIMAL ? Bson.DECIMAL : Bson.OBJECT_ID;
+      case TIMESTAMP_TYPE:
+        return this.#date(from, to);
+      case ExtensionType.BINARY:
+        return this.#binary(stored[from]!, from + 1, to);
+      case ExtensionType.REGULAR_EXPRESSION: {
+        const between = stored.indexOf(0, from);
+        this.#name(between + 1, to);
+        this.#terminated(from, between);
+        return Bson.REGULAR_EXPRESSION;
+      }
+      case ExtensionType.TIMESTAMP:
+        this.#reversed(from);
+        return Bson.TIMESTAMP;
+      default:
+        return type === ExtensionType.MIN_KEY ? Bson.MIN_KEY : Bson.MAX_KEY;
+    }
+  }
+
+  #binary(subtype: number, from: number, to: number): number {
+    const { output } = this;
+    output.u32(to - from + (subtype === OLD_BINARY ? 4 : 0));
+    output.u8(subtype);
+    if (subtype === OLD_BINARY) output.u32(to - from);
+    appendRange(output, this.#stored, from, to);
+    return Bson.BINARY;
+  }
+
+  /** A name or pattern: BSON ends both at their first zero byte. */
+  #name(from: number, to: number): void {
+    const stored = this.#stored;
+    for (let at = from; at < to; at++) if (stored[at] === 0) throw zeroByte(storedPath(stored, at));
+    this.#terminated(from, to);
+  }
+
+  #index(index: number): void {
+    if (index < 10) this.output.u8(0x30 + index);
+    else this.output.string(String(index));
+    this.output.u8(0);
+  }
+
+  #terminated(from: number, to: number): void {
+    appendRange(this.output, this.#stored, from, to);
+    this.output.u8(0);
+  }
+
+  #reversed(from: number): void {
+    this.output.u32(readUnsigned(this.#stored, from + 4, 4));
+    this.output.u32(readUnsigned(this.#stored, from, 4));
+  }
+
+  /** Takes the type as an argument, because writing the value may have replaced the buffer. */
+  #setType(at: number, type: number): void {
+    this.output.buffer[at] = type;
+  }
+
+  #finish(start: number, type: number): number {
+    this.output.u8(0);
+    this.output.patchU32(start, this.output.position - start);
+    return type;
+  }
+}
+
+function isPlainObject(value: unknown): value is object {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null;
+}
+
+function zeroByte(path: readonly string[]): Error {
+  const problem = "has a zero byte in its name or pattern, which BSON cannot hold; project it away";
+  return conversionError("CODEC_UNSUPPORTED", path, problem);
+}
