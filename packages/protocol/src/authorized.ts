@@ -24,7 +24,9 @@ export type Authorize = (asked: AccessRequest) => boolean;
  * 1. Every client may begin a transaction and roll it back: neither shows or changes data.
  * 2. A refused commit or prepare ends its transaction, as every failed one does.
  * 3. A long answer is authorized once, before its first batch.
- * 4. A pipeline is authorized once for each collection that it reads or writes.
+ * 4. A pipeline is authorized once for each collection that it reads or writes, a rename for both names. Options of a new
+ *    collection, and `bypassValidation`, are asked for as admin access besides.
+ * 5. A list of databases or collections has only those for which the same request would be allowed.
  */
 export function authorized(
   inner: DatabaseExecutor,
@@ -44,7 +46,11 @@ export function authorized(
       }
       const { access } = REQUEST_FORMATS[request.type];
       const collection = "collection" in request ? request.collection : undefined;
-      const refusal = refusalOf({ access, database, collection, request, context }, authorize);
+      const asked = { access, database, collection, request, context };
+      const further = furtherAccess(asked);
+      const refusal = refusalOf(asked, authorize) ?? (further && refusalOf(further, authorize));
+      if (refusal === undefined && (request.type === "databases" || request.type === "collections"))
+        return allowedOf(executor.execute(request, context), asked, authorize) as never;
       if (refusal === undefined) return executor.execute(request, context);
       if (request.type !== "commit" && request.type !== "prepare") throw refusal;
       const ended = executor.execute({ type: "rollback" }, context);
@@ -66,6 +72,28 @@ export function authorized(
       };
     },
   };
+}
+
+function furtherAccess(asked: AccessRequest): AccessRequest | undefined {
+  const { request } = asked;
+  if (request.type === "renameCollection") return { ...asked, collection: request.to };
+  const isOfAdmin =
+    request.type === "modify"
+      ? request.bypassValidation === true
+      : request.type === "createCollection" && request.options !== undefined;
+  return isOfAdmin ? { ...asked, access: "admin" } : undefined;
+}
+
+async function allowedOf(
+  listing: unknown,
+  asked: AccessRequest,
+  authorize: Authorize,
+): Promise<unknown[]> {
+  const list = await (listing as Promise<(string | { readonly name: string })[]>);
+  return list.filter((each) => {
+    const place = typeof each === "string" ? { database: each } : { collection: each.name };
+    return refusalOf({ ...asked, ...place }, authorize) === undefined;
+  });
 }
 
 function refusalOf(
@@ -92,4 +120,4 @@ function refusalOf(
 }
 
 /** The longest valid name; the database has not checked this one yet. */
-const NAME_SHOWN_MAX = 128;
+const NAME_SHOWN_MAX = 255;

@@ -20,6 +20,8 @@ export interface FindQuery {
   readonly projection?: ProjectionSpec;
   /** How filter and sort compare texts. Default: by their bytes. */
   readonly collation?: CollationOptions;
+  /** Variables for `$expr`, projections and pipelines of updates. Their values are expressions that read no field. */
+  readonly let?: object;
   /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
   readonly hint?: Hint;
   /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */

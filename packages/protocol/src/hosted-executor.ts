@@ -133,7 +133,8 @@ function executorOf(
         return method(request as never, context) as AnswerTo<R>;
       }
       // A replaced `documents` may hide or change documents, so a request without a route must not go around it.
-      const wouldBypass = method === undefined && "collection" in request && replaced.has("find");
+      const isOfDocuments = "collection" in request || request.type === "dropDatabase";
+      const wouldBypass = method === undefined && isOfDocuments && replaced.has("find");
       if (own === undefined || wouldBypass) throw unsupported(request.type);
       return own.execute(request, context);
     },

@@ -189,6 +189,17 @@ export {
   type RawScanEntry,
 } from "./hosted-database.ts";
 export {
+  type GatewayClient,
+  type GatewayCluster,
+  type GatewayCommandKind,
+  type GatewayDoor,
+  type GatewayMember,
+  type GatewayPort,
+  type GatewayPortOptions,
+  type GatewayScram,
+  type GatewayUse,
+} from "./gateway-door.ts";
+export {
   CLUSTER_VERSION,
   type Invitation,
   type JoinRequest,
@@ -254,6 +265,17 @@ export {
 } from "./limits.ts";
 export { RawView } from "./deprecated.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./not-leader.ts";
+export {
+  CHANGE_OPTIONS,
+  CREATE_OPTIONS,
+  type CollectionChanges,
+  type CollectionDescription,
+  type CreateCollectionOptions,
+  type ValidatorOptions,
+  decodeOptions,
+  encodeChanges,
+  encodeCreateOptions,
+} from "./catalog-requests.ts";
 export { checkCollectionName, checkDatabaseName } from "./names.ts";
 export {
   type PrepareOptions,

@@ -98,6 +98,7 @@ export const FIND_QUERY: KnownOptions<FindQuery> = new KnownOptions(
     skip: true,
     limit: true,
     projection: true,
+    let: true,
     collation: true,
     hint: true,
     maxTimeMS: true,

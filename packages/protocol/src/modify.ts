@@ -25,6 +25,8 @@ export interface ModifyRequest {
   readonly onError: "undo" | "stop" | "continue";
   /** Which state of its one document the answer has, under the projection of the query. */
   readonly returns?: "before" | "after" | undefined;
+  /** Whether its documents may break the schema and the validator of the collection. It needs an admin's right. */
+  readonly bypassValidation?: boolean | undefined;
 }
 
 /** One operation. */
@@ -104,12 +106,14 @@ const ON_ERROR = ["undo", "stop", "continue"] as const;
 const RETURNS = [undefined, "before", "after"] as const;
 const FLAG_MANY = 1;
 const FLAG_UPSERT = 2;
+/** Added to `onError`. */
+const FLAG_BYPASS = 4;
 const OPERATION_FIELDS = 5;
 
 /** collection, onError, returns, [[type, flags, query?, content?, ifVersion?] …] */
 export function writeModify(frame: FrameWriter, request: ModifyRequest): void {
   frame.text(request.collection);
-  frame.uint(ON_ERROR.indexOf(request.onError));
+  frame.uint(ON_ERROR.indexOf(request.onError) | (request.bypassValidation ? FLAG_BYPASS : 0));
   frame.uint(RETURNS.indexOf(request.returns));
   frame.array(request.operations.length);
   for (const { type, query, content, isMany, upsert, ifVersion } of request.operations) {
@@ -125,13 +129,15 @@ export function writeModify(frame: FrameWriter, request: ModifyRequest): void {
 
 export function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
   const collection = reader.text();
-  const onError = oneOf(reader, ON_ERROR);
+  const mode = reader.uint();
+  const bypassValidation = mode >= FLAG_BYPASS || undefined;
+  const onError = oneOf(reader, ON_ERROR, bypassValidation ? mode - FLAG_BYPASS : mode);
   const returns = oneOf(reader, RETURNS);
   const operations = yield* readList(reader, readModification);
   if (returns !== undefined && (operations.length !== 1 || operations[0]!.isMany === true)) {
     throw reader.badField("only a write of one document returns it");
   }
-  return { type: "modify", collection, operations, onError, returns };
+  return { type: "modify", collection, operations, onError, bypassValidation, returns };
 }
 
 function readModification(reader: FrameReader): Modification {
@@ -157,8 +163,7 @@ function readModification(reader: FrameReader): Modification {
   };
 }
 
-function oneOf<T>(reader: FrameReader, choices: readonly T[]): T {
-  const at = reader.uint();
+function oneOf<T>(reader: FrameReader, choices: readonly T[], at = reader.uint()): T {
   if (at >= choices.length) throw reader.badField(`${at} is none of ${choices.length} choices`);
   return choices[at]!;
 }

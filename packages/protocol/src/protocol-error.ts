@@ -56,6 +56,9 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * Of every `Database`:
  *
  * - `BAD_DATABASE_NAME`: the name of a database must have 1 to 64 letters, digits, `_`, `-`.
+ * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
+ * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.
+ * - `COLLECTION_MOVED`: the collection was renamed or dropped again and again during a request; try again.
  * - `DUPLICATE_ID`: the collection has a document with this `_id`; nothing was inserted.
  * - `VERSION_MISMATCH`: the current version is not the one given by `ifVersion`; nothing happened. Read again, and
  *   decide.
@@ -98,6 +101,9 @@ export type ProtocolErrorCode =
   | "ACCOUNT_NEEDED"
   | "TOO_MANY_ACCOUNTS"
   | "BAD_DATABASE_NAME"
+  | "COLLECTION_NOT_FOUND"
+  | "COLLECTION_EXISTS"
+  | "COLLECTION_MOVED"
   | "DUPLICATE_ID"
   | "VERSION_MISMATCH"
   | "QUERY_BAD_NAME"

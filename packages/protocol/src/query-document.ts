@@ -54,6 +54,7 @@ export function queryDocument(query: FindQuery): DocumentObject {
     limit: plainLimit(limit),
     collation: new QueryWalk("collation").without(collation),
     projection: new QueryWalk("projection").without(projection),
+    let: query.let === undefined ? undefined : new QueryWalk("let").without(query.let),
     hint: hint === undefined ? hint : new QueryWalk("hint").without(hint),
     maxTimeMS,
     comment: comment as DocumentValue | undefined,
@@ -110,6 +111,7 @@ function withOptions(query: Record<string, unknown>, document: DocumentObject): 
   if (limit !== undefined) query["limit"] = toPlain(limit);
   if (projection !== undefined) query["projection"] = projection;
   if (collation !== undefined) query["collation"] = collation;
+  if (document["let"] !== undefined) query["let"] = document["let"];
   if (hint !== undefined) query["hint"] = hint;
   if (maxTimeMS !== undefined) query["maxTimeMS"] = toPlain(maxTimeMS);
   if (comment !== undefined) query["comment"] = comment;

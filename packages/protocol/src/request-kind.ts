@@ -4,7 +4,7 @@
  *    0– 9  connection and database      10–15  keys             16–19  cursors
  *   20–29  collections                  30–39  transactions     40–49  the cluster
  *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
- *   70–79  accounts
+ *   70–79  accounts                     80–89  collections and databases as a whole
  */
 export const RequestCode = {
   HELLO: 0,
@@ -60,6 +60,12 @@ export const RequestCode = {
   CHECK_SCHEMA: 69,
   ACCOUNTS: 70,
   CHANGE_ACCOUNTS: 71,
+  CREATE_COLLECTION: 80,
+  COLLECTIONS: 81,
+  RENAME_COLLECTION: 82,
+  CHANGE_COLLECTION: 83,
+  DROP_DATABASE: 84,
+  DATABASES: 85,
 } as const;
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode];

@@ -39,6 +39,7 @@ import {
   TEXT,
   TOKEN,
 } from "./answer-formats.ts";
+import { CATALOG_FORMATS, type CatalogAnswers, type CatalogRequest } from "./catalog-requests.ts";
 import type { ClusterStatus } from "./cluster-status.ts";
 import type { FindQuery } from "./cursor.ts";
 import type { DatabaseStats } from "./database.ts";
@@ -140,6 +141,7 @@ export type DataRequest =
   | { readonly type: "addNode"; readonly name: string | undefined; readonly ttlMs: number }
   | { readonly type: "joinCluster"; readonly node: JoinRequest }
   | { readonly type: "leaveCluster"; readonly name: string }
+  | CatalogRequest
   | AccountRequest;
 
 export interface QueryFields {
@@ -203,7 +205,7 @@ export type RequestType = DataRequest["type"];
 export type RequestOf<T extends RequestType> = Extract<DataRequest, { readonly type: T }>;
 
 /** What each request is answered with. */
-export interface Answers extends AccountAnswers {
+export interface Answers extends AccountAnswers, CatalogAnswers {
   readonly get: RawEntry | undefined;
   /** The version. */
   readonly put: number;
@@ -784,6 +786,7 @@ export const REQUEST_FORMATS: Formats = {
     answer: NOTHING,
   },
   ...ACCOUNT_FORMATS,
+  ...CATALOG_FORMATS,
 };
 
 const FORMATS = Object.values(REQUEST_FORMATS) as unknown as readonly RequestFormat[];

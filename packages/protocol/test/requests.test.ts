@@ -35,5 +35,9 @@ test("all that changes data is a write", () => {
     "set-schema",
     "aggregate-into",
     "change-accounts",
+    "create-collection",
+    "rename-collection",
+    "change-collection",
+    "drop-database",
   ]);
 });

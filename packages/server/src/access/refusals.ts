@@ -1,6 +1,7 @@
 /** What a caller is told: why it is refused, and what is left of answers and errors that would show it too much. */
 import { type ErrorDetails, KvsError, isKvsError, quote } from "@kvs/env";
 import {
+  type Answers,
   type DataRequest,
   type DatabaseStats,
   type ModifyAnswer,
@@ -56,6 +57,13 @@ export function shownAnswer(rights: Rights, request: DataRequest, answer: unknow
     const stats = answer as DatabaseStats;
     return { ...stats, collections: stats.collections.filter((name) => rights.knowsOf(name)) };
   }
+  if (request.type === "databases")
+    return (answer as Answers["databases"]).filter((name) => rights.knowsOfDatabase(name));
+  if (request.type === "collections") {
+    return (answer as Answers["collections"])
+      .filter(({ name }) => rights.knowsOf(name))
+      .map((each) => (rights.allows("schema", each.name) ? each : withoutOptions(each)));
+  }
   if (request.type !== "modify") return answer;
   const { errors } = answer as ModifyAnswer;
   if (errors === undefined) return answer;
@@ -66,6 +74,10 @@ export function shownAnswer(rights: Rights, request: DataRequest, answer: unknow
     return { index, code, message: `${code}: ${text}`, details: plainDetails(details) };
   });
   return { ...(answer as ModifyAnswer), errors: shown };
+}
+
+function withoutOptions({ name, id }: Answers["collections"][number]): object {
+  return { name, id, options: {} };
 }
 
 /** An error without the keys, ids and versions that the caller may not read. */

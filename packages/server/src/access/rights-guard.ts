@@ -299,7 +299,8 @@ export class RightsGuard implements DatabaseExecutor {
     if (isEnd) this.#transactions.delete(watched);
     else if (REQUEST_FORMATS[type].access !== "read" && written.size < WRITTEN_MAX) {
       const bare = withoutContent(request);
-      const kind = bare.type === "modify" ? bare.operations.length : type;
+      const kind =
+        bare.type === "modify" ? `${bare.operations.length} ${bare.bypassValidation}` : type;
       written.set("collection" in bare ? `${kind} ${bare.collection}` : type, bare);
     }
     return this.#pass(transaction, request, context);
@@ -348,7 +349,8 @@ function withoutContent(request: DataRequest): DataRequest {
   }
   const other = request.operations.find((operation) => operation.type !== "insert");
   const operations = other === undefined ? [] : [{ type: other.type }];
-  return { type, collection: request.collection, operations, onError: "undo" };
+  const { collection, bypassValidation } = request;
+  return { type, collection, operations, onError: "undo", bypassValidation };
 }
 
 /** Copies the bytes of an answer that was given at once. */

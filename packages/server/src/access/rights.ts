@@ -70,7 +70,15 @@ const RULES: Readonly<Record<Operation, Rule>> = {
   setSchema: TARGET,
   schema: { place: "target", isForWriters: true },
   checkSchema: TARGET,
+  createCollection: { place: "target", grantedAs: "insert" },
+  changeCollection: TARGET,
+  // It holds for both names. Under the new one, others may read the documents.
+  renameCollection: { place: "target", shows: "find" },
+  dropDatabase: TARGET,
   stats: { place: "part" },
+  collections: { place: "part", grantedAs: "stats" },
+  // It needs a grant that shows some database.
+  databases: { place: "part", grantedAs: "stats" },
   prepare: { place: "part" },
   // The rights for the writes of a transaction are checked again at its end.
   commit: FREE,
@@ -126,6 +134,7 @@ export function grantsOf(
 export class Rights {
   /** Whether any grant applies to the database. */
   readonly hasAny: boolean;
+  readonly #grants: readonly Grant[];
   readonly #ofDatabase: Grant[] = [];
   readonly #ofCollections = new Map<string, Grant[]>();
   /** Whether an operation is allowed whatever its collection. */
@@ -133,6 +142,7 @@ export class Rights {
 
   /** @param database `undefined` over HTTP, where only grants for all databases count. */
   constructor(grants: readonly Grant[], database: string | undefined) {
+    this.#grants = grants;
     for (const grant of grants) {
       if (grant.database !== undefined && grant.database !== database) continue;
       const { collection } = grant;
@@ -146,6 +156,12 @@ export class Rights {
 
   /** What is missing for a request; `undefined` if it is allowed. Cost: one look-up, with a right to the whole database. */
   missingFor(request: DataRequest): Need | undefined {
+    if (request.type === "databases" && this.#grants.some(showsName)) return undefined;
+    const missing = this.#missingOwn(request);
+    return missing ?? furtherNeeds(request)?.find((need) => this.missing(need) !== undefined);
+  }
+
+  #missingOwn(request: DataRequest): Need | undefined {
     const operation = request.type;
     if (this.#everywhere.get(operation) === true) return undefined;
     if (isOwnPassword(request)) return undefined;
@@ -183,6 +199,11 @@ export class Rights {
     return this.#ofCollections.has(collection) || this.#ofDatabase.some((g) => covers(g, "stats"));
   }
 
+  /** Whether a list of databases may name this one. */
+  knowsOfDatabase(name: string): boolean {
+    return this.#grants.some((grant) => (grant.database ?? name) === name && showsName(grant));
+  }
+
   #missing(operation: Operation, collection: string | undefined): Need | undefined {
     const { grantedAs = operation, shows } = RULES[operation];
     if (!this.#has(grantedAs, collection)) return { operation: grantedAs, collection };
@@ -203,6 +224,24 @@ export class Rights {
       collection !== undefined && this.#ofCollections.get(collection)?.some(isCovered) === true
     );
   }
+}
+
+/** What the members of a request need, beside its operation. Whoever may remove a validator may set or bypass it. */
+function furtherNeeds(request: DataRequest): readonly Need[] | undefined {
+  if (request.type === "renameCollection") {
+    const operations: Operation[] = request.dropTarget ? [request.type, "drop"] : [request.type];
+    return operations.map((operation) => ({ operation, collection: request.to }));
+  }
+  const isOfAdmin =
+    (request.type === "modify" && request.bypassValidation === true) ||
+    (request.type === "createCollection" && request.options !== undefined);
+  return isOfAdmin
+    ? [{ operation: "changeCollection", collection: request.collection }]
+    : undefined;
+}
+
+function showsName(grant: Grant): boolean {
+  return grant.collection !== undefined || covers(grant, "stats");
 }
 
 /** Every user may change its own password. The accounts see to it that it is its own. */

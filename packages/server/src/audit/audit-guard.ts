@@ -83,7 +83,7 @@ const UNENDED_SWEEP = 64;
 /** Subjects that a connection keeps, each of about a kilobyte. */
 const SUBJECTS_MAX = 32;
 /** The longest valid name of a collection; the database has not checked this one yet. */
-const NAME_CHARACTERS_MAX = 128;
+const NAME_CHARACTERS_MAX = 255;
 
 class AuditedConnection implements DatabaseExecutor {
   readonly #log: AuditLog;
@@ -293,6 +293,7 @@ class AuditedConnection implements DatabaseExecutor {
     const subject =
       this.#subjects.get(kind)?.get(collection) ?? this.#keepSubject(kind, collection);
     if (type === "aggregate" || type === "aggregateInto") return this.#ofPipeline(subject, request);
+    if (type === "renameCollection") return eitherOf(subject, this.#newSubject(type, request.to));
     const { category } = scope;
     if (category === undefined || !this.#unended.has(scope)) return subject;
     return ENDS.has(type) || MARKS.has(type) ? { ...subject, category, isAudited: true } : subject;
@@ -329,7 +330,7 @@ class AuditedConnection implements DatabaseExecutor {
     const target: AuditTarget = {
       user: this.#caller.principal.name,
       database: isOfServer ? undefined : this.#caller.database,
-      collection: type === "copy" || collection,
+      collection: type === "copy" || type === "dropDatabase" || collection,
     };
     const categories = [access, SECOND_CATEGORY[kind] ?? access];
     const isByRule = !ROUTINE.has(type) && !ENDS.has(type) && !MARKS.has(type);
@@ -355,6 +356,15 @@ class AuditedConnection implements DatabaseExecutor {
       if (isOver || scope.transaction?.isOpen === false) this.#rollBack(scope);
     }
   }
+}
+
+/** The first subject, recorded also where the rules ask for the second. */
+function eitherOf(first: Subject, second: Subject): Subject {
+  return {
+    ...first,
+    isAudited: first.isAudited || second.isAudited,
+    isAuditedIfDenied: first.isAuditedIfDenied || second.isAuditedIfDenied,
+  };
 }
 
 /** In a function of its own, so that the caller allocates no closure when it need not wait. */

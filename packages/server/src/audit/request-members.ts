@@ -41,7 +41,10 @@ type Requests = { readonly [T in RequestType]: RequestOf<T> };
 const FACTS: Table<Requests, string> = {
   batch: ({ operations }) => member("items", operations.length),
   insert: ({ documents }) => member("items", documents.length),
-  modify: ({ operations }) => member("items", operations.length),
+  modify: ({ operations, bypassValidation }) =>
+    member("items", operations.length) + member("bypassValidation", bypassValidation || undefined),
+  renameCollection: ({ to, dropTarget }) =>
+    member("to", to) + member("dropTarget", dropTarget || undefined),
   aggregate: readsMember,
   aggregateInto: (request) => readsMember(request) + member("into", request.into),
   dropIndex: ({ name }) => member("index", name),
@@ -87,6 +90,9 @@ const RESULTS: Table<Answers, string> = {
   drop: unchanged,
   dropIndex: unchanged,
   setSchema: unchanged,
+  createCollection: (answer) => unchanged(answer === "created"),
+  changeCollection: unchanged,
+  dropDatabase: unchanged,
   aggregateInto: unchanged,
   modify: ({ matched, modified, deleted, inserted, upserted, errors }) =>
     member("matched", matched) +
@@ -141,6 +147,8 @@ const VALUES: Table<Requests, object> = {
   modify: ({ operations }) => ({ operations: lazily(operations, modificationOf) }),
   createIndex: ({ definition }) => ({ definition }),
   setSchema: ({ rules }) => ({ rules }),
+  createCollection: ({ options }) => ({ options }),
+  changeCollection: ({ changes }) => ({ changes }),
 };
 
 /** The ids of new documents, which only the answer knows. */

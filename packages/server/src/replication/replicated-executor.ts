@@ -22,6 +22,7 @@ import {
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
+import { CLUSTER_DATABASE } from "./member-book.ts";
 import { type ReplicaAccess } from "./replica-access.ts";
 import { type Recall, type WriteAnswers } from "./repeat-write.ts";
 import { toClientError } from "./replication-error.ts";
@@ -86,7 +87,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       return new ReplicatedBatches(this.#replica, freshnessOf(context.consistency), open);
     }
     if (scope !== "data" || kind.isWrite) return this.#write(request, context);
-    return this.#replica.readShortly(freshnessOf(context.consistency), async () => local());
+    const read = this.#replica.readShortly(freshnessOf(context.consistency), async () => local());
+    if (request.type !== "databases") return read;
+    return read.then((names) => (names as string[]).filter((name) => name !== CLUSTER_DATABASE));
   }
 
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
@@ -195,6 +198,10 @@ const ANSWERS: {
   createIndex: (_request, recall) => ({ isProof: () => false, recall }),
   dropIndex: () => CHANGED,
   setSchema: () => CHANGED,
+  createCollection: () => ({ isProof: (answer) => answer === "created", recall: () => "created" }),
+  renameCollection: () => CHANGED,
+  changeCollection: () => CHANGED,
+  dropDatabase: () => CHANGED,
   aggregateInto: () => CHANGED,
 };
 
