@@ -37,6 +37,8 @@ export interface ClusterStatus {
   readonly members: readonly ClusterMember[];
   /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
   readonly founding?: FoundingRecord;
+  /** Host and port of this node's gateways, by their protocol. Only `GET /cluster` has it. */
+  readonly gateways?: Readonly<Record<string, string>>;
 }
 
 /** What a founder knows of the others: the cluster begins once all of them are known to hold no data. */
@@ -122,6 +124,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     nextId: countSchema,
     members: z.array(MEMBER),
     founding: z.optional(FOUNDING),
+    gateways: z.optional(z.record(z.string(), z.string())),
   },
 );
 

@@ -23,6 +23,10 @@ export interface ClusterControl {
   status(): ClusterStatus;
   /** Grows whenever the members change, so that clients ask who they are. Absent: they never do. */
   readonly membersVersion?: number;
+  /** Whether this node takes writes. Absent: whenever its role is `leader`. */
+  readonly isLeading?: boolean;
+  /** Calls `listener` soon after `isLeading` has changed, until the returned function is called. */
+  onLeadership?(listener: () => void): () => void;
   /**
    * Hands leadership over; asked of the leader.
    *

@@ -7,7 +7,7 @@ import {
   TurnBudget,
   assert,
 } from "@kvs/env";
-import { HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
+import { type GatewayDoor, HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
 import {
   ServerMetrics,
   addClusterMetrics,
@@ -31,9 +31,11 @@ import {
   resolveOptions,
 } from "./server-options.ts";
 import { Admission } from "./connection/admission.ts";
-import { shuttingDown } from "./connection/exchange.ts";
+import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "./connection/exchange.ts";
 import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
+import { Gateways } from "./gateway/gateway-door.ts";
+import { amongNodes } from "./tls/node-network.ts";
 import { TlsDoor } from "./tls/tls-door.ts";
 import { AddressGate } from "./limits/address-gate.ts";
 import { Limiter } from "./limits/limiter.ts";
@@ -52,15 +54,11 @@ const STALL_MS = 2000;
 const FIRST_FRAME_BYTES_MAX: number = 4 * HELLO_BYTES_MAX;
 /** How many refused web pages are logged, once each. Without a bound they could fill the log. */
 const REFUSED_PAGES_MAX = 100;
-/** How often `close` looks whether requests under way are done. */
-const DRAIN_POLL_MS = 5;
 /**
  * Requests that clients sent before they learned of the shutdown arrive within about this time. The server refuses
  * them, because cutting the connection would leave their outcome unknown.
  */
 const LATE_REQUESTS_MS = 100;
-/** A closing server waits for a client that steps its cursor, unless it pauses for this long. */
-const CURSOR_PAUSE_MS = 500;
 
 /**
  * Serves the given databases to clients, and passes the connections of other nodes on to `peers`.
@@ -90,6 +88,7 @@ export class Server implements AsyncDisposable {
   readonly #access: Access;
   readonly #httpLogin: HttpLogin;
   readonly #tlsDoor: TlsDoor | undefined;
+  readonly #gateways: Gateways;
   /** Refused web pages that were logged. */
   readonly #refusedPages = new Set<string>();
   #listener: Listener | undefined;
@@ -163,7 +162,20 @@ export class Server implements AsyncDisposable {
     this.#tlsDoor =
       tls && new TlsDoor({ environment, tls, registry: this.#metrics.registry, audit });
     this.#gate = this.#makeGate(options);
+    this.#gateways = this.#makeGateways(options);
     this.#addMetrics(options);
+  }
+
+  #makeGateways({ databases, clusterControl, peers, tls }: ServerOptions): Gateways {
+    return new Gateways({
+      ...this.#host,
+      access: this.#access,
+      accounts: accountsOf(databases, clusterControl, peers),
+      listensOn: this.#settings.host,
+      gate: this.#gate,
+      tlsDoor: this.#tlsDoor,
+      amongNodes: amongNodes(this.#environment, tls),
+    });
   }
 
   #makeGate(options: ServerOptions): AddressGate {
@@ -211,6 +223,11 @@ export class Server implements AsyncDisposable {
   get port(): number {
     assert(this.#listener !== undefined, "a started server listens");
     return this.#listener.port;
+  }
+
+  /** Through it, a gateway serves another protocol under this server's rules. `close` closes its port, too. */
+  get door(): GatewayDoor {
+    return this.#gateways;
   }
 
   /** Connections that are open. */
@@ -317,7 +334,7 @@ export class Server implements AsyncDisposable {
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
       health: () => this.health(),
-      cluster: () => this.#host.cluster.status(),
+      cluster: () => ({ ...this.#host.cluster.status(), ...this.#gateways.addresses }),
       notReady: () => this.#notReady(),
       metrics: () => this.metrics(),
     });
@@ -348,6 +365,7 @@ export class Server implements AsyncDisposable {
       // After standing still the server first reads what clients sent meanwhile.
       const stoodStill = nowMs - beforeMs > STALL_MS;
       if (!stoodStill) for (const client of this.#clients.values()) client.sweep(nowMs);
+      if (!stoodStill) this.#gateways.sweep(nowMs);
       this.#tlsDoor?.sweep(nowMs);
       if (this.#closing === undefined) this.#logins.sweep();
       this.#limiter.sweep();
@@ -365,7 +383,9 @@ export class Server implements AsyncDisposable {
     const { memory } = this.#environment;
     if (memory === undefined) return;
     const isInVain =
-      memory.waitingCount > 0 && ![...this.#clients.values()].some((each) => each.hasLongFrame);
+      memory.waitingCount > 0 &&
+      !this.#gateways.hasLongMessage &&
+      ![...this.#clients.values()].some((each) => each.hasLongFrame);
     if (!isInVain) this.#inVainSinceMs = nowMs;
     if (nowMs - this.#inVainSinceMs < VAIN_MS) return;
     this.#inVainSinceMs = nowMs;
@@ -377,6 +397,7 @@ export class Server implements AsyncDisposable {
     const { trace, clock } = this.#environment;
     trace.event("info", "server", "the server is closing", { connections: this.#clients.size });
     for (const client of this.#clients.values()) client.drain();
+    const gatewaysClosed = this.#gateways.close();
     const beganMs = clock.monotonicMs();
     const deadlineMs = beganMs + this.#settings.limits.closeGraceMs;
     const isAwaited = (): boolean => {
@@ -391,6 +412,7 @@ export class Server implements AsyncDisposable {
     }
     for (const client of this.#clients.values()) client.end(shuttingDown());
     await this.#listener?.close();
+    if (gatewaysClosed !== undefined) await gatewaysClosed;
     this.#sweepTimer?.cancel();
     this.#access.close();
     this.#tlsDoor?.close();

@@ -128,7 +128,7 @@ export class Access {
     const guard = new RightsGuard(inner, caller, {
       clock: environment.clock,
       accounts,
-      owner: this.#ownerOf(caller.principal),
+      owner: this.ownerOf(caller.principal),
       rightsOf: (principal) => this.rightsOf(principal, caller.database),
       outlasting: (writes) => {
         this.#oldWrites.add(writes);
@@ -146,7 +146,7 @@ export class Access {
    */
   replicaFor(principal: Principal, replica: HostedReplica | undefined): HostedReplica | undefined {
     if (replica === undefined || principal.type === "node") return undefined;
-    const owner = this.#ownerOf(principal);
+    const owner = this.ownerOf(principal);
     if (owner === undefined) return replica;
     const opened = new Bucket();
     return {
@@ -226,7 +226,7 @@ export class Access {
   }
 
   /** 52 bits that stand for an account. They stay when its password changes, and not when its name is used anew. */
-  #ownerOf({ type, name, keyId }: Principal): number | undefined {
+  ownerOf({ type, name, keyId }: Principal): number | undefined {
     if (type === "anonymous" || type === "node") return undefined;
     const { environment, accounts } = this.#parts;
     const createdAtMs = type === "user" ? accounts?.user(name)?.createdAtMs : undefined;

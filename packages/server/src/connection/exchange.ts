@@ -47,7 +47,11 @@ const SLICE_BYTES: number = 32 << 10;
 /** Gets between two looks at the clock, each of which takes 3 % of a get. */
 const UNTIMED_GETS = 8;
 /** What a request that is never limited may weigh without counting against the rate of bytes. */
-const FREE_BYTES = 1024;
+export const FREE_BYTES = 1024;
+/** How often a closing port looks whether requests under way are done. */
+export const DRAIN_POLL_MS = 5;
+/** A closing port waits for a client that steps its cursor, unless it pauses for this long. */
+export const CURSOR_PAUSE_MS = 500;
 
 /** A request that waits for the database. */
 interface InFlight {
@@ -635,7 +639,7 @@ function unwritable(kind: RequestKind, cause: unknown): KvsError {
   return protocolError("INTERNAL", message, { outcome: kind.isWrite ? "applied" : "none", cause });
 }
 
-function overloaded({ requests, bytes }: Admission): Error {
+export function overloaded({ requests, bytes }: Admission): Error {
   return protocolError(
     "OVERLOADED",
     `the server has ${requests} requests of ${bytes} bytes under way, as much as it accepts; ` +

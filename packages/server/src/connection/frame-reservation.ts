@@ -74,6 +74,12 @@ export class FrameReservation {
     if (wholeBytes > bytesMax) throw tooLong(wholeBytes, this.#memory);
   }
 
+  /** The same, where the frame is one request. */
+  requireWholeFit(): void {
+    const isTooLong = this.#frameBytes > this.#memory.limitBytes / COPIES;
+    if (isTooLong) throw tooLong(this.#frameBytes, this.#memory);
+  }
+
   hold(): this {
     this.#holders++;
     return this;

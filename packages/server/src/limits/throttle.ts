@@ -131,7 +131,10 @@ export class Throttle {
    *
    * @param advice What that error says of the transaction or the cursor.
    */
-  wait({ bytes, deadlineMs }: Asked, advice: string): Promise<void> | undefined {
+  wait(
+    { bytes, deadlineMs }: Pick<Asked, "bytes" | "deadlineMs">,
+    advice: string,
+  ): Promise<void> | undefined {
     const { clock, refusals, shares } = this.#parts;
     const nowMs = clock.monotonicMs();
     const excess = excessOf(shares, nowMs);

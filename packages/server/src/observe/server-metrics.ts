@@ -8,7 +8,7 @@ import { type ClusterControl } from "../cluster-control.ts";
 import { type Counter, type Histogram, Metrics } from "./metrics.ts";
 
 /** From 50 µs, a value in memory, to 10 s, the usual deadline. */
-const SECONDS_BOUNDS = [
+export const SECONDS_BOUNDS: readonly number[] = [
   0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1,
   2.5, 5, 10,
 ];

@@ -38,6 +38,7 @@ export class Leadership {
   readonly #parts: LeadershipParts;
   #leading: LeaderTerm | undefined;
   readonly #ending = new Set<Promise<void>>();
+  readonly #listeners = new Set<() => void>();
   #waiting: PromiseWithResolvers<void>[] = [];
   #isClosed = false;
 
@@ -70,6 +71,12 @@ export class Leadership {
     void this.#begin(this.#leading);
   }
 
+  /** Calls `listener` after `engine` has changed, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
   /** Resolves when this node evaluates writes. @throws what its replica stopped with. */
   async untilReady(): Promise<void> {
     if (this.engine !== undefined) return;
@@ -100,6 +107,7 @@ export class Leadership {
           term: leading.term,
         });
         for (const ready of this.#waiting.splice(0)) ready.resolve();
+        this.#tell();
       } catch (error) {
         if (!isKvsError(error)) throw error;
         if (this.#leading === leading && !error.retryable) return this.#giveUp(error);
@@ -128,12 +136,18 @@ export class Leadership {
     return DatabaseEngine.open(environment, { ...(await engineParts()), pipe });
   }
 
+  /** At the end of the turn: the role changes within a step of Raft. */
+  #tell(): void {
+    for (const listener of this.#listeners) this.#parts.environment.clock.defer(listener);
+  }
+
   #end(): void {
     const { engine, term } = this.#leading!;
     this.#leading = undefined;
     const { trace } = this.#parts.environment;
     trace.event("info", "server.cluster", "this node leads no more", { term });
     if (engine === undefined) return;
+    this.#tell();
     const ended = engine.close(leadershipMoved()).catch(() => undefined);
     this.#ending.add(ended);
     void ended.then(() => this.#ending.delete(ended));

@@ -198,6 +198,14 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#parts.roster.version;
   }
 
+  get isLeading(): boolean {
+    return this.#parts.replica.leadership.engine !== undefined;
+  }
+
+  onLeadership(listener: () => void): () => void {
+    return this.#parts.replica.leadership.onChange(listener);
+  }
+
   async transferLeadership(to: string | undefined): Promise<string> {
     const { roster, node, replica } = this.#parts;
     replica.leadership.require();

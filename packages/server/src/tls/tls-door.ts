@@ -31,7 +31,7 @@ export interface TlsDoorParts {
 }
 
 interface Client {
-  readonly connection: Connection;
+  readonly connection: Pick<Connection, "remote" | "identity" | "isEncrypted">;
   readonly end: (error: KvsError) => void;
 }
 
@@ -44,7 +44,7 @@ export class TlsDoor {
   /** By connection id. */
   readonly #clients = new Map<string, Client>();
   readonly #counts = { renewed: 0, "not-renewed": 0, refused: 0 };
-  #listener: Listener | undefined;
+  readonly #listeners = new Set<Listener>();
   #told: { readonly problem: string; readonly atMs: number } | undefined;
 
   constructor(parts: TlsDoorParts) {
@@ -73,9 +73,15 @@ export class TlsDoor {
 
   /** Keeps the listener's certificates current, until `close`. */
   open(listener: Listener): void {
-    this.#listener = listener;
     this.#parts.tls.listen((event) => this.#note(event));
+    this.keepCurrent(listener);
+  }
+
+  /** The same for a further listener, until the returned function is called. */
+  keepCurrent(listener: Listener): () => void {
+    this.#listeners.add(listener);
     listener.renewTls?.(this.serverTls); // they may have changed while it opened
+    return () => void this.#listeners.delete(listener);
   }
 
   close(): void {
@@ -160,7 +166,8 @@ export class TlsDoor {
   #note(event: TlsEvent): void {
     const { audit, tls } = this.#parts;
     this.#counts[event.type]++;
-    if (event.type === "renewed") this.#listener?.renewTls?.(this.serverTls);
+    if (event.type === "renewed")
+      for (const each of this.#listeners) each.renewTls?.(this.serverTls);
     if (event.type !== "refused") audit?.note(reloadEvent(event, tls.credentials.identity));
     else if (!event.isRepeated) audit?.note(refusalEvent(event));
   }

@@ -1,0 +1,304 @@
+/**
+ * One connection to a gateway's port: who it is, and whether its next command may begin.
+ *
+ * 1. A connection may stay without a login, as those do by which drivers watch a server. It may only greet then.
+ * 2. Over a rate a command waits, because clients of other protocols do not repeat it.
+ * 3. A connection ends when its account does, whether or not it has a database open.
+ */
+import { type ByteStream, type CancelSignal, type KvsError, isKvsError } from "@kvs/env";
+import {
+  type GatewayClient,
+  type GatewayCommandKind,
+  type GatewayScram,
+  type GatewayUse,
+  type Principal,
+  REQUEST_TIMEOUT_MS,
+  protocolError,
+  toKvsError,
+} from "@kvs/protocol";
+import { loggedOut } from "../access/refusals.ts";
+import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
+import { NOBODY, type Origin, plainAddress } from "../login/login-log.ts";
+import { type DatabaseLease } from "../open-databases.ts";
+import { type GatewayHost } from "./gateway-door.ts";
+import { GatewayLogin } from "./gateway-login.ts";
+import { type GatewayMetrics } from "./gateway-metrics.ts";
+import { MeteredStream } from "./metered-stream.ts";
+
+/** What the connections of one port share. */
+export interface PortParts {
+  readonly host: GatewayHost;
+  readonly name: string;
+  readonly commonDatabase: string;
+  readonly metrics: GatewayMetrics;
+  readonly isClosing: () => boolean;
+  /** Has all connections let go of the databases that they keep between commands. */
+  readonly releaseDatabases: () => void;
+}
+
+export class GatewayConnection implements GatewayClient {
+  readonly id: number;
+  readonly remote: ByteStream["remote"];
+  readonly stream: MeteredStream;
+  software = "";
+  /** When it last began a step of a cursor. */
+  steppedMs: number = -Infinity;
+  readonly #port: PortParts;
+  readonly #host: GatewayHost;
+  readonly #identity: ByteStream["identity"];
+  /** Why its certificate is refused, which the answer to its first message says. */
+  readonly #refusal: KvsError | undefined;
+  #login: GatewayLogin | undefined;
+  /** When it came, until its first command. */
+  #connectedMs: number | undefined;
+  #beganMs = 0;
+  #kind: GatewayCommandKind = "greeting";
+  /** What the current command counts as in the server's admission. */
+  #admittedBytes: number | undefined;
+
+  constructor(port: PortParts, stream: ByteStream, refusal: KvsError | undefined) {
+    const { environment } = port.host;
+    this.id = stream.id;
+    this.remote = stream.remote;
+    this.#port = port;
+    this.#host = port.host;
+    this.#identity = stream.identity;
+    this.#refusal = refusal;
+    this.#connectedMs = environment.clock.monotonicMs();
+    this.stream = new MeteredStream(environment, stream);
+  }
+
+  get signal(): CancelSignal {
+    return this.stream.signal;
+  }
+
+  get isStranger(): boolean {
+    return this.#login === undefined && (this.#host.logins.isNeeded || this.#refusal !== undefined);
+  }
+
+  get principal(): Principal | undefined {
+    return this.#login?.principal;
+  }
+
+  get roles(): readonly string[] {
+    return this.#login === undefined ? [] : this.#host.logins.rolesOf(this.#login.principal);
+  }
+
+  get owner(): string {
+    return this.#login?.owner ?? "";
+  }
+
+  /** Whether a command has begun that a closing port waits for. */
+  get isBusy(): boolean {
+    return this.#admittedBytes !== undefined;
+  }
+
+  peek(count: number): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    return this.stream.peek(count);
+  }
+
+  take(bytesMax: number): Uint8Array {
+    return this.stream.take(bytesMax);
+  }
+
+  reserve(messageBytes: number): Promise<void> | undefined {
+    return this.stream.reserve(messageBytes);
+  }
+
+  begin(kind: GatewayCommandKind): Promise<void> | undefined {
+    this.#connectedMs = undefined;
+    this.#beganMs = this.#host.environment.clock.monotonicMs();
+    this.#kind = kind;
+    if (this.#refusal !== undefined) throw this.#refusal;
+    if (kind === "greeting") return undefined;
+    const isLimited = kind === "work" || kind === "step";
+    const throttle = this.#login?.throttle;
+    throttle?.refresh();
+    if (this.#login === undefined || throttle?.isActive === true) return this.#pay(isLimited);
+    return this.#reserveAndAdmit(isLimited);
+  }
+
+  async #pay(isLimited: boolean): Promise<void> {
+    if (this.#login === undefined) {
+      // A certificate logs in only when the client asks for that.
+      const origin = { ...this.#origin(), identity: undefined };
+      this.#enter(await this.#host.logins.withoutCredentials(origin));
+    }
+    const { throttle } = this.#login!;
+    const bytes = this.stream.takenBytes;
+    const deadlineMs = this.#beganMs + REQUEST_TIMEOUT_MS;
+    if (isLimited) await throttle?.wait({ bytes, deadlineMs }, "nothing happened, try again");
+    else throttle?.payBytes(Math.max(0, bytes - FREE_BYTES));
+    await this.#reserveAndAdmit(isLimited);
+  }
+
+  #reserveAndAdmit(isLimited: boolean): Promise<void> | undefined {
+    const waiting = isLimited ? this.stream.untilMemory() : undefined;
+    if (waiting !== undefined) return waiting.then(() => this.#admit(isLimited));
+    this.#admit(isLimited);
+    return undefined;
+  }
+
+  #admit(isLimited: boolean): void {
+    const { admission } = this.#host;
+    const kind = this.#kind;
+    const isClosing = this.#port.isClosing() && (kind === "work" || kind === "commit");
+    if (isClosing || this.stream.isEnded) throw shuttingDown();
+    if (isLimited && !admission.hasCapacity) throw overloaded(admission);
+    if (kind === "step") this.steppedMs = this.#beganMs;
+    this.#admittedBytes = this.stream.hasLongMessage ? 0 : this.stream.takenBytes;
+    admission.enter(this.#admittedBytes);
+  }
+
+  open(database: string): GatewayUse | Promise<GatewayUse> {
+    const login = this.#login;
+    if (login === undefined) throw loggedOut({ ...NOBODY, connection: this.id, address: "" });
+    return login.find(database) ?? this.#open(login, database);
+  }
+
+  async #open(login: GatewayLogin, database: string): Promise<GatewayUse> {
+    try {
+      if (database !== this.#port.commonDatabase) await login.admit(database);
+    } catch (error) {
+      if (isKvsError(error)) this.#note(login.principal, error.code, { database });
+      throw error;
+    }
+    return login.open(database, await this.#acquire(database));
+  }
+
+  async #acquire(database: string): Promise<DatabaseLease> {
+    const { databases } = this.#host;
+    try {
+      return await databases.acquire(database);
+    } catch (error) {
+      if (!isKvsError(error, "TOO_MANY_DATABASES")) throw error;
+      this.#port.releaseDatabases();
+      return databases.acquire(database);
+    }
+  }
+
+  send(bytes: Uint8Array): Promise<void> | undefined {
+    const throttle = this.#login?.throttle;
+    const isPaid = this.#kind === "work" || this.#kind === "step";
+    if (isPaid && throttle?.isActive === true) throttle.payBytes(bytes.length);
+    return this.stream.send(bytes);
+  }
+
+  finish(name: string, isFailed: boolean): void {
+    const tookMs = this.#host.environment.clock.monotonicMs() - this.#beganMs;
+    this.#port.metrics.command(name, tookMs, isFailed);
+    this.#release();
+    if (this.#refusal !== undefined) this.end(this.#refusal);
+  }
+
+  #release(): void {
+    if (this.#admittedBytes !== undefined) this.#host.admission.leave(this.#admittedBytes);
+    this.#admittedBytes = undefined;
+    this.stream.release();
+  }
+
+  end(error: KvsError): void {
+    if (this.signal.aborted) return;
+    this.#port.metrics.failedConnections.add();
+    // Strangers must not be able to fill the log.
+    const level = this.isStranger ? "debug" : "info";
+    const fields = { connection: this.id, gateway: this.#port.name, reason: error.message };
+    this.#host.environment.trace.event(level, "server.gateway", "a connection is ended", fields);
+    this.stream.end();
+  }
+
+  async logInByPassword(first: string): Promise<GatewayScram> {
+    const scram = await this.#host.logins.withScram(this.#beginLogin(), first);
+    return {
+      challenge: scram.challenge,
+      finish: (final) => {
+        const { principal, signature } = scram.finish(final);
+        this.#enter(principal);
+        return signature;
+      },
+    };
+  }
+
+  async logInByCertificate(): Promise<void> {
+    const { logins } = this.#host;
+    const origin = this.#beginLogin();
+    const principal = origin.identity && (await logins.withoutCredentials(origin));
+    if (principal?.type === "user") return this.#enter(principal);
+    const message = "the client has shown no certificate whose common name is that of a user";
+    const claim = { ...NOBODY, method: "certificate" } as const;
+    throw logins.log.refused(origin, claim, protocolError("UNAUTHENTICATED", message));
+  }
+
+  logOut(): void {
+    this.#login?.close();
+    this.#login = undefined;
+  }
+
+  /** Ends what has waited for too long. Called a few times a second. */
+  sweep(nowMs: number): void {
+    const { limits } = this.#host;
+    this.#login?.sweep(nowMs);
+    // The pools of drivers keep connections for hours without a word.
+    const idleMs = this.isStranger ? limits.idleTimeoutMs : Infinity;
+    const isMute = nowMs - (this.#connectedMs ?? nowMs) >= limits.handshakeTimeoutMs;
+    const problem = isMute ? "no greeting came" : this.stream.sweep(nowMs, limits, idleMs);
+    if (problem === undefined) return;
+    this.end(protocolError("DEADLINE_EXCEEDED", `${problem} in time`));
+    this.stream.discard();
+  }
+
+  /** Ends the connection if its account has ended, or if it has none and needs one now. */
+  checkAccount(): void {
+    const principal = this.#login?.principal;
+    if (principal === undefined) return;
+    if (this.#host.access.rightsOf(principal, undefined) === undefined) {
+      this.end(loggedOut(principal));
+    }
+  }
+
+  releaseDatabases(): void {
+    this.#login?.sweep();
+  }
+
+  /** Its gateway is done with it. */
+  close(): void {
+    this.#release();
+    this.logOut();
+    this.stream.end();
+  }
+
+  #origin(): Origin {
+    const address = plainAddress(this.remote.host);
+    const details = { client: `${this.#port.name} ${this.software}`.trim() };
+    return { connection: this.id, address, identity: this.#identity, action: "login", details };
+  }
+
+  /** @throws {KvsError} `NOT_LEADER` on a witness, which has no accounts. */
+  #beginLogin(): Origin {
+    if (this.#host.logins.isWitness) throw this.#host.logins.redirect();
+    return this.#origin();
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED`. */
+  #enter(principal: Principal): void {
+    this.logOut();
+    const client = this.#origin().details["client"]!;
+    // The guards of a cursor outlive a logout, and must not end the next login's connection.
+    const end = (error: KvsError): void => {
+      if (this.#login?.principal === principal) this.end(error);
+    };
+    try {
+      this.#login = new GatewayLogin(this.#host, { principal, client, end });
+    } catch (error) {
+      this.#note(principal, toKvsError(error, "none").code);
+      throw error;
+    }
+    this.#note(principal, "ok");
+  }
+
+  #note(principal: Principal, outcome: string, more: Origin["details"] = {}): void {
+    const origin = this.#origin();
+    const details = { ...origin.details, ...more };
+    this.#host.logins.log.accepted({ ...origin, details }, principal, outcome);
+  }
+}

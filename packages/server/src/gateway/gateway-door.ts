@@ -1,0 +1,74 @@
+import { type Environment } from "@kvs/env";
+import { type GatewayDoor, type GatewayPort, type GatewayPortOptions } from "@kvs/protocol";
+import { type Access } from "../access/access.ts";
+import { type Accounts } from "../access/account-view.ts";
+import { type ConnectionHost } from "../connection/client-connection.ts";
+import { shuttingDown } from "../connection/exchange.ts";
+import { type AddressGate } from "../limits/address-gate.ts";
+import { type TlsDoor } from "../tls/tls-door.ts";
+import { GatewayMetrics } from "./gateway-metrics.ts";
+import { OpenPort } from "./gateway-port.ts";
+
+/** What the ports of gateways share with the server's own. */
+export interface GatewayHost extends ConnectionHost {
+  readonly access: Access;
+  readonly accounts: Accounts | undefined;
+  /** The address that the server listens on. What was decided for it about encryption and login holds for all ports. */
+  readonly listensOn: string;
+  readonly gate: AddressGate;
+  readonly tlsDoor: TlsDoor | undefined;
+  /** The environment in which this node dials others. */
+  readonly amongNodes: Environment;
+}
+
+/** The ports that gateways have opened on a server. */
+export class Gateways implements GatewayDoor {
+  readonly #host: GatewayHost;
+  readonly #ports = new Set<OpenPort>();
+  /** By the name of the protocol. They outlive a port. */
+  readonly #metrics = new Map<string, GatewayMetrics>();
+
+  constructor(host: GatewayHost) {
+    this.#host = host;
+  }
+
+  async open(options: GatewayPortOptions): Promise<GatewayPort> {
+    const { name } = options;
+    const metrics =
+      this.#metrics.get(name) ?? new GatewayMetrics(this.#host.metrics.registry, name);
+    this.#metrics.set(name, metrics);
+    const closed = (): void | Promise<void> => {
+      this.#ports.delete(port);
+      return options.closed();
+    };
+    const port: OpenPort = new OpenPort(this.#host, { ...options, closed }, metrics);
+    await port.listen();
+    this.#ports.add(port);
+    if (!this.#host.isClosing()) return port;
+    await port.close();
+    throw shuttingDown();
+  }
+
+  /** As `ClusterStatus.gateways`, if there are any. */
+  get addresses(): { readonly gateways?: Record<string, string> } {
+    const pairs = [...this.#ports].flatMap(({ name, address }) =>
+      address === undefined ? [] : [[name, address] as const],
+    );
+    return pairs.length === 0 ? {} : { gateways: Object.fromEntries(pairs) };
+  }
+
+  get hasLongMessage(): boolean {
+    return [...this.#ports].some((port) => port.hasLongMessage);
+  }
+
+  /** Called a few times a second. */
+  sweep(nowMs: number): void {
+    for (const port of this.#ports) port.sweep(nowMs);
+  }
+
+  /** `undefined` if there is no port. */
+  close(): Promise<unknown> | undefined {
+    if (this.#ports.size === 0) return undefined;
+    return Promise.all([...this.#ports].map((port) => port.close()));
+  }
+}

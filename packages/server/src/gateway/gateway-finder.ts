@@ -1,0 +1,79 @@
+import { type Environment } from "@kvs/env";
+import { type ClusterMember, type ClusterStatus } from "@kvs/protocol";
+import { askNode } from "../replication/ask-node.ts";
+
+/** Pause before a member is asked again. It doubles while the member names no gateway, which it may never do. */
+const PAUSE_MS_MIN = 200;
+/** Each question is a connection, and over TLS a login in the audit log. */
+const PAUSE_MS_MAX = 60_000;
+
+interface Entry {
+  address: string | undefined;
+  /** What was known of the member when it was last asked. After a change it may have restarted with other settings. */
+  circumstances: string;
+  pauseMs: number;
+  dueMs: number;
+  isAsked: boolean;
+}
+
+/**
+ * Learns where the other members have their gateways for one protocol. Each names its own in `GET /cluster`, where the
+ * first release neither gives nor reads them. So nothing is stored, and no format changes.
+ *
+ * A silent member keeps its address: drivers would otherwise forget it, and not find it when it leads.
+ */
+export class GatewayFinder {
+  readonly #environment: Environment;
+  readonly #name: string;
+  readonly #changed: () => void;
+  /** By the id of the member. */
+  readonly #entries = new Map<number, Entry>();
+
+  /** @param environment In which this node dials others. */
+  constructor(environment: Environment, name: string, changed: () => void) {
+    this.#environment = environment;
+    this.#name = name;
+    this.#changed = changed;
+  }
+
+  addressOf(id: number): string | undefined {
+    return this.#entries.get(id)?.address;
+  }
+
+  /** Asks the members that are due. Called a few times a second. */
+  sweep({ members, nodeName, clusterId, term }: ClusterStatus): void {
+    const nowMs = this.#environment.clock.monotonicMs();
+    for (const id of this.#entries.keys()) {
+      if (!members.some((member) => member.id === id)) this.#entries.delete(id);
+    }
+    for (const member of members) {
+      if (member.name === nodeName || member.address === "") continue;
+      const entry = this.#entries.get(member.id) ?? this.#add(member.id);
+      const circumstances = [term, member.address, member.isLeader, member.isActive].join();
+      const hasChanged = circumstances !== entry.circumstances;
+      if (entry.isAsked || (!hasChanged && nowMs < entry.dueMs)) continue;
+      if (hasChanged) entry.pauseMs = PAUSE_MS_MIN;
+      entry.circumstances = circumstances;
+      void this.#ask(entry, member, clusterId);
+    }
+  }
+
+  #add(id: number): Entry {
+    const entry = { address: undefined, circumstances: "", pauseMs: 0, dueMs: 0, isAsked: false };
+    this.#entries.set(id, entry);
+    return entry;
+  }
+
+  async #ask(entry: Entry, member: ClusterMember, clusterId: number): Promise<void> {
+    entry.isAsked = true;
+    const status = await askNode(this.#environment, member.address);
+    entry.isAsked = false;
+    const isMember = status?.clusterId === clusterId && status.nodeName === member.name;
+    const address = isMember ? status.gateways?.[this.#name] : undefined;
+    if (isMember) entry.address = address;
+    const pauseMs = address === undefined ? entry.pauseMs : PAUSE_MS_MAX;
+    entry.dueMs = this.#environment.clock.monotonicMs() + pauseMs;
+    entry.pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
+    this.#changed();
+  }
+}

@@ -1,0 +1,43 @@
+import { type Counter, type Histogram, type Metrics } from "../observe/metrics.ts";
+import { SECONDS_BOUNDS } from "../observe/server-metrics.ts";
+
+/** What a server counts of the gateway for one protocol. */
+export class GatewayMetrics {
+  readonly connections: Counter;
+  readonly failedConnections: Counter;
+  openCount = 0;
+  readonly #registry: Metrics;
+  readonly #prefix: string;
+  /** A command has series from its first use on: most of them are never used. */
+  readonly #commands = new Map<string, { readonly seconds: Histogram; readonly failed: Counter }>();
+
+  constructor(registry: Metrics, name: string) {
+    const prefix = `kvs_${name}`;
+    this.#registry = registry;
+    this.#prefix = prefix;
+    registry.gauge(`${prefix}_connections`, "Connections that are open.", () => this.openCount);
+    this.connections = registry.counter(`${prefix}_connections_total`, "Connections accepted.");
+    this.failedConnections = registry.counter(
+      `${prefix}_connections_failed_total`,
+      "Connections that the server ended because of what they did, or did not do.",
+    );
+  }
+
+  command(command: string, tookMs: number, isFailed: boolean): void {
+    let series = this.#commands.get(command);
+    if (series === undefined) {
+      const labels = { command };
+      const seconds = this.#registry.histogram({
+        name: `${this.#prefix}_command_duration_seconds`,
+        help: "From the arrival of a command to its answer.",
+        bounds: SECONDS_BOUNDS,
+        labels,
+      });
+      const name = `${this.#prefix}_commands_failed_total`;
+      series = { seconds, failed: this.#registry.counter(name, "Commands that failed.", labels) };
+      this.#commands.set(command, series);
+    }
+    series.seconds.observe(tookMs / 1000);
+    if (isFailed) series.failed.add();
+  }
+}

@@ -1,0 +1,186 @@
+import { type ByteStream, type Listener, sleep } from "@kvs/env";
+import {
+  type GatewayCluster,
+  type GatewayPort,
+  type GatewayPortOptions,
+  WIRE_PATH,
+  protocolError,
+} from "@kvs/protocol";
+import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
+import { serverError } from "../server-error.ts";
+import { GatewayConnection, type PortParts } from "./gateway-connection.ts";
+import { type GatewayHost } from "./gateway-door.ts";
+import { GatewayFinder } from "./gateway-finder.ts";
+import { type GatewayMetrics } from "./gateway-metrics.ts";
+
+/** The port of one gateway, with the lists of networks, the TLS and the limits of the server's own. */
+export class OpenPort implements GatewayPort {
+  readonly name: string;
+  readonly #host: GatewayHost;
+  readonly #options: GatewayPortOptions;
+  readonly #parts: PortParts;
+  readonly #finder: GatewayFinder;
+  /** The oldest first. */
+  readonly #connections = new Set<GatewayConnection>();
+  readonly #unsubscribes: ((() => void) | undefined)[] = [];
+  #listener: Listener | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(host: GatewayHost, options: GatewayPortOptions, metrics: GatewayMetrics) {
+    const { name, commonDatabase } = options;
+    this.name = name;
+    this.#host = host;
+    this.#options = options;
+    this.#finder = new GatewayFinder(host.amongNodes, name, () => this.#tell());
+    this.#parts = {
+      host,
+      name,
+      commonDatabase,
+      metrics,
+      isClosing: () => this.#closing !== undefined,
+      releaseDatabases: () => {
+        for (const connection of this.#connections) connection.releaseDatabases();
+      },
+    };
+  }
+
+  /** @throws {KvsError} `BAD_OPTION`; as `Network.listen`. */
+  async listen(): Promise<void> {
+    const { environment, listensOn, limits, gate, tlsDoor, cluster, accounts } = this.#host;
+    const { network, trace } = environment;
+    if (network.listenStreams === undefined) {
+      throw protocolError("BAD_OPTION", "a gateway needs a network that has listenStreams");
+    }
+    this.#listener = await network.listenStreams({
+      host: listensOn,
+      port: this.#options.port,
+      ...(tlsDoor && { tls: tlsDoor.serverTls }),
+      connectionsMax: limits.connectionsMax + 1, // the last one makes room, or is refused
+      handshakeTimeoutMs: limits.handshakeTimeoutMs,
+      ...(gate.isNeeded && { admitSocket: (from) => gate.admit(from) }),
+      stream: (stream) => this.#accept(stream),
+    });
+    this.#unsubscribes.push(
+      tlsDoor?.keepCurrent(this.#listener),
+      cluster.onLeadership?.(() => this.#look()),
+      accounts?.onChange(() => this.#checkAccounts()),
+    );
+    this.#finder.sweep(cluster.status());
+    const fields = { gateway: this.name, host: listensOn, port: this.port };
+    trace.event("info", "server.gateway", "a gateway listens", fields);
+  }
+
+  get port(): number {
+    return this.#listener!.port;
+  }
+
+  /** Where clients reach it. */
+  get address(): string | undefined {
+    if (this.#listener === undefined) return undefined;
+    const { members, nodeName } = this.#host.cluster.status();
+    const own = members.find(({ name }) => name === nodeName)?.address;
+    return this.#options.address ?? own?.replace(/\d+$/u, String(this.port));
+  }
+
+  get hasLongMessage(): boolean {
+    return [...this.#connections].some(({ stream }) => stream.hasLongMessage);
+  }
+
+  cluster(): GatewayCluster {
+    const { cluster } = this.#host;
+    const { term, role, nodeName, members } = cluster.status();
+    return {
+      term,
+      isLeading: cluster.isLeading ?? role === "leader",
+      isClosing: this.#closing !== undefined,
+      members: members.map((member) => {
+        const isSelf = member.name === nodeName;
+        const address = isSelf ? this.address : this.#finder.addressOf(member.id);
+        return { address, role: member.role, isLeader: member.isLeader, isSelf };
+      }),
+    };
+  }
+
+  /** Called a few times a second. */
+  sweep(nowMs: number): void {
+    for (const connection of this.#connections) connection.sweep(nowMs);
+    this.#look();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= Promise.resolve().then(() => this.#close()); // so that `#closing` is set by then
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    const { clock } = this.#host.environment;
+    const deadlineMs = clock.monotonicMs() + this.#host.limits.closeGraceMs;
+    const isAwaited = ({ isBusy, steppedMs, signal }: GatewayConnection): boolean =>
+      isBusy || (!signal.aborted && clock.monotonicMs() - steppedMs < CURSOR_PAUSE_MS);
+    for (const unsubscribe of this.#unsubscribes) unsubscribe?.();
+    this.#options.changed();
+    do await sleep(clock, DRAIN_POLL_MS);
+    while ([...this.#connections].some(isAwaited) && clock.monotonicMs() < deadlineMs);
+    for (const { stream } of this.#connections) stream.end();
+    await this.#listener!.close();
+    await this.#options.closed();
+  }
+
+  #look(): void {
+    if (this.#listener === undefined || this.#closing !== undefined) return;
+    this.#finder.sweep(this.#host.cluster.status());
+    this.#tell();
+  }
+
+  #tell(): void {
+    if (this.#closing === undefined) this.#options.changed();
+  }
+
+  #checkAccounts(): void {
+    const { budget, crash } = this.#host;
+    const check = async (): Promise<void> => {
+      for (const connection of this.#connections) {
+        await budget.wait();
+        connection.checkAccount();
+      }
+    };
+    check().catch(crash);
+  }
+
+  #accept(stream: ByteStream): void {
+    const { tlsDoor, limits, crash } = this.#host;
+    const { metrics } = this.#parts;
+    const { remote, isEncrypted, identity, certificateProblem } = stream;
+    const arrival = { remote, isEncrypted, identity, certificateProblem };
+    const reason = tlsDoor?.refusalOf({ type: "connection", path: WIRE_PATH, ...arrival });
+    const refusal = reason === undefined ? undefined : serverError("CERTIFICATE_REFUSED", reason);
+    const connection = new GatewayConnection(this.#parts, stream, refusal);
+    const key = `gateway ${stream.id}`;
+    if (refusal === undefined) {
+      tlsDoor?.watch(key, { connection: stream, end: (error) => connection.end(error) });
+    }
+    metrics.connections.add();
+    metrics.openCount++;
+    this.#connections.add(connection);
+    const forget = (): void => {
+      connection.close();
+      this.#connections.delete(connection);
+      tlsDoor?.forget(key);
+      metrics.openCount--;
+    };
+    this.#options.serve(connection).then(forget).catch(crash);
+    if (this.#connections.size > limits.connectionsMax) this.#makeRoom(connection);
+  }
+
+  /** Refusing the newest would let strangers keep everybody out, with connections that only greet. */
+  #makeRoom(newest: GatewayConnection): void {
+    let evicted = newest;
+    for (const connection of this.#connections) {
+      if (!connection.isStranger && !connection.signal.aborted) continue;
+      evicted = connection;
+      break;
+    }
+    evicted.end(protocolError("OVERLOADED", "the port has all the connections that it may"));
+    evicted.stream.discard();
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * The bytes of a gateway's connection, with the memory and the time that they may take.
+ *
+ * 1. The stream is paused while a long frame's worth of bytes is unread. Below that it is read even during a command, so
+ *    that the end of the connection is noticed.
+ * 2. A long message holds memory from its header to `release`, and an answer until the system has taken it.
+ * 3. The time for which the server does not read never counts against the client.
+ */
+import { concatBytes } from "@kvs/codec";
+import {
+  type ByteStream,
+  type CancelSignal,
+  CancelSource,
+  type Environment,
+  LONG_FRAME_BYTES,
+} from "@kvs/env";
+import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
+import { type ServerLimits } from "../server-options.ts";
+
+const NOTHING = new Uint8Array(0);
+/** An answer is written in pieces, because only whole pieces show that a slow client reads. */
+const PIECE_BYTES: number = 256 << 10;
+
+export class MeteredStream {
+  /** Of the current message. */
+  takenBytes = 0;
+  readonly #environment: Environment;
+  readonly #stream: ByteStream;
+  readonly #gone = new CancelSource();
+  #unread: Uint8Array = NOTHING;
+  #isPaused = false;
+  /** When the server hung up. */
+  #endedMs: number | undefined;
+  /** What the one call that waits is waiting for, and how it is woken. */
+  #awaited: "bytes" | "room" | undefined;
+  #wake: (() => void) | undefined;
+  /** When the client last made enough progress, and the bytes that have come since. */
+  #progressMs = 0;
+  #progressBytes = 0;
+  #reservation: FrameReservation | undefined;
+
+  constructor(environment: Environment, stream: ByteStream) {
+    this.#environment = environment;
+    this.#stream = stream;
+    stream.start({
+      data: (chunk) => this.#receive(chunk),
+      drained: () => this.#wakeFrom("room"),
+      closed: () => this.#stop(),
+    });
+  }
+
+  /** Set when the connection has closed, or the server has hung up. */
+  get signal(): CancelSignal {
+    return this.#gone.signal;
+  }
+
+  get isEnded(): boolean {
+    return this.#endedMs !== undefined;
+  }
+
+  /** Whether it holds memory that is freed once the client has finished what it has begun. */
+  get hasLongMessage(): boolean {
+    return this.#reservation?.missingBytes === 0 && this.#awaited !== "room";
+  }
+
+  peek(count: number): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    if (this.#unread.length >= count) return this.#unread;
+    if (this.signal.aborted) return undefined;
+    if (!this.#isInMessage) this.#noteProgress();
+    return this.#waitFor("bytes").then(() => this.peek(count));
+  }
+
+  take(bytesMax: number): Uint8Array {
+    const unread = this.#unread;
+    const isAll = bytesMax >= unread.length;
+    const taken = isAll ? unread : unread.subarray(0, bytesMax);
+    this.#unread = isAll ? NOTHING : unread.subarray(bytesMax);
+    if (this.takenBytes === 0) this.#noteProgress();
+    this.takenBytes += taken.length;
+    this.#regulate();
+    return taken;
+  }
+
+  /** @throws {KvsError} `MEMORY_LIMIT`. */
+  reserve(messageBytes: number): Promise<void> | undefined {
+    const { memory, clock } = this.#environment;
+    if (memory === undefined || messageBytes <= LONG_FRAME_BYTES) return undefined;
+    if (messageBytes > memory.limitBytes) throw tooLong(messageBytes, memory);
+    return this.#takeMemory(reservedBytesFor(messageBytes, memory)).then(() => {
+      this.#reservation = new FrameReservation(memory, messageBytes, clock.monotonicMs());
+      this.#noteProgress();
+    });
+  }
+
+  /**
+   * Waits until a command has the memory that it needs: what a slow message has yielded, or else until the budget is no
+   * longer exceeded, as it is by answers that nobody reads.
+   *
+   * @throws {KvsError} `MEMORY_LIMIT`.
+   */
+  untilMemory(): Promise<void> | undefined {
+    const { memory } = this.#environment;
+    const reservation = this.#reservation;
+    if (memory === undefined) return undefined;
+    if (reservation === undefined) {
+      return memory.usedBytes > memory.limitBytes ? this.#takeMemory(0) : undefined;
+    }
+    reservation.requireWholeFit();
+    if (reservation.missingBytes === 0) return undefined;
+    return this.#takeMemory(reservation.missingBytes).then(() => reservation.complete());
+  }
+
+  /** Gives back the memory of the current message. */
+  release(): void {
+    this.#reservation?.release();
+    this.#reservation = undefined;
+    this.takenBytes = 0;
+  }
+
+  send(bytes: Uint8Array): Promise<void> | undefined {
+    if (this.signal.aborted) return undefined;
+    if (bytes.length > PIECE_BYTES) return this.#sendLong(bytes);
+    return this.#stream.write(bytes) ? undefined : this.#untilRoom();
+  }
+
+  /** Sends what is queued, and closes. */
+  end(): void {
+    if (this.isEnded) return;
+    this.#endedMs = this.#environment.clock.monotonicMs();
+    this.#unread = NOTHING;
+    this.#stream.close();
+    this.#stop();
+  }
+
+  discard(): void {
+    this.end();
+    this.#stream.close("discard");
+  }
+
+  /**
+   * Says for what the client has taken too long, if it has. Called a few times a second.
+   *
+   * @param idleMs How long it may be silent between messages.
+   */
+  sweep(nowMs: number, limits: ServerLimits, idleMs: number): string | undefined {
+    const waitedMs = nowMs - this.#progressMs;
+    if (this.#awaited === undefined) return undefined;
+    if (this.#awaited === "room") {
+      return waitedMs >= limits.slowReaderMs ? "its answer was not read" : undefined;
+    }
+    if (!this.#isInMessage) return waitedMs >= idleMs ? "no message came" : undefined;
+    this.#reservation?.yieldIfSlow(nowMs);
+    return waitedMs >= limits.frameTimeoutMs ? "next to nothing came of a message" : undefined;
+  }
+
+  get #isInMessage(): boolean {
+    return this.takenBytes + this.#unread.length > 0;
+  }
+
+  async #sendLong(bytes: Uint8Array): Promise<void> {
+    const { memory } = this.#environment;
+    memory?.charge(bytes.length);
+    for (let at = 0; at < bytes.length && !this.signal.aborted; at += PIECE_BYTES) {
+      if (!this.#stream.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();
+    }
+    memory?.give(bytes.length);
+  }
+
+  #untilRoom(): Promise<void> {
+    this.#noteProgress();
+    return this.#waitFor("room");
+  }
+
+  /** Once the client has gone, the memory is taken at once: it is given back soon. */
+  #takeMemory(bytes: number): Promise<void> {
+    const memory = this.#environment.memory!;
+    return memory.take(bytes, this.signal).catch(() => memory.charge(bytes));
+  }
+
+  #receive(chunk: Uint8Array): void {
+    if (this.isEnded) return;
+    this.#progressBytes += chunk.length;
+    if (!this.#isInMessage || this.#progressBytes >= LONG_FRAME_BYTES) {
+      if (this.#awaited === "bytes") this.#noteProgress();
+    }
+    this.#unread = this.#unread.length === 0 ? chunk : concatBytes([this.#unread, chunk]);
+    if (this.#awaited === "bytes") this.#wakeFrom("bytes");
+    else this.#regulate();
+  }
+
+  #regulate(): void {
+    const mustPause = this.#unread.length >= LONG_FRAME_BYTES;
+    if (mustPause === this.#isPaused) return;
+    this.#isPaused = mustPause;
+    if (mustPause) this.#stream.pause();
+    else this.#stream.resume();
+  }
+
+  #noteProgress(): void {
+    this.#progressMs = this.#environment.clock.monotonicMs();
+    this.#progressBytes = 0;
+  }
+
+  #waitFor(awaited: "bytes" | "room"): Promise<void> {
+    this.#awaited = awaited;
+    return new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  #wakeFrom(awaited: "bytes" | "room" | undefined): void {
+    if (awaited !== this.#awaited) return;
+    this.#awaited = undefined;
+    this.#wake?.();
+  }
+
+  #stop(): void {
+    this.#gone.cancel();
+    this.#wakeFrom(this.#awaited);
+  }
+}
