@@ -1,1 +1,2 @@
 export type { Command, CommandBody, DatabaseUse, Handler, Reply, Scope } from "./command.ts";
+export { Gateway, type GatewayOptions } from "./gateway.ts";

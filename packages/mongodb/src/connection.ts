@@ -1,0 +1,243 @@
+/**
+ * One connection of a driver: it reads a message, answers it, and reads the next.
+ *
+ * 1. The first message is short, and so is each before a login. HTTP and TLS read as long messages, and end the connection.
+ * 2. Before a login only the commands of `OWN` are answered, and `ping`. None of them reaches a database.
+ * 3. Once the client has gone, its command is cancelled. Commands that want no answer are still executed: drivers hang up
+ *    right after them.
+ * 4. Greetings and logins are never answered compressed, which would let lengths tell of secrets.
+ */
+import { AssertionFailure, CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import { type GatewayClient, type GatewayCommandKind, toKvsError } from "@kvs/protocol";
+import type { Command, CommandBody, Reply } from "./command.ts";
+import { errorReply, mongoError } from "./commands/errors.ts";
+import type { Handlers } from "./commands/handlers.ts";
+import { type Topology, memberOf } from "./hello.ts";
+import { Login, SCRAM } from "./login.ts";
+import type { Sessions } from "./sessions/sessions.ts";
+import { MESSAGE_MAX_BYTES, readInt32 } from "./wire/bson-element.ts";
+import {
+  MessageReader,
+  type Request,
+  commonCompressors,
+  readRequest,
+  writeReply,
+} from "./wire/message.ts";
+
+/** What all connections of a gateway share. */
+export interface GatewayParts {
+  readonly environment: Environment;
+  readonly handlers: Handlers;
+  readonly sessions: Sessions;
+  /** As the cluster is now. */
+  readonly topology: () => Topology;
+}
+
+/** The commands that a connection answers itself. They need no login. */
+export const OWN: ReadonlySet<string> = new Set([
+  "hello",
+  "isMaster",
+  "ismaster",
+  "saslStart",
+  "saslContinue",
+  "authenticate",
+  "logout",
+  "connectionStatus",
+  "whatsmyuri",
+]);
+const HELLOS: ReadonlySet<string> = new Set(["hello", "isMaster", "ismaster"]);
+
+/** All other commands are `work`. */
+const KINDS: ReadonlyMap<string, GatewayCommandKind> = new Map([
+  ["getMore", "step"],
+  ["commitTransaction", "commit"],
+  ["abortTransaction", "release"],
+  ["endSessions", "release"],
+  ["killCursors", "release"],
+]);
+
+/** A greeting has at most 1 KB about its client, and the first step of a login. */
+const SHORT_MESSAGE_BYTES: number = 16 << 10;
+/** OP_COMPRESSED states its plain length within so many bytes. */
+const HEAD_BYTES = 24;
+const OP_COMPRESSED = 2012;
+const SOFTWARE_CHARACTERS_MAX = 128;
+/** The codes by which a driver learns that a node does not lead, or shuts down. */
+const STATE_CHANGES: ReadonlySet<unknown> = new Set([91, 10_107, 11_600, 11_602, 13_435, 13_436]);
+
+export class Connection {
+  readonly #parts: GatewayParts;
+  readonly #client: GatewayClient;
+  readonly #login: Login;
+  readonly #reader = new MessageReader();
+  #hasSpoken = false;
+
+  constructor(parts: GatewayParts, client: GatewayClient) {
+    this.#parts = parts;
+    this.#client = client;
+    this.#login = new Login(client);
+  }
+
+  /** Resolves when the connection is over. It rejects only for a bug. */
+  async serve(): Promise<void> {
+    const { environment } = this.#parts;
+    const [client, reader] = [this.#client, this.#reader];
+    const turns = TurnBudget.of(environment.clock);
+    try {
+      for (let bytes = await this.#read(); bytes !== undefined; bytes = await this.#read()) {
+        await turns.begin();
+        const request = await readRequest(environment, bytes, reader.maxBytes);
+        if (request.wantsAnswer && client.signal.aborted) return;
+        await this.#handle(request);
+        this.#hasSpoken = true;
+      }
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      client.end(toKvsError(error, "none"));
+    }
+  }
+
+  /** The next message, with its memory; `undefined` at the end. @throws {KvsError} `MONGODB_MESSAGE`, `MEMORY_LIMIT`. */
+  async #read(): Promise<Uint8Array | undefined> {
+    const [client, reader] = [this.#client, this.#reader];
+    let head = await client.peek(4);
+    if (head === undefined) return undefined;
+    const isKnown = this.#hasSpoken && !client.isStranger;
+    reader.maxBytes = isKnown ? MESSAGE_MAX_BYTES : SHORT_MESSAGE_BYTES;
+    const length = readInt32(head, 0);
+    const isAllowed = length >= HEAD_BYTES && length <= reader.maxBytes;
+    if (isAllowed && head.length < HEAD_BYTES) head = await client.peek(HEAD_BYTES);
+    if (head === undefined) return undefined;
+    reader.push(client.take(Math.max(4, length)));
+    let message = reader.next();
+    const isCompressed = isAllowed && readInt32(head, 12) === OP_COMPRESSED;
+    const plainBytes = isCompressed ? Math.min(readInt32(head, 20), reader.maxBytes) : 0;
+    const reserving = client.reserve(Math.max(length, plainBytes));
+    if (reserving !== undefined) await reserving;
+    while (message === undefined && (await client.peek(1)) !== undefined) {
+      reader.push(client.take(length - reader.bufferedBytes));
+      message = reader.next();
+    }
+    return message;
+  }
+
+  async #handle(sent: Request): Promise<void> {
+    const client = this.#client;
+    const name = sent.body.names[0] ?? "";
+    const isOwn = OWN.has(name) || (name === "ping" && client.isStranger);
+    const request = isOwn ? { ...sent, compressor: undefined } : sent;
+    let reply: Reply;
+    try {
+      const waiting = client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
+      if (waiting !== undefined) await waiting;
+      checkRequest(request, name);
+      reply = await (isOwn ? this.#answer(request, name) : this.#run(request, name));
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      reply = this.#refusal(error, name);
+    }
+    if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
+    const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
+    client.finish(isKnown ? name : "other", reply["ok"] === 0);
+  }
+
+  #run({ database, body, wantsAnswer }: Request, name: string): Promise<Reply> {
+    const client = this.#client;
+    const command: Command = {
+      name,
+      database,
+      body,
+      owner: client.owner,
+      signal: wantsAnswer ? client.signal : new CancelSource().signal,
+      open: (named) => client.open(named),
+    };
+    return this.#parts.sessions.run(command);
+  }
+
+  #refusal(error: unknown, name: string): Reply {
+    if (!isKvsError(error)) {
+      const fields = { command: name.slice(0, 100), error: String(error) };
+      this.#parts.environment.trace.event("error", "mongodb", "a command failed by a bug", fields);
+      return errorReply(toKvsError(error, "unknown"));
+    }
+    if (error.code !== "UNAUTHENTICATED") return errorReply(error);
+    const message = `Command ${name.slice(0, 100)} requires authentication`;
+    return errorReply(mongoError("Unauthorized", message));
+  }
+
+  /** Without the version, a driver that knows of the change already would forget the node until its next `hello`. */
+  #withVersion(reply: Reply): Reply {
+    const failure = (reply["writeConcernError"] ?? reply) as Reply;
+    if (!STATE_CHANGES.has(failure["code"])) return reply;
+    return { ...reply, topologyVersion: this.#parts.topology().version };
+  }
+
+  async #send(request: Request, reply: Reply, moreToCome = false): Promise<void> {
+    let bytes: Uint8Array | Promise<Uint8Array>;
+    try {
+      bytes = writeReply(request, reply, { moreToCome });
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      bytes = writeReply(request, errorReply(error));
+    }
+    await this.#client.send(bytes instanceof Promise ? await bytes : bytes);
+  }
+
+  #answer(request: Request, name: string): Reply | Promise<Reply> {
+    const login = this.#login;
+    const members = request.body.value.bind(request.body);
+    if (HELLOS.has(name)) return this.#hello(request, name);
+    if (name === "saslStart") return login.saslStart(members);
+    if (name === "saslContinue") return login.saslContinue(members);
+    if (name === "authenticate") return login.authenticate(members);
+    if (name === "logout") return login.logout();
+    if (name === "connectionStatus") return login.connectionStatus();
+    const { host, port } = this.#client.remote;
+    return name === "whatsmyuri" ? { you: `${host}:${port}` } : {};
+  }
+
+  /** If the client allows it, an awaitable `hello` is answered again and again, until the connection or the server ends. */
+  async #hello(request: Request, name: string): Promise<Reply> {
+    const { signal, id: connectionId } = this.#client;
+    const awaited = this.#parts.topology().awaitedBy(request.body);
+    const more = { connectionId, ...(await this.#shakeHands(request.body)) };
+    if (awaited === undefined) return { ...this.#parts.topology().answer(name), ...more };
+    for (let { counter } = awaited; ;) {
+      await this.#parts.topology().untilChanged(counter, awaited.waitMs, signal);
+      const topology = this.#parts.topology();
+      const reply = { ...topology.answer(name), ...more };
+      if (!request.allowsExhaust || !request.wantsAnswer || signal.aborted) return reply;
+      counter = topology.counter;
+      await this.#send(request, reply, true);
+    }
+  }
+
+  /** Answers what only the first `hello` of a connection asks. */
+  async #shakeHands(body: CommandBody): Promise<Reply> {
+    const about = body.value("client");
+    if (about !== undefined) {
+      const names = ["application", "driver"].map((part) =>
+        memberOf(memberOf(about, part), "name"),
+      );
+      const software = names.filter((each) => typeof each === "string").join(" ");
+      this.#client.software = software.slice(0, SOFTWARE_CHARACTERS_MAX).toWellFormed();
+    }
+    const compression = commonCompressors(this.#parts.environment, body.value("compression"));
+    const speculative = body.value("speculativeAuthenticate");
+    return {
+      ...(body.value("helloOk") === true && { helloOk: true }),
+      ...(compression.length > 0 && { compression }),
+      // The same for every name, so that it does not tell which users exist.
+      ...(body.names.includes("saslSupportedMechs") && { saslSupportedMechs: [SCRAM] }),
+      ...(speculative !== undefined && (await this.#login.speculate(speculative))),
+    };
+  }
+}
+
+/** @throws {KvsError} if the message is whole, and its command must not run. */
+function checkRequest({ refusal, isLegacy }: Request, name: string): void {
+  if (refusal !== undefined) throw refusal;
+  if (!isLegacy || HELLOS.has(name)) return;
+  const message = "only hello and isMaster may come as OP_QUERY; upgrade the driver";
+  throw mongoError("UnsupportedOpQueryCommand", message);
+}

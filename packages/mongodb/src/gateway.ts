@@ -1,0 +1,84 @@
+import type { Environment } from "@kvs/env";
+import type { GatewayDoor, GatewayPort } from "@kvs/protocol";
+import { Handlers } from "./commands/handlers.ts";
+import { Connection, type GatewayParts } from "./connection.ts";
+import { Topology } from "./hello.ts";
+import { Sessions } from "./sessions/sessions.ts";
+
+export interface GatewayOptions {
+  /** `Server.door`. The gateway listens on that server's host, with its TLS, logins and limits. */
+  readonly door: GatewayDoor;
+  /** 0 to 65535; 0 lets the system choose. */
+  readonly port: number;
+  /** `host:port`, at which drivers reach this node. Default: the host of its address in the cluster, and the port in use. */
+  readonly address?: string | undefined;
+  /**
+   * The name of the replica set, the same on all nodes. Default: `kvs`. A single server that has neither this nor an
+   * `address` answers as a router, so that drivers keep the address at which they have reached it.
+   */
+  readonly setName?: string | undefined;
+}
+
+/**
+ * Serves a server's databases to MongoDB's drivers, until it or the server is closed.
+ *
+ * @example
+ * ```ts
+ * const gateway = await Gateway.start(environment, { door: server.door, port: 27017 });
+ * // … drivers connect to mongodb://127.0.0.1:27017
+ * await server.close();
+ * ```
+ */
+export class Gateway implements AsyncDisposable {
+  readonly #port: GatewayPort;
+
+  private constructor(port: GatewayPort) {
+    this.#port = port;
+  }
+
+  /** @throws {KvsError} as `GatewayDoor.open`. Nothing is left open. */
+  static async start(environment: Environment, options: GatewayOptions): Promise<Gateway> {
+    const handlers = new Handlers(environment);
+    const sessions = new Sessions(environment, handlers);
+    const known = new Topology(environment, options);
+    let port: GatewayPort | undefined;
+    const topology = (): Topology => {
+      if (port !== undefined) known.update(port.cluster());
+      return known;
+    };
+    const parts: GatewayParts = { environment, handlers, sessions, topology };
+    const closed = async (): Promise<void> => {
+      await sessions.close();
+      await handlers.close();
+    };
+    try {
+      port = await options.door.open({
+        name: "mongodb",
+        port: options.port,
+        address: options.address,
+        commonDatabase: "admin",
+        serve: (client) => new Connection(parts, client).serve(),
+        changed: topology,
+        closed,
+      });
+    } catch (error) {
+      await closed();
+      throw error;
+    }
+    return new Gateway(port);
+  }
+
+  /** The port in use. */
+  get port(): number {
+    return this.#port.port;
+  }
+
+  /** Waits for the commands under way, then ends connections, cursors and transactions. A second call waits for the first. */
+  close(): Promise<void> {
+    return this.#port.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
