@@ -266,6 +266,9 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
@@ -315,6 +318,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../../packages/env
+      '@kvs/mongodb':
+        specifier: workspace:*
+        version: link:../../packages/mongodb
       '@kvs/node':
         specifier: workspace:*
         version: link:../../packages/node

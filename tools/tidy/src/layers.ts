@@ -85,7 +85,7 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
 /** Libraries of apps and tools, by folder. They may import every package. */
 export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod", "zod/mini"],
-  // bson is for its tests.
+  // bson and mongodb are for its tests.
   "apps/kvsctl": [
     "@peculiar/x509",
     "reflect-metadata/lite",
@@ -93,6 +93,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "cli-progress",
     "cli-table3",
     "commander",
+    "mongodb",
     "node:*",
   ],
   // Its tests hold programs of users.
