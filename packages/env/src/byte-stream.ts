@@ -50,7 +50,7 @@ export interface StreamHandlers {
 
 /**
  * A stream has no way to say why it is refused. Beyond `connectionsMax`, and without TLS at a port that needs it, the
- * socket is closed. With `tls`, a stream is handed out after its handshake, or after its first byte if it is plain;
+ * socket is closed. With `tls`, a stream is handed out after its handshake, a plain one by its first bytes at the latest;
  * `handshakeTimeoutMs` bounds that wait. Without `tls` it is handed out at once, and its protocol bounds its silence.
  */
 export interface StreamListenOptions extends Pick<

@@ -8,7 +8,10 @@ import { type WebSocket } from "ws";
  * Asks `admitSocket` about each socket before the listeners that the server has now see it. A listener that is only
  * added in front would not do: the others would still set up TLS and a parser for a refused socket.
  */
-export function admitSockets(server: Server, { admitSocket }: ListenOptions): void {
+export function admitSockets(
+  server: Server,
+  { admitSocket }: Pick<ListenOptions, "admitSocket">,
+): void {
   if (admitSocket === undefined) return;
   const listeners = server.listeners("connection") as ((socket: Socket) => void)[];
   server.removeAllListeners("connection");

@@ -1,19 +1,23 @@
 /**
- * TLS on the port of an HTTP server. The first byte of a socket tells what its peer speaks:
+ * TLS on the port of a server. The first bytes of a socket tell what its peer speaks:
  *
- *   accepted ──22, a TLS handshake──▶ handshake ──▶ HTTP server
- *       └──────another byte──▶ HTTP server if plain peers are served, else status 426
+ *   accepted ──22, a TLS handshake──▶ handshake ──▶ server
+ *       └──────another byte──▶ server if plain peers are served, else closed (with status 426, for HTTP)
  *
- * After its first byte a socket is read by native code alone, as that of an `https.Server` is.
+ * After its first bytes a socket is read by native code alone, as that of an `https.Server` is.
  */
 import { type ServerTls } from "@kvs/env";
-import type * as http from "node:http";
-import { type Socket } from "node:net";
+import { type Server as NetServer, type Socket } from "node:net";
 import { type Server, createServer } from "node:tls";
 import { serverTlsOptions } from "./tls-options.ts";
 
 /** The content type of a handshake record (RFC 8446, 5.1). No HTTP request begins with it. */
 const HANDSHAKE_RECORD = 22;
+/**
+ * A plain message that begins with its length may begin with 22, too. So where plain peers are served, the record's
+ * version must follow: 3, then 1 to 3. As the lowest bytes of a length these mean more than 64 KiB, which no greeting has.
+ */
+const RECORD_HEAD_BYTES = 3;
 const ONLY_TLS = "this port takes only TLS: use kvss:// or https://\n";
 const ONLY_TLS_ANSWER: string =
   "HTTP/1.1 426 Upgrade Required\r\nConnection: close\r\nContent-Type: text/plain\r\n" +
@@ -25,19 +29,21 @@ export interface TlsPortOptions {
   readonly handshakeTimeoutMs: number;
   /** A socket was closed because that time was over. */
   readonly timedOut: () => void;
+  /** Whether the server speaks HTTP. Default: false. */
+  readonly isHttp?: boolean;
 }
 
 /** Stands between the sockets that a server accepts and its `connection` listeners of that moment. */
 export class TlsPort {
   readonly #options: TlsPortOptions;
   readonly #serve: (socket: Socket) => void;
-  /** Sockets that the HTTP server has not got, by their peer's address, with their deadlines. */
+  /** Sockets that the server has not got, by their peer's address, with their deadlines. */
   readonly #opening = new Map<string, { readonly socket: Socket; timer: NodeJS.Timeout }>();
   #secure: Server;
   #acceptsPlain: boolean;
 
   /** @throws {Error} if the certificates are unusable. */
-  constructor(server: http.Server, options: TlsPortOptions) {
+  constructor(server: NetServer, options: TlsPortOptions) {
     this.#options = options;
     this.#secure = this.#makeSecure(options.tls);
     this.#acceptsPlain = options.tls.acceptsPlain === true;
@@ -56,14 +62,15 @@ export class TlsPort {
     this.#acceptsPlain = tls.acceptsPlain === true;
   }
 
-  /** Destroys the sockets that the HTTP server has not got. */
+  /** Destroys the sockets that the server has not got. */
   close(): void {
     for (const { socket } of this.#opening.values()) socket.destroy();
   }
 
   #makeSecure(tls: ServerTls): Server {
-    const { handshakeTimeoutMs: handshakeTimeout } = this.#options;
-    const options = { ...serverTlsOptions(tls), handshakeTimeout, ALPNProtocols: ["http/1.1"] };
+    const { handshakeTimeoutMs: handshakeTimeout, isHttp } = this.#options;
+    const protocols = isHttp === true && { ALPNProtocols: ["http/1.1"] };
+    const options = { ...serverTlsOptions(tls), handshakeTimeout, ...protocols };
     const secure = createServer(options, (socket) => this.#serve(socket));
     return secure.on("tlsClientError", (_error, socket) => socket.destroy());
   }
@@ -83,10 +90,14 @@ export class TlsPort {
     socket.once("readable", () => this.#sort(socket));
   }
 
-  #sort(socket: Socket): void {
-    const first = socket.read() as Buffer | null;
-    if (first === null) socket.destroy();
-    else if (first[0] === HANDSHAKE_RECORD) {
+  #sort(socket: Socket, before?: Buffer): void {
+    const read = socket.read() as Buffer | null;
+    if (read === null) return void socket.destroy();
+    const first = before === undefined ? read : Buffer.concat([before, read]);
+    const isInDoubt = first[0] === HANDSHAKE_RECORD && this.#acceptsPlain;
+    if (isInDoubt && first.length < RECORD_HEAD_BYTES) {
+      socket.once("readable", () => this.#sort(socket, first));
+    } else if (isInDoubt ? hasRecordVersion(first) : first[0] === HANDSHAKE_RECORD) {
       socket.unshift(first);
       socket.allowHalfOpen = false; // the TLS socket takes it over, and would outlive its peer
       this.#secure.emit("connection", socket);
@@ -94,13 +105,19 @@ export class TlsPort {
       socket.unshift(first);
       this.#serve(socket);
       socket.resume();
-    } else socket.resume().end(ONLY_TLS_ANSWER); // closing with unread bytes would reset it, and lose the answer
+    } else if (this.#options.isHttp === true) {
+      socket.resume().end(ONLY_TLS_ANSWER); // closing with unread bytes would reset it, and lose the answer
+    } else socket.destroy();
   }
 
   #forget(address: string): void {
     clearTimeout(this.#opening.get(address)?.timer);
     this.#opening.delete(address);
   }
+}
+
+function hasRecordVersion(first: Buffer): boolean {
+  return first[1] === 3 && first[2]! >= 1 && first[2]! <= 3;
 }
 
 /** The same for a TLS socket and for the socket below it, which Node.js does not give out. */

@@ -2,54 +2,38 @@
  * One port: connections, and plain HTTP beside them.
  *
  * What a hostile peer can hold: a socket until its request's headers are complete
- * (`HEADERS_TIMEOUT_MS`), its request is answered (`exchangeTimeoutMs`) or it was idle between requests
- * (`IDLE_TIMEOUT_MS`); a socket in a TLS handshake (`HEADERS_TIMEOUT_MS`, too); and of all these at most
+ * (`HANDSHAKE_TIMEOUT_MS`), its request is answered (`exchangeTimeoutMs`) or it was idle between requests
+ * (`IDLE_TIMEOUT_MS`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`, too); and of all these at most
  * `PLAIN_SOCKETS_MAX`. A connection, once open, is in the hands of its protocol.
  */
-import {
-  type ListenOptions,
-  type Arrival,
-  type Listener,
-  type ServerTls,
-  type Trace,
-  assert,
-} from "@kvs/env";
+import { type ListenOptions, type Arrival, type Listener, type ServerTls, assert } from "@kvs/env";
 import type * as http from "node:http";
-import { type AddressInfo, type Socket } from "node:net";
+import { type Socket } from "node:net";
 import { type Duplex } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type WebSocket, WebSocketServer } from "ws";
 import { nodeHttp } from "./http-client.ts";
 import { headerMap, splitTarget } from "./http-message.ts";
 import { HttpService } from "./http-service.ts";
-import { fromSocketError, networkError } from "./network-error.ts";
+import {
+  CLOSE_GRACE_MS,
+  CONNECTIONS_MAX,
+  HANDSHAKE_TIMEOUT_MS,
+  type ListenerContext,
+  PLAIN_SOCKETS_MAX,
+  SOCKET_OPTIONS,
+  openPort,
+  withTls,
+} from "./open-port.ts";
 import { admitSockets, answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
 import { TlsPort } from "./tls-port.ts";
 import { REASON_HEADER, certificateProblemOf, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
 
-const CONNECTIONS_MAX = 10_000;
-/** Sockets beyond the connections: requests, and connections that are being opened. */
-const PLAIN_SOCKETS_MAX = 1024;
-const HEADERS_TIMEOUT_MS = 10_000;
 const IDLE_TIMEOUT_MS = 5000;
-/**
- * A peer that was silent for so long is asked for a sign of life by the system, and not by its program, which may be
- * busy. After ten questions a second apart (`uv_tcp_keepalive`) it counts as gone, and what it held is free.
- */
-const KEEPALIVE_MS = 10_000;
 /** How often Node looks for requests that are overdue. */
 const OVERDUE_CHECK_MS = 1000;
-/** How long `close` waits for peers to finish before it destroys their sockets. */
-const CLOSE_GRACE_MS = 5000;
-
-/** What a listener needs of its network. */
-export interface ListenerContext {
-  readonly trace: Trace;
-  /** A number for the next connection. */
-  readonly nextId: () => number;
-}
 
 /**
  * Opens a port.
@@ -60,47 +44,26 @@ export async function listenOn(
   options: ListenOptions,
   context: ListenerContext,
 ): Promise<Listener> {
-  const target = `${options.host}:${options.port}`;
   const server = makeServer(options);
   const listener = new WsListener(server, options, context); // first: a peer may come at once
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", (error) => reject(fromSocketError(error, { target })));
-    server.listen(options.port, options.host, resolve);
-  });
-  listener.port = (server.address() as AddressInfo).port;
-  server.removeAllListeners("error");
-  server.on("error", (error) => {
-    const code = "code" in error ? String(error.code) : error.name; // EMFILE on accept, mostly
-    context.trace.event("warn", "node.listener", "the port reports an error", { target, code });
-  });
+  listener.port = await openPort(server, options, context.trace);
   return listener;
 }
 
 function makeServer(options: ListenOptions): http.Server {
-  const { handshakeTimeoutMs = HEADERS_TIMEOUT_MS } = options;
+  const { handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
   const bounds = {
     headersTimeout: handshakeTimeoutMs,
     requestTimeout: exchangeTimeoutMs(handshakeTimeoutMs),
     keepAliveTimeout: IDLE_TIMEOUT_MS,
     connectionsCheckingInterval: Math.min(OVERDUE_CHECK_MS, handshakeTimeoutMs),
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: KEEPALIVE_MS,
+    ...SOCKET_OPTIONS,
     // A client that offers another protocol, as `Upgrade: h2c` does, takes HTTP/1.1 as well (RFC 9110, 7.8). Node.js
     // before 24.9 does not ask, and such requests are refused there.
     shouldUpgradeCallback: ({ headers }: http.IncomingMessage) =>
       headers.upgrade?.toLowerCase() === "websocket",
   };
   return nodeHttp.createServer(bounds);
-}
-
-/** @throws {KvsError} `NET_TLS` for what `use` throws. */
-function withTls<T>({ host, port }: ListenOptions, use: () => T): T {
-  try {
-    return use();
-  } catch (cause) {
-    throw networkError("NET_TLS", { target: `${host}:${port}`, cause });
-  }
 }
 
 class WsListener implements Listener {
@@ -134,10 +97,10 @@ class WsListener implements Listener {
         if ("code" in error && error.code === "ERR_HTTP_REQUEST_TIMEOUT") this.silentCount++;
       });
     });
-    const { tls, handshakeTimeoutMs = HEADERS_TIMEOUT_MS } = options;
+    const { tls, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
     const timedOut = (): void => void this.silentCount++;
-    this.#tlsPort =
-      tls && withTls(options, () => new TlsPort(server, { tls, handshakeTimeoutMs, timedOut }));
+    const settings = { handshakeTimeoutMs, timedOut, isHttp: true };
+    this.#tlsPort = tls && withTls(options, () => new TlsPort(server, { tls, ...settings }));
     admitSockets(server, options);
     boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs));
     server.on("request", (message, response) => {

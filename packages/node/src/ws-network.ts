@@ -1,4 +1,5 @@
 import {
+  type ByteStream,
   type ConnectOptions,
   type Connection,
   type HttpRequestOptions,
@@ -6,6 +7,8 @@ import {
   type ListenOptions,
   type Listener,
   type Network,
+  type StreamConnectOptions,
+  type StreamListenOptions,
   type Trace,
   assert,
 } from "@kvs/env";
@@ -13,14 +16,15 @@ import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { httpRequest } from "./http-client.ts";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
+import { CONNECT_TIMEOUT_MS } from "./open-port.ts";
+import { connectStream } from "./socket-stream.ts";
+import { StreamListener } from "./stream-listener.ts";
 import { clientTlsOptions } from "./tls-options.ts";
 import { REASON_HEADER, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
 import { listenOn } from "./ws-listener.ts";
 
-const CONNECT_TIMEOUT_MS = 5000;
-
-/** WebSockets and HTTP of the host. */
+/** WebSockets, HTTP and plain streams of the host. */
 export class WsNetwork implements Network {
   readonly #trace: Trace;
   #connectionCount = 0;
@@ -52,6 +56,14 @@ export class WsNetwork implements Network {
 
   request(url: string, options: HttpRequestOptions = {}): Promise<HttpResponse> {
     return httpRequest(url, options);
+  }
+
+  listenStreams(options: StreamListenOptions): Promise<Listener> {
+    return StreamListener.open(options, { trace: this.#trace, nextId: () => this.#nextId() });
+  }
+
+  connectStream(options: StreamConnectOptions): Promise<ByteStream> {
+    return connectStream(options, this.#nextId());
   }
 
   #nextId(): number {

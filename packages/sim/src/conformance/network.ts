@@ -10,6 +10,7 @@ import {
   withPair,
   type Pair,
 } from "./network-case.ts";
+import { streamCases } from "./network-streams.ts";
 import { tlsCases } from "./network-tls.ts";
 
 /** Every promise of `Network` that shows on a working network; both environments keep them all. */
@@ -25,6 +26,7 @@ export function networkConformance(): readonly NetworkCase[] {
     ...admissionCases(),
     ...httpCases(),
     ...tlsCases(),
+    ...streamCases(),
   ];
 }
 

@@ -1,6 +1,7 @@
 import { encodeUtf8 } from "@kvs/codec";
 import {
   type Arrival,
+  type ByteStream,
   type Connection,
   type ConnectOptions,
   type ErrorDetails,
@@ -13,6 +14,9 @@ import {
   type Network,
   type NetworkErrorCode,
   type Outcome,
+  type Random,
+  type StreamConnectOptions,
+  type StreamListenOptions,
   type Trace,
 } from "@kvs/env";
 import { type Incarnation } from "../incarnation.ts";
@@ -21,6 +25,7 @@ import { Attempt, type AttemptNetwork, TIMEOUT_MS } from "./attempt.ts";
 import { HTTP_HEADER_BYTES, serveHttp } from "./http-exchange.ts";
 import { networkError } from "./network-error.ts";
 import { type NetworkUrl, parseUrl } from "./network-url.ts";
+import { connectStream, listenStreams } from "./sim-byte-stream.ts";
 import { SimConnection } from "./sim-connection.ts";
 import { SimListener } from "./sim-listener.ts";
 import { type Handshake, isUsableTls, shakeHands } from "./simulated-certificate.ts";
@@ -115,6 +120,18 @@ export class NetworkPort implements Network {
       });
     });
     return attempt.promise;
+  }
+
+  listenStreams(options: StreamListenOptions): Promise<Listener> {
+    return listenStreams(this, (host) => this.#randomTo(host), options);
+  }
+
+  connectStream(options: StreamConnectOptions): Promise<ByteStream> {
+    return connectStream(this, (host) => this.#randomTo(host), options);
+  }
+
+  #randomTo(host: string): Random {
+    return this.#network.fabric.link(this.#incarnation.host.name, host).random;
   }
 
   #open(options: ListenOptions): SimListener | KvsError {
