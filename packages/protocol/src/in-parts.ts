@@ -58,7 +58,8 @@ export async function modifyInParts(
   }
 }
 
-function afterParts(error: unknown, written: number): unknown {
+/** The error of a write of which `written` documents were committed before. */
+export function afterParts(error: unknown, written: number): unknown {
   if (written === 0 || !isKvsError(error)) return error;
   const { code, message, details } = error;
   const text = `${message.replace(`${code}: `, "")}. ${written} documents were written before, and stay so`;

@@ -69,6 +69,7 @@ export {
   type BulkOperation,
   type BulkOptions,
   type BulkResult,
+  type BypassOptions,
   BulkWriteError,
   type DeleteManyOptions,
   type DeleteOneOptions,
@@ -171,6 +172,7 @@ export {
   readWelcome,
   welcomeDocument,
 } from "./handshake.ts";
+export { afterParts, modifyInParts } from "./in-parts.ts";
 export { hostedExecutor } from "./hosted-executor.ts";
 export {
   type DatabaseProvider,
@@ -211,7 +213,7 @@ export {
   readInvitation,
   readJoinRequest,
 } from "./join-messages.ts";
-export { type Freshness, type NumberedWrite } from "./numbered-write.ts";
+export { type Freshness, type NumberedWrite, type RetryableWrite } from "./numbered-write.ts";
 export { type KeyBounds, keyBounds } from "./key-bounds.ts";
 export {
   ExecutorKeyValue,
@@ -271,6 +273,7 @@ export {
   type CollectionChanges,
   type CollectionDescription,
   type CreateCollectionOptions,
+  type RenameOptions,
   type ValidatorOptions,
   decodeOptions,
   encodeChanges,

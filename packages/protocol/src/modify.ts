@@ -39,6 +39,8 @@ export interface Modification {
   /** Whether it writes all documents that match, and not only the first. */
   readonly isMany?: boolean | undefined;
   readonly upsert?: boolean | undefined;
+  /** The `_id` of a document that the upsert leaves without one. It is for callers in the same process: the wire lacks it. */
+  readonly upsertId?: DocumentValue | undefined;
   /** Only if the document that matches has this `_version`; 0: only if none matches. */
   readonly ifVersion?: number | undefined;
 }

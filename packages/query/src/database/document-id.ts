@@ -3,11 +3,15 @@ import {
   KEY_MAX_BYTES,
   MemberWalk,
   bsonTypeOf,
+  documentOf,
+  encodeBase64,
+  encodeDocument,
   encodeValueKey,
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { protocolError } from "@kvs/protocol";
+import { type ErrorDetails } from "@kvs/env";
+import { QUERY_LIMITS, protocolError } from "@kvs/protocol";
 import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { rowKey } from "./rows.ts";
@@ -83,7 +87,27 @@ export function requireDistinct(
 
 export function duplicateId(collection: string, id: DocumentValue): Error {
   const message = `collection "${collection}" has a document with the _id ${showValue(id)}`;
-  return protocolError("DUPLICATE_ID", message, { details: { collection } });
+  const details = { collection, ...keyDetails([["_id", 1, id]]) };
+  return protocolError("DUPLICATE_ID", message, { details });
+}
+
+/** A longer key is only shown in the message: one answer may hold a thousand errors. */
+const DETAIL_BYTES_MAX = 4096;
+
+/** The fields of a key that is taken, and their exact values, for MongoDB's drivers: encoded documents in base64. */
+export function keyDetails(
+  fields: readonly (readonly [path: string, order: DocumentValue, value: DocumentValue])[],
+): ErrorDetails {
+  const details: Record<string, string> = {};
+  for (const [name, at] of [
+    ["keyPattern", 1],
+    ["keyValue", 2],
+  ] as const) {
+    const document = documentOf(fields.map((field) => [field[0], field[at]]));
+    const bytes = encodeDocument(document, QUERY_LIMITS);
+    if (bytes.length <= DETAIL_BYTES_MAX) details[name] = encodeBase64(bytes);
+  }
+  return details;
 }
 
 /** @param id `undefined` if a filter found no document. */

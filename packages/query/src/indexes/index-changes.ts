@@ -10,7 +10,7 @@ import {
 } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { type FurtherRows, type Mutation } from "@kvs/txn";
-import { describeIdOf, idOf } from "../database/document-id.ts";
+import { describeIdOf, idOf, keyDetails } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../database/rows.ts";
 import { showValue } from "../show-value.ts";
@@ -231,15 +231,16 @@ export class IndexChanges implements FurtherRows {
       row === undefined
         ? "another document"
         : `the document ${describeIdOf(storedDocument(key, row.value))}`;
-    const fields = index.fields.map(({ path }, at) => {
+    const fields = index.fields.map(({ path, order }, at) => {
       const value = entry.values[at] ?? null;
-      return `${path.text}: ${showValue(value === EMPTY_ARRAY ? [] : value)}`;
+      return [path.text, order, value === EMPTY_ARRAY ? [] : value] as const;
     });
-    const shown = `{${fields.join(", ")}}`;
+    const shown = `{${fields.map(([path, , value]) => `${path}: ${showValue(value)}`).join(", ")}}`;
     const message = `${other} has the key ${shown} of the unique index ${showValue(index.name)} already`;
     return indexError("DUPLICATE_KEY", message, {
       index: index.name,
       key: shown,
+      ...keyDetails(fields),
       mongoCode: 11_000,
     });
   }
