@@ -7,6 +7,7 @@
  */
 import { type DocumentValue, decodeBase64, decodeExact } from "@kvs/codec";
 import { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
+import { QUERY_LIMITS } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
 
 /**
@@ -86,14 +87,14 @@ function duplicate(details: ErrorDetails, namespace: string, text: string): Repl
   const shown = typeof key === "string" ? `{ ${key.slice(1, -1)} }` : text;
   return {
     errmsg: `E11000 duplicate key error collection: ${namespace} index: ${index} dup key: ${shown}`,
-    keyPattern: index === "_id_" ? { _id: 1 } : documentIn(keyPattern),
+    keyPattern: documentIn(keyPattern),
     keyValue: documentIn(keyValue),
   };
 }
 
 function documentIn(detail: ErrorDetails[string] | undefined): DocumentValue | undefined {
   const bytes = typeof detail === "string" ? decodeBase64(detail) : undefined;
-  return bytes && decodeExact(bytes);
+  return bytes && decodeExact(bytes, QUERY_LIMITS);
 }
 
 function numberOf({ code, details, outcome = "none", retryable = false }: Failure): number {
@@ -200,6 +201,7 @@ const CODES = {
   OutOfDiskSpace: 14_031,
   IDLFailedToParse: 40_414,
   IDLUnknownField: 40_415,
+  NotARetryableWriteCommand: 50_768,
 } as const;
 
 type CodeName = keyof typeof CODES;
@@ -235,6 +237,8 @@ const TOLD_AS: Partial<Record<CodeName, readonly string[]>> = {
   InvalidLength: ["BATCH_TOO_LARGE"],
   ExceededMemoryLimit: ["MEMORY_LIMIT", "QUERY_SORT_TOO_LARGE"],
   CursorNotFound: ["CURSOR_EXPIRED"],
+  NamespaceNotFound: ["COLLECTION_NOT_FOUND"],
+  NamespaceExists: ["COLLECTION_EXISTS"],
   OutOfDiskSpace: ["DISK_FULL", "WAL_DISK_FULL"],
   IllegalOperation: ["TXN_READ_ONLY", "CLUSTER_VERSION"],
   BadValue: ["PROTOCOL_BAD_REQUEST", "CODEC_UNSUPPORTED", "CODEC_DUPLICATE_NAME"],

@@ -1,5 +1,13 @@
-import type { Environment } from "@kvs/env";
-import type { Handler } from "../command.ts";
+import { type Environment, TurnBudget } from "@kvs/env";
+import type { Command, Handler, Reply, Scope } from "../command.ts";
+import * as catalog from "./catalog.ts";
+import { Cursors } from "./cursors.ts";
+import { explain, explainPipeline } from "./explain.ts";
+import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
+import { membersOf } from "./members.ts";
+import { aggregate, count, distinct, find } from "./reads.ts";
+import { buildInfo, getLog, getParameter, serverStatus } from "./server-facts.ts";
+import { Writes } from "./writes.ts";
 
 /** A command, and what its session has to know of it. */
 export interface HandlerEntry {
@@ -11,13 +19,102 @@ export interface HandlerEntry {
   readonly isAllowedInTransaction: boolean;
 }
 
+type Kind = Omit<HandlerEntry, "handler">;
+
+const WRITE: Kind = { access: "write", isRetryable: true, isAllowedInTransaction: true };
+const READ: Kind = { access: "read", isRetryable: false, isAllowedInTransaction: true };
+const LIST: Kind = { ...READ, isAllowedInTransaction: false };
+const ADMIN: Kind = { ...LIST, access: "admin" };
+const FACT: Kind = { ...LIST, access: "none" };
+
+/** What any command may have. Sessions read some; the others only advise. */
+const GENERAL =
+  "$db $clusterTime $readPreference lsid txnNumber autocommit startTransaction readConcern writeConcern " +
+  "maxTimeMS comment apiVersion apiStrict apiDeprecationErrors";
+const LIST_OF_WRITES = "ordered bypassDocumentValidation bypassEmptyTsReplacement";
+const VALIDATOR = "validator validationLevel validationAction changeStreamPreAndPostImages";
+
+/** The further members of each command. One that is not listed here takes any, and reads none. */
+const MEMBERS: Readonly<Record<string, string>> = {
+  insert: `documents ${LIST_OF_WRITES}`,
+  update: `updates let ${LIST_OF_WRITES}`,
+  delete: `deletes let ${LIST_OF_WRITES}`,
+  findAndModify:
+    "query sort fields update remove new upsert arrayFilters collation hint let bypassDocumentValidation",
+  find:
+    "filter sort projection skip limit collation hint let batchSize singleBatch noCursorTimeout allowDiskUse " +
+    "allowPartialResults oplogReplay tailable awaitData min max returnKey showRecordId",
+  count: "query skip limit collation hint fields",
+  distinct: "key query collation hint",
+  aggregate: "pipeline cursor explain collation hint let allowDiskUse bypassDocumentValidation",
+  getMore: "collection batchSize",
+  killCursors: "cursors",
+  explain: "verbosity",
+  create:
+    `${VALIDATOR} collation idIndex storageEngine indexOptionDefaults capped size max timeseries viewOn pipeline ` +
+    "clusteredIndex expireAfterSeconds encryptedFields",
+  collMod: `${VALIDATOR} index viewOn pipeline timeseries expireAfterSeconds cappedSize cappedMax dryRun`,
+  drop: "",
+  dropDatabase: "",
+  renameCollection: "to dropTarget",
+  listCollections: "filter nameOnly authorizedCollections cursor",
+  listDatabases: "filter nameOnly authorizedDatabases",
+  createIndexes: "indexes commitQuorum ignoreUnknownIndexOptions",
+  listIndexes: "cursor",
+  dropIndexes: "index",
+};
+
+/** Commands that MongoDB also takes in lower case. */
+const ALSO_LOWER: ReadonlySet<string> = new Set(
+  "findAndModify buildInfo dbStats collStats".split(" "),
+);
+
 /** The commands that reach data or describe the server, and the cursors that they leave open. */
 export class Handlers {
   readonly #entries = new Map<string, HandlerEntry>();
+  readonly #cursors: Cursors;
 
-  constructor(_environment: Environment) {
-    const entry = { access: "none", isRetryable: false, isAllowedInTransaction: false } as const;
-    this.#entries.set("ping", { ...entry, handler: () => ({}) });
+  constructor(environment: Environment) {
+    const { clock } = environment;
+    const cursors = (this.#cursors = new Cursors(environment));
+    const writes = new Writes(environment);
+    const turns = TurnBudget.of(clock);
+    const startedMs = clock.monotonicMs();
+    this.#add(WRITE, {
+      insert: (command, scope) => writes.insert(command, scope),
+      update: (command, scope) => writes.update(command, scope),
+      delete: (command, scope) => writes.delete(command, scope),
+      findAndModify: (command, scope) => writes.findAndModify(command, scope),
+    });
+    this.#add(READ, {
+      find: (command, scope) => find(command, scope, cursors),
+      distinct,
+      aggregate: (command, scope) =>
+        membersOf(command).flag("explain") === true
+          ? explainPipeline(command, scope, turns)
+          : aggregate(command, scope, cursors, turns),
+      getMore: (command, scope) => cursors.getMore(command, scope),
+      killCursors: (command) => cursors.kill(command),
+    });
+    this.#add(LIST, {
+      count,
+      explain: (command, scope) => explain(command, scope, turns),
+      listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
+      listDatabases: catalog.listDatabases,
+      listIndexes: (command, scope) => listIndexes(command, scope, cursors),
+      dbStats: catalog.dbStats,
+      collStats: catalog.collStats,
+    });
+    const { create, collMod, drop, dropDatabase, renameCollection } = catalog;
+    this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
+    this.#add(ADMIN, { createIndexes, dropIndexes });
+    this.#add(FACT, {
+      ping: () => ({}),
+      buildInfo,
+      getParameter,
+      getLog,
+      serverStatus: () => serverStatus(clock, startedMs, cursors.count),
+    });
   }
 
   get names(): readonly string[] {
@@ -28,5 +125,22 @@ export class Handlers {
     return this.#entries.get(name);
   }
 
-  async close(): Promise<void> {}
+  /** Ends all cursors. */
+  close(): Promise<void> {
+    return this.#cursors.close();
+  }
+
+  #add(kind: Kind, handlers: Readonly<Record<string, Handler>>): void {
+    for (const [name, run] of Object.entries(handlers)) {
+      const spellings = ALSO_LOWER.has(name) ? [name, name.toLowerCase()] : [name];
+      const own = MEMBERS[name];
+      const known = new Set([...spellings, ...`${GENERAL} ${own}`.trim().split(" ")]);
+      const checked = (command: Command, scope: Scope): Reply | Promise<Reply> => {
+        membersOf(command).only(known);
+        return run(command, scope);
+      };
+      const entry = { ...kind, handler: own === undefined ? run : checked };
+      for (const spelling of spellings) this.#entries.set(spelling, entry);
+    }
+  }
 }

@@ -1,0 +1,227 @@
+/** The commands about collections and databases as a whole. */
+import {
+  type DocumentObject,
+  type DocumentValue,
+  SHORT_DOCUMENT_BYTES,
+  decodeExact,
+  encodeDocument,
+  entriesOf,
+} from "@kvs/codec";
+import { type KvsError, quote } from "@kvs/env";
+import {
+  type CollectionDescription,
+  type FoundDocument,
+  type RequestOf,
+  aggregateRequest,
+  encodeChanges,
+  encodeCreateOptions,
+  objectOf,
+} from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
+import { mongoError, unsupported } from "./errors.ts";
+import { ID_INDEX, namedIndex } from "./indexes.ts";
+import { Members, collectionOf, membersOf } from "./members.ts";
+import { batchSizeOf } from "./reads.ts";
+
+const EXPIRY_MEMBERS: ReadonlySet<string> = new Set(["name", "keyPattern", "expireAfterSeconds"]);
+
+export async function create(command: Command, { executor, context }: Scope): Promise<Reply> {
+  const members = membersOf(command);
+  const collection = collectionOf(command);
+  const namespace = `${command.database}.${collection}`;
+  const exists = (): KvsError =>
+    mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
+  try {
+    members.refuse("capped", "timeseries", "viewOn", "pipeline", "clusteredIndex");
+    members.refuse("expireAfterSeconds", "encryptedFields");
+    refuseImages(members);
+  } catch (error) {
+    const found = await executor.execute({ type: "collections", name: collection }, context);
+    throw found.length > 0 ? exists() : error;
+  }
+  const collation = members.filled("collation") && members.value("collation");
+  const options = encodeCreateOptions({ ...validatorOf(members), ...present({ collation }) });
+  const made = await executor.execute({ type: "createCollection", collection, options }, context);
+  if (made === "different") throw exists();
+  return {};
+}
+
+export async function collMod(command: Command, scope: Scope): Promise<Reply> {
+  const members = membersOf(command);
+  const collection = collectionOf(command);
+  members.refuse("viewOn", "pipeline", "timeseries", "expireAfterSeconds", "dryRun");
+  members.refuse("cappedSize", "cappedMax");
+  refuseImages(members);
+  const given = members.document("index");
+  const index = given && Members.within(given, "collMod.index").only(EXPIRY_MEMBERS);
+  const old = index && (await namedIndex(command, scope, index.value("name") ?? keyOf(index)));
+  if (index !== undefined && old === undefined)
+    throw mongoError("IndexNotFound", `cannot find that index of ${quote(collection)}`);
+  const seconds =
+    index && (index.integer("expireAfterSeconds") ?? index.missing("expireAfterSeconds"));
+  const changes = encodeChanges({
+    ...validatorOf(members),
+    ...(old && { index: { name: old.name, expireAfterSeconds: seconds! } }),
+  });
+  await scope.executor.execute({ type: "changeCollection", collection, changes }, scope.context);
+  const [before, after] = [old?.expireAfterSeconds, seconds].map((each) =>
+    each === undefined ? undefined : BigInt(Math.trunc(each)),
+  );
+  return { expireAfterSeconds_old: before, expireAfterSeconds_new: after };
+}
+
+function keyOf(index: Members): DocumentValue {
+  return index.value("keyPattern") ?? index.missing("keyPattern");
+}
+
+function validatorOf(members: Members): object {
+  return present({
+    validator: members.document("validator") && members.value("validator"),
+    validationLevel: members.text("validationLevel"),
+    validationAction: members.text("validationAction"),
+  });
+}
+
+function present(options: DocumentObject): object {
+  return Object.fromEntries(entriesOf(options));
+}
+
+function refuseImages(members: Members): void {
+  const name = "changeStreamPreAndPostImages";
+  const images = members.document(name);
+  if (images && Members.within(images, name).flag("enabled")) throw unsupported(name);
+}
+
+export async function drop(command: Command, { executor, context }: Scope): Promise<Reply> {
+  const collection = collectionOf(command);
+  const wasThere = await executor.execute({ type: "drop", collection }, context);
+  return wasThere ? { ns: `${command.database}.${collection}` } : {};
+}
+
+export async function dropDatabase(_command: Command, scope: Scope): Promise<Reply> {
+  await scope.executor.execute({ type: "dropDatabase" }, scope.context);
+  return {};
+}
+
+/** It is sent to `admin`, and names its database in both namespaces. */
+export async function renameCollection(command: Command, { context }: Scope): Promise<Reply> {
+  requireAdmin(command);
+  const members = membersOf(command);
+  const [database, collection] = splitNamespace(collectionOf(command));
+  const [target, to] = splitNamespace(members.text("to") ?? members.missing("to"));
+  if (target !== database)
+    throw unsupported("renaming into another database", "copy with mongodump and mongorestore");
+  const dropTarget = members.flag("dropTarget") === true;
+  const use = await command.open(database);
+  try {
+    await use.executor.execute({ type: "renameCollection", collection, to, dropTarget }, context);
+    return {};
+  } finally {
+    use.release();
+  }
+}
+
+function splitNamespace(namespace: string): [database: string, collection: string] {
+  const dot = namespace.indexOf(".");
+  if (dot > 0) return [namespace.slice(0, dot), namespace.slice(dot + 1)];
+  throw mongoError("InvalidNamespace", `${quote(namespace)} is not database.collection`);
+}
+
+export function requireAdmin({ name, database }: Command): void {
+  if (database !== "admin")
+    throw mongoError("Unauthorized", `${name} may only be run against the admin database`);
+}
+
+export async function listCollections(
+  command: Command,
+  scope: Scope,
+  cursors: Cursors,
+): Promise<Reply> {
+  const members = membersOf(command);
+  const isShort = members.flag("nameOnly") === true;
+  const name = soleText(members.filled("filter"), "name");
+  const all = await scope.executor.execute({ type: "collections", name }, scope.context);
+  const described = all.map(describeCollection);
+  const found = name === undefined ? await matching(command, scope, described) : described;
+  const items = found.map((each): FoundDocument => ({
+    data: encodeDocument(isShort ? { name: each["name"], type: each["type"] } : each),
+  }));
+  const options = {
+    namespace: `${command.database}.$cmd.listCollections`,
+    batchSize: batchSizeOf(members) ?? Infinity,
+  };
+  return cursors.start(command, scope, options, () => batchesOf(items));
+}
+
+function describeCollection({ name, options }: CollectionDescription): DocumentObject {
+  const idIndex = { ...ID_INDEX, collation: options.collation };
+  return { name, type: "collection", options, info: { readOnly: false }, idIndex } as never;
+}
+
+/** The size of a database is not known: all share the files of one store. */
+export async function listDatabases(command: Command, scope: Scope): Promise<Reply> {
+  requireAdmin(command);
+  const isShort = membersOf(command).flag("nameOnly") === true;
+  const names = await scope.executor.execute({ type: "databases" }, scope.context);
+  const all = names.map((name) => ({ name, empty: isShort ? undefined : false }));
+  return { databases: await matching(command, scope, all) };
+}
+
+/** The entries that match the `filter` of a command. The database evaluates all but the plainest. */
+async function matching(
+  command: Command,
+  { executor, context }: Scope,
+  entries: readonly DocumentObject[],
+): Promise<readonly DocumentObject[]> {
+  const members = membersOf(command);
+  const filter = members.filled("filter");
+  if (filter === undefined) return entries;
+  for (const name of ["name", "type"]) {
+    const text = soleText(filter, name);
+    if (text !== undefined) return entries.filter((entry) => entry[name] === text);
+  }
+  const pipeline = [
+    { $documents: { $literal: entries } },
+    { $match: members.value("filter") },
+    { $project: { name: 1 } },
+  ];
+  const request = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
+  const found = await readWhole(await executor.execute(request, context), command);
+  const names = new Set(found.map((each) => objectOf(each)["name"]));
+  return entries.filter(({ name }) => names.has(name));
+}
+
+/** The text that a filter compares one member with, if it does nothing else. */
+function soleText(filter: Uint8Array | undefined, name: string): string | undefined {
+  if (filter === undefined || filter.length > SHORT_DOCUMENT_BYTES) return undefined;
+  const [[only, value] = [], ...more] = entriesOf(decodeExact(filter) as DocumentObject);
+  return only === name && more.length === 0 && typeof value === "string" ? value : undefined;
+}
+
+export async function dbStats(command: Command, scope: Scope): Promise<Reply> {
+  const collections = await scope.executor.execute({ type: "collections" }, scope.context);
+  let [objects, indexes] = [0, 0];
+  for (const { name } of collections) {
+    const { count, nindexes } = await figuresOf(name, scope);
+    objects += count;
+    indexes += nindexes;
+  }
+  return { db: command.database, collections: collections.length, views: 0, objects, indexes };
+}
+
+export async function collStats(command: Command, scope: Scope): Promise<Reply> {
+  const name = collectionOf(command);
+  const found = await scope.executor.execute({ type: "collections", name }, scope.context);
+  const figures = found.length === 0 ? { count: 0, nindexes: 0 } : await figuresOf(name, scope);
+  return { ns: `${command.database}.${name}`, ...figures, capped: false };
+}
+
+async function figuresOf(
+  collection: string,
+  { executor, context }: Scope,
+): Promise<{ readonly count: number; readonly nindexes: number }> {
+  const count = await executor.execute({ type: "count", collection, query: {} }, context);
+  const indexes = await executor.execute({ type: "indexes", collection }, context);
+  return { count, nindexes: indexes.length };
+}

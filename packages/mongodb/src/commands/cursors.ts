@@ -1,0 +1,287 @@
+/**
+ * Results that a driver fetches in batches.
+ *
+ * 1. A cursor serves any connection of its owner. To everybody else it does not exist.
+ * 2. It ends with its last document, an error, `killCursors`, its transaction, the gateway, or after `IDLE_MS`. It also
+ *    ends if a connection closes while a batch is made for it, since that batch is lost.
+ * 3. A cursor that was ended early fails. It never passes for complete.
+ */
+import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
+import {
+  type CancelSignal,
+  type Environment,
+  type Timer,
+  TurnBudget,
+  scheduleUpkeep,
+} from "@kvs/env";
+import {
+  type Batches,
+  CURSOR_BATCH_BYTES,
+  CURSOR_BATCH_DEFAULT,
+  type FoundDocument,
+  type RequestContext,
+} from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { Found } from "../wire/bson.ts";
+import { mongoError } from "./errors.ts";
+import { membersOf } from "./members.ts";
+
+/** As in MongoDB. */
+const FIRST_BATCH_DOCUMENTS = 101;
+const IDLE_MS = 600_000;
+/** With `noCursorTimeout`. MongoDB, too, ends such a cursor with its idle session. */
+const LONG_IDLE_MS = 1_800_000;
+/** Each pins old versions of documents. One owner cannot take all. */
+const CURSORS_MAX = 10_000;
+const OWNER_CURSORS_MAX = 1000;
+/** What an element of an array takes beside its value: its type and its index. */
+const ELEMENT_BYTES = 10;
+
+export interface CursorOptions {
+  /** `database.collection`. */
+  readonly namespace: string;
+  /** Documents of the first batch. */
+  readonly batchSize?: number | undefined;
+  readonly isSingleBatch?: boolean | undefined;
+  readonly isLongLived?: boolean | undefined;
+}
+
+/** The cursors of one gateway. */
+export class Cursors {
+  readonly #environment: Environment;
+  readonly #open = new Map<bigint, Cursor>();
+  #isClosed = false;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  /**
+   * Answers with the first batch, and keeps the rest.
+   *
+   * @param begin Is given a context without the deadline and the signal of the command, which the cursor outlives.
+   */
+  async start(
+    command: Command,
+    scope: Scope,
+    options: CursorOptions,
+    begin: (context: RequestContext) => Batches<FoundDocument> | Promise<Batches<FoundDocument>>,
+  ): Promise<Reply> {
+    const batches = await begin({ ...scope.context, deadlineMs: undefined, signal: undefined });
+    const id = this.#newId();
+    const cursor = new Cursor(this.#environment, batches, {
+      ...options,
+      owner: command.owner,
+      transactionEnd: scope.transactionEnd,
+      onEnd: () => this.#open.delete(id),
+    });
+    this.#open.set(id, cursor);
+    if (this.#isClosed) void cursor.end();
+    const firstBatch = await cursor.next(
+      options.batchSize ?? FIRST_BATCH_DOCUMENTS,
+      command.signal,
+    );
+    const isLast = cursor.isComplete || options.isSingleBatch === true;
+    if (isLast) await cursor.end();
+    if (!cursor.isEnded && this.#isOverLimit(command.owner)) {
+      await cursor.end();
+      const message = "too many cursors are open; read them to their end, or close them";
+      throw mongoError("TemporarilyUnavailable", message);
+    }
+    if (!cursor.isEnded) cursor.release = scope.keep();
+    return { cursor: { firstBatch, id: isLast ? 0n : id, ns: options.namespace } };
+  }
+
+  async getMore(command: Command, scope: Scope): Promise<Reply> {
+    const members = membersOf(command);
+    const id = cursorId(members.value(command.name));
+    const ns = `${command.database}.${members.text("collection") ?? members.missing("collection")}`;
+    const batchSize = members.integer("batchSize") ?? 0;
+    const cursor = this.#owned(id, command);
+    if (cursor === undefined) throw mongoError("CursorNotFound", `cursor id ${id} not found`);
+    const { namespace, transactionEnd } = cursor.facts;
+    if (namespace !== ns)
+      throw mongoError("Unauthorized", `cursor ${id} belongs to ${namespace}, not to ${ns}`);
+    if (transactionEnd !== scope.transactionEnd) {
+      const message = `cursor ${id} is read in the transaction that opened it, or in none if none did`;
+      throw mongoError("IllegalOperation", message);
+    }
+    if (cursor.isBusy) throw mongoError("CursorInUse", `cursor id ${id} is already in use`);
+    const nextBatch = await cursor.next(batchSize === 0 ? Infinity : batchSize, command.signal);
+    return { cursor: { nextBatch, id: cursor.isComplete ? 0n : id, ns } };
+  }
+
+  async kill(command: Command): Promise<Reply> {
+    const members = membersOf(command);
+    if (members.array("cursors") === undefined) members.missing("cursors");
+    const cursorsKilled: bigint[] = [];
+    const cursorsNotFound: bigint[] = [];
+    for (const id of (members.value("cursors") as unknown[]).map(cursorId)) {
+      const cursor = this.#owned(id, command);
+      (cursor === undefined ? cursorsNotFound : cursorsKilled).push(id);
+      await cursor?.end();
+    }
+    return { cursorsKilled, cursorsNotFound, cursorsAlive: [], cursorsUnknown: [] };
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all(Array.from(this.#open.values(), (cursor) => cursor.end()));
+  }
+
+  #owned(id: bigint, { owner }: Command): Cursor | undefined {
+    const cursor = this.#open.get(id);
+    return cursor?.facts.owner === owner ? cursor : undefined;
+  }
+
+  #isOverLimit(owner: string): boolean {
+    if (this.#open.size <= OWNER_CURSORS_MAX) return false;
+    const owned = [...this.#open.values()].filter(({ facts }) => facts.owner === owner);
+    return this.#open.size > CURSORS_MAX || owned.length > OWNER_CURSORS_MAX;
+  }
+
+  /** From 2^62 on: a driver makes a smaller long a number, and may send that back as another type. */
+  #newId(): bigint {
+    const { random } = this.#environment;
+    for (;;) {
+      const id = (BigInt(2 ** 30 + random.below(2 ** 30)) << 32n) | BigInt(random.nextUint32());
+      if (!this.#open.has(id)) return id;
+    }
+  }
+}
+
+function cursorId(value: unknown): bigint {
+  if (typeof value === "bigint") return value;
+  throw mongoError("TypeMismatch", "the id of a cursor must be a long");
+}
+
+interface CursorFacts extends CursorOptions {
+  readonly owner: string;
+  readonly transactionEnd: CancelSignal | undefined;
+  readonly onEnd: () => void;
+}
+
+class Cursor {
+  readonly facts: CursorFacts;
+  isBusy = false;
+  isEnded = false;
+  /** Gives back the database that it reads. */
+  release: (() => void) | undefined;
+  readonly #environment: Environment;
+  readonly #batches: Batches<FoundDocument>;
+  /** The latest step of `#batches`, and how many of its documents were given out. */
+  #step = { items: [] as readonly FoundDocument[], isEnd: false };
+  #used = 0;
+  #idle: Timer | undefined;
+
+  constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
+    this.#environment = environment;
+    this.#batches = batches;
+    this.facts = facts;
+    facts.transactionEnd?.addEventListener("abort", this.#stop);
+  }
+
+  /** Whether all its documents were given out. */
+  get isComplete(): boolean {
+    return this.#step.isEnd && this.#used === this.#step.items.length;
+  }
+
+  /** At most `count` documents and 16 MB. @param lost Set if nobody receives them. */
+  async next(count: number, lost: CancelSignal): Promise<Found[]> {
+    this.#idle?.cancel();
+    this.isBusy = true;
+    lost.addEventListener("abort", this.#stop);
+    if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
+    try {
+      const batch = await this.#fill(count);
+      if (this.isComplete) await this.end();
+      if (!this.isEnded) {
+        const idleMs = this.facts.isLongLived === true ? LONG_IDLE_MS : IDLE_MS;
+        this.#idle = scheduleUpkeep(this.#environment.clock, idleMs, this.#stop);
+      }
+      return batch;
+    } catch (error) {
+      await this.end();
+      throw error;
+    } finally {
+      this.isBusy = false;
+      lost.removeEventListener("abort", this.#stop);
+    }
+  }
+
+  async end(): Promise<void> {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.#idle?.cancel();
+    this.facts.transactionEnd?.removeEventListener("abort", this.#stop);
+    this.facts.onEnd();
+    await this.#batches.close();
+    this.release?.();
+  }
+
+  readonly #stop = (): void => void this.end();
+
+  /** Reads one document ahead, so that the last batch says that it is the last. */
+  async #fill(count: number): Promise<Found[]> {
+    const turns = TurnBudget.of(this.#environment.clock);
+    const batch: Found[] = [];
+    for (let bytes = 0; !this.isEnded;) {
+      const document = this.#step.items[this.#used];
+      if (document === undefined) {
+        if (this.#step.isEnd) return batch;
+        const wanted = Math.min(count - batch.length + 1, CURSOR_BATCH_DEFAULT);
+        this.#step = await this.#batches.next(wanted, CURSOR_BATCH_BYTES);
+        this.#used = 0;
+        if (!this.#step.isEnd) await turns.wait();
+        continue;
+      }
+      if (batch.length === count) return batch;
+      const found = new Found(document);
+      bytes += found.bson.length + ELEMENT_BYTES;
+      if (bytes > DOCUMENT_MAX_BYTES && batch.length > 0) return batch;
+      batch.push(found);
+      this.#used++;
+    }
+    throw mongoError("CursorKilled", "the cursor was ended while it was read; begin again");
+  }
+}
+
+/** Documents that are at hand, for a cursor. */
+export function batchesOf(items: readonly FoundDocument[]): Batches<FoundDocument> {
+  let used = 0;
+  return {
+    next: async (itemsMax) => ({
+      items: items.slice(used, (used += itemsMax)),
+      isEnd: used >= items.length,
+    }),
+    close: async () => undefined,
+  };
+}
+
+/** All documents of an answer that is sent whole. @throws {KvsError} if they exceed one document. */
+export async function readWhole(
+  batches: Batches<FoundDocument>,
+  { name, signal }: Command,
+): Promise<FoundDocument[]> {
+  const all: FoundDocument[] = [];
+  try {
+    for (let bytes = 0, isEnd = false; !isEnd;) {
+      if (signal.aborted) throw mongoError("Interrupted", "the connection has closed");
+      const step = await batches.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      for (const { data } of step.items) bytes += data.length + ELEMENT_BYTES;
+      if (bytes > DOCUMENT_MAX_BYTES) {
+        const message = `the answer to ${name} exceeds 16 MB; ask for less, or use aggregate`;
+        throw mongoError("BSONObjectTooLarge", message);
+      }
+      all.push(...step.items);
+      ({ isEnd } = step);
+    }
+    return all;
+  } finally {
+    await batches.close();
+  }
+}

@@ -1,0 +1,111 @@
+/** `explain`: KVS's plans, under the names of MongoDB's stages. A write is explained by the query that finds its documents. */
+import { MemberWalk, type Turns } from "@kvs/codec";
+import { quote } from "@kvs/env";
+import {
+  type Encoded,
+  type Explanation,
+  type IndexRead,
+  type PipelineExplanation,
+  type PlanDescription,
+  type RequestOf,
+  objectOf,
+} from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { readWhole } from "./cursors.ts";
+import { mongoError } from "./errors.ts";
+import { Members, collectionOf, membersOf } from "./members.ts";
+import { queryOf } from "./query.ts";
+import { countQuery, findQuery, pipelineRequest } from "./reads.ts";
+
+const VERBOSITIES = ["queryPlanner", "executionStats", "allPlansExecution"];
+
+export async function explain(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
+  const outer = membersOf(command);
+  const verbosity = outer.text("verbosity") ?? "allPlansExecution";
+  if (!VERBOSITIES.includes(verbosity))
+    throw mongoError("BadValue", `verbosity is one of ${VERBOSITIES.join(", ")}`);
+  const hasFigures = verbosity !== "queryPlanner";
+  const members = Members.within(outer.document("explain") ?? outer.missing("explain"), "explain");
+  const body = {
+    names: members.names,
+    value: (name: string) => members.value(name),
+    stored: (name: string) => members.stored(name) ?? outer.stored(name),
+    list: () => undefined,
+  };
+  const inner: Command = { ...command, name: members.names[0] ?? "", body };
+  if (inner.name === "aggregate") return explainPipeline(inner, scope, turns, hasFigures);
+  const [query, collection] = [explainedQuery(inner), collectionOf(inner)];
+  const found = await scope.executor.execute({ type: "explain", collection, query }, scope.context);
+  return {
+    explainVersion: "1",
+    ...describe(found, `${command.database}.${collection}`, hasFigures),
+  };
+}
+
+export async function explainPipeline(
+  command: Command,
+  { executor, context }: Scope,
+  turns: Turns,
+  hasFigures = false,
+): Promise<Reply> {
+  const request = (await pipelineRequest(command, turns, true)) as RequestOf<"aggregate">;
+  const [found] = await readWhole(await executor.execute(request, context), command);
+  const { query, stages } = objectOf(found!) as unknown as PipelineExplanation;
+  const $cursor = query && describe(query, `${command.database}.${request.collection}`, hasFigures);
+  if (stages.length === 0) return { explainVersion: "1", ...$cursor };
+  const rest = stages.map(({ name, documentsReturned, method, hasSpilled }) => ({
+    [name]: { method },
+    nReturned: hasFigures ? documentsReturned : undefined,
+    usedDisk: hasFigures ? hasSpilled : undefined,
+  }));
+  return { explainVersion: "1", stages: $cursor === undefined ? rest : [{ $cursor }, ...rest] };
+}
+
+function explainedQuery(command: Command): Encoded {
+  const members = membersOf(command);
+  const { name } = command;
+  if (name === "find") return findQuery(members);
+  if (name === "count" || name === "distinct") return countQuery(members);
+  if (name.toLowerCase() === "findandmodify")
+    return queryOf(members, members, { filter: members.document("query"), limit: 1 });
+  if (name !== "update" && name !== "delete")
+    throw mongoError("CommandNotFound", `${quote(name)} is no command that can be explained`);
+  const list = members.array(`${name}s`) ?? members.missing(`${name}s`);
+  const walk = new MemberWalk(list);
+  if (walk.count !== 1) throw mongoError("InvalidLength", "explain takes one statement of a write");
+  const statement = Members.within(list.subarray(walk.to), `${name}.${name}s`);
+  const limit = statement.integer("limit") ?? (statement.flag("multi") === true ? 0 : 1);
+  return queryOf(members, statement, { filter: statement.document("q"), limit });
+}
+
+function describe(explanation: Explanation, namespace: string, hasFigures: boolean): Reply {
+  const { plan, rejectedPlans, isCached } = explanation;
+  const winningPlan = { isCached, ...stageOf(plan) };
+  const queryPlanner = { namespace, winningPlan, rejectedPlans: rejectedPlans.map(stageOf) };
+  const executionStats = {
+    executionSuccess: true,
+    nReturned: explanation.documentsReturned,
+    executionTimeMillis: Math.round(explanation.timeMs),
+    totalKeysExamined: explanation.keysExamined,
+    totalDocsExamined: explanation.documentsExamined,
+  };
+  return hasFigures ? { queryPlanner, executionStats } : { queryPlanner };
+}
+
+function stageOf({ type, reads, isCovered, sortsDocuments }: PlanDescription): Reply {
+  const inputStages = reads.map(indexScan);
+  let stage: Reply = { stage: "COLLSCAN" };
+  if (type !== "scan") {
+    const inputStage =
+      type === "union" || type === "intersection"
+        ? { stage: type === "union" ? "OR" : "AND_SORTED", inputStages }
+        : inputStages[0];
+    stage = { stage: isCovered ? "PROJECTION_COVERED" : "FETCH", inputStage };
+  }
+  return sortsDocuments ? { stage: "SORT", inputStage: stage } : stage;
+}
+
+function indexScan({ index, bounds, isReverse }: IndexRead): Reply {
+  const direction = isReverse ? "backward" : "forward";
+  return { stage: "IXSCAN", indexName: index, direction, indexBounds: bounds };
+}

@@ -1,0 +1,187 @@
+/** The commands about indexes. */
+import {
+  type AnyDocument,
+  type DocumentObject,
+  type DocumentValue,
+  compareValues,
+  encodeDocument,
+  entriesOf,
+  isDocument,
+} from "@kvs/codec";
+import { KvsError, isKvsError, quote } from "@kvs/env";
+import { Encoded, type IndexDescription } from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { type Cursors, batchesOf } from "./cursors.ts";
+import { inNamespace, mongoError, unsupported } from "./errors.ts";
+import { Members, collectionOf, membersOf, numberIn } from "./members.ts";
+import { batchSizeOf } from "./reads.ts";
+
+export const ID_INDEX: DocumentObject = { v: 2, key: { _id: 1 }, name: "_id_" };
+
+/** The last four have no effect in MongoDB either. */
+const SPECIFIED: ReadonlySet<string> = new Set([
+  ..."key name unique sparse partialFilterExpression expireAfterSeconds collation".split(" "),
+  ..."hidden prepareUnique storageEngine background v ns".split(" "),
+]);
+
+/** Creates one index after the other, and answers when all are built. */
+export async function createIndexes(command: Command, scope: Scope): Promise<Reply> {
+  const { executor, context } = scope;
+  const members = membersOf(command);
+  const collection = collectionOf(command);
+  if (members.array("indexes") === undefined) members.missing("indexes");
+  const isLenient = members.flag("ignoreUnknownIndexOptions") === true;
+  const definitions = command.body.list("indexes")!.map((each) => definitionOf(each, isLenient));
+  if (definitions.length === 0) throw mongoError("BadValue", "createIndexes needs an index");
+  const before = await indexesOf(collection, scope);
+  let hasBegun = false;
+  try {
+    for (const definition of definitions) {
+      const { id } = await executor.execute(
+        { type: "createIndex", collection, definition },
+        context,
+      );
+      hasBegun = true;
+      for (let isReady = id === undefined; !isReady;) {
+        if (command.signal.aborted)
+          throw new KvsError("CANCELED", "the build goes on", { outcome: "applied" });
+        isReady = await executor.execute({ type: "awaitIndex", collection, id: id! }, context);
+      }
+    }
+    const after = await executor.execute({ type: "indexes", collection }, context);
+    const isSame = after.length === before?.length;
+    return {
+      numIndexesBefore: before?.length ?? 1,
+      numIndexesAfter: after.length,
+      createdCollectionAutomatically: isSame ? undefined : before === undefined,
+      note: isSame ? "all indexes already exist" : undefined,
+    };
+  } catch (error) {
+    throw inNamespace(hasBegun ? afterEffect(error) : error, `${command.database}.${collection}`);
+  }
+}
+
+/** An error that invites a repetition would tell the driver that nothing has happened. */
+function afterEffect(error: unknown): unknown {
+  if (!isKvsError(error) || !error.retryable || error.outcome !== "none") return error;
+  const { code, message, details } = error;
+  return new KvsError(code, message.slice(code.length + 2), { outcome: "applied", details });
+}
+
+function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
+  const members = Members.within(specification, "createIndexes.indexes");
+  if (members.document("key") === undefined) members.missing("key");
+  const key = keyOf(members.value("key") as AnyDocument);
+  for (const [path, order] of key) {
+    if (path.endsWith("$**")) throw unsupported("wildcard indexes");
+    if (typeof order === "string" && order !== "hashed")
+      throw unsupported(`${quote(order)} indexes`);
+  }
+  members.refuse("hidden", "prepareUnique");
+  const other = members.names.find((name) => !SPECIFIED.has(name));
+  if (other !== undefined && !isLenient) {
+    const message = `KVS knows no option ${quote(other)} of an index`;
+    throw mongoError("InvalidIndexSpecificationOption", message);
+  }
+  const seconds = members.value("expireAfterSeconds");
+  const definition = {
+    key,
+    name: members.text("name"),
+    unique: members.flag("unique"),
+    sparse: members.flag("sparse"),
+    partialFilter: members.value("partialFilterExpression"),
+    expireAfterSeconds: seconds === undefined ? undefined : (numberIn(seconds) ?? seconds),
+    collation: members.value("collation"),
+  };
+  return new Encoded(encodeDocument(definition));
+}
+
+/** Of a number, only the sign counts. */
+function keyOf(pattern: AnyDocument): [string, DocumentValue][] {
+  return entriesOf(pattern).map(([path, order]) => {
+    const number = numberIn(order);
+    return [path, number === undefined ? order : Math.sign(number)];
+  });
+}
+
+export async function listIndexes(
+  command: Command,
+  scope: Scope,
+  cursors: Cursors,
+): Promise<Reply> {
+  const items = (await existingIndexes(command, scope)).map((index) => {
+    const { key, name, partialFilter: partialFilterExpression, state: _state, ...options } = index;
+    const described = { v: 2, key, name, ...options, partialFilterExpression };
+    return { data: encodeDocument(described as DocumentObject) };
+  });
+  const options = {
+    namespace: `${command.database}.${collectionOf(command)}`,
+    batchSize: batchSizeOf(membersOf(command)),
+  };
+  return cursors.start(command, scope, options, () => batchesOf(items));
+}
+
+/** An index that is not there is no error, as in MongoDB 8.3. */
+export async function dropIndexes(command: Command, scope: Scope): Promise<Reply> {
+  const members = membersOf(command);
+  const collection = collectionOf(command);
+  const wanted = members.value("index") ?? members.missing("index");
+  const all = await existingIndexes(command, scope);
+  const chosen =
+    wanted === "*"
+      ? all.slice(1)
+      : [wanted].flat().flatMap((each) => oneOf(all, each as DocumentValue) ?? []);
+  if (chosen.includes(all[0]!)) throw mongoError("InvalidOptions", "cannot drop _id index");
+  for (const [at, { name }] of chosen.entries()) {
+    try {
+      await scope.executor.execute({ type: "dropIndex", collection, name }, scope.context);
+    } catch (error) {
+      throw at === 0 ? error : afterEffect(error);
+    }
+  }
+  return { nIndexesWas: all.length };
+}
+
+/** The index of the command's collection with this name, or these fields. */
+export async function namedIndex(
+  command: Command,
+  scope: Scope,
+  wanted: DocumentValue,
+): Promise<IndexDescription | undefined> {
+  return oneOf(await existingIndexes(command, scope), wanted);
+}
+
+function oneOf(
+  all: readonly IndexDescription[],
+  wanted: DocumentValue,
+): IndexDescription | undefined {
+  if (typeof wanted === "string") return all.find(({ name }) => name === wanted);
+  if (!isDocument(wanted))
+    throw mongoError("TypeMismatch", "an index is given by its name, or by its fields");
+  const [only, other] = all.filter(({ key }) => compareValues(entriesOf(key), keyOf(wanted)) === 0);
+  if (other === undefined) return only;
+  throw mongoError("AmbiguousIndexKeyPattern", "several indexes have these fields; give a name");
+}
+
+async function existingIndexes(
+  command: Command,
+  scope: Scope,
+): Promise<readonly IndexDescription[]> {
+  const collection = collectionOf(command);
+  const indexes = await indexesOf(collection, scope);
+  if (indexes !== undefined) return indexes;
+  // Older programs look for the one wording or the other.
+  const message = `ns does not exist: ${command.database}.${collection} (ns not found)`;
+  throw mongoError("NamespaceNotFound", message);
+}
+
+/** That of `_id` first; `undefined` if there is no such collection. */
+async function indexesOf(
+  collection: string,
+  { executor, context }: Scope,
+): Promise<readonly IndexDescription[] | undefined> {
+  const indexes = await executor.execute({ type: "indexes", collection }, context);
+  if (indexes.length > 1) return indexes;
+  const found = await executor.execute({ type: "collections", name: collection }, context);
+  return found.length === 0 ? undefined : indexes;
+}

@@ -1,0 +1,174 @@
+import {
+  Decimal128,
+  type DocumentValue,
+  Double,
+  MemberWalk,
+  appendMembers,
+  bsonTypeOf,
+  decodeExactAt,
+  encodeDocument,
+  isEncodedArray,
+  isEncodedObject,
+} from "@kvs/codec";
+import { type KvsError, quote } from "@kvs/env";
+import type { Command, CommandBody } from "../command.ts";
+import { mongoError, unsupported } from "./errors.ts";
+
+/** No statement or option has a tenth as many. */
+const MEMBERS_MAX = 256;
+/** A longer number, text or list of names is a mistake, and decoding it could take more than a turn. */
+const VALUE_BYTES_MAX: number = 1 << 20;
+const EMPTY = encodeDocument({});
+const NULL = encodeDocument(null)[0];
+
+/**
+ * The members of a command, or of a document within one, checked for their types. A member that is null is absent.
+ * All methods throw {KvsError} for a member of another type.
+ */
+export class Members {
+  readonly #body: Pick<CommandBody, "names" | "stored">;
+  readonly #place: string;
+
+  /** @param place What messages call the whole, such as `update.updates`. */
+  constructor(body: Pick<CommandBody, "names" | "stored">, place: string) {
+    this.#body = body;
+    this.#place = place;
+  }
+
+  /** The members of a value in the stored encoding, which has to be a document. */
+  static within(bytes: Uint8Array, place: string): Members {
+    if (!isEncodedObject(bytes)) throw mongoError("TypeMismatch", `${place} must be a document`);
+    const walk = new MemberWalk(bytes);
+    if (walk.count > MEMBERS_MAX) throw mongoError("BadValue", `${place} has too many members`);
+    const members = new Map<string, Uint8Array>();
+    while (walk.find() === "found") members.set(walk.name(), bytes.subarray(walk.from, walk.to));
+    return new Members({ names: [...members.keys()], stored: (name) => members.get(name) }, place);
+  }
+
+  get names(): readonly string[] {
+    return this.#body.names;
+  }
+
+  /** Refuses every other member: it could be meant to change the result. */
+  only(known: ReadonlySet<string>): this {
+    const other = this.names.find((name) => !known.has(name));
+    if (other === undefined) return this;
+    throw mongoError("IDLUnknownField", `KVS knows no member ${quote(other)} in ${this.#place}`);
+  }
+
+  /** Refuses options of MongoDB that KVS lacks, unless they are false or empty. */
+  refuse(...names: readonly string[]): void {
+    for (const name of names) {
+      const bytes = this.stored(name);
+      if (bytes === undefined || isEmpty(bytes) || this.value(name) === false) continue;
+      throw unsupported(`the option ${name} of ${this.#place}`);
+    }
+  }
+
+  stored(name: string): Uint8Array | undefined {
+    const bytes = this.#body.stored(name);
+    return bytes?.[0] === NULL ? undefined : bytes;
+  }
+
+  /** In the stored encoding. */
+  document(name: string): Uint8Array | undefined {
+    const bytes = this.stored(name);
+    if (bytes === undefined || isEncodedObject(bytes)) return bytes;
+    throw this.#wrongType(name, "a document");
+  }
+
+  /** As `document`, where an empty one means the same as none. */
+  filled(name: string): Uint8Array | undefined {
+    const bytes = this.document(name);
+    return bytes === undefined || isEmpty(bytes) ? undefined : bytes;
+  }
+
+  /** In the stored encoding. */
+  array(name: string): Uint8Array | undefined {
+    const bytes = this.stored(name);
+    if (bytes === undefined || isEncodedArray(bytes)) return bytes;
+    throw this.#wrongType(name, "an array");
+  }
+
+  /** Exact. */
+  value(name: string): DocumentValue | undefined {
+    const bytes = this.stored(name);
+    if (bytes === undefined || bytes.length <= VALUE_BYTES_MAX)
+      return bytes && decodeExactAt(bytes, 0);
+    throw mongoError("BadValue", `${this.#place}.${name} is too long`);
+  }
+
+  text(name: string): string | undefined {
+    const value = this.value(name);
+    if (value === undefined || typeof value === "string") return value;
+    throw this.#wrongType(name, "a string");
+  }
+
+  /** A number stands for whether it is not zero. */
+  flag(name: string): boolean | undefined {
+    const value = this.value(name);
+    if (value === undefined || typeof value === "boolean") return value;
+    const number = numberIn(value);
+    if (number === undefined) throw this.#wrongType(name, "true or false");
+    return number !== 0;
+  }
+
+  /** A number of any type, without its fraction. */
+  integer(name: string, least = 0): number | undefined {
+    const value = this.value(name);
+    if (value === undefined) return undefined;
+    const number = numberIn(value);
+    if (number === undefined) throw this.#wrongType(name, "a number");
+    if (number >= least) return Math.min(Math.trunc(number), Number.MAX_SAFE_INTEGER) + 0;
+    throw mongoError("BadValue", `${this.#place}.${name} must be at least ${least}, not ${number}`);
+  }
+
+  /** Throws the error of a required member: `members.text("key") ?? members.missing("key")`. */
+  missing(name: string): never {
+    throw mongoError("IDLFailedToParse", `${this.#place}.${name} is missing, and is required`);
+  }
+
+  #wrongType(name: string, wanted: string): KvsError {
+    const type = bsonTypeOf(this.value(name)!);
+    return mongoError("TypeMismatch", `${this.#place}.${name} must be ${wanted}, not ${type}`);
+  }
+}
+
+export function membersOf({ body, name }: Command): Members {
+  return new Members(body, name);
+}
+
+/** The collection that a command names in its first member. The database checks the name. */
+export function collectionOf({ body, name }: Pick<Command, "body" | "name">): string {
+  const collection = new Members(body, name).value(name);
+  if (typeof collection === "string") return collection;
+  throw mongoError("InvalidNamespace", `${name} takes the name of a collection, as a string`);
+}
+
+/** The value of a number of any type; `undefined` for other values. */
+export function numberIn(value: DocumentValue): number | undefined {
+  if (typeof value === "number" || typeof value === "bigint") return Number(value);
+  if (value instanceof Double) return value.value;
+  return value instanceof Decimal128 ? Number(value.toString()) : undefined;
+}
+
+/** An encoded document of members that are encoded already. Those that are `undefined` are left out. */
+export function documentFrom(
+  members: Readonly<Record<string, Uint8Array | undefined>>,
+): Uint8Array {
+  const parts: Uint8Array[] = [];
+  for (const [name, value] of Object.entries(members)) {
+    if (value !== undefined) parts.push(encodeDocument(name), value);
+  }
+  return appendMembers(EMPTY, parts.length / 2, parts);
+}
+
+/** The first name of an encoded document. */
+export function firstName(document: Uint8Array): string | undefined {
+  const walk = new MemberWalk(document);
+  return walk.find() === "found" ? walk.name() : undefined;
+}
+
+function isEmpty(bytes: Uint8Array): boolean {
+  return (isEncodedObject(bytes) || isEncodedArray(bytes)) && new MemberWalk(bytes).count === 0;
+}

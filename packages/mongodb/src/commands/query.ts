@@ -1,0 +1,45 @@
+import { MemberWalk, encodeDocument } from "@kvs/codec";
+import { Encoded } from "@kvs/protocol";
+import { type Members, documentFrom, firstName } from "./members.ts";
+
+/** What a command says of its query under names of its own. */
+interface QueryParts {
+  readonly filter: Uint8Array | undefined;
+  readonly projection?: Uint8Array | undefined;
+  readonly skip?: number | undefined;
+  readonly limit?: number | undefined;
+}
+
+const ALL = encodeDocument({});
+
+/**
+ * A query in the form of `queryDocument`, put together from encoded parts. The database decodes and checks it, over
+ * several turns if it is long.
+ *
+ * @param statement Has sort, hint and collation. It is the command itself, or one entry of its list.
+ */
+export function queryOf(command: Members, statement: Members, parts: QueryParts): Encoded {
+  const { filter = ALL, projection, skip = 0, limit = 0 } = parts;
+  const collation = statement.filled("collation");
+  const sort = statement.filled("sort");
+  const isNatural =
+    sort !== undefined && firstName(sort) === "$natural" && new MemberWalk(sort).count === 1;
+  const maxTimeMS = command.integer("maxTimeMS") ?? 0;
+  const query = documentFrom({
+    filter: collation === undefined ? filter : documentFrom({ $collation: filter }),
+    collation,
+    sort: isNatural ? undefined : sort,
+    hint: isNatural ? sort : statement.stored("hint"),
+    projection,
+    skip: unlessZero(skip),
+    limit: unlessZero(limit),
+    maxTimeMS: unlessZero(maxTimeMS),
+    let: command.filled("let"),
+    comment: command.stored("comment"),
+  });
+  return new Encoded(query);
+}
+
+function unlessZero(number: number): Uint8Array | undefined {
+  return number === 0 ? undefined : encodeDocument(number);
+}

@@ -1,0 +1,53 @@
+/** The commands that describe the server. Each figure is true; what KVS does not measure is left out. */
+import { DOCUMENT_MAX_BYTES, toDate } from "@kvs/codec";
+import { type Clock, quote } from "@kvs/env";
+import type { Command, Reply } from "../command.ts";
+import { requireAdmin } from "./catalog.ts";
+import { mongoError } from "./errors.ts";
+import { membersOf } from "./members.ts";
+
+/** The release of MongoDB whose commands the gateway answers. Tools choose their commands by it. */
+const RELEASE = [8, 0, 0] as const;
+const VERSION = RELEASE.join(".");
+
+export function buildInfo(): Reply {
+  return {
+    version: VERSION,
+    versionArray: [...RELEASE, 0],
+    modules: [],
+    maxBsonObjectSize: DOCUMENT_MAX_BYTES,
+    storageEngines: ["kvs"],
+  };
+}
+
+export function getParameter(command: Command): Reply {
+  requireAdmin(command);
+  const members = membersOf(command);
+  if (members.value(command.name) !== "*" && !members.names.includes("featureCompatibilityVersion"))
+    throw mongoError("InvalidOptions", "no option found to get");
+  return { featureCompatibilityVersion: { version: RELEASE.slice(0, 2).join(".") } };
+}
+
+/** The shell asks for warnings at its start. The server's log is not read through the gateway. */
+export function getLog(command: Command): Reply {
+  requireAdmin(command);
+  const members = membersOf(command);
+  const name = members.text(command.name) ?? members.missing(command.name);
+  if (name === "*") return { names: ["startupWarnings"] };
+  if (name === "startupWarnings") return { totalLinesWritten: 0, log: [] };
+  throw mongoError("OperationFailed", `there is no log named ${quote(name)}`);
+}
+
+/** @param startedMs When the gateway started, by `Clock.monotonicMs`. */
+export function serverStatus(clock: Clock, startedMs: number, openCursors: number): Reply {
+  const uptimeMs = Math.floor(clock.monotonicMs() - startedMs);
+  return {
+    version: VERSION,
+    process: "kvs",
+    uptime: Math.floor(uptimeMs / 1000),
+    uptimeMillis: BigInt(uptimeMs),
+    localTime: toDate(clock.wallMs()),
+    storageEngine: { name: "kvs" },
+    metrics: { cursor: { open: { total: BigInt(openCursors) } } },
+  };
+}

@@ -1,0 +1,281 @@
+/** The commands that write documents. Each is one request `modify`, unless it is too large for one commit. */
+import {
+  ByteWriter,
+  type DocumentValue,
+  MemberNames,
+  MemberWalk,
+  isEncodedArray,
+  isEncodedObject,
+  prependMember,
+} from "@kvs/codec";
+import { type Environment, type KvsError, TurnBudget, isKvsError } from "@kvs/env";
+import {
+  Encoded,
+  type FindQuery,
+  type Modification,
+  type ModifyAnswer,
+  type ModifyRequest,
+  OpenBatches,
+  type PlacedId,
+  afterParts,
+  decodeQueryInTurns,
+  modifyInParts,
+} from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { errorMembers, inNamespace, mongoError } from "./errors.ts";
+import { Members, collectionOf, documentFrom, firstName, membersOf } from "./members.ts";
+import { ObjectIds } from "./object-ids.ts";
+import { queryOf } from "./query.ts";
+
+const ID = new MemberNames(new Set(["_id"]));
+const UPDATE_MEMBERS: ReadonlySet<string> = new Set(
+  "q u upsert multi arrayFilters collation hint sort".split(" "),
+);
+const DELETE_MEMBERS: ReadonlySet<string> = new Set(["q", "limit", "collation", "hint"]);
+/** Statements that are read between two looks at the clock. */
+const SLICE_STATEMENTS = 64;
+
+export class Writes {
+  readonly #ids: ObjectIds;
+  readonly #turns: TurnBudget;
+
+  constructor(environment: Environment) {
+    this.#ids = new ObjectIds(environment);
+    this.#turns = TurnBudget.of(environment.clock);
+  }
+
+  async insert(command: Command, scope: Scope): Promise<Reply> {
+    const answer = await this.#writeList(command, scope, "documents", (document) => ({
+      type: "insert",
+      content: this.#withId(document),
+    }));
+    return { n: answer.inserted?.length ?? 0, writeErrors: writeErrors(command, answer) };
+  }
+
+  async update(command: Command, scope: Scope): Promise<Reply> {
+    const members = membersOf(command);
+    const answer = await this.#writeList(command, scope, "updates", (bytes) => {
+      const statement = Members.within(bytes, "update.updates").only(UPDATE_MEMBERS);
+      const filter = statement.document("q") ?? statement.missing("q");
+      const change = this.#change(statement, statement.stored("u") ?? statement.missing("u"));
+      const isMany = statement.flag("multi") === true;
+      if (isMany && (change.type === "replace" || statement.filled("sort") !== undefined))
+        throw mongoError("FailedToParse", "multi goes with neither a replacement nor a sort");
+      return { ...change, query: queryOf(members, statement, { filter }), isMany };
+    });
+    const { matched = 0, modified = 0, upserted = [] } = answer;
+    return {
+      n: matched + upserted.length,
+      upserted: upserted.length > 0 ? upserted.map(([index, _id]) => ({ index, _id })) : undefined,
+      writeErrors: writeErrors(command, answer),
+      nModified: modified,
+    };
+  }
+
+  async delete(command: Command, scope: Scope): Promise<Reply> {
+    const members = membersOf(command);
+    const answer = await this.#writeList(command, scope, "deletes", (bytes) => {
+      const statement = Members.within(bytes, "delete.deletes").only(DELETE_MEMBERS);
+      const filter = statement.document("q") ?? statement.missing("q");
+      const limit = statement.integer("limit", -Infinity) ?? statement.missing("limit");
+      if (limit !== 0 && limit !== 1)
+        throw mongoError("FailedToParse", `the limit of a delete is 0 or 1, not ${limit}`);
+      return { type: "delete", query: queryOf(members, statement, { filter }), isMany: !limit };
+    });
+    return { n: answer.deleted ?? 0, writeErrors: writeErrors(command, answer) };
+  }
+
+  async findAndModify(command: Command, scope: Scope): Promise<Reply> {
+    const members = membersOf(command);
+    const update = members.stored("update");
+    const [isRemove = false, isNew, upsert] = ["remove", "new", "upsert"].map((name) =>
+      members.flag(name),
+    );
+    if (isRemove === (update !== undefined))
+      throw mongoError("FailedToParse", "findAndModify takes either an update or remove: true");
+    if (isRemove && (isNew === true || upsert === true))
+      throw mongoError("FailedToParse", "remove: true goes with neither new nor upsert");
+    const parts = { filter: members.document("query"), projection: members.filled("fields") };
+    const operation: Modification = {
+      ...(update === undefined ? { type: "delete" } : this.#change(members, update)),
+      query: queryOf(members, members, parts),
+    };
+    const request = requestOf(command, [operation], "undo");
+    try {
+      const returns = isNew === true ? "after" : "before";
+      const answer = await scope.executor.execute({ ...request, returns }, scope.context);
+      const { matched = 0, upserted: [made] = [], document } = answer;
+      const lastErrorObject = {
+        n: made === undefined ? matched : 1,
+        updatedExisting: isRemove ? undefined : matched > 0,
+        upserted: made?.[1],
+      };
+      return { lastErrorObject, value: document === undefined ? null : new Encoded(document) };
+    } catch (error) {
+      throw inNamespace(error, `${command.database}.${request.collection}`);
+    }
+  }
+
+  async #writeList(
+    command: Command,
+    scope: Scope,
+    name: string,
+    operationOf: (statement: Uint8Array) => Modification,
+  ): Promise<ModifyAnswer> {
+    const members = membersOf(command);
+    const statements = command.body.list(name) ?? members.array(name) ?? members.missing(name);
+    if (statements.length === 0)
+      throw mongoError("InvalidLength", `${command.name}.${name} needs at least one entry`);
+    const operations: Modification[] = [];
+    for (const statement of statements as readonly Uint8Array[]) {
+      if (operations.push(operationOf(statement)) % SLICE_STATEMENTS === 0)
+        await this.#turns.wait();
+    }
+    // An error ends a transaction, so what follows it is not tried.
+    const stops = members.flag("ordered") !== false || scope.isInTransaction;
+    const request = requestOf(command, operations, stops ? "stop" : "continue");
+    // A write that may be repeated is known again by its one commit.
+    const isWhole = scope.isInTransaction || members.stored("txnNumber") !== undefined;
+    return isWhole ? modify(scope, request) : this.#modifyInParts(scope, request);
+  }
+
+  /** Halves a list until its parts fit a commit. A single write of many documents then takes several. */
+  async #modifyInParts(scope: Scope, request: ModifyRequest): Promise<ModifyAnswer> {
+    const { operations, onError } = request;
+    try {
+      return await modify(scope, request);
+    } catch (error) {
+      const isDivisible = operations.length > 1 || operations[0]!.isMany === true;
+      if (!isDivisible || !isKvsError(error, "TXN_TOO_LARGE") || error.outcome !== "none")
+        throw error;
+    }
+    if (operations.length === 1) {
+      const query = await decodeQueryInTurns((operations[0]!.query as Encoded).bytes, this.#turns);
+      const target = {
+        ids: (finding: FindQuery) => idsOf(scope, request.collection, finding),
+        modify: async (part: Modification) =>
+          scope.executor.execute(
+            { ...request, operations: [part], onError: "undo" },
+            scope.context,
+          ),
+      };
+      return modifyInParts(target, { ...operations[0]!, query });
+    }
+    const half = operations.length >> 1;
+    const write = (part: Modification[]): Promise<ModifyAnswer> =>
+      this.#modifyInParts(scope, { ...request, operations: part });
+    const first = await write(operations.slice(0, half));
+    if (first.errors !== undefined && onError === "stop") return first;
+    const second = await write(operations.slice(half)).catch((error: unknown) => {
+      const { modified = 0, deleted = 0, inserted = [], upserted = [] } = first;
+      throw afterParts(error, modified + deleted + inserted.length + upserted.length);
+    });
+    return joined(first, second, half);
+  }
+
+  /** An update by operators or by a pipeline, or a replacement: the first name decides. */
+  #change(statement: Members, change: Uint8Array): Modification {
+    if (!isEncodedArray(change) && !isEncodedObject(change))
+      throw mongoError("FailedToParse", "an update is a document, or an array of stages");
+    const upsert = statement.flag("upsert") === true;
+    const fields = { upsert, upsertId: upsert ? this.#ids.next() : undefined };
+    if (isEncodedObject(change) && firstName(change)?.startsWith("$") !== true)
+      return { type: "replace", content: change, ...fields };
+    const content = documentFrom({ change, arrayFilters: statement.array("arrayFilters") });
+    return { type: "update", content, ...fields };
+  }
+
+  #withId(document: Uint8Array): Uint8Array {
+    if (!isEncodedObject(document))
+      throw mongoError("TypeMismatch", "insert.documents must hold documents");
+    if (new MemberWalk(document, ID).find() === "found") return document;
+    const writer = new ByteWriter({ initialBytes: document.length + 32 });
+    prependMember(writer, "_id", this.#ids.next(), document);
+    return writer.view();
+  }
+}
+
+function requestOf(
+  command: Command,
+  operations: readonly Modification[],
+  onError: ModifyRequest["onError"],
+): ModifyRequest {
+  const bypassValidation = membersOf(command).flag("bypassDocumentValidation");
+  return {
+    type: "modify",
+    collection: collectionOf(command),
+    operations,
+    onError,
+    bypassValidation,
+  };
+}
+
+/** One request. A list takes a transaction, so a single update or delete is sent alone, and its error is listed here. */
+async function modify({ executor, context }: Scope, request: ModifyRequest): Promise<ModifyAnswer> {
+  const isAlone = request.operations.length === 1;
+  try {
+    return await executor.execute(isAlone ? { ...request, onError: "undo" } : request, context);
+  } catch (error) {
+    if (!isAlone || !isOfStatement(error)) throw error;
+    const { code, message, details } = error;
+    return { errors: [{ index: 0, code, message, details }] };
+  }
+}
+
+/** Whether a statement has failed for what it says or meets, and would fail again. */
+function isOfStatement(error: unknown): error is KvsError {
+  if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
+  const isOfCommand = error.code === "QUERY_BAD_NAME" || error.code === "QUERY_TIME_LIMIT";
+  return !isOfCommand && /^(?:QUERY|UPDATE|INDEX|DUPLICATE|SCHEMA|CODEC)_/u.test(error.code);
+}
+
+function writeErrors(command: Command, { errors }: ModifyAnswer): Reply[] | undefined {
+  if (errors === undefined) return undefined;
+  const namespace = `${command.database}.${collectionOf(command)}`;
+  return errors.map((error) => ({ index: error.index, ...errorMembers(error, namespace) }));
+}
+
+async function* idsOf(
+  { executor, context }: Scope,
+  collection: string,
+  query: FindQuery,
+): AsyncGenerator<DocumentValue, void, undefined> {
+  const request = {
+    type: "find",
+    collection,
+    query: { ...query, projection: { _id: 1 } },
+  } as const;
+  const batches = new OpenBatches(executor.execute(request, context));
+  try {
+    for (let isEnd = false; !isEnd;) {
+      const step = await batches.next(1000, Infinity);
+      for (const { id, data } of step.items)
+        yield id ?? Members.within(data, "").value("_id") ?? null;
+      ({ isEnd } = step);
+    }
+  } finally {
+    await batches.close();
+  }
+}
+
+/** The answer to a list, from those to its parts. @param at Where the second part begins. */
+function joined(first: ModifyAnswer, second: ModifyAnswer, at: number): ModifyAnswer {
+  const sum = (name: "matched" | "modified" | "deleted"): number =>
+    (first[name] ?? 0) + (second[name] ?? 0);
+  const ids = (name: "inserted" | "upserted"): PlacedId[] => [
+    ...(first[name] ?? []),
+    ...(second[name] ?? []).map(([index, id]): PlacedId => [index + at, id]),
+  ];
+  const errors = [
+    ...(first.errors ?? []),
+    ...(second.errors ?? []).map((error) => Object.assign({}, error, { index: error.index + at })),
+  ];
+  return {
+    matched: sum("matched"),
+    modified: sum("modified"),
+    deleted: sum("deleted"),
+    inserted: ids("inserted"),
+    upserted: ids("upserted"),
+    errors: errors.length > 0 ? errors : undefined,
+  };
+}
