@@ -26,9 +26,11 @@ export const INDEXES: Feature = { name: "indexes", format: 2 };
 export const SCHEMAS: Feature = { name: "schemas", format: 2 };
 /** An older program would serve every client without a login. */
 export const USERS: Feature = { name: "users", format: 2 };
+/** An older program would never remove the rows of sessions. */
+export const RETRYABLE_WRITES: Feature = { name: "sessions of the MongoDB gateway", format: 2 };
 
 /** All features since, in the order of their formats. */
-const FEATURES: readonly Feature[] = [NEW_VALUES, INDEXES, SCHEMAS, USERS];
+const FEATURES: readonly Feature[] = [NEW_VALUES, INDEXES, SCHEMAS, USERS, RETRYABLE_WRITES];
 
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {

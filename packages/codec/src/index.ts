@@ -14,6 +14,7 @@ export {
   type Feature,
   INDEXES,
   NEW_VALUES,
+  RETRYABLE_WRITES,
   SCHEMAS,
   USERS,
   newestFormat,

@@ -27,6 +27,7 @@ test("the package exports these names", () => {
       "MinKey",
       "NEW_VALUES",
       "ObjectId",
+      "RETRYABLE_WRITES",
       "RegularExpression",
       "SCHEMAS",
       "SHAPE_OF",

@@ -1,5 +1,5 @@
 import type { CancelSignal } from "@kvs/env";
-import type { NumberedWrite } from "./numbered-write.ts";
+import type { NumberedWrite, RetryableWrite } from "./numbered-write.ts";
 import type { Principal } from "./principal.ts";
 import type { ReadOptions } from "./read-options.ts";
 import type { AnswerTo, Answers, DataRequest, RequestOf, RequestType } from "./requests.ts";
@@ -25,6 +25,11 @@ export interface RequestContext {
   readonly consistency?: ReadConsistency | undefined;
   /** The number of a write that may be retried, so that it is executed once. */
   readonly write?: NumberedWrite | undefined;
+  /**
+   * The same for a `modify` outside a transaction, or a `commit`, that a gateway asks for. With it a database, too,
+   * answers `commit`: with the version of that transaction, or with 0 if it was not committed and now never will be.
+   */
+  readonly retryable?: RetryableWrite | undefined;
   /** Of a repeated write that took effect under this version: it is answered as it was then, and not executed. */
   readonly executedAt?: number | undefined;
   /** The most memory that a query may take. A sort goes on in a file; what cannot is refused. */

@@ -12,6 +12,17 @@ export interface NumberedWrite {
   readonly owner?: number;
 }
 
+/**
+ * Identifies a write or a commit by the numbers of a gateway's client, so that it is executed once. It has no form on
+ * the wire: only code within the server can name one.
+ */
+export interface RetryableWrite {
+  /** Stands for the session and its owner: at most 1024 bytes. */
+  readonly session: Uint8Array;
+  /** Grows from each write or transaction of the session to the next. */
+  readonly number: number;
+}
+
 /** How stale the data of a read may be. */
 export interface Freshness {
   /** Milliseconds; `Infinity`: any age. */

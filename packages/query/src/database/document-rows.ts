@@ -54,6 +54,7 @@ import { mutationsFor } from "./mutations-for.ts";
 import { objectWith } from "./queries.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
 import { decodeDocumentRow, rowKey, rowRange, storedDocument } from "./rows.ts";
+import { type SessionRow } from "./session-rows.ts";
 import { type SpaceList } from "./space-list.ts";
 
 /** Copying such a document takes as long as reading it: half a millisecond a megabyte. */
@@ -94,12 +95,17 @@ export class DocumentRows {
     return this.#spaces.findFor(this.rows, this.#database, "collection", collection);
   }
 
-  async insert(request: InsertRequest, context: RequestContext): Promise<DocumentValue[]> {
+  /** @param session Its row is written with the documents. */
+  async insert(
+    request: InsertRequest,
+    context: RequestContext,
+    session?: SessionRow,
+  ): Promise<DocumentValue[]> {
     const { collection, documents } = request;
     checkCollectionName(collection);
     if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
     if (documents.length === 0) return [];
-    if (isLong(documents)) return this.#insertInTurns(request, context);
+    if (isLong(documents)) return this.#insertInTurns(request, context, session);
     this.#encoder ??= new ByteWriter({ initialBytes: 1024 });
     const insertion = new Insertion(this.#encoder, this.rows.uuids, request.ids);
     for (const document of documents) {
@@ -112,7 +118,16 @@ export class DocumentRows {
     const rows = insertion.rows(this.memory); // the next call uses the encoder again
     const write = (space: number, call?: WriteCall): Promise<unknown> => {
       const keys = idKeys.map((key) => rowKey(space, key));
-      return this.#writeNew({ collection, space, keys, ids, rows, call, number: context.write });
+      return this.#writeNew({
+        collection,
+        space,
+        keys,
+        ids,
+        rows,
+        call,
+        number: context.write,
+        session,
+      });
     };
     const space = this.#ensureSpace(collection);
     await (typeof space === "number" ? write(space) : this.#whenFound(space, write));
@@ -123,6 +138,7 @@ export class DocumentRows {
   async #insertInTurns(
     { collection, documents, ids: given }: InsertRequest,
     context: RequestContext,
+    session: SessionRow | undefined,
   ): Promise<DocumentValue[]> {
     const { budget } = this.rows;
     const insertion = new Insertion(
@@ -151,7 +167,8 @@ export class DocumentRows {
         keys.push(rowKey(space, checkedIdKey(id)));
       }
       const rows = insertion.rows(this.memory);
-      const named = keys.length > KEYS_AT_ONCE_MAX ? await this.#nameKeys(call, keys) : call;
+      const locked = session === undefined ? keys : [...keys, session.key];
+      const named = keys.length > KEYS_AT_ONCE_MAX ? await this.#nameKeys(call, locked) : call;
       const written = this.#writeNew({
         collection,
         space,
@@ -160,6 +177,7 @@ export class DocumentRows {
         rows,
         call: named,
         number: context.write,
+        session,
       });
       release?.();
       await written;
@@ -364,7 +382,16 @@ export class DocumentRows {
   }
 
   /** Writes rows none of which is there yet. It has its place when this returns. */
-  #writeNew({ collection, space, keys, ids, rows, call, number }: NewDocuments): Promise<unknown> {
+  #writeNew({
+    collection,
+    space,
+    keys,
+    ids,
+    rows,
+    call,
+    number,
+    session,
+  }: NewDocuments): Promise<unknown> {
     const { budget } = this.rows;
     const target = { space, rows: this.rows, catalogs: this.catalogs };
     const changes: DocumentChange[] = [];
@@ -391,7 +418,9 @@ export class DocumentRows {
       }
       return changes.length === keys.length ? mutationsFor(target, changes) : addRest();
     };
-    return this.rows.write(keys, evaluate, number, call);
+    if (session === undefined) return this.rows.write(keys, evaluate, number, call);
+    const withRow = session.around(evaluate, () => ({ inserted: [...ids.entries()] }));
+    return this.rows.write([...keys, session.key], withRow, number, call);
   }
 }
 
@@ -463,6 +492,7 @@ interface NewDocuments {
   readonly rows: readonly Uint8Array[];
   readonly call: WriteCall | undefined;
   readonly number: NumberedWrite | undefined;
+  readonly session: SessionRow | undefined;
 }
 
 /** Documents that are decoded and evaluated within one turn: some 3 ms. */

@@ -13,6 +13,7 @@ import {
   type TransactionExecutor,
   type TransactionOptions,
   checkGlobalId,
+  protocolError,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
 import { type IndexService } from "../indexes/index-service.ts";
@@ -53,6 +54,7 @@ type OwnRequests =
   | "awaitIndex"
   | "dropIndex"
   | "setSchema"
+  | "commit"
   | "inDoubt"
   | "decidePrepared"
   | "stats"
@@ -102,6 +104,13 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   setSchema(request: RequestOf<"setSchema">, context: RequestContext): Promise<boolean> {
     const { rows, spaces } = this.#parts;
     return setSchema({ database: this.#name, rows, spaces }, request, context);
+  }
+
+  /** See `RequestContext.retryable`. */
+  async commit(_request: RequestOf<"commit">, { retryable }: RequestContext): Promise<number> {
+    if (retryable === undefined)
+      throw protocolError("PROTOCOL_BAD_REQUEST", "a commit needs a transaction");
+    return this.#parts.answers.sessions.rowOf(retryable).settleCommit();
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {

@@ -8,6 +8,7 @@ import {
   type RequestContext,
   type RequestMethods,
   type RequestOf,
+  type RetryableWrite,
   type TransactionExecutor,
   keyBytes,
 } from "@kvs/protocol";
@@ -174,9 +175,24 @@ export class LocalTransaction
     this.#transaction.rollbackTo({ transaction: this.id, mark });
   }
 
-  async commit(_request: RequestOf<"commit">, { write }: RequestContext): Promise<number> {
+  async commit(
+    _request: RequestOf<"commit">,
+    { write, retryable }: RequestContext,
+  ): Promise<number> {
+    if (retryable !== undefined) await this.#noteCommit(retryable);
     const { version } = await this.#transaction.commit(this.#viaOf(write));
     return version;
+  }
+
+  /** One that has only read needs no row, and with one its reads could conflict. */
+  async #noteCommit(retryable: RetryableWrite): Promise<void> {
+    try {
+      if (this.savepoint() > 0)
+        await this.#parts.answers.sessions.rowOf(retryable).noteCommit(this.#rows);
+    } catch (error) {
+      await this.#transaction.rollback(); // as a commit that fails
+      throw error;
+    }
   }
 
   async prepare({ globalId, coordinator }: RequestOf<"prepare">): Promise<undefined> {

@@ -27,6 +27,7 @@ import { mutationsFor } from "./mutations-for.ts";
 import { QUERIES } from "./queries.ts";
 import { QueryExecution } from "./query-execution.ts";
 import { type DocumentRow, decodeDocumentRow, encodeDocumentRow, storedDocument } from "./rows.ts";
+import { type SessionRow } from "./session-rows.ts";
 import { type StoredAnswers } from "./stored-answers.ts";
 import { WriteOperation, wholeBytes } from "./write-operation.ts";
 
@@ -56,6 +57,8 @@ export class ModifyDocuments {
   readonly #context: RequestContext;
   readonly #answers: StoredAnswers;
   readonly #documents: DocumentRows;
+  /** Of a write that a gateway has numbered. */
+  readonly #session: SessionRow | undefined;
   /** One time for all documents of the request. */
   #nowMs: number | undefined;
   /** The memory of what the current attempt has found and changed by filters of many. It holds them until it commits. */
@@ -71,12 +74,13 @@ export class ModifyDocuments {
     this.#answers = answers;
     this.#request = request;
     this.#context = context;
+    this.#session = context.retryable && answers.sessions.rowOf(context.retryable);
   }
 
   /** Everything that a caller may change afterwards is read before the first wait. */
   run(): Promise<ModifyAnswer> {
     try {
-      return this.#run();
+      return this.#session?.answer(() => this.#run()) ?? this.#run();
     } catch (error) {
       return Promise.reject(error);
     }
@@ -94,6 +98,8 @@ export class ModifyDocuments {
     }
     const [only] = operations;
     if (only === undefined) return Promise.resolve({});
+    if (write === undefined && operations.every(({ type }) => type === "insert"))
+      return this.#counted(() => this.#runInserts());
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
       return this.#counted(() => this.#runList());
     const compiling = WriteOperation.of(only, this.#documents.rows.budget, returns);
@@ -158,6 +164,21 @@ export class ModifyDocuments {
     return this.#atomically(space, (within) => this.#runWithin(within, space, operation));
   }
 
+  /** Inserts need no transaction, unless it has to be found out which of them fail. */
+  async #runInserts(): Promise<ModifyAnswer> {
+    const { collection, operations, onError } = this.#request;
+    const documents = operations.map(({ content }) => new Encoded(content!));
+    try {
+      const request = { type: "insert", collection, documents } as const;
+      const ids = await this.#documents.insert(request, {}, this.#session);
+      return { inserted: [...ids.entries()] };
+    } catch (error) {
+      const isAlone = operations.length === 1 && onError === "undo";
+      if (isAlone || !isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
+      return this.#runList();
+    }
+  }
+
   async #runList(): Promise<ModifyAnswer> {
     const { collection, operations, onError } = this.#request;
     const makes = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
@@ -200,8 +221,10 @@ export class ModifyDocuments {
     try {
       return await this.#documents.rows.atomically(space, this.#context, async (rows) => {
         this.#heldBytes = 0;
+        if (this.#session !== undefined) await this.#session.lock(rows);
         const answer = await body(this.#documents.within(rows));
-        const stored = this.#stored(answer);
+        const ofSession = hasModified(answer) ? this.#session?.mutations(answer) : undefined;
+        const stored = ofSession ?? this.#stored(answer);
         if (stored.length > 0) await rows.write([], () => stored);
         return answer;
       });
@@ -302,7 +325,10 @@ export class ModifyDocuments {
         return andThen(mutationsFor({ space, rows, catalogs }, changes), withAnswer);
       });
     };
-    return rows.write(keys, evaluate, this.#context.write, call).then(() => {
+    const session = isWithin ? undefined : this.#session;
+    const locked = session === undefined ? keys : [...keys, session.key];
+    const withSession = session?.around(evaluate, () => answer) ?? evaluate;
+    return rows.write(locked, withSession, this.#context.write, call).then(() => {
       if (isCounted) this.#hold(changedBytes);
       return answer;
     });

@@ -20,6 +20,7 @@ import type { StoredDocument } from "../sort/sorted-runs.ts";
  *   space 1     what expires: expiresAtMs (8, big-endian) row key → nothing
  *   space 2     catalogs: the space of a collection (4, big-endian) → document
  *   space 3     answers of numbered writes: session (8) sequence (8), big-endian → document
+ *   space 4     the last write of each session of a gateway: see session-rows.ts
  *   space 16…   one for the keys of each database, one for each collection, one for each index
  *
  *   a value     flags (1) [ expiresAtMs (8) if bit 0 ] document
@@ -32,11 +33,14 @@ export const SPACE_LIST = 0;
 export const SPACE_EXPIRY = 1;
 export const SPACE_CATALOG = 2;
 export const SPACE_ANSWERS = 3;
+export const SPACE_SESSIONS = 4;
 export const FIRST_SPACE = 16;
 export const SPACE_BYTES = 4;
 const EXPIRY_BYTES = 8;
 const FLAG_EXPIRES = 1;
 const FORM_WITH_ID = 1;
+/** Half of the longest value of the store. */
+const PART_BYTES: number = 8 << 20;
 
 /** The space of a row key. */
 export function spaceOfRow(row: Uint8Array): number {
@@ -187,6 +191,12 @@ export function readExpiryKey(key: Uint8Array): { expiresAtMs: number; row: Uint
     expiresAtMs: high * 0x1_0000_0000 + low,
     row: key.subarray(SPACE_BYTES + EXPIRY_BYTES),
   };
+}
+
+/** An encoded answer, in parts that each fit a row. */
+export function answerParts(answer: Uint8Array): Uint8Array[] {
+  if (answer.length <= PART_BYTES) return [answer];
+  return [answer.subarray(0, PART_BYTES), ...answerParts(answer.subarray(PART_BYTES))];
 }
 
 function writeSpace(row: Uint8Array, space: number): void {

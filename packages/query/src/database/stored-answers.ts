@@ -3,15 +3,14 @@ import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Entry, type Mutation, type Timestamp, UNORDERED, timestampToMs } from "@kvs/txn";
 import { Chore } from "./chore.ts";
 import { type RowStore } from "./row-store.ts";
-import { SPACE_ANSWERS, SPACE_BYTES, rowRange } from "./rows.ts";
+import { SPACE_ANSWERS, SPACE_BYTES, answerParts, rowRange } from "./rows.ts";
+import { SessionRows } from "./session-rows.ts";
 
 /** As long as a session lasts without a write. */
 const KEPT_MS = 3_600_000;
 /** From an answer to the next sweep, and between sweeps while answers only grow old. */
 const SWEEP_MS = 5000;
 const IDLE_SWEEP_MS = 600_000;
-/** Half of the longest value of the store. */
-const PART_BYTES: number = 8 << 20;
 /** Rows that one batch of a sweep removes. */
 const SWEPT_ROWS = 1000;
 const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
@@ -27,10 +26,13 @@ const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
  * 2. It stays for an hour, or until a later answer's floor shows that the client will not ask for it.
  */
 export class StoredAnswers {
+  /** The answers of writes that a gateway numbers. They start and stop with these. */
+  readonly sessions: SessionRows;
   readonly #rows: RowStore;
   readonly #sweeps: Chore;
 
   constructor(rows: RowStore) {
+    this.sessions = new SessionRows(rows);
     this.#rows = rows;
     this.#sweeps = new Chore(rows.clock, () => this.#sweep());
   }
@@ -40,17 +42,17 @@ export class StoredAnswers {
     for await (const rows of this.#rows.walk({ ...WHOLE_SPACE, limit: 1 })) {
       if (rows.length > 0) this.#sweeps.wake(SWEEP_MS);
     }
+    await this.sessions.start();
   }
 
-  stop(): Promise<void> {
-    return this.#sweeps.stop();
+  async stop(): Promise<void> {
+    await Promise.all([this.#sweeps.stop(), this.sessions.stop()]);
   }
 
   /** The rows that store an answer. Nobody else writes their keys. */
   mutations(write: NumberedWrite, answer: Uint8Array): Mutation[] {
     this.#sweeps.wake(SWEEP_MS);
-    return Array.from({ length: Math.ceil(answer.length / PART_BYTES) }, (_, part) => {
-      const bytes = answer.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
+    return answerParts(answer).map((bytes, part) => {
       const writer = new ByteWriter({ initialBytes: bytes.length + 8 });
       writer.varint(write.floor);
       writer.bytes(bytes);

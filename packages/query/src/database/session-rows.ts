@@ -1,0 +1,238 @@
+/**
+ * What each session of a gateway did last. Its driver numbers its writes and transactions, has one of them under way,
+ * and sends that again if the answer is lost.
+ *
+ *   key    space 4, session, part (1)
+ *   value  part 0: number (varint), state (1), count of parts (1), a part of the answer;  others: a part of the answer
+ *
+ * 1. A write locks the row before it reads anything, and writes it in its own batch. So of all copies one takes effect.
+ * 2. A write that changes nothing or fails writes the row alone. Otherwise a late copy could take effect after its
+ *    caller was told that none did. The same holds for the question whether a transaction was committed.
+ * 3. The number of a row only grows, until the row is removed `KEPT_MS` after its last write.
+ */
+import { ByteReader, ByteWriter, RETRYABLE_WRITES, concatBytes, decodeExactAt } from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
+import {
+  type ModifyAnswer,
+  type RetryableWrite,
+  encodeModifyAnswer,
+  hasModified,
+} from "@kvs/protocol";
+import {
+  type Evaluate,
+  type Evaluated,
+  type Mutation,
+  type Timestamp,
+  UNORDERED,
+  type VersionedValue,
+  timestampToMs,
+} from "@kvs/txn";
+import { Chore } from "./chore.ts";
+import { type RowAccess } from "./row-access.ts";
+import { type RowStore } from "./row-store.ts";
+import { SPACE_SESSIONS, answerParts, rowKey, rowRange } from "./rows.ts";
+
+/** MongoDB's `logicalSessionTimeoutMinutes`. */
+const KEPT_MS = 1_800_000;
+const SWEEP_MS = 300_000;
+const WHOLE_SPACE = rowRange(SPACE_SESSIONS, undefined, undefined);
+
+/** What became of a number: of a write, or of a transaction. */
+const State = { ANSWERED: 0, FAILED: 1, COMMITTED: 2, ABORTED: 3 } as const;
+
+interface Result {
+  readonly state: number;
+  /** Of `FAILED`: its one error. */
+  readonly answer: ModifyAnswer;
+}
+
+export class SessionRows {
+  readonly #rows: RowStore;
+  readonly #sweeps: Chore;
+
+  constructor(rows: RowStore) {
+    this.#rows = rows;
+    this.#sweeps = new Chore(rows.clock, () => this.#sweep());
+  }
+
+  /** Begins to remove what earlier leaders have stored. */
+  async start(): Promise<void> {
+    for await (const rows of this.#rows.walk({ ...WHOLE_SPACE, limit: 1 })) {
+      if (rows.length > 0) this.#sweeps.wake(SWEEP_MS);
+    }
+  }
+
+  stop(): Promise<void> {
+    return this.#sweeps.stop();
+  }
+
+  /** The row of one write, or of one commit. */
+  rowOf(write: RetryableWrite): SessionRow {
+    this.#sweeps.wake(SWEEP_MS);
+    return new SessionRow(this.#rows, write);
+  }
+
+  async #sweep(): Promise<number | undefined> {
+    let keptCount = 0;
+    for await (const rows of this.#rows.walk(WHOLE_SPACE)) {
+      const old = rows.filter((row) => this.#isOld(row)).map(({ key }) => key);
+      keptCount += rows.length - old.length;
+      if (old.length === 0) continue;
+      const locked = old.flatMap((key) => [key, withPart(key, 0)]);
+      await this.#rows.write(locked, () => this.#removals(old), undefined, UNORDERED);
+    }
+    return keptCount > 0 ? SWEEP_MS : undefined;
+  }
+
+  /** A session may have written since the walk began. */
+  async #removals(keys: readonly Uint8Array[]): Promise<Mutation[]> {
+    const removals: Mutation[] = [];
+    for (const key of keys) {
+      const row = await this.#rows.readForWrite(key);
+      if (row !== undefined && this.#isOld(row)) removals.push({ type: "delete", key });
+    }
+    return removals;
+  }
+
+  #isOld({ version }: VersionedValue): boolean {
+    return this.#rows.nowMs() - timestampToMs(version) >= KEPT_MS;
+  }
+}
+
+/** The row of a session, as one copy of a write uses it. Its methods throw {KvsError} `WRITE_SUPERSEDED`. */
+export class SessionRow {
+  readonly key: Uint8Array;
+  readonly #rows: RowStore;
+  readonly #number: number;
+
+  constructor(rows: RowStore, { session, number }: RetryableWrite) {
+    const key = new Uint8Array(session.length + 1);
+    key.set(session);
+    this.key = rowKey(SPACE_SESSIONS, key);
+    this.#rows = rows;
+    this.#number = number;
+  }
+
+  /**
+   * Answers as the first copy of the write did.
+   *
+   * @param execute Makes this copy. What it commits passes `around`, or `lock` and `mutations`.
+   */
+  async answer(execute: () => Promise<ModifyAnswer>): Promise<ModifyAnswer> {
+    const enabling = this.#rows.enable(RETRYABLE_WRITES);
+    if (enabling !== undefined) await enabling;
+    let own: Result;
+    try {
+      const answer = await execute();
+      if (hasModified(answer)) return answer;
+      own = { state: State.ANSWERED, answer };
+    } catch (error) {
+      if (!isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
+      const { code, message, details } = error;
+      own = { state: State.FAILED, answer: { errors: [{ index: 0, code, message, details }] } };
+    }
+    const { state, answer } = await this.#settle(own);
+    if (state === State.ANSWERED) return answer;
+    if (state !== State.FAILED) throw superseded(this.#number, this.#number);
+    const { code, message, details } = answer.errors![0]!;
+    throw new KvsError(code, message.slice(code.length + 2), { outcome: "none", details });
+  }
+
+  /** Adds the row to the batch of a single write, which has to lock `key`. @param answer Asked after `evaluate`. */
+  around(evaluate: Evaluate, answer: () => ModifyAnswer): Evaluate {
+    const withRow = (evaluated: Evaluated): Evaluated =>
+      "basis" in evaluated
+        ? { ...evaluated, mutations: [...evaluated.mutations, ...this.mutations(answer())] }
+        : evaluated; // it changes nothing
+    const evaluateIfNew = (row: VersionedValue | undefined): ReturnType<Evaluate> => {
+      this.#requireNew(row);
+      const evaluated = evaluate();
+      return evaluated instanceof Promise ? evaluated.then(withRow) : withRow(evaluated);
+    };
+    return () => {
+      const row = this.#rows.readForWrite(this.key);
+      return row instanceof Promise ? row.then(evaluateIfNew) : evaluateIfNew(row);
+    };
+  }
+
+  /** Locks the row in a transaction. */
+  async lock(transaction: RowAccess): Promise<void> {
+    await transaction.write([this.key], async () => {
+      this.#requireNew(await transaction.readForWrite(this.key));
+      return [];
+    });
+  }
+
+  /** The rows that keep an answer. */
+  mutations(answer: ModifyAnswer, state: number = State.ANSWERED): Mutation[] {
+    const [first, ...further] = answerParts(encodeModifyAnswer(answer));
+    const head = new ByteWriter({ initialBytes: first!.length + 10 });
+    head.varint(this.#number);
+    head.u8(state);
+    head.u8(1 + further.length);
+    head.bytes(first!);
+    return [head.view(), ...further].map((value, part) => ({
+      type: "put",
+      key: withPart(this.key, part),
+      value,
+    }));
+  }
+
+  /** The last write of a transaction before its commit. */
+  async noteCommit(transaction: RowAccess): Promise<void> {
+    await this.#rows.enable(RETRYABLE_WRITES);
+    await this.lock(transaction);
+    await transaction.write([], () => this.mutations({}, State.COMMITTED));
+  }
+
+  /** The version under which the transaction was committed; 0 if it was not, and then it never will be. */
+  async settleCommit(): Promise<Timestamp> {
+    await this.#rows.enable(RETRYABLE_WRITES);
+    const { state, version = 0 } = await this.#settle({ state: State.ABORTED, answer: {} });
+    return state === State.COMMITTED ? version : 0;
+  }
+
+  /** Stores a result, unless the number has one. @returns The one that counts. */
+  async #settle(own: Result): Promise<Result & { readonly version?: Timestamp }> {
+    let stored: (Result & { readonly version: Timestamp }) | undefined;
+    await this.#rows.write([this.key], async () => {
+      const row = await this.#rows.readForWrite(this.key);
+      const reader = row && new ByteReader(row.value);
+      const number = reader?.varint() ?? -1;
+      if (number < this.#number) return this.mutations(own.answer, own.state);
+      if (number > this.#number) throw superseded(this.#number, number);
+      const [state, partCount] = [reader!.u8(), reader!.u8()];
+      const parts = [reader!.bytes(reader!.remaining)];
+      while (parts.length < partCount)
+        parts.push((await this.#rows.readForWrite(withPart(this.key, parts.length)))!.value);
+      // Exact, or the `_id` of an upsert would come back as another type of number.
+      const answer = decodeExactAt(concatBytes(parts), 0) as ModifyAnswer;
+      stored = { state, answer, version: row!.version };
+      return [];
+    });
+    return stored ?? own;
+  }
+
+  #requireNew(row: VersionedValue | undefined): void {
+    const number = row === undefined ? -1 : new ByteReader(row.value).varint();
+    if (number >= this.#number) throw superseded(this.#number, number);
+  }
+}
+
+function withPart(key: Uint8Array, part: number): Uint8Array {
+  return key.at(-1) === part ? key : key.with(-1, part);
+}
+
+/**
+ * - `WRITE_SUPERSEDED`: a session of the MongoDB gateway has used the number of this write or transaction for another
+ *   one, or a higher number since. This copy of it has no effect; an earlier copy may have had one.
+ */
+type SessionErrorCode = "WRITE_SUPERSEDED";
+
+/** MongoDB's `TransactionTooOld` and `IncompleteTransactionHistory`. */
+function superseded(number: number, latest: number): KvsError<SessionErrorCode> {
+  const use = latest > number ? `has gone on to ${latest}` : "has used it otherwise";
+  const message = `txnNumber ${number} is refused: its session ${use}; use a session for one command at a time`;
+  const details = { mongoCode: latest > number ? 225 : 217 };
+  return new KvsError("WRITE_SUPERSEDED", message, { outcome: "none", details });
+}
