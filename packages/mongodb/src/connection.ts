@@ -14,6 +14,7 @@ import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
 import { type Topology, memberOf } from "./hello.ts";
 import { Login, SCRAM } from "./login.ts";
+import { STATE_CHANGES, failure } from "./sessions/numbering.ts";
 import type { Sessions } from "./sessions/sessions.ts";
 import { MESSAGE_MAX_BYTES, readInt32 } from "./wire/bson-element.ts";
 import {
@@ -62,8 +63,8 @@ const SHORT_MESSAGE_BYTES: number = 16 << 10;
 const HEAD_BYTES = 24;
 const OP_COMPRESSED = 2012;
 const SOFTWARE_CHARACTERS_MAX = 128;
-/** The codes by which a driver learns that a node does not lead, or shuts down. */
-const STATE_CHANGES: ReadonlySet<unknown> = new Set([91, 10_107, 11_600, 11_602, 13_435, 13_436]);
+/** A transfer of leadership ends or fails within an election timeout. */
+const HAND_OVER_MS = 1000;
 
 export class Connection {
   readonly #parts: GatewayParts;
@@ -134,9 +135,12 @@ export class Connection {
       reply = await (isOwn ? this.#answer(request, name) : this.#run(request, name));
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
-      reply = this.#refusal(error, name);
+      reply = this.#refusal(error, name, request.body);
     }
-    if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
+    if (request.wantsAnswer) {
+      const isStale = STATE_CHANGES.has(reply["code"]);
+      await this.#send(request, isStale ? await this.#withVersion(reply) : reply);
+    }
     const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
   }
@@ -154,22 +158,27 @@ export class Connection {
     return this.#parts.sessions.run(command);
   }
 
-  #refusal(error: unknown, name: string): Reply {
+  #refusal(error: unknown, name: string, body: CommandBody): Reply {
     if (!isKvsError(error)) {
       const fields = { command: name.slice(0, 100), error: String(error) };
       this.#parts.environment.trace.event("error", "mongodb", "a command failed by a bug", fields);
       return errorReply(toKvsError(error, "unknown"));
     }
-    if (error.code !== "UNAUTHENTICATED") return errorReply(error);
+    if (error.code !== "UNAUTHENTICATED") return failure({ name, body }, error);
     const message = `Command ${name.slice(0, 100)} requires authentication`;
     return errorReply(mongoError("Unauthorized", message));
   }
 
-  /** Without the version, a driver that knows of the change already would forget the node until its next `hello`. */
-  #withVersion(reply: Reply): Reply {
-    const failure = (reply["writeConcernError"] ?? reply) as Reply;
-    if (!STATE_CHANGES.has(failure["code"])) return reply;
-    return { ...reply, topologyVersion: this.#parts.topology().version };
+  /**
+   * A driver compares this version with that of its last `hello`. Without one, it would forget a node whose change it
+   * knows already. With the same one it repeats the command here at once, so a leader that hands over first waits for that.
+   */
+  async #withVersion(reply: Reply): Promise<Reply> {
+    const topology = this.#parts.topology();
+    if (topology.cluster.isLeading) {
+      await topology.untilChanged(topology.counter, HAND_OVER_MS, this.#client.signal);
+    }
+    return { ...reply, topologyVersion: topology.version };
   }
 
   async #send(request: Request, reply: Reply, moreToCome = false): Promise<void> {

@@ -39,8 +39,8 @@ export class Gateway implements AsyncDisposable {
   /** @throws {KvsError} as `GatewayDoor.open`. Nothing is left open. */
   static async start(environment: Environment, options: GatewayOptions): Promise<Gateway> {
     const handlers = new Handlers(environment);
-    const sessions = new Sessions(environment, handlers);
     const known = new Topology(environment, options);
+    const sessions = new Sessions(environment, handlers, () => known.cluster);
     let port: GatewayPort | undefined;
     const topology = (): Topology => {
       if (port !== undefined) known.update(port.cluster());
@@ -65,6 +65,7 @@ export class Gateway implements AsyncDisposable {
       await closed();
       throw error;
     }
+    topology(); // for a command that comes before any `hello`
     return new Gateway(port);
   }
 

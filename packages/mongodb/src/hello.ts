@@ -53,6 +53,11 @@ export class Topology {
     return this.#counter;
   }
 
+  /** As of the last `update`. */
+  get cluster(): GatewayCluster {
+    return this.#cluster;
+  }
+
   update(cluster: GatewayCluster): void {
     const text = JSON.stringify(cluster);
     if (text === this.#text) return;

@@ -1,52 +1,200 @@
-import { type Environment, isKvsError } from "@kvs/env";
-import type { Command, DatabaseUse, Reply } from "../command.ts";
-import { errorReply, mongoError } from "../commands/errors.ts";
-import type { Handlers } from "../commands/handlers.ts";
+/**
+ * Runs each command in the session that it names: alone, as a write that may be repeated, or within a transaction.
+ *
+ * A session needs no beginning. What it has written last is a row of the store, which the engine keeps with the write
+ * (see `RequestContext.retryable`). Only transactions take memory here.
+ */
+import { UUID } from "@kvs/codec";
+import { CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import type { DataRequest, Executor, GatewayCluster, RequestContext } from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { mongoError, unsupported } from "../commands/errors.ts";
+import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
+import { membersOf } from "../commands/members.ts";
+import { ClusterTimes, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
+import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
+import { LIFETIME_MS, Transactions } from "./transactions.ts";
 
-/** Runs commands in the sessions that they name. */
+const TIMEOUT_MINUTES = 30;
+/** As in MongoDB, and the longest delay of a timer. */
+const TIME_MS_MAX: number = 2 ** 31 - 1;
+/** Waits of 5 s each, which together outlast a transaction. */
+const LOCK_WAITS_MAX: number = LIFETIME_MS / 5000 + 1;
+
+const ENDS: ReadonlySet<string> = new Set(["commitTransaction", "abortTransaction"]);
+const OF_SESSIONS: ReadonlySet<string> = new Set(
+  "startSession refreshSessions endSessions killSessions killAllSessions".split(" "),
+);
+/** They go to the node that has the cursor, and name no read preference. */
+const OF_CURSORS: ReadonlySet<string> = new Set(["getMore", "killCursors"]);
+
 export class Sessions {
+  readonly #environment: Environment;
   readonly #handlers: Handlers;
+  readonly #cluster: () => GatewayCluster;
+  readonly #transactions: Transactions;
+  readonly #times: ClusterTimes;
 
-  constructor(_environment: Environment, handlers: Handlers) {
+  /** @param cluster Is asked for each command. It is at least as new as the last answer to `hello`. */
+  constructor(environment: Environment, handlers: Handlers, cluster: () => GatewayCluster) {
+    this.#environment = environment;
     this.#handlers = handlers;
+    this.#cluster = cluster;
+    this.#transactions = new Transactions(environment.clock);
+    this.#times = new ClusterTimes(environment.clock);
   }
 
   /** The whole answer, with `ok`. It rejects only for a bug. */
   async run(command: Command): Promise<Reply> {
+    let reply: Reply;
     try {
-      if (command.name === "endSessions") return { ok: 1 };
-      const entry = this.#handlers.find(command.name);
-      if (entry === undefined)
-        throw mongoError("CommandNotFound", `no such command: '${command.name}'`);
-      const { executor, keep, release } = shared(await command.open(command.database));
-      try {
-        const scope = {
-          executor,
-          context: { signal: command.signal },
-          isInTransaction: false,
-          keep,
-        };
-        return { ...(await entry.handler(command, scope)), ok: 1 };
-      } finally {
-        release();
-      }
+      const unmet = writeConcernError(command, this.#cluster());
+      reply = { ...(await this.#dispatch(command)), writeConcernError: unmet, ok: 1 };
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      return errorReply(error);
+      reply = failure(command, error);
+    }
+    return command.body.names.includes("lsid") ? Object.assign(reply, this.#times.now()) : reply;
+  }
+
+  /** Aborts the open transactions, and waits for commits under way. */
+  close(): Promise<void> {
+    return this.#transactions.abortAll();
+  }
+
+  #dispatch(command: Command): Reply | Promise<Reply> {
+    const { name } = command;
+    if (OF_SESSIONS.has(name)) return this.#aboutSessions(command);
+    const numbering = numberingOf(command);
+    if (ENDS.has(name)) return this.#endTransaction(command, numbering);
+    const entry = this.#handlers.find(name);
+    if (entry === undefined)
+      throw mongoError("CommandNotFound", `no such command: '${name.slice(0, 100)}'`);
+    const limitMs = membersOf(command).integer("maxTimeMS") ?? 0;
+    if (limitMs > TIME_MS_MAX) throw mongoError("BadValue", `maxTimeMS is at most ${TIME_MS_MAX}`);
+    const run = (limited: Command): Promise<Reply> =>
+      numbering === undefined || numbering.type === "write"
+        ? this.#runAlone(limited, entry, numbering)
+        : this.#runInTransaction(limited, entry, numbering);
+    return limitMs === 0 ? run(command) : this.#withinTime(command, limitMs, run);
+  }
+
+  async #runAlone(
+    command: Command,
+    { handler, access, isRetryable }: HandlerEntry,
+    retryable: Numbering | undefined,
+  ): Promise<Reply> {
+    if (retryable !== undefined && !isRetryable) {
+      const message = `${command.name} cannot be repeated, so it has a txnNumber only in a transaction`;
+      throw mongoError("NotARetryableWriteCommand", message);
+    }
+    const concern = readConcernOf(command, retryable);
+    const isRead = access === "read" && !OF_CURSORS.has(command.name);
+    const consistency = isRead ? consistencyOf(command, concern, this.#cluster()) : undefined;
+    if (retryable !== undefined) this.#transactions.noteWrite(retryable);
+    const opening = command.open(access === "none" ? "admin" : command.database);
+    const use = opening instanceof Promise ? await opening : opening;
+    let holders = 1;
+    const release = (): void => {
+      if (--holders === 0) use.release();
+    };
+    const scope: Scope = {
+      executor: access === "write" ? patient(use.executor) : use.executor,
+      context: { signal: command.signal, consistency, retryable },
+      isInTransaction: false,
+      keep: () => {
+        holders++;
+        return release;
+      },
+    };
+    try {
+      return await handler(command, scope);
+    } finally {
+      release();
     }
   }
 
-  async close(): Promise<void> {}
+  /** As in MongoDB, the refusals here leave the transaction open. */
+  #runInTransaction(command: Command, entry: HandlerEntry, numbering: Numbering): Promise<Reply> {
+    if (!entry.isAllowedInTransaction) {
+      const message = `Cannot run '${command.name}' in a multi-document transaction`;
+      throw mongoError("OperationNotSupportedInTransaction", message);
+    }
+    if (command.body.names.includes("writeConcern"))
+      throw mongoError("InvalidOptions", "only the end of a transaction has a writeConcern");
+    readConcernOf(command, numbering);
+    return this.#transactions.run(command, numbering, async (scope) =>
+      entry.handler(command, { ...scope, context: { signal: command.signal } }),
+    );
+  }
+
+  async #endTransaction(command: Command, numbering: Numbering | undefined): Promise<Reply> {
+    const { name, database } = command;
+    if (database !== "admin")
+      throw mongoError("Unauthorized", `${name} may only be run against the admin database`);
+    if (numbering?.type !== "continue")
+      throw mongoError("InvalidOptions", `${name} needs the lsid and txnNumber of a transaction`);
+    if (name === "abortTransaction") await this.#transactions.abort(numbering);
+    else await this.#transactions.commit(command, numbering);
+    return {};
+  }
+
+  /** Rows stay until they expire: a late copy of a write must still be known. */
+  async #aboutSessions({ name, body, owner }: Command): Promise<Reply> {
+    const { random, clock } = this.#environment;
+    if (name === "startSession") {
+      const id = new UUID(random.fill(new Uint8Array(16)));
+      return { id: { id }, timeoutMinutes: TIMEOUT_MINUTES };
+    }
+    const named = body.list(name);
+    if (named === undefined) throw mongoError("TypeMismatch", `${name} takes an array`);
+    if (name === "killAllSessions" && named.length > 0)
+      throw unsupported("killAllSessions for named users", "an empty list kills the caller's own");
+    if (name.startsWith("kill") && named.length === 0) await this.#transactions.abortAll(owner);
+    for (const lsid of named) {
+      const session = sessionOf(lsid, owner);
+      if (name !== "refreshSessions") await this.#transactions.endSession(session);
+      await TurnBudget.of(clock).wait();
+    }
+    return {};
+  }
+
+  /** Cancels a command when its time is over. A write that has its locks goes on, so its answer stays true. */
+  async #withinTime(
+    command: Command,
+    limitMs: number,
+    run: (limited: Command) => Promise<Reply>,
+  ): Promise<Reply> {
+    const source = new CancelSource();
+    const cancel = (): void => source.cancel();
+    const timer = this.#environment.clock.schedule(limitMs, cancel);
+    command.signal.addEventListener("abort", cancel);
+    try {
+      return await run({ ...command, signal: source.signal });
+    } catch (error) {
+      const isStopped = isKvsError(error, "CANCELED", "TXN_LOCK_TIMEOUT", "MONGODB_REFUSED");
+      if (!isStopped || !source.signal.aborted) throw error;
+      throw mongoError("MaxTimeMSExpired", `operation exceeded time limit of ${limitMs} ms`);
+    } finally {
+      timer.cancel();
+      command.signal.removeEventListener("abort", cancel);
+    }
+  }
 }
 
-function shared(use: DatabaseUse): DatabaseUse & { keep(): () => void } {
-  let count = 1;
-  const release = (): void => {
-    if (--count === 0) use.release();
+/** Applications expect no `WriteConflict` outside a transaction: a write waits until the holder of its lock has ended. */
+function patient(executor: Executor): Executor {
+  const modify = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
+    for (let waits = 1; ; waits++) {
+      try {
+        return await executor.execute(request, context);
+      } catch (error) {
+        const isOver = waits === LOCK_WAITS_MAX || context.signal?.aborted === true;
+        if (isOver || !isKvsError(error, "TXN_LOCK_TIMEOUT")) throw error;
+      }
+    }
   };
-  const keep = (): (() => void) => {
-    count++;
-    return release;
-  };
-  return { executor: use.executor, release, keep };
+  const execute = (request: DataRequest, context: RequestContext): unknown =>
+    request.type === "modify" ? modify(request, context) : executor.execute(request, context);
+  return { execute: execute as Executor["execute"] };
 }

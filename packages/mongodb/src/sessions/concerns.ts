@@ -1,0 +1,132 @@
+/**
+ * Read preferences, read concerns and write concerns. KVS gives more than most of them ask for:
+ *
+ * 1. Every write is durable on a majority before it is answered, and no read sees one that is not.
+ * 2. Reads on the leader are linearizable.
+ * 3. So are reads elsewhere that name an `afterClusterTime`. They see all that the session has written or read, whatever
+ *    the time is, so cluster times need not be exact, and a forged one can do no harm.
+ */
+import { Timestamp } from "@kvs/codec";
+import { type Clock, quote } from "@kvs/env";
+import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
+import type { Command, Reply } from "../command.ts";
+import { errorReply, mongoError, unsupported } from "../commands/errors.ts";
+import { Members, membersOf, numberIn } from "../commands/members.ts";
+import type { Numbering } from "./numbering.ts";
+
+const MODES = "primary primaryPreferred secondary secondaryPreferred nearest".split(" ");
+const LEVELS = "local available majority linearizable snapshot".split(" ");
+const OF_READ_CONCERN: ReadonlySet<string> = new Set([
+  "level",
+  "afterClusterTime",
+  "atClusterTime",
+]);
+const OF_WRITE_CONCERN: ReadonlySet<string> = new Set(["w", "j", "fsync", "wtimeout"]);
+/** As in MongoDB. */
+const W_MAX = 50;
+const LOCAL: ReadConsistency = { consistency: "local" };
+
+export interface ReadConcern {
+  readonly level: string;
+  readonly isCausal: boolean;
+}
+
+/** @throws {KvsError} if it is malformed, or has no place in this command. */
+export function readConcernOf(
+  command: Command,
+  numbering: Numbering | undefined,
+): ReadConcern | undefined {
+  const concern = within(command, "readConcern")?.only(OF_READ_CONCERN);
+  if (concern === undefined) return undefined;
+  const level = oneOf(concern.text("level") ?? "local", LEVELS, "readConcern.level");
+  const after = concern.value("afterClusterTime");
+  if (after !== undefined && !(after instanceof Timestamp))
+    throw mongoError("TypeMismatch", "readConcern.afterClusterTime must be a timestamp");
+  if (numbering?.type === "continue")
+    throw mongoError("InvalidOptions", "only the first command of a transaction has a readConcern");
+  const isStart = numbering?.type === "start";
+  if ((isStart || after !== undefined) && (level === "available" || level === "linearizable")) {
+    const message = `the level ${level} goes with neither a transaction nor afterClusterTime`;
+    throw mongoError("InvalidOptions", message);
+  }
+  if ((level === "snapshot" && !isStart) || concern.stored("atClusterTime") !== undefined)
+    throw unsupported("snapshot sessions and atClusterTime", "read in a transaction");
+  return { level, isCausal: after !== undefined };
+}
+
+/**
+ * How fresh the data of a read outside a transaction must be; `undefined`: linearizable.
+ *
+ * @throws {KvsError} if this node must not serve it.
+ */
+export function consistencyOf(
+  command: Command,
+  concern: ReadConcern | undefined,
+  { isLeading, members }: GatewayCluster,
+): ReadConsistency | undefined {
+  const preference = within(command, "$readPreference")?.text("mode") ?? "primary";
+  const mode = oneOf(preference, MODES, "$readPreference.mode");
+  if (isLeading) return undefined;
+  if (mode === "primary")
+    throw mongoError("NotPrimaryNoSecondaryOk", "not primary, and the read preference is primary");
+  if (!members.some((member) => member.isSelf && hasData(member)))
+    throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another one");
+  if (concern?.level === "linearizable")
+    throw mongoError("NotWritablePrimary", "not primary, and the read concern is linearizable");
+  return concern?.isCausal === true ? undefined : LOCAL;
+}
+
+/**
+ * The `writeConcernError` of a concern that this cluster can never meet. As in MongoDB, the command is executed anyway.
+ *
+ * @throws {KvsError} if the concern is malformed.
+ */
+export function writeConcernError(
+  command: Command,
+  { members }: GatewayCluster,
+): Reply | undefined {
+  const concern = within(command, "writeConcern")?.only(OF_WRITE_CONCERN);
+  const w = concern?.value("w");
+  if (w === undefined || w === "majority") return undefined;
+  const count = numberIn(w);
+  if (typeof w === "boolean" || (count !== undefined && !(count >= 0 && count <= W_MAX)))
+    throw mongoError("FailedToParse", `w is "majority", or a number from 0 to ${W_MAX}`);
+  if (count !== undefined && count <= members.filter(hasData).length) return undefined;
+  const { ok: _ok, ...error } = errorReply(
+    count === undefined
+      ? mongoError("UnknownReplWriteConcern", 'nodes have no tags; use w: "majority"')
+      : mongoError("UnsatisfiableWriteConcern", "Not enough data-bearing nodes"),
+  );
+  return { ...error, errInfo: { writeConcern: { w } } };
+}
+
+/** The times in the answers to sessions: this node's wall clock, except that they never go back. */
+export class ClusterTimes {
+  readonly #clock: Clock;
+  readonly #signature = { hash: new Uint8Array(20), keyId: 0n };
+  #latestMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  now(): Reply {
+    const ms = (this.#latestMs = Math.max(this.#latestMs, this.#clock.wallMs()));
+    const time = new Timestamp(Math.floor(ms / 1000) >>> 0, 1 + (ms % 1000));
+    return { $clusterTime: { clusterTime: time, signature: this.#signature }, operationTime: time };
+  }
+}
+
+function hasData({ role }: GatewayCluster["members"][number]): boolean {
+  return role === "voter" || role === "learner";
+}
+
+function within(command: Command, name: string): Members | undefined {
+  const bytes = membersOf(command).filled(name);
+  return bytes && Members.within(bytes, name);
+}
+
+function oneOf(text: string, allowed: readonly string[], place: string): string {
+  if (allowed.includes(text)) return text;
+  throw mongoError("BadValue", `${place} is one of ${allowed.join(", ")}, not ${quote(text)}`);
+}

@@ -1,0 +1,286 @@
+/**
+ * The latest transaction of each session.
+ *
+ *   open ──commit──▶ committing ──▶ committed
+ *     │                   ├───────▶ in doubt     the outcome is unknown here
+ *     └───────────────────┴───────▶ aborted      an error, an abort, a higher number, the end of its time or session
+ *
+ * 1. The commands of a transaction run one after the other, from any connection of its owner. An abort goes first.
+ * 2. A driver runs a transaction again if its commit is answered `NoSuchTransaction`. So that answer comes only from
+ *    the state `aborted`, or from the session's row in the store, which keeps a commit from taking effect later.
+ * 3. Hence this table may forget any transaction that has ended, and a new leader needs none of it.
+ */
+import { encodeBase64 } from "@kvs/codec";
+import {
+  CancelSource,
+  type Clock,
+  KvsError,
+  Mutex,
+  type Timer,
+  isKvsError,
+  quote,
+  scheduleUpkeep,
+} from "@kvs/env";
+import type { RetryableWrite, TransactionExecutor } from "@kvs/protocol";
+import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
+import { mongoError, unsupported } from "../commands/errors.ts";
+import type { Numbering } from "./numbering.ts";
+
+/** MongoDB's `transactionLifetimeLimitSeconds`. */
+export const LIFETIME_MS = 60_000;
+/** Half of what a store allows: its own clients need some, too. One owner cannot take all. */
+const OPEN_MAX = 5000;
+const OWNER_OPEN_MAX = 1000;
+/** Sessions that are remembered, each in some 500 bytes. */
+const SESSIONS_MAX = 10_000;
+/** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
+const OPTIONS = { isolation: "serializable", lockTimeoutMs: 500 } as const;
+
+/** Runs the handler of one command. */
+type Execute = (scope: Omit<Scope, "context">) => Promise<Reply>;
+
+export class Transactions {
+  readonly #clock: Clock;
+  /** By session, the oldest first. */
+  readonly #latest = new Map<string, Transaction>();
+  /** Those that have not released their database. */
+  readonly #open = new Set<Transaction>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Runs a command within the transaction that it names. */
+  run(command: Command, numbering: Numbering, execute: Execute): Promise<Reply> {
+    const known = this.#find(numbering);
+    const transaction = numbering.type === "start" ? this.#start(command, numbering, known) : known;
+    if (transaction === undefined) throw noSuchTransaction(numbering.number);
+    return transaction.run(command, execute);
+  }
+
+  /** Resolves if the transaction is committed, by this call or by an earlier one on any node. */
+  async commit(command: Command, numbering: Numbering): Promise<void> {
+    if ((await this.#find(numbering)?.commit()) === true) return;
+    if (!(await wasCommitted(command, numbering))) throw noSuchTransaction(numbering.number);
+  }
+
+  async abort(numbering: Numbering): Promise<void> {
+    const transaction = this.#find(numbering);
+    if (transaction === undefined) throw noSuchTransaction(numbering.number);
+    const isAborted = transaction.abort("it was aborted");
+    await transaction.idle();
+    if (!isAborted) throw transaction.refusal();
+  }
+
+  /** A session goes on with a single write. */
+  noteWrite(write: RetryableWrite): void {
+    if (this.#latest.size === 0 || this.#find(write) === undefined) return;
+    const message = `txnNumber ${write.number} is that of a transaction`;
+    throw mongoError("IncompleteTransactionHistory", message);
+  }
+
+  async endSession(session: Uint8Array): Promise<void> {
+    const name = encodeBase64(session);
+    const transaction = this.#latest.get(name);
+    this.#latest.delete(name);
+    if (transaction?.abort("its session has ended") === true) await transaction.idle();
+  }
+
+  /** Aborts the transactions of an owner, or all, and waits for their commits under way. */
+  async abortAll(owner?: string): Promise<void> {
+    const all = [...this.#open].filter((each) => owner === undefined || each.owner === owner);
+    for (const transaction of all) transaction.abort("its session was killed");
+    await Promise.all(all.map((transaction) => transaction.idle()));
+  }
+
+  /** The transaction of this number. One of a lower number is aborted. @throws {KvsError} `TransactionTooOld`. */
+  #find({ session, number }: RetryableWrite): Transaction | undefined {
+    const latest = this.#latest.get(encodeBase64(session));
+    if (latest === undefined || latest.number === number) return latest;
+    if (latest.number > number) {
+      const message = `txnNumber ${number} is refused: its session has gone on to ${latest.number}`;
+      throw mongoError("TransactionTooOld", message);
+    }
+    latest.abort(`its session has gone on to txnNumber ${number}`);
+    return undefined;
+  }
+
+  #start(command: Command, numbering: Numbering, known: Transaction | undefined): Transaction {
+    if (known !== undefined && !known.mayStartAgain) {
+      const message = `transaction ${numbering.number} has begun already`;
+      throw mongoError("ConflictingOperationInProgress", message);
+    }
+    this.#requireRoom(command.owner);
+    const transaction = new Transaction(this.#clock, command, numbering, () =>
+      this.#open.delete(transaction),
+    );
+    const name = encodeBase64(numbering.session);
+    this.#latest.delete(name);
+    this.#latest.set(name, transaction);
+    this.#open.add(transaction);
+    for (const [oldest, each] of this.#latest) {
+      if (this.#latest.size <= SESSIONS_MAX) break;
+      if (!this.#open.has(each)) this.#latest.delete(oldest);
+    }
+    return transaction;
+  }
+
+  #requireRoom(owner: string): void {
+    if (this.#open.size < OWNER_OPEN_MAX) return;
+    const owned = [...this.#open].filter((each) => each.owner === owner);
+    if (this.#open.size < OPEN_MAX && owned.length < OWNER_OPEN_MAX) return;
+    const message = "too many transactions are open; commit or abort some, and begin again";
+    throw mongoError("TooManyLogicalSessions", message);
+  }
+}
+
+/** Asks the session's row. Its answer is final: a transaction that was not committed by then never will be. */
+async function wasCommitted(command: Command, retryable: RetryableWrite): Promise<boolean> {
+  let use: DatabaseUse | undefined;
+  try {
+    use = await command.open(command.database); // any database of the store has the row
+    return (await use.executor.execute({ type: "commit" }, { retryable })) > 0;
+  } catch (error) {
+    if (!isKvsError(error) || error.code === "WRITE_SUPERSEDED") throw error;
+    // That the question had no effect says nothing of the commit.
+    const message = error.message.slice(error.code.length + 2);
+    throw new KvsError(error.code, message, { outcome: "unknown", cause: error });
+  } finally {
+    use?.release();
+  }
+}
+
+class Transaction {
+  readonly owner: string;
+  readonly number: number;
+  readonly #database: string;
+  readonly #retryable: RetryableWrite;
+  readonly #commands = new Mutex();
+  readonly #end = new CancelSource();
+  readonly #lifetime: Timer;
+  readonly #released: () => void;
+  #state: "open" | "committing" | "committed" | "in doubt" | "aborted" = "open";
+  #reason = "its commit has failed";
+  #hasAnswered = false;
+  #use: DatabaseUse | undefined;
+  #executor: TransactionExecutor | undefined;
+
+  constructor(clock: Clock, first: Command, retryable: RetryableWrite, released: () => void) {
+    this.owner = first.owner;
+    this.number = retryable.number;
+    this.#database = first.database;
+    this.#retryable = retryable;
+    this.#released = released;
+    this.#lifetime = scheduleUpkeep(clock, LIFETIME_MS, () => {
+      this.abort(`it was open for more than ${LIFETIME_MS / 1000} s`);
+    });
+  }
+
+  /** A driver sends the first command again if the server was too busy for it. */
+  get mayStartAgain(): boolean {
+    return this.#state === "aborted" && !this.#hasAnswered;
+  }
+
+  run(command: Command, execute: Execute): Promise<Reply> {
+    return this.#commands.run(async () => {
+      if (this.#state !== "open") throw this.refusal();
+      try {
+        const reply = await execute({
+          executor: await this.#executorFor(command),
+          isInTransaction: true,
+          transactionEnd: this.#end.signal,
+          keep: () => () => undefined, // cursors end with the transaction
+        });
+        this.#hasAnswered = true;
+        if (reply["writeErrors"] !== undefined) this.abort("one of its writes has failed");
+        return reply;
+      } catch (error) {
+        const wasOpen = this.abort("one of its commands has failed");
+        throw wasOpen || !isKvsError(error) ? error : this.refusal();
+      }
+    });
+  }
+
+  /** @returns Whether it is committed; `false` if only the session's row can tell. */
+  commit(): Promise<boolean> {
+    return this.#commands.run(async () => {
+      if (this.#state === "aborted") throw this.refusal();
+      if (this.#state !== "open") return this.#state === "committed";
+      const executor = this.#executor!;
+      this.#state = "committing";
+      this.#executor = undefined; // a commit that fails ends it, too
+      try {
+        await executor.execute({ type: "commit" }, { retryable: this.#retryable });
+        this.#state = "committed";
+        return true;
+      } catch (error) {
+        const isSuperseded = isKvsError(error, "WRITE_SUPERSEDED");
+        const hasFailed = isKvsError(error) && error.outcome === "none" && !isSuperseded;
+        this.#state = hasFailed ? "aborted" : "in doubt";
+        if (isSuperseded) return false;
+        throw error;
+      } finally {
+        await this.#release();
+      }
+    });
+  }
+
+  /** Rolls it back, unless its commit has begun. @returns Whether it was open. */
+  abort(reason: string): boolean {
+    if (this.#state !== "open") return false;
+    this.#state = "aborted";
+    this.#reason = reason;
+    const rolledBack = this.#rollBack(); // at once: a command may wait for a lock
+    void this.#commands.run(() => rolledBack.then(() => this.#release()));
+    return true;
+  }
+
+  /** Waits for the commands and the rollback that were asked for. */
+  idle(): Promise<void> {
+    return this.#commands.run(() => undefined);
+  }
+
+  /** Why it takes no further command. */
+  refusal(): KvsError {
+    if (this.#state === "aborted") return noSuchTransaction(this.number, this.#reason);
+    if (this.#state === "committed")
+      return mongoError("TransactionCommitted", `transaction ${this.number} has been committed`);
+    const message = `transaction ${this.number} may have been committed; send commitTransaction again`;
+    return mongoError("ConflictingOperationInProgress", message);
+  }
+
+  async #executorFor(command: Command): Promise<TransactionExecutor> {
+    if (command.database !== this.#database) {
+      const advice = `this one began in ${quote(this.#database)}`;
+      throw unsupported("transactions over several databases", advice);
+    }
+    this.#use ??= await command.open(this.#database);
+    this.#executor ??= await this.#use.executor.begin(OPTIONS);
+    if (this.#state !== "open") throw this.refusal();
+    return this.#executor;
+  }
+
+  async #rollBack(): Promise<void> {
+    const executor = this.#executor;
+    this.#executor = undefined;
+    try {
+      await executor?.execute({ type: "rollback" }, {});
+    } catch (error) {
+      if (!isKvsError(error)) throw error; // what failed has ended, too
+    }
+  }
+
+  async #release(): Promise<void> {
+    this.#lifetime.cancel();
+    this.#end.cancel();
+    await this.#rollBack(); // it may have begun while it was aborted
+    this.#use?.release();
+    this.#use = undefined;
+    this.#released();
+  }
+}
+
+function noSuchTransaction(number: number, reason = "it has not begun on this leader"): KvsError {
+  const message = `transaction ${number} is not in progress: ${reason}; run it again from its start`;
+  return mongoError("NoSuchTransaction", message);
+}
