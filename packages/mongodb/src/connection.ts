@@ -111,9 +111,7 @@ export class Connection {
     if (head === undefined) return undefined;
     reader.push(client.take(Math.max(4, length)));
     let message = reader.next();
-    const isCompressed = isAllowed && readInt32(head, 12) === OP_COMPRESSED;
-    const plainBytes = isCompressed ? Math.min(readInt32(head, 20), reader.maxBytes) : 0;
-    const reserving = client.reserve(Math.max(length, plainBytes));
+    const reserving = isAllowed ? client.reserve(longestForm(head, reader.maxBytes)) : undefined;
     if (reserving !== undefined) await reserving;
     while (message === undefined && (await client.peek(1)) !== undefined) {
       reader.push(client.take(length - reader.bufferedBytes));
@@ -127,22 +125,25 @@ export class Connection {
     const name = sent.body.names[0] ?? "";
     const isOwn = OWN.has(name) || (name === "ping" && client.isStranger);
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
-    let reply: Reply;
-    try {
-      const waiting = client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
-      if (waiting !== undefined) await waiting;
-      checkRequest(request, name);
-      reply = await (isOwn ? this.#answer(request, name) : this.#run(request, name));
-    } catch (error) {
-      if (error instanceof AssertionFailure) throw error;
-      reply = this.#refusal(error, name, request.body);
-    }
+    const reply = await this.#execute(request, name, isOwn);
     if (request.wantsAnswer) {
       const isStale = STATE_CHANGES.has(reply["code"]);
       await this.#send(request, isStale ? await this.#withVersion(reply) : reply);
     }
     const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
+  }
+
+  async #execute(request: Request, name: string, isOwn: boolean): Promise<Reply> {
+    try {
+      const waiting = this.#client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
+      if (waiting !== undefined) await waiting;
+      checkRequest(request, name);
+      return await (isOwn ? this.#answer(request, name) : this.#run(request, name));
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      return this.#refusal(error, name, request.body);
+    }
   }
 
   #run({ database, body, wantsAnswer }: Request, name: string): Promise<Reply> {
@@ -241,6 +242,12 @@ export class Connection {
       ...(speculative !== undefined && (await this.#login.speculate(speculative))),
     };
   }
+}
+
+/** The length of a message as it was sent or once it is expanded, whichever is greater. */
+function longestForm(head: Uint8Array, maxBytes: number): number {
+  const plainBytes = readInt32(head, 12) === OP_COMPRESSED ? readInt32(head, 20) : 0;
+  return Math.max(readInt32(head, 0), Math.min(plainBytes, maxBytes));
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */

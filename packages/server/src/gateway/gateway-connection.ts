@@ -25,6 +25,9 @@ import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
 import { MeteredStream } from "./metered-stream.ts";
 
+/** What a connection may leave unread or unsent before its login. Ten thousand of them hold 160 MB so. */
+const STRANGER_BYTES_MAX: number = 16 << 10;
+
 /** What the connections of one port share. */
 export interface PortParts {
   readonly host: GatewayHost;
@@ -65,7 +68,10 @@ export class GatewayConnection implements GatewayClient {
     this.#identity = stream.identity;
     this.#refusal = refusal;
     this.#connectedMs = environment.clock.monotonicMs();
-    this.stream = new MeteredStream(environment, stream);
+    this.stream = new MeteredStream(environment, stream, (heldBytes) => {
+      if (heldBytes <= STRANGER_BYTES_MAX || !this.isStranger) return;
+      this.cut(protocolError("PROTOCOL_HANDSHAKE", "too much was sent or asked before a login"));
+    });
   }
 
   get signal(): CancelSignal {
@@ -243,7 +249,12 @@ export class GatewayConnection implements GatewayClient {
     const isMute = nowMs - (this.#connectedMs ?? nowMs) >= limits.handshakeTimeoutMs;
     const problem = isMute ? "no greeting came" : this.stream.sweep(nowMs, limits, idleMs);
     if (problem === undefined) return;
-    this.end(protocolError("DEADLINE_EXCEEDED", `${problem} in time`));
+    this.cut(protocolError("DEADLINE_EXCEEDED", `${problem} in time`));
+  }
+
+  /** As `end`, without waiting for the client to read. */
+  cut(error: KvsError): void {
+    this.end(error);
     this.stream.discard();
   }
 

@@ -180,7 +180,6 @@ export class OpenPort implements GatewayPort {
       evicted = connection;
       break;
     }
-    evicted.end(protocolError("OVERLOADED", "the port has all the connections that it may"));
-    evicted.stream.discard();
+    evicted.cut(protocolError("OVERLOADED", "the port has all the connections that it may"));
   }
 }

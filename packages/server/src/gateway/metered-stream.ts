@@ -26,6 +26,7 @@ export class MeteredStream {
   takenBytes = 0;
   readonly #environment: Environment;
   readonly #stream: ByteStream;
+  readonly #tell: () => void;
   readonly #gone = new CancelSource();
   #unread: Uint8Array = NOTHING;
   #isPaused = false;
@@ -39,7 +40,9 @@ export class MeteredStream {
   #progressBytes = 0;
   #reservation: FrameReservation | undefined;
 
-  constructor(environment: Environment, stream: ByteStream) {
+  /** @param grown Is told how many bytes are unread and unsent, whenever more have come or were written. */
+  constructor(environment: Environment, stream: ByteStream, grown: (heldBytes: number) => void) {
+    this.#tell = () => grown(this.#unread.length + stream.bufferedBytes);
     this.#environment = environment;
     this.#stream = stream;
     stream.start({
@@ -120,7 +123,9 @@ export class MeteredStream {
   send(bytes: Uint8Array): Promise<void> | undefined {
     if (this.signal.aborted) return undefined;
     if (bytes.length > PIECE_BYTES) return this.#sendLong(bytes);
-    return this.#stream.write(bytes) ? undefined : this.#untilRoom();
+    const hasRoom = this.#stream.write(bytes);
+    this.#tell();
+    return hasRoom || this.isEnded ? undefined : this.#untilRoom();
   }
 
   /** Sends what is queued, and closes. */
@@ -184,6 +189,7 @@ export class MeteredStream {
       if (this.#awaited === "bytes") this.#noteProgress();
     }
     this.#unread = this.#unread.length === 0 ? chunk : concatBytes([this.#unread, chunk]);
+    this.#tell();
     if (this.#awaited === "bytes") this.#wakeFrom("bytes");
     else this.#regulate();
   }
