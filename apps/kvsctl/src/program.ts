@@ -416,6 +416,7 @@ function addDemoCommand(program: Command): void {
     .description("run a throw-away cluster until Ctrl-C")
     .option("--nodes <n>", "how many nodes, 1 to 9", demoNodes, 1)
     .option("--secure", "with TLS, certificates and login")
+    .option("--mongodb", "with ports for MongoDB's drivers and tools")
     .action(async (flags: DemoOptions, command: Command) =>
       (await load.demo()).demo(invocationOf(command), flags),
     );

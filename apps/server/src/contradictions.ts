@@ -22,6 +22,7 @@ export function contradictions(config: ServerConfig): string[] {
   if (idle.length > 0) refuse(idle, `there is no audit log without ${SETTINGS.auditDir.path}`);
   checkMode(config, refuse);
   checkAddress(config, refuse);
+  checkMongodb(config, refuse);
   return mistakes;
 }
 
@@ -55,13 +56,29 @@ function checkAddress({ join, nodeAddress, host }: ServerConfig, refuse: Refuse)
   if (join !== "" && nodeAddress === "" && isEverywhere(host)) {
     refuse(["nodeAddress"], `others cannot reach this node at ${host}; say host:port`);
   }
-  if (nodeAddress !== "") {
-    try {
-      parseAddress(nodeAddress);
-    } catch (error) {
-      if (!isKvsError(error, "SERVER_BAD_CLUSTER")) throw error;
-      refuse(["nodeAddress"], withoutCode(error));
-    }
+  if (nodeAddress !== "") checkHostAndPort("nodeAddress", nodeAddress, refuse);
+}
+
+function checkMongodb(config: ServerConfig, refuse: Refuse): void {
+  const { mongodbPort = "off", mongodbAddress = "", port, host, nodeAddress } = config;
+  const given = (["mongodbAddress", "mongodbReplicaSet"] as const).filter((name) => config[name]);
+  if (mongodbPort === "off" && given.length > 0) {
+    refuse(given, `there is no gateway without ${SETTINGS.mongodbPort.path}`);
+  }
+  if (mongodbPort === port && port !== 0) refuse(["port", "mongodbPort"], "each needs its own");
+  if (mongodbAddress !== "") return checkHostAndPort("mongodbAddress", mongodbAddress, refuse);
+  const hasAddress = !isEverywhere(host) || nodeAddress !== "" || config.clusterNodes !== "";
+  if (given.length > 0 && !hasAddress) {
+    refuse(["mongodbAddress"], `drivers cannot reach a replica set at ${host}; say host:port`);
+  }
+}
+
+function checkHostAndPort(name: SettingName, address: string, refuse: Refuse): void {
+  try {
+    parseAddress(address);
+  } catch (error) {
+    if (!isKvsError(error, "SERVER_BAD_CLUSTER")) throw error;
+    refuse([name], withoutCode(error));
   }
 }
 

@@ -8,6 +8,7 @@ import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loginOptionsOf } from "./login-settings.ts";
+import { loadGateway } from "./mongodb-settings.ts";
 import { compressionOf, openData } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
 import { followFiles, openTls } from "./tls-settings.ts";
@@ -27,6 +28,8 @@ const SCRATCH_BYTES: number = 4 << 20;
 /** A server that accepts requests. */
 export interface RunningServer {
   readonly port: number;
+  /** Of the gateway for MongoDB's drivers, if it is on. */
+  readonly mongodbPort?: number | undefined;
   /** Reads the files of TLS now. They are also read when they change. */
   reload?(): Promise<void>;
   /** Finishes what is under way, makes a checkpoint, closes files. A second call waits for the first. */
@@ -48,8 +51,10 @@ export async function runServer(
   compiling.catch(() => undefined);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
   const node = await openData({ ...environment, slowQueryMs }, config, secure?.tls);
+  let started: Server | undefined;
   try {
     await compiling;
+    const startGateway = await loadGateway(environment, config);
     const server = await Server.start(environment, {
       databases: node,
       clusterControl: node,
@@ -70,18 +75,22 @@ export async function runServer(
         diskSpace: () => spaceStatus(config.dataDir),
       },
     });
+    started = server;
     const { nodeAddress, clusterNodes, host } = config;
     if (nodeAddress !== "") node.listensAt(nodeAddress);
     else if (clusterNodes === "" && !isEverywhere(host))
       node.listensAt(addressOf(host, server.port));
+    const mongodbPort = await startGateway?.(server.door);
     if (secure !== undefined) followFiles(secure);
     let closing: Promise<void> | undefined;
     return {
       port: server.port,
+      mongodbPort,
       reload: async () => secure?.files.reload(),
       close: () => (closing ??= closeAll(server, node).finally(() => secure?.files.close())),
     };
   } catch (error) {
+    await started?.close().catch(() => undefined);
     await node.close().catch(() => undefined);
     throw error;
   }
@@ -171,6 +180,10 @@ function ownerOf(path: string): { readonly path: string; readonly uid: number } 
 
 /** Why the server cannot listen, if that is what the error says. */
 function explainListening(error: unknown, config: ServerConfig): string | undefined {
+  if (isKvsError(error, "NET_ADDRESS_IN_USE", "NET_DENIED")) {
+    const isGateway = String(error.details["target"]).endsWith(`:${config.mongodbPort}`);
+    if (isGateway) return `${withoutCode(error)}; choose another --mongodb-port`;
+  }
   if (isKvsError(error, "NET_ADDRESS_IN_USE")) {
     const other = config.port < 65_535 ? config.port + 1 : 5000;
     return `port ${config.port} is in use; stop the other program, or choose another port: --port ${other}`;

@@ -39,8 +39,9 @@ export async function serve(
   server = await start({ ...createEnvironment(log), memory }, config);
   const durationMs = Math.round(performance.now() - startedMs);
   const fields = { host: config.host, port: server.port, data_dir: config.dataDir };
-  log.event("info", "server", "ready", { ...fields, duration_ms: durationMs });
-  if (isText) greet(config, server.port);
+  const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };
+  log.event("info", "server", "ready", { ...fields, ...gateway, duration_ms: durationMs });
+  if (isText) greet(config, server);
 }
 
 function readConfig(): ServerConfig {
@@ -124,7 +125,7 @@ function leaveBroken(error: Error, log: Trace): never {
   process.exit(EXIT_FAILED);
 }
 
-function greet(config: ServerConfig, port: number): void {
+function greet(config: ServerConfig, { port, mongodbPort }: RunningServer): void {
   const s = config.networkEncryption === "none" ? "" : "s";
   const url = `kvs${s}://${config.host}:${port}/default`;
   const authority = config.tlsAuthorityFile
@@ -132,8 +133,9 @@ function greet(config: ServerConfig, port: number): void {
     : "";
   const isUsual = port === SETTINGS.port.fallback && s === "";
   const urlLine = isUsual ? "" : `  export KVS_URL=${url}${authority}\n`;
+  const mongodbUri = `mongodb://${config.host}:${mongodbPort}${s === "" ? "" : "/?tls=true"}`;
   process.stdout.write(`
-KVS is ready at ${url}
+KVS is ready at ${url}${mongodbPort === undefined ? "" : ` and ${mongodbUri}`}
 Data: ${config.dataDir}   Health: http${s}://${config.host}:${port}/health
 
 In another terminal:

@@ -50,6 +50,13 @@ export function whole(least: number, most: number): z.ZodMiniType<number> {
   });
 }
 
+/** The port of something that may be left off. */
+export const portOrOff: z.ZodMiniType<number | "off"> = z.transform((value: unknown, context) => {
+  if (value === "off") return value;
+  const port = whole(0, 65_535).safeParse(value).data;
+  return port ?? fail(context, `is an integer from 0 to 65535, or off, not ${show(value)}`);
+});
+
 /** Bytes, or a number with a unit: `64MB`. */
 export function size(least: number, most: number, multipleOf = 1): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {

@@ -14,6 +14,7 @@ import {
   whole,
 } from "./setting-schemas.ts";
 import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
+import { MONGODB_SETTINGS, type MongodbConfig } from "./mongodb-settings.ts";
 import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
 
 /**
@@ -34,7 +35,8 @@ export interface Setting<Value = unknown> {
 }
 
 /** What the server runs with. */
-export interface ServerConfig extends AuditConfig, LimitConfig, LoginConfig, TlsConfig {
+export interface ServerConfig
+  extends AuditConfig, LimitConfig, LoginConfig, MongodbConfig, TlsConfig {
   readonly host: string;
   readonly port: number;
   readonly insecure: boolean;
@@ -145,6 +147,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     fallback: "none",
   },
   ...TLS_SETTINGS,
+  ...MONGODB_SETTINGS,
   ...LOGIN_SETTINGS,
   ...LIMIT_SETTINGS,
   dataDir: {

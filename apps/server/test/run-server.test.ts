@@ -2,7 +2,8 @@ import { MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { loadConfig } from "../src/load-config.ts";
-import { runServer } from "../src/run-server.ts";
+import { type RunningServer, explainStart, runServer } from "../src/run-server.ts";
+import { type ServerConfig } from "../src/settings.ts";
 
 test("a server runs with a configuration that has only the settings of the first release", async () => {
   const flags = {
@@ -21,3 +22,31 @@ test("a server runs with a configuration that has only the settings of the first
 
   expect(server.port).toBeGreaterThan(0);
 });
+
+test("the gateway is off unless it is given a port, and a port in use is named", async () => {
+  const start = (more: object): Promise<RunningServer> =>
+    runServer({ ...createNodeEnvironment(), disk: new MemoryDisk() }, configOf(more));
+  const plain = await start({});
+  const taken = { mongodbPort: plain.port };
+
+  const error = await start(taken).catch((thrown: unknown) => thrown);
+  await plain.close();
+
+  expect(plain.mongodbPort).toBeUndefined();
+  expect(explainStart(error, configOf(taken))).toContain("choose another --mongodb-port");
+});
+
+test.each([
+  [{ mongodbPort: "on" }, "or off"],
+  [{ mongodbAddress: "db:27017" }, "there is no gateway without mongodb.port"],
+  [{ port: 7000, mongodbPort: 7000 }, "each needs its own"],
+  [{ mongodbPort: 0, mongodbAddress: "db" }, "write host:port"],
+  [{ mongodbPort: 0, mongodbReplicaSet: "rs0", host: "0.0.0.0" }, "drivers cannot reach"],
+])("the settings %j of the gateway are refused", (flags, why) => {
+  expect(() => configOf(flags)).toThrow(why);
+});
+
+function configOf(more: object): ServerConfig {
+  const flags = { port: 0, memory: "4MB", walSegmentSize: "1MB", ...more };
+  return loadConfig({ variables: {}, flags });
+}

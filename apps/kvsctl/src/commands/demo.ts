@@ -54,11 +54,12 @@ async function whenReady(cluster: DemoCluster, signal: AbortSignal): Promise<Dem
 }
 
 async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNode): Promise<void> {
-  const { nodes, url, folder, security } = cluster;
+  const { nodes, url, mongodbUri, folder, security } = cluster;
   if (output.isJson) {
     const listed = nodes.map(({ name, port, pid }) => ({ name, port, pid }));
     await output.value({
       url,
+      ...(mongodbUri !== undefined && { mongodbUri }),
       leader: leader.name,
       folder,
       nodes: listed,
@@ -74,7 +75,11 @@ async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNo
     }),
   );
   const others = nodes.length === 1 ? "Enter here starts it again" : "the others go on";
-  const variables = Object.entries({ KVS_URL: url, ...security?.variables });
+  const variables = Object.entries({
+    KVS_URL: url,
+    ...(mongodbUri !== undefined && { MONGODB_URI: `'${mongodbUri}'` }),
+    ...security?.variables,
+  });
   const exports = variables.map(([name, value]) => `  export ${name}=${value}\n`).join("");
   await output.line(`
 In another terminal:

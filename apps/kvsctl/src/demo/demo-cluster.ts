@@ -11,6 +11,8 @@ export interface DemoOptions {
   readonly nodes: number;
   /** Whether it has TLS and login. */
   readonly secure?: boolean;
+  /** Whether each node has a gateway for MongoDB's drivers. */
+  readonly mongodb?: boolean;
 }
 
 /**
@@ -22,25 +24,35 @@ export class DemoCluster {
   readonly folder: string;
   readonly nodes: readonly DemoNode[];
   readonly security: DemoSecurity | undefined;
+  readonly #mongodbPorts: readonly number[];
 
-  private constructor(folder: string, ports: readonly number[], security?: DemoSecurity) {
+  private constructor(
+    folder: string,
+    ports: readonly number[],
+    mongodbPorts: readonly number[],
+    security?: DemoSecurity,
+  ) {
     this.folder = folder;
+    this.#mongodbPorts = mongodbPorts;
     this.security = security;
     const list = ports.map((port, at) => `${nameOf(at)}=127.0.0.1:${port}`).join(",");
     this.nodes = ports.map((port, at) => {
-      const flags = security?.nodeFlags[at] ?? [];
+      const gateway = at < mongodbPorts.length ? [`--mongodb-port=${mongodbPorts[at]}`] : [];
+      const flags = [...(security?.nodeFlags[at] ?? []), ...gateway];
       return new DemoNode({ name: nameOf(at), port, nodes: list, folder, flags });
     });
   }
 
-  static async start({ nodes, secure }: DemoOptions): Promise<DemoCluster> {
-    const ports = await freePorts(nodes);
+  static async start({ nodes, secure, mongodb }: DemoOptions): Promise<DemoCluster> {
+    const ports = await freePorts(mongodb === true ? 2 * nodes : nodes);
+    const mongodbPorts = ports.splice(nodes);
     const folder = mkdtempSync(join(tmpdir(), "kvs-demo-"));
-    if (secure !== true) return new DemoCluster(folder, ports);
+    if (secure !== true) return new DemoCluster(folder, ports, mongodbPorts);
     const { secureDemo } = await import("./demo-security.ts");
     return new DemoCluster(
       folder,
       ports,
+      mongodbPorts,
       await secureDemo(
         folder,
         ports.map((_, at) => nameOf(at)),
@@ -51,6 +63,13 @@ export class DemoCluster {
   get url(): string {
     const scheme = this.security === undefined ? "kvs" : "kvss";
     return `${scheme}://${this.nodes.map(({ port }) => `127.0.0.1:${port}`).join(",")}/default`;
+  }
+
+  /** For MongoDB's drivers, if the nodes have gateways. */
+  get mongodbUri(): string | undefined {
+    const hosts = this.#mongodbPorts.map((port) => `127.0.0.1:${port}`).join(",");
+    if (hosts === "") return undefined;
+    return `mongodb://${hosts}/${this.security === undefined ? "" : "?tls=true"}`;
   }
 
   /** Who leads, if the nodes answer and agree on somebody. */

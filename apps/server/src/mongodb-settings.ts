@@ -1,0 +1,57 @@
+import { type Environment } from "@kvs/env";
+import { type GatewayDoor } from "@kvs/protocol";
+import { portOrOff, text } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+
+export interface MongodbConfig {
+  readonly mongodbPort?: number | "off";
+  /** Host and port at which drivers reach this node; "" for the host of its address, and the port in use. */
+  readonly mongodbAddress?: string;
+  /** "" for `kvs` in a cluster, and for no replica set on a single server. */
+  readonly mongodbReplicaSet?: string;
+}
+
+export const MONGODB_SETTINGS: {
+  readonly [Name in keyof MongodbConfig]-?: Setting<Required<MongodbConfig>[Name]>;
+} = {
+  mongodbPort: {
+    path: "mongodb.port",
+    variable: "KVS_MONGODB_PORT",
+    flag: "--mongodb-port <number>",
+    description: "port for MongoDB's drivers and tools, such as 27017; 0 lets the system choose",
+    schema: portOrOff,
+    fallback: "off",
+  },
+  mongodbAddress: {
+    path: "mongodb.address",
+    variable: "KVS_MONGODB_ADDRESS",
+    flag: "--mongodb-address <host:port>",
+    description: "at which those drivers reach this node, if not at its own host and that port",
+    schema: text(0, 261),
+    fallback: "",
+  },
+  mongodbReplicaSet: {
+    path: "mongodb.replica_set",
+    variable: "KVS_MONGODB_REPLICA_SET",
+    flag: "--mongodb-replica-set <name>",
+    description: "name of the replica set that those drivers see",
+    schema: text(0, 255),
+    fallback: "",
+  },
+};
+
+/** Starts the gateway on a server's door, and gives its port. The server closes it. */
+export type StartGateway = (door: GatewayDoor) => Promise<number>;
+
+/** Loads the gateway's code, unless it is off: a server without it does not wait for that. */
+export async function loadGateway(
+  environment: Environment,
+  config: MongodbConfig,
+): Promise<StartGateway | undefined> {
+  const { mongodbPort: port = "off", mongodbAddress = "", mongodbReplicaSet = "" } = config;
+  if (port === "off") return undefined;
+  const { Gateway } = await import("@kvs/mongodb");
+  const address = mongodbAddress === "" ? undefined : mongodbAddress;
+  const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
+  return async (door) => (await Gateway.start(environment, { door, port, address, setName })).port;
+}
