@@ -208,7 +208,6 @@ class Transaction {
       if (this.#state !== "open") return this.#state === "committed";
       const executor = this.#executor!;
       this.#state = "committing";
-      this.#executor = undefined; // a commit that fails ends it, too
       try {
         await executor.execute({ type: "commit" }, { retryable: this.#retryable });
         this.#state = "committed";
@@ -220,6 +219,7 @@ class Transaction {
         if (isSuperseded) return false;
         throw error;
       } finally {
+        if (!executor.isOpen) this.#executor = undefined;
         await this.#release();
       }
     });
@@ -273,7 +273,7 @@ class Transaction {
   async #release(): Promise<void> {
     this.#lifetime.cancel();
     this.#end.cancel();
-    await this.#rollBack(); // it may have begun while it was aborted
+    await this.#rollBack(); // it may have begun while it was aborted, or its commit was refused
     this.#use?.release();
     this.#use = undefined;
     this.#released();

@@ -1,0 +1,191 @@
+import { pick } from "@kvs/env";
+import type { Document } from "bson";
+import { expect, test } from "vitest";
+import { hasTurn } from "../../../../vitest.config.ts";
+import { type Cluster, NODES, type Session, withCluster } from "./cluster.ts";
+
+/** One in four is tried; `TEST_TURN=all FAILOVER_SEEDS=500` tries many. */
+const SEEDS = Array.from(
+  { length: Number(process.env["FAILOVER_SEEDS"] ?? 4) },
+  (_, at) => at + 1,
+).filter((seed) => hasTurn(seed, 4));
+const ACCOUNTS = [0, 1, 2];
+const FAULTS = 4;
+/** A driver's `socketTimeoutMS`. */
+const PATIENCE_MS = 700;
+
+test.each(SEEDS)("failovers and lost answers lose and double nothing (seed %i)", (seed) =>
+  withCluster({ seed }, async (cluster) => {
+    const faults = new Faults(cluster);
+    const callers = ["a", "b", "c"].map((name) => new Caller(cluster, faults, name));
+    const documents = ACCOUNTS.map((_id) => ({ _id, balance: 0 }));
+    await callers[0]!.write({ insert: "accounts", documents });
+
+    await Promise.all(callers.map((caller) => caller.run()));
+
+    const balances = ACCOUNTS.map((id) => callers.reduce((sum, each) => sum + each.moved[id]!, 0));
+    const accounts = await callers[0]!.find("accounts");
+    expect(accounts.map((account) => account["balance"])).toEqual(balances);
+    const counters = await callers[0]!.find("counters");
+    expect(counters).toEqual(callers.map(({ name, rounds: n }) => ({ _id: name, n, moves: n })));
+    const rounds = callers.reduce((sum, each) => sum + each.rounds, 0);
+    expect(await callers[0]!.find("log")).toHaveLength(rounds);
+  }),
+);
+
+/** Breaks one node at a time. */
+class Faults {
+  count = 0;
+  readonly #cluster: Cluster;
+  #isBusy = false;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  strike(node: string): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.count++;
+    const { simulation, environment } = this.#cluster;
+    const { network } = simulation;
+    const host = simulation.host(node);
+    const others = NODES.filter((name) => name !== node);
+    const forMs = 300 + environment.random.below(300);
+    const restart = (): unknown => simulation.after(forMs, () => host.restart());
+    pick(environment.random, [
+      () => (host.crash(), restart()),
+      () => (host.kill(), restart()),
+      () => host.pause(forMs),
+      // Clients still reach it, and it believes for a while that it leads.
+      () => network.healAfter(network.partition([[node], others]), forMs),
+      () => others.map((other) => network.healAfter(network.cut(other, node), forMs)),
+    ])();
+    simulation.after(forMs + 100, () => (this.#isBusy = false));
+  }
+}
+
+/** An application with one session. It repeats by the labels, as a driver with `timeoutMS` does. */
+class Caller {
+  readonly name: string;
+  rounds = 0;
+  /** What its acknowledged transactions have added to each account. */
+  readonly moved = ACCOUNTS.map(() => 0);
+  readonly #cluster: Cluster;
+  readonly #faults: Faults;
+  readonly #session: Session;
+  #number = 0;
+  #primary: string | undefined;
+  #operationTime: unknown;
+
+  constructor(cluster: Cluster, faults: Faults, name: string) {
+    this.name = name;
+    this.#cluster = cluster;
+    this.#faults = faults;
+    this.#session = cluster.session();
+  }
+
+  async run(): Promise<void> {
+    const { name } = this;
+    const update = { $inc: { n: 1 } };
+    while (this.#faults.count < FAULTS) {
+      const round = ++this.rounds;
+      const counter = { query: { _id: name }, update, upsert: true, new: true };
+      expect(await this.write({ findAndModify: "counters", ...counter })).toMatchObject({
+        value: { n: round },
+      });
+      expect(await this.#readAnywhere()).toMatchObject([{ n: round }]);
+      const entries = [{ name }, { name, isSpare: true }];
+      expect(await this.write({ insert: "log", documents: entries })).toMatchObject({ n: 2 });
+      const updates = [{ q: { name, round }, u: update, upsert: true }];
+      expect(await this.write({ update: "rounds", updates })).toMatchObject({ n: 1, nModified: 0 });
+      const deletes = [{ q: entries[1], limit: 1 }];
+      expect(await this.write({ delete: "log", deletes })).toMatchObject({ n: 1 });
+      while (!(await this.#transfer(round))) await this.#cluster.sleep(10);
+      await this.#cluster.sleep(this.#cluster.environment.random.below(300));
+    }
+  }
+
+  async write(command: Document): Promise<Document> {
+    const numbered = { ...command, ...this.#session.write(++this.#number) };
+    for (;;) {
+      const reply = await this.#send(numbered);
+      if (reply === undefined || hasLabel(reply, "RetryableWriteError")) continue;
+      expect(reply).toMatchObject({ ok: 1 });
+      this.#operationTime = reply["operationTime"];
+      return reply;
+    }
+  }
+
+  async find(collection: string): Promise<Document[]> {
+    for (;;) {
+      const reply = await this.#send({ find: collection, sort: { _id: 1 } });
+      if (reply?.["ok"] === 1) return reply["cursor"].firstBatch;
+    }
+  }
+
+  async #readAnywhere(): Promise<Document[]> {
+    for (;;) {
+      const read = {
+        find: "counters",
+        filter: { _id: this.name },
+        $readPreference: { mode: "nearest" },
+        readConcern: { afterClusterTime: this.#operationTime },
+      };
+      const node = pick(this.#cluster.environment.random, NODES);
+      const reply = await this.#cluster.ask(node, read, PATIENCE_MS);
+      if (reply?.["ok"] === 1) return reply["cursor"].firstBatch;
+    }
+  }
+
+  /** One try of `withTransaction`. @returns Whether it is committed. */
+  async #transfer(round: number): Promise<boolean> {
+    const [session, number] = [this.#session, ++this.#number];
+    const from = this.#cluster.environment.random.below(ACCOUNTS.length);
+    const to = (from + 1) % ACCOUNTS.length;
+    const add = (_id: number, balance: number) => ({ q: { _id }, u: { $inc: { balance } } });
+    const counter = { query: { _id: this.name }, update: { $inc: { moves: 1 } }, new: true };
+    for (const statement of [
+      { findAndModify: "counters", ...counter, ...session.start(number) },
+      {
+        update: "accounts",
+        updates: [add(from, -round), add(to, round)],
+        ...session.within(number),
+      },
+    ]) {
+      const reply = await this.#send(statement, 0.05);
+      if (reply === undefined || hasLabel(reply, "TransientTransactionError")) {
+        await this.#send(session.abort(number));
+        return false;
+      }
+      expect(reply).toMatchObject("updates" in statement ? { n: 2 } : { value: { moves: round } });
+    }
+    for (;;) {
+      const reply = await this.#send(session.commit(number), 0.4);
+      if (reply === undefined || hasLabel(reply, "RetryableWriteError")) continue;
+      if (hasLabel(reply, "UnknownTransactionCommitResult")) continue;
+      if (hasLabel(reply, "TransientTransactionError")) return false;
+      expect(reply).toMatchObject({ ok: 1 });
+      this.moved[from]! -= round;
+      this.moved[to]! += round;
+      return true;
+    }
+  }
+
+  /** @param lossChance That the answer is given up while the command is under way. The node then often fails, too. */
+  async #send(command: Document, lossChance = 0.15): Promise<Document | undefined> {
+    const cluster = this.#cluster;
+    const { random } = cluster.environment;
+    const node = (this.#primary ??= await cluster.primary());
+    const isLost = random.chance(lossChance);
+    const reply = await cluster.ask(node, command, isLost ? random.nextFloat() * 8 : PATIENCE_MS);
+    if (isLost && random.chance("commitTransaction" in command ? 0.6 : 0.15))
+      this.#faults.strike(node);
+    if (isLost || reply?.["ok"] !== 1) this.#primary = undefined;
+    return isLost ? undefined : reply;
+  }
+}
+
+function hasLabel(reply: Document, label: string): boolean {
+  return (reply["errorLabels"] as string[] | undefined)?.includes(label) === true;
+}

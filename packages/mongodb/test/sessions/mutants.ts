@@ -1,0 +1,45 @@
+const FAILOVERS = {
+  "packages/mongodb/test/sessions/failover.test.ts":
+    "failovers and lost answers lose and double nothing",
+};
+
+/** Deliberate bugs of retryable writes, transactions and causal reads, and the tests that notice them. */
+export const mutants = [
+  {
+    id: "gateway-sessions.repeat-write",
+    breaks: "a second copy of a write is executed",
+    file: "packages/query/src/database/session-rows.ts",
+    find: "if (number >= this.#number) throw superseded(this.#number, number);",
+    replace: "if (number > this.#number) throw superseded(this.#number, number);",
+    tests: FAILOVERS,
+  },
+  {
+    id: "gateway-sessions.commit-without-row",
+    breaks: "a new leader denies a commit of the old one",
+    file: "packages/query/src/database/session-rows.ts",
+    find: "await transaction.write([], () => this.mutations({}, State.COMMITTED));",
+    replace: "",
+    tests: FAILOVERS,
+  },
+  {
+    id: "gateway-sessions.unknown-is-aborted",
+    breaks: "a commit whose outcome is unknown counts as rolled back",
+    file: "packages/mongodb/src/sessions/transactions.ts",
+    find: 'this.#state = hasFailed ? "aborted" : "in doubt";',
+    replace: 'this.#state = "aborted";',
+    tests: {
+      "packages/mongodb/test/sessions/sessions.test.ts": "a commit that outlasts its leader",
+    },
+  },
+  {
+    id: "gateway-sessions.stale-causal-read",
+    breaks: "a secondary ignores afterClusterTime",
+    file: "packages/mongodb/src/sessions/concerns.ts",
+    find: "return concern?.isCausal === true ? undefined : LOCAL;",
+    replace: "return LOCAL;",
+    tests: {
+      "packages/mongodb/test/sessions/sessions.test.ts":
+        "a secondary serves the reads that allow it",
+    },
+  },
+];

@@ -1,0 +1,256 @@
+/** Commands as they are on the wire, in virtual time. MongoDB 8.3 gives the same codes, where it has the same rule. */
+import { encodeUtf8 } from "@kvs/codec";
+import { hostedExecutor } from "@kvs/protocol";
+import { EngineDatabases } from "@kvs/server/testing";
+import { type Document, Long, Timestamp } from "bson";
+import { expect, test } from "vitest";
+import type { Command } from "../../src/command.ts";
+import { Transactions } from "../../src/sessions/transactions.ts";
+import { type Cluster, NODES, withCluster } from "./cluster.ts";
+
+type Ask = (command: Document) => Promise<Document | undefined>;
+
+const FIND = { find: "things" };
+const OK = { ok: 1 };
+const NO_SUCH = { codeName: "NoSuchTransaction", errorLabels: ["TransientTransactionError"] };
+
+function insert(_id: number): Document {
+  return { insert: "things", documents: [{ _id }] };
+}
+
+function found(...ids: number[]): Document {
+  return { cursor: { firstBatch: ids.map((_id) => ({ _id })) } };
+}
+
+function withNode(body: (ask: Ask, cluster: Cluster) => Promise<void>): Promise<void> {
+  return withCluster({ names: ["n1"] }, async (cluster) => {
+    await cluster.primary();
+    await body((command) => cluster.ask("n1", command), cluster);
+  });
+}
+
+/** Sends each command, and compares its answer; a text stands for the name of an error. */
+async function play(ask: Ask, steps: readonly (readonly [Document, Document | string])[]) {
+  for (const [at, [command, wanted]] of steps.entries()) {
+    const answer = typeof wanted === "string" ? { codeName: wanted } : wanted;
+    expect({ at, ...(await ask(command)) }).toMatchObject({ at, ...answer });
+  }
+}
+
+test("members that are malformed, or do not fit together, are refused", () =>
+  withNode(async (ask, cluster) => {
+    const session = cluster.session();
+    const after = new Timestamp({ t: 5, i: 1 });
+    await play(ask, [
+      [{ ...insert(1), txnNumber: 1 }, "InvalidOptions"],
+      [{ ...insert(1), txnNumber: 1, lsid: { id: 1 } }, "TypeMismatch"],
+      [{ ...insert(1), ...session.write(1), txnNumber: Long.MAX_VALUE }, "BadValue"],
+      [{ ...insert(1), lsid: session.lsid, autocommit: false }, "InvalidOptions"],
+      [{ ...insert(1), ...session.write(1), autocommit: true }, "InvalidOptions"],
+      [{ ...insert(1), ...session.write(1), startTransaction: true }, "InvalidOptions"],
+      [{ ...FIND, ...session.write(1) }, "NotARetryableWriteCommand"],
+      [{ ...insert(1), writeConcern: { w: 51 } }, "FailedToParse"],
+      [{ ...insert(1), writeConcern: { x: 1 } }, "IDLUnknownField"],
+      [{ ...FIND, readConcern: { level: "x" } }, "BadValue"],
+      [{ ...FIND, readConcern: { afterClusterTime: 5 } }, "TypeMismatch"],
+      [{ ...FIND, readConcern: { level: "available", afterClusterTime: after } }, "InvalidOptions"],
+      [{ ...FIND, readConcern: { level: "snapshot" } }, "CommandNotSupported"],
+      [{ ...FIND, ...session.start(1), readConcern: { level: "linearizable" } }, "InvalidOptions"],
+      [{ ...FIND, $readPreference: { mode: "x" } }, "BadValue"],
+      [{ ...FIND, maxTimeMS: 2 ** 31 }, "BadValue"],
+      [{ commitTransaction: 1 }, "InvalidOptions"],
+      [{ endSessions: 1 }, "TypeMismatch"],
+      [{ killAllSessions: [{ user: "ann", db: "admin" }] }, "CommandNotSupported"],
+      [{ nothing: 1 }, "CommandNotFound"],
+      [FIND, found()],
+    ]);
+  }));
+
+test("a number serves one write or one transaction, and only grows", () =>
+  withNode(async (ask, cluster) => {
+    const session = cluster.session();
+    await play(ask, [
+      [{ ...insert(1), ...session.write(5) }, { n: 1 }],
+      [{ ...insert(2), ...session.write(5) }, { n: 1 }],
+      [{ ...insert(2), ...session.write(4) }, "TransactionTooOld"],
+      [session.commit(4), "TransactionTooOld"],
+      [session.commit(5), NO_SUCH],
+      [{ ...insert(2), ...session.within(6) }, NO_SUCH],
+      [{ ...insert(3), ...session.start(7) }, OK],
+      [{ ...insert(2), ...session.start(7) }, "ConflictingOperationInProgress"],
+      [{ ...insert(2), ...session.write(7) }, "IncompleteTransactionHistory"],
+      [{ ...insert(2), ...session.start(6) }, "TransactionTooOld"],
+      [{ count: "things", ...session.within(7) }, "OperationNotSupportedInTransaction"],
+      [{ ...insert(2), ...session.within(7), writeConcern: { w: 1 } }, "InvalidOptions"],
+      [{ ...FIND, ...session.within(7), readConcern: { level: "local" } }, "InvalidOptions"],
+      [{ ...session.commit(7), $db: "app" }, "Unauthorized"],
+      [session.commit(7), OK],
+      [session.commit(7), OK],
+      [session.abort(7), "TransactionCommitted"],
+      [{ ...FIND, ...session.within(7) }, "TransactionCommitted"],
+      // A commit that comes before its transaction decides it.
+      [session.commit(8), NO_SUCH],
+      [{ ...insert(2), ...session.start(8) }, OK],
+      [session.commit(8), NO_SUCH],
+      [FIND, found(1, 3)],
+    ]);
+  }));
+
+test("an error, an abort, a higher number and the end of the session each end a transaction", () =>
+  withNode(async (ask, cluster) => {
+    await ask(insert(1));
+    const ends: ((session: ReturnType<Cluster["session"]>) => [Document, Document | string])[] = [
+      (each) => [{ ...insert(1), ...each.within(1) }, { writeErrors: [{ code: 11_000 }] }],
+      (each) => [{ ...FIND, filter: { $no: 1 }, ...each.within(1) }, "BadValue"],
+      (each) => [{ ...FIND, ...each.within(1), $db: "other" }, "CommandNotSupported"],
+      (each) => [each.abort(1), OK],
+      (each) => [{ endSessions: [each.lsid] }, OK],
+      (each) => [{ killSessions: [each.lsid] }, OK],
+      () => [{ killAllSessions: [] }, OK],
+    ];
+    for (const end of ends) {
+      const session = cluster.session();
+      const start = { ...insert(2), ...session.start(1) };
+      await play(ask, [[start, { n: 1 }], end(session), [session.commit(1), NO_SUCH]]);
+    }
+    const session = cluster.session();
+    await play(ask, [
+      [{ ...insert(2), ...session.start(1) }, OK],
+      [{ refreshSessions: [session.lsid] }, OK],
+      [{ ...FIND, ...session.within(1) }, found(1, 2)],
+      [{ ...insert(2), ...session.write(2) }, { n: 1 }],
+      [session.commit(1), NO_SUCH],
+    ]);
+  }));
+
+test("a locked document fails another transaction, and holds a single write until the transaction's time is over", () =>
+  withNode(async (ask, cluster) => {
+    const [first, second] = [cluster.session(), cluster.session()];
+    const transient = { codeName: "WriteConflict", errorLabels: ["TransientTransactionError"] };
+    await play(ask, [
+      [{ ...insert(1), ...first.start(1) }, OK],
+      [{ ...insert(1), ...second.start(1) }, transient],
+      [{ ...insert(1), maxTimeMS: 100 }, "MaxTimeMSExpired"],
+    ]);
+
+    const waiting = ask({ ...insert(1), ...second.write(2) });
+    await cluster.sleep(45_000);
+    expect(await ask({ ...FIND, ...first.within(1) })).toMatchObject(found(1));
+
+    expect(await waiting).toMatchObject({ n: 1 });
+    expect(await ask(first.commit(1))).toMatchObject({
+      ...NO_SUCH,
+      errmsg: expect.stringContaining("more than 60 s"),
+    });
+  }));
+
+test("a transaction that only reads commits, whatever others have written since", () =>
+  withNode(async (ask, cluster) => {
+    const session = cluster.session();
+    await play(ask, [
+      [insert(1), OK],
+      [{ ...FIND, ...session.start(1), readConcern: { level: "snapshot" } }, found(1)],
+      [insert(2), OK],
+      [{ ...FIND, ...session.within(1) }, found(1)],
+      [session.commit(1), OK],
+    ]);
+  }));
+
+test("an owner has at most 1000 open transactions", () =>
+  withCluster({ names: [] }, async ({ environment }) => {
+    const transactions = new Transactions(environment.clock);
+    const database = await new EngineDatabases(environment).open("app");
+    const use = { executor: hostedExecutor(database), release: () => undefined };
+    const begin = async (owner: string, at: number): Promise<unknown> => {
+      const command = { owner, database: "app", open: () => use } as unknown as Command;
+      const numbering = { type: "start", session: encodeUtf8(owner + at), number: 1 } as const;
+      return transactions.run(command, numbering, async () => OK);
+    };
+    for (let at = 0; at < 1000; at++) await begin("ann", at);
+
+    await expect(begin("ann", 1000)).rejects.toThrow("too many transactions");
+    expect(await begin("bob", 0)).toBe(OK);
+    await transactions.endSession(encodeUtf8("ann0"));
+    expect(await begin("ann", 1000)).toBe(OK);
+  }));
+
+test("a secondary serves the reads that allow it, and tells what may be repeated elsewhere", () =>
+  withCluster({}, async (cluster) => {
+    const primary = await cluster.primary();
+    const secondary = NODES.find((name) => name !== primary)!;
+    const session = cluster.session();
+    await play(
+      (command) => cluster.ask(primary, command),
+      [
+        [
+          { ...insert(1), writeConcern: { w: 4 } },
+          { n: 1, writeConcernError: { code: 100 } },
+        ],
+        [
+          { ...insert(2), writeConcern: { w: "east" } },
+          { n: 1, writeConcernError: { code: 79 } },
+        ],
+      ],
+    );
+    await cluster.sleep(500);
+    cluster.simulation.network.cut(primary, secondary);
+    const written = await cluster.ask(primary, {
+      ...insert(3),
+      ...session.write(1),
+      writeConcern: { w: 3 },
+    });
+    expect(written).not.toHaveProperty("writeConcernError");
+
+    const anywhere = { ...FIND, $readPreference: { mode: "secondaryPreferred" } };
+    const causal = { ...anywhere, readConcern: { afterClusterTime: written!["operationTime"] } };
+    const ask: Ask = (command) => cluster.ask(secondary, command);
+    await play(ask, [
+      [anywhere, found(1, 2)],
+      [causal, { ok: 0 }],
+      [FIND, "NotPrimaryNoSecondaryOk"],
+      [{ ...anywhere, readConcern: { level: "linearizable" } }, "NotWritablePrimary"],
+      [
+        { ...insert(4), ...session.write(2) },
+        { code: 10_107, errorLabels: ["RetryableWriteError"] },
+      ],
+      [
+        { ...FIND, ...session.start(3) },
+        { code: 10_107, errorLabels: ["TransientTransactionError"] },
+      ],
+      [
+        session.commit(4),
+        { errorLabels: ["RetryableWriteError", "UnknownTransactionCommitResult"] },
+      ],
+    ]);
+    expect(await ask(insert(4))).not.toHaveProperty("errorLabels");
+    cluster.simulation.network.heal();
+    await cluster.sleep(1000);
+    expect(await ask(causal)).toMatchObject(found(1, 2, 3));
+  }));
+
+test("a commit that outlasts its leader is in doubt there, and never denied", () =>
+  withCluster({}, async (cluster) => {
+    const old = await cluster.primary();
+    const [session, open] = [cluster.session(), cluster.session()];
+    await cluster.ask(old, { ...insert(2), ...open.start(1) });
+    await cluster.ask(old, { ...insert(1), ...session.start(1) });
+    // The others get the commit, and the leader does not learn of that.
+    for (const other of NODES.filter((name) => name !== old))
+      cluster.simulation.network.cut(other, old);
+    const first = cluster.ask(old, session.commit(1));
+    await cluster.sleep(20);
+    const second = cluster.ask(old, session.commit(1));
+
+    const primary = await cluster.primary(old);
+    const unknown = { errorLabels: ["RetryableWriteError", "UnknownTransactionCommitResult"] };
+
+    await play(
+      (command) => cluster.ask(primary, command),
+      [
+        [session.commit(1), OK],
+        [open.commit(1), NO_SUCH],
+        [FIND, found(1)],
+      ],
+    );
+    expect([await first, await second]).toMatchObject([unknown, unknown]);
+  }));
