@@ -20,7 +20,7 @@ import {
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
-import { ID_INDEX, namedIndex } from "./indexes.ts";
+import { namedIndex, withDefaults } from "./indexes.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { batchSizeOf } from "./reads.ts";
 
@@ -155,8 +155,14 @@ export async function listCollections(
 }
 
 function describeCollection({ name, options }: CollectionDescription): DocumentObject {
-  const idIndex = { ...ID_INDEX, collation: options.collation };
-  return { name, type: "collection", options, info: { readOnly: false }, idIndex } as never;
+  const collation = options.collation && { collation: withDefaults(options.collation) };
+  return {
+    name,
+    type: "collection",
+    options: { ...options, ...collation } as DocumentObject,
+    info: { readOnly: false },
+    idIndex: { v: 2, key: { _id: 1 }, name: "_id_", ...collation },
+  };
 }
 
 /** The size of a database is not known: all share the files of one store. */
@@ -164,7 +170,7 @@ export async function listDatabases(command: Command, scope: Scope): Promise<Rep
   requireAdmin(command);
   const isShort = membersOf(command).flag("nameOnly") === true;
   const names = await scope.executor.execute({ type: "databases" }, scope.context);
-  const all = names.map((name) => ({ name, empty: isShort ? undefined : false }));
+  const all = names.map((name) => (isShort ? { name } : { name, empty: false }));
   return { databases: await matching(command, scope, all) };
 }
 
@@ -197,31 +203,4 @@ function soleText(filter: Uint8Array | undefined, name: string): string | undefi
   if (filter === undefined || filter.length > SHORT_DOCUMENT_BYTES) return undefined;
   const [[only, value] = [], ...more] = entriesOf(decodeExact(filter) as DocumentObject);
   return only === name && more.length === 0 && typeof value === "string" ? value : undefined;
-}
-
-export async function dbStats(command: Command, scope: Scope): Promise<Reply> {
-  const collections = await scope.executor.execute({ type: "collections" }, scope.context);
-  let [objects, indexes] = [0, 0];
-  for (const { name } of collections) {
-    const { count, nindexes } = await figuresOf(name, scope);
-    objects += count;
-    indexes += nindexes;
-  }
-  return { db: command.database, collections: collections.length, views: 0, objects, indexes };
-}
-
-export async function collStats(command: Command, scope: Scope): Promise<Reply> {
-  const name = collectionOf(command);
-  const found = await scope.executor.execute({ type: "collections", name }, scope.context);
-  const figures = found.length === 0 ? { count: 0, nindexes: 0 } : await figuresOf(name, scope);
-  return { ns: `${command.database}.${name}`, ...figures, capped: false };
-}
-
-async function figuresOf(
-  collection: string,
-  { executor, context }: Scope,
-): Promise<{ readonly count: number; readonly nindexes: number }> {
-  const count = await executor.execute({ type: "count", collection, query: {} }, context);
-  const indexes = await executor.execute({ type: "indexes", collection }, context);
-  return { count, nindexes: indexes.length };
 }

@@ -5,10 +5,11 @@
  * 1. A number that promises "nothing happened", such as `NotWritablePrimary`, is given only for the outcome `none`.
  * 2. The message of any other outcome says that the command may have taken effect.
  */
-import { type DocumentValue, decodeBase64, decodeExact } from "@kvs/codec";
+import { type AnyDocument, decodeBase64, decodeExact, entriesOf } from "@kvs/codec";
 import { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 import { QUERY_LIMITS } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
+import { BSON_UNDEFINED } from "../wire/bson-writer.ts";
 
 /**
  * - `MONGODB_REFUSED`: the gateway refused a command of MongoDB's protocol; `details.mongoCode` is the number that the
@@ -83,18 +84,25 @@ const EFFECTS: Readonly<Record<Outcome, string>> = {
 };
 
 function duplicate(details: ErrorDetails, namespace: string, text: string): Reply {
-  const { index = "_id_", key, keyPattern, keyValue } = details;
+  const { index = "_id_", locale, key, keyPattern, keyValue } = details;
+  const collation = locale === undefined ? "" : ` collation: { locale: "${locale}" }`;
   const shown = typeof key === "string" ? `{ ${key.slice(1, -1)} }` : text;
   return {
-    errmsg: `E11000 duplicate key error collection: ${namespace} index: ${index} dup key: ${shown}`,
-    keyPattern: documentIn(keyPattern),
-    keyValue: documentIn(keyValue),
+    errmsg: `E11000 duplicate key error collection: ${namespace} index: ${index}${collation} dup key: ${shown}`,
+    keyPattern: keyIn(keyPattern),
+    keyValue: keyIn(keyValue),
   };
 }
 
-function documentIn(detail: ErrorDetails[string] | undefined): DocumentValue | undefined {
+/** MongoDB's key of an empty array is `undefined`. */
+function keyIn(detail: ErrorDetails[string] | undefined): Map<string, unknown> | undefined {
   const bytes = typeof detail === "string" ? decodeBase64(detail) : undefined;
-  return bytes && decodeExact(bytes, QUERY_LIMITS);
+  if (bytes === undefined) return undefined;
+  const key = new Map<string, unknown>(entriesOf(decodeExact(bytes, QUERY_LIMITS) as AnyDocument));
+  for (const [path, value] of key) {
+    if (Array.isArray(value) && value.length === 0) key.set(path, BSON_UNDEFINED);
+  }
+  return key;
 }
 
 function numberOf({ code, details, outcome = "none", retryable = false }: Failure): number {
@@ -176,6 +184,7 @@ const CODES = {
   IncompleteTransactionHistory: 217,
   TransactionTooOld: 225,
   CursorKilled: 237,
+  NotImplemented: 238,
   SnapshotTooOld: 239,
   ConversionFailure: 241,
   NoSuchTransaction: 251,

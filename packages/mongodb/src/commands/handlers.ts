@@ -7,6 +7,7 @@ import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
 import { membersOf } from "./members.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { buildInfo, getLog, getParameter, serverStatus } from "./server-facts.ts";
+import { collStats, dbStats } from "./statistics.ts";
 import { Writes } from "./writes.ts";
 
 /** A command, and what its session has to know of it. */
@@ -102,8 +103,8 @@ export class Handlers {
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
       listDatabases: catalog.listDatabases,
       listIndexes: (command, scope) => listIndexes(command, scope, cursors),
-      dbStats: catalog.dbStats,
-      collStats: catalog.collStats,
+      dbStats,
+      collStats,
     });
     const { create, collMod, drop, dropDatabase, renameCollection } = catalog;
     this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });

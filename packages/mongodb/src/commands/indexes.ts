@@ -16,8 +16,6 @@ import { inNamespace, mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, membersOf, numberIn } from "./members.ts";
 import { batchSizeOf } from "./reads.ts";
 
-export const ID_INDEX: DocumentObject = { v: 2, key: { _id: 1 }, name: "_id_" };
-
 /** The last four have no effect in MongoDB either. */
 const SPECIFIED: ReadonlySet<string> = new Set([
   ..."key name unique sparse partialFilterExpression expireAfterSeconds collation".split(" "),
@@ -111,7 +109,8 @@ export async function listIndexes(
 ): Promise<Reply> {
   const items = (await existingIndexes(command, scope)).map((index) => {
     const { key, name, partialFilter: partialFilterExpression, state: _state, ...options } = index;
-    const described = { v: 2, key, name, ...options, partialFilterExpression };
+    const collation = options.collation && withDefaults(options.collation);
+    const described = { v: 2, key, name, ...options, partialFilterExpression, collation };
     return { data: encodeDocument(described as DocumentObject) };
   });
   const options = {
@@ -119,6 +118,20 @@ export async function listIndexes(
     batchSize: batchSizeOf(membersOf(command)),
   };
   return cursors.start(command, scope, options, () => batchesOf(items));
+}
+
+/** With the defaults that all locales share: mongoose rebuilds an index whose listing lacks an option of its schema. */
+export function withDefaults(collation: object): DocumentObject {
+  const { locale, ...options } = collation as DocumentObject;
+  return {
+    locale,
+    caseLevel: false,
+    strength: 3,
+    numericOrdering: false,
+    alternate: "non-ignorable",
+    maxVariable: "punct",
+    ...options,
+  };
 }
 
 /** An index that is not there is no error, as in MongoDB 8.3. */

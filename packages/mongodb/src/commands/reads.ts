@@ -14,6 +14,7 @@ import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { inNamespace, mongoError } from "./errors.ts";
 import { Members, collectionOf, documentFrom, membersOf } from "./members.ts";
 import { queryOf } from "./query.ts";
+import { asksForStats, statsRequest } from "./statistics.ts";
 
 export function find(command: Command, scope: Scope, cursors: Cursors): Promise<Reply> {
   const members = membersOf(command);
@@ -77,8 +78,12 @@ export async function aggregate(
   if (members.document("cursor") === undefined)
     throw mongoError("FailedToParse", "aggregate needs the member cursor; write cursor: {}");
   const batchSize = batchSizeOf(members);
-  const request = await pipelineRequest(command, turns);
-  const namespace = `${command.database}.${request.collection || "$cmd.aggregate"}`;
+  const isOfStats = asksForStats(command);
+  const request = await (isOfStats
+    ? statsRequest(command, scope)
+    : pipelineRequest(command, turns));
+  const collection = isOfStats ? collectionOf(command) : request.collection;
+  const namespace = `${command.database}.${collection || "$cmd.aggregate"}`;
   if (request.type === "aggregate") {
     return cursors.start(command, scope, { namespace, batchSize }, (context) =>
       scope.executor.execute(request, context),
@@ -121,6 +126,7 @@ export async function pipelineRequest(
     ...given,
     maxTimeMS: members.integer("maxTimeMS") ?? 0,
     bypassValidation: members.flag("bypassDocumentValidation") === true,
+    makesObjectIds: true,
     explain: explain === true,
   });
 }

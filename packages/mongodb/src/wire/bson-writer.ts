@@ -32,6 +32,9 @@ export class BsonDocument {
   }
 }
 
+/** BSON's deprecated type as a value of a reply. No document holds it. */
+export const BSON_UNDEFINED: symbol = Symbol("undefined");
+
 /** The upper half of a decimal whose exponent is 0 and whose coefficient has at most 64 bits. */
 const WHOLE_DECIMAL = Uint8Array.of(0, 0, 0, 0, 0, 0, 0x40, 0x30);
 
@@ -85,6 +88,7 @@ export class BsonWriter {
       this.output.bytes(value.bson);
       return Bson.DOCUMENT;
     }
+    if (value === BSON_UNDEFINED) return Bson.UNDEFINED;
     if (Array.isArray(value)) return this.#array(value);
     if (value instanceof Map) return this.members(value as Map<string, unknown>);
     if (isPlainObject(value)) return this.members(Object.entries(value));

@@ -241,6 +241,7 @@ export class IndexChanges implements FurtherRows {
       index: index.name,
       key: shown,
       ...keyDetails(fields),
+      ...(index.collation && { locale: index.collation.options["locale"] as string }),
       mongoCode: 11_000,
     });
   }

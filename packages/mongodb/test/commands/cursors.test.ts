@@ -1,0 +1,167 @@
+import { type DocumentValue, encodeDocument } from "@kvs/codec";
+import { CancelSource, type Environment, createRandom } from "@kvs/env";
+import type { Batches, FoundDocument } from "@kvs/protocol";
+import { expect, test } from "vitest";
+import type { Command, Reply, Scope } from "../../src/command.ts";
+import { Cursors, batchesOf } from "../../src/commands/cursors.ts";
+import { errorReply } from "../../src/commands/errors.ts";
+
+interface Page {
+  readonly id: bigint;
+  readonly firstBatch: unknown[];
+  readonly nextBatch: unknown[];
+}
+
+/** Cursors on a clock whose timers the test fires. */
+class Fixture {
+  readonly timers = new Map<() => void, number>();
+  readonly cursors = new Cursors({
+    random: createRandom(1),
+    clock: {
+      monotonicMs: () => 0,
+      defer: () => undefined,
+      schedule: (delayMs: number, action: () => void) => {
+        this.timers.set(action, delayMs);
+        return { cancel: () => this.timers.delete(action) };
+      },
+    },
+  } as unknown as Environment);
+  /** Open answers of the database, and uses of it. */
+  held = 0;
+
+  async start(
+    batches: Batches<FoundDocument>,
+    given: Partial<Command & Scope> & { batchSize?: number } = {},
+  ): Promise<Page> {
+    const close = async (): Promise<void> => void this.held--;
+    const options = { namespace: "db.c", batchSize: given.batchSize };
+    this.held++;
+    const reply = await this.cursors.start(
+      { ...command({ find: "c" }), ...given },
+      this.#scope(given),
+      options,
+      () => ({ ...batches, close }),
+    );
+    return reply["cursor"] as Page;
+  }
+
+  /** The page, or the name of the error. */
+  more(id: bigint, given: Partial<Command & Scope> = {}, collection = "c"): Promise<Page> {
+    return this.cursors
+      .getMore({ ...command({ getMore: id, collection }), ...given }, this.#scope(given))
+      .then(({ cursor }) => cursor as Page, nameOf);
+  }
+
+  #scope({ transactionEnd }: Partial<Scope>): Scope {
+    const keep = (): (() => void) => {
+      this.held++;
+      return () => void this.held--;
+    };
+    return { context: {}, transactionEnd, keep } as Scope;
+  }
+}
+
+function nameOf(error: unknown): never {
+  return errorReply(error as never)["codeName"] as never;
+}
+
+function command(members: Record<string, DocumentValue>): Command {
+  const names = Object.keys(members);
+  const stored = (name: string): Uint8Array | undefined =>
+    name in members ? encodeDocument(members[name]!) : undefined;
+  const { signal } = new CancelSource();
+  return { name: names[0], database: "db", owner: "ada", signal, body: { names, stored } } as never;
+}
+
+function documents(count: number, text = ""): Batches<FoundDocument> {
+  const data = encodeDocument({ text });
+  return batchesOf(Array.from({ length: count }, () => ({ data })));
+}
+
+test("the first batch has 101 documents, and the last one says that it is the last", async () => {
+  const fixture = new Fixture();
+
+  const whole = await fixture.start(documents(101));
+  const first = await fixture.start(documents(1500));
+  const last = await fixture.more(first.id);
+
+  expect([whole.firstBatch.length, whole.id]).toEqual([101, 0n]);
+  expect([first.firstBatch.length, last.nextBatch.length, last.id]).toEqual([101, 1399, 0n]);
+  expect([fixture.held, fixture.cursors.count, fixture.timers.size]).toEqual([0, 0, 0]);
+});
+
+test("a batch ends before 16 MB, and loses no document", async () => {
+  const fixture = new Fixture();
+
+  const first = await fixture.start(documents(4, "x".repeat(6 << 20)));
+  const last = await fixture.more(first.id);
+
+  expect([first.firstBatch.length, last.nextBatch.length, last.id]).toEqual([2, 2, 0n]);
+});
+
+test("a cursor serves only its owner, its collection and its transaction", async () => {
+  const fixture = new Fixture();
+  const { id } = await fixture.start(documents(2), { batchSize: 1 });
+
+  const killed: Reply = await fixture.cursors.kill({
+    ...command({ killCursors: "c", cursors: [id] }),
+    owner: "bob",
+  });
+
+  expect(killed).toMatchObject({ cursorsKilled: [], cursorsNotFound: [id] });
+  expect(await fixture.more(id, { owner: "bob" })).toBe("CursorNotFound");
+  expect(await fixture.more(id, {}, "other")).toBe("Unauthorized");
+  expect(await fixture.more(id, { transactionEnd: new CancelSource().signal })).toBe(
+    "IllegalOperation",
+  );
+  expect((await fixture.more(id)).nextBatch).toHaveLength(1);
+});
+
+test.each(["idle", "killed", "transaction", "closed"])(
+  "a cursor gives back what it holds: %s",
+  async (how) => {
+    const fixture = new Fixture();
+    const transaction = new CancelSource();
+    const { id } = await fixture.start(documents(2), {
+      batchSize: 0,
+      transactionEnd: transaction.signal,
+    });
+    const [[expire, idleMs] = []] = fixture.timers;
+
+    if (how === "idle") expire!();
+    if (how === "killed") await fixture.cursors.kill(command({ killCursors: "c", cursors: [id] }));
+    if (how === "transaction") transaction.cancel();
+    if (how === "closed") await fixture.cursors.close();
+
+    expect(await fixture.more(id, { transactionEnd: transaction.signal })).toBe("CursorNotFound");
+    expect([idleMs, fixture.held, fixture.timers.size]).toEqual([600_000, 0, 0]);
+  },
+);
+
+test("a cursor serves one command at a time, and fails if that one's connection closes", async () => {
+  const fixture = new Fixture();
+  const steps = [documents(3).next(2, Infinity)];
+  const late = Promise.withResolvers<Awaited<(typeof steps)[0]>>();
+  const batches = { ...documents(0), next: () => steps.pop() ?? late.promise };
+  const { id } = await fixture.start(batches, { batchSize: 1 });
+  const connection = new CancelSource();
+
+  const reading = fixture.more(id, { signal: connection.signal });
+  const second = await fixture.more(id);
+  connection.cancel();
+  late.resolve({ items: [], isEnd: true }); // as a closed query ends
+
+  expect([second, await reading, fixture.held]).toEqual(["CursorInUse", "CursorKilled", 0]);
+});
+
+test("an owner with 1000 cursors gets whole answers, and no further cursor", async () => {
+  const fixture = new Fixture();
+  for (let count = 0; count < 1000; count++) await fixture.start(documents(1), { batchSize: 0 });
+
+  const refused = await fixture.start(documents(1), { batchSize: 0 }).catch(nameOf);
+  const whole = await fixture.start(documents(1));
+  const other = await fixture.start(documents(1), { batchSize: 0, owner: "bob" });
+
+  expect([refused, whole.id, other.id > 0n]).toEqual(["TemporarilyUnavailable", 0n, true]);
+  expect(fixture.cursors.count).toBe(1001);
+});

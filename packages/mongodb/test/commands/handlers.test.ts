@@ -1,0 +1,275 @@
+import { KvsError } from "@kvs/env";
+import { type Executor, type ModifyRequest, hostedExecutor, notLeader } from "@kvs/protocol";
+import { BSON, type Db, type MongoClient, ObjectId } from "mongodb";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import type { Command } from "../../src/command.ts";
+import { Handlers } from "../../src/commands/handlers.ts";
+import { MessageBody } from "../../src/wire/message-body.ts";
+import { type GatewayWorld, startGateway } from "../world.ts";
+
+let world: GatewayWorld;
+let client: MongoClient;
+let count = 0;
+beforeAll(async () => {
+  world = await startGateway();
+  client = await world.connect();
+});
+afterAll(() => world.close());
+
+/** A new database whose collection `c` has documents with the ids from 0 on. */
+async function filled(length = 3): Promise<Db> {
+  const db = client.db(`db${++count}`);
+  await db.command({
+    insert: "c",
+    documents: Array.from({ length }, (_, _id) => ({ _id, n: _id })),
+  });
+  return db;
+}
+
+async function idsOf(db: Db, filter = {}): Promise<unknown[]> {
+  return db.collection("c").distinct("_id", filter);
+}
+
+test.each<[BSON.Document, string, string]>([
+  [{ find: "c", tailable: true }, "CommandNotSupported", "tailable"],
+  [{ find: "c", min: { n: 1 } }, "CommandNotSupported", "min"],
+  [{ find: "c", limt: 1 }, "IDLUnknownField", "limt"],
+  [{ find: "c", filter: 5 }, "TypeMismatch", "find.filter"],
+  [{ find: 5 }, "InvalidNamespace", "name of a collection"],
+  [{ create: "d", capped: true, size: 9 }, "CommandNotSupported", "capped"],
+  [{ create: "d", timeseries: { timeField: "t" } }, "CommandNotSupported", "timeseries"],
+  [{ create: "d", viewOn: "c", pipeline: [] }, "CommandNotSupported", "viewOn"],
+  [{ create: "c", capped: true, size: 9 }, "NamespaceExists", "already exists"],
+  [{ create: "c", validator: { n: 1 } }, "NamespaceExists", "already exists"],
+  [{ createIndexes: "c", indexes: [{ key: { n: "text" } }] }, "CommandNotSupported", "text"],
+  [
+    { createIndexes: "c", indexes: [{ key: { n: 1 }, hidden: true }] },
+    "CommandNotSupported",
+    "hidden",
+  ],
+  [
+    { createIndexes: "c", indexes: [{ key: { n: 1 }, uniq: 1 }] },
+    "InvalidIndexSpecificationOption",
+    "uniq",
+  ],
+  [
+    { aggregate: "c", pipeline: [{ $changeStream: {} }], cursor: {} },
+    "NotImplemented",
+    "$changeStream",
+  ],
+  [{ aggregate: "c", pipeline: [] }, "FailedToParse", "cursor"],
+  [{ insert: "c", documents: [] }, "InvalidLength", "documents"],
+  [{ insert: "c", documents: [{}, 5] }, "TypeMismatch", "documents"],
+  [{ delete: "c", deletes: [{ q: null, limit: 0 }] }, "IDLFailedToParse", "deletes.q"],
+  [{ delete: "c", deletes: [{ q: {}, limit: 2 }] }, "FailedToParse", "limit"],
+  [{ update: "c", updates: [{ q: {}, u: { n: 1 }, multi: true }] }, "FailedToParse", "multi"],
+  [{ findAndModify: "c", query: {} }, "FailedToParse", "remove"],
+  [{ dropIndexes: "d", index: "*" }, "NamespaceNotFound", "ns not found"],
+  [{ collMod: "d" }, "NamespaceNotFound", "d"],
+  [{ listDatabases: 1 }, "Unauthorized", "admin"],
+])("%j is refused, and changes nothing", async (command, codeName, word) => {
+  const db = await filled();
+
+  await expect(db.command(command)).rejects.toMatchObject({
+    codeName,
+    message: expect.stringContaining(word),
+  });
+
+  expect(await idsOf(db)).toEqual([0, 1, 2]);
+  expect(await db.collections()).toHaveLength(1);
+});
+
+test("inserts and upserts without an _id get an ObjectId of the present second", async () => {
+  const db = await filled(1);
+
+  await db.command({ insert: "c", documents: [{ n: 1 }] });
+  const { upsertedId } = await db
+    .collection("c")
+    .updateOne({ n: 2 }, { $set: { m: 1 } }, { upsert: true });
+  await db.collection("c").findOneAndReplace({ n: 3 }, { n: 3 }, { upsert: true });
+
+  const made = (await idsOf(db, { n: { $gt: 0 } })) as ObjectId[];
+  expect(made).toEqual([expect.any(ObjectId), upsertedId, expect.any(ObjectId)]);
+  expect(Math.abs(made[0]!.getTimestamp().getTime() - Date.now())).toBeLessThan(3_600_000);
+});
+
+test("a duplicate key is told with its collection, index and exact value by each command", async () => {
+  const db = await filled();
+  const c = db.collection<{ _id: number; n: unknown }>("c");
+  await c.createIndex({ n: -1 }, { unique: true });
+  await c.updateOne({ _id: 0 }, { $set: { n: new Date(5) } });
+  const told = {
+    code: 11_000,
+    message: expect.stringContaining(
+      `E11000 duplicate key error collection: ${db.databaseName}.c index: n_-1 dup key: { n: `,
+    ),
+    keyPattern: { n: -1 },
+    keyValue: { n: new Date(5) },
+  };
+
+  await expect(c.insertOne({ _id: 9, n: new Date(5) })).rejects.toMatchObject(told);
+  await expect(c.findOneAndUpdate({ _id: 1 }, { $set: { n: new Date(5) } })).rejects.toMatchObject(
+    told,
+  );
+  await expect(c.createIndex({ x: 1 }, { unique: true })).rejects.toMatchObject({
+    keyValue: { x: null },
+  });
+});
+
+test("indexes are counted, changed, and dropped by name, by fields or all", async () => {
+  const db = await filled();
+  const indexes = [
+    { key: { a: 2.5 }, expireAfterSeconds: 60 },
+    { key: { b: 1 }, name: "b" },
+    { key: { d: 1 }, collation: { locale: "en" } },
+  ];
+
+  const made = await db.command({ createIndexes: "c", indexes });
+  const changed = await db.command({
+    collMod: "c",
+    index: { keyPattern: { a: 1 }, expireAfterSeconds: 9 },
+  });
+  const listed = await db.collection("c").indexes({ batchSize: 1 });
+  const before = [];
+  for (const index of [{ a: 1 }, ["b"], "*", "absent"])
+    before.push((await db.command({ dropIndexes: "c", index }))["nIndexesWas"]);
+
+  expect(made).toMatchObject({
+    numIndexesBefore: 1,
+    numIndexesAfter: 4,
+    createdCollectionAutomatically: false,
+  });
+  expect(changed).toMatchObject({ expireAfterSeconds_old: 60, expireAfterSeconds_new: 9 });
+  expect(listed).toMatchObject([
+    { name: "_id_" },
+    { expireAfterSeconds: 9 },
+    { name: "b" },
+    { collation: { strength: 3 } },
+  ]);
+  expect(before).toEqual([4, 3, 2, 1]);
+});
+
+test("collections and databases are listed by a filter, renamed, counted and dropped", async () => {
+  const db = await filled();
+  const filter = { name: { $in: [db.databaseName] } };
+  await db.createCollection("other");
+
+  await db.renameCollection("c", "cats");
+
+  expect(await db.listCollections({ name: /^c/ }, { nameOnly: true }).toArray()).toEqual([
+    { name: "cats", type: "collection" },
+  ]);
+  expect(await db.stats()).toMatchObject({ collections: 2, objects: 3, indexes: 2 });
+  const stages = [{ $collStats: { count: {} } }, { $unset: "ns" }];
+  expect(await db.collection("cats").aggregate(stages).toArray()).toEqual([{ count: 3 }]);
+  expect((await db.admin().listDatabases({ filter })).databases).toHaveLength(1);
+  await db.dropDatabase();
+  expect((await db.admin().listDatabases({ filter })).databases).toEqual([]);
+});
+
+test("explain names the index, counts what was read, and writes nothing", async () => {
+  const db = await filled(50);
+  await db.collection("c").createIndex({ n: 1 });
+  const plan = {
+    queryPlanner: { winningPlan: { inputStage: { stage: "IXSCAN", indexName: "n_1" } } },
+  };
+
+  const found = await db.collection("c").find({ n: 7 }).explain("executionStats");
+  const deleted = await db.command({
+    explain: { delete: "c", deletes: [{ q: { n: 7 }, limit: 0 }] },
+  });
+  const grouped = await db
+    .collection("c")
+    .aggregate([{ $match: { n: 7 } }, { $group: { _id: "$x" } }])
+    .explain();
+
+  expect(found).toMatchObject({ ...plan, executionStats: { nReturned: 1, totalKeysExamined: 1 } });
+  expect([deleted, grouped]).toMatchObject([
+    plan,
+    { stages: [{ $cursor: plan }, { nReturned: 1 }] },
+  ]);
+  expect(await idsOf(db)).toHaveLength(50);
+});
+
+test("a cursor is read on any connection, in natural order either way, and ends with its transaction", async () => {
+  const db = await filled(5);
+  const other = (await world.connect()).db(db.databaseName);
+  const open = async (): Promise<unknown> =>
+    (await db.admin().serverStatus())["metrics"].cursor.open.total;
+  const session = client.startSession();
+
+  const { cursor } = await db.command({ find: "c", sort: { $natural: -1 }, batchSize: 3 });
+  const rest = await other.command({ getMore: cursor.id, collection: "c" });
+  session.startTransaction();
+  await db.command({ find: "c", batchSize: 1 }, { session });
+  const within = await open();
+  await session.commitTransaction();
+
+  expect(rest["cursor"]).toMatchObject({ id: 0, nextBatch: [{ n: 1 }, { n: 0 }] });
+  expect([within, await open()]).toEqual([1, 0]);
+});
+
+test("the server describes itself as the shell asks", async () => {
+  const admin = client.db("admin");
+
+  const { version } = await admin.command({ buildinfo: 1 });
+  const parameters = await admin.command({ getParameter: 1, featureCompatibilityVersion: 1 });
+
+  expect(version).toMatch(new RegExp(`^${parameters["featureCompatibilityVersion"].version}\\.`));
+  expect(await admin.command({ getLog: "startupWarnings" })).toMatchObject({ log: [] });
+});
+
+describe("writes beyond the memory of one commit", () => {
+  /** Runs a command with little memory. @param failsAt The request `modify` that finds no leader. */
+  async function run(db: Db, members: BSON.Document, failsAt = Infinity): Promise<unknown> {
+    const hosted = await world.databases.open(db.databaseName);
+    const inner = hostedExecutor(hosted);
+    let writes = 0;
+    const execute: Executor["execute"] = async (request, context): Promise<never> => {
+      if (request.type === "modify" && ++writes === failsAt) throw notLeader(undefined);
+      if (request.type === "modify" && (request as ModifyRequest).operations.length > 2)
+        throw new KvsError("TXN_TOO_LARGE", "", { outcome: "none" });
+      return inner.execute(request, context) as never;
+    };
+    const bytes = BSON.serialize(members);
+    const body = new MessageBody(bytes);
+    body.addDocument(0, bytes.length);
+    const command = { name: body.names[0], database: db.databaseName, body } as unknown as Command;
+    const scope = {
+      executor: { execute },
+      context: { memoryBytes: 8000 },
+      isInTransaction: false,
+      keep: () => () => undefined,
+    };
+    return new Handlers(world.environment).find(command.name)!.handler(command, scope);
+  }
+  const raiseAll = { update: "c", updates: [{ q: {}, u: { $inc: { n: 100 } }, multi: true }] };
+
+  test("updateMany changes each document once, in several commits", async () => {
+    const db = await filled(100);
+
+    expect(await run(db, raiseAll)).toMatchObject({ n: 100, nModified: 100 });
+
+    expect(await idsOf(db, { n: { $gte: 100, $lt: 200 } })).toHaveLength(100);
+  });
+
+  test("a failure after the first commit does not pass for one without an effect", async () => {
+    const db = await filled(100);
+
+    await expect(run(db, raiseAll, 6)).rejects.toMatchObject({
+      code: "NOT_LEADER",
+      outcome: "applied",
+    });
+
+    expect((await idsOf(db, { n: { $gte: 100 } })).length).toBeGreaterThan(0);
+  });
+
+  test.each([
+    [true, { n: 3, writeErrors: [{ index: 3, code: 11_000 }] }],
+    [false, { n: 6, writeErrors: [{ index: 3 }, { index: 6 }] }],
+  ])("a list keeps the places of its errors, ordered: %s", async (ordered, answer) => {
+    const documents = [3, 4, 5, 0, 6, 7, 1, 8].map((_id) => ({ _id }));
+
+    expect(await run(await filled(), { insert: "c", documents, ordered })).toMatchObject(answer);
+  });
+});
