@@ -25,7 +25,7 @@ class Callers {
       ...Array.from({ length: 4 }, (_, at) => this.#repeat(`chain ${at}`, () => this.#chain(at))),
       this.#repeat("insert", () => this.#insert()),
       this.#repeat("transaction", () => this.#increment()),
-      this.#repeat("modify", () => this.#modify()),
+      this.#repeat("modify", () => this.#modify().then(() => this.#merge())),
       this.#repeat("delete", () => this.#putAndDelete()),
     ];
     await disturb();
@@ -38,6 +38,7 @@ class Callers {
   #inserted = 0;
   #increments = 0;
   #modified = 0;
+  #merged = 0;
 
   async #chain(at: number): Promise<void> {
     const key = `chain ${at}`;
@@ -56,6 +57,14 @@ class Callers {
       await tx.put("count", ((await tx.getForUpdate<number>("count")) ?? 0) + 1);
     });
     this.#increments++;
+  }
+
+  async #merge(): Promise<void> {
+    const totals = this.#db.collection<{ n: number }>("totals");
+    const $merge = { into: "totals", whenMatched: [{ $set: { n: { $add: ["$n", 1] } } }] };
+    await totals.aggregate([{ $documents: [{ _id: "a", n: 1 }] }, { $merge }]).toArray();
+    const { n } = (await totals.get("a"))!;
+    if (n !== ++this.#merged) throw new Error(`${n} merges, not ${this.#merged}`);
   }
 
   /** Answers of each kind: one that the request tells, one that is stored by a single write, and one by a transaction. */

@@ -9,6 +9,7 @@ import { Encoded } from "./encoded.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { QUERY_LIMITS, checkMember } from "./query-document.ts";
+import type { Access } from "./requests.ts";
 
 /** Other collections that one pipeline reads. Each takes a check of rights at every step of its cursor. */
 const READS_MAX = 64;
@@ -21,8 +22,10 @@ export interface Aggregation extends Pick<
   readonly pipeline: readonly object[];
   /** Variables for all stages. Their values are expressions that read no field. */
   readonly let?: object;
-  /** Whether `$out` and `$merge` ignore the schema of their collection. */
+  /** Whether `$out` and `$merge` ignore the schema and the validator of their collection. It needs an admin's right. */
   readonly bypassValidation?: boolean;
+  /** Whether `$out` and `$merge` give a document without an `_id` an `ObjectId`, as MongoDB does, and not a text. */
+  readonly makesObjectIds?: boolean;
   /** Runs the pipeline without its `$out` or `$merge`. The answer is one document, a `PipelineExplanation`. */
   readonly explain?: boolean;
 }
@@ -44,6 +47,8 @@ export interface AggregateIntoRequest extends PipelineFields {
   readonly type: "aggregateInto";
   /** The collection of its `$out` or `$merge`. */
   readonly into: string;
+  /** The database goes by this, not by the member of `pipeline`. */
+  readonly bypassValidation?: boolean | undefined;
 }
 
 /**
@@ -69,13 +74,18 @@ export function aggregateRequest(
   const merge = at(last, "$merge");
   const into = nameIn(at(last, "$out") ?? at(merge, "into") ?? merge);
   if (into === undefined || aggregation.explain === true) return { type: "aggregate", ...fields };
-  return { type: "aggregateInto", ...fields, into };
+  return {
+    type: "aggregateInto",
+    ...fields,
+    into,
+    bypassValidation: aggregation.bypassValidation === true,
+  };
 }
 
 /** A collection that a request reaches, and the access to it that the request needs. */
 interface PipelineTarget {
   readonly collection: string;
-  readonly access: "read" | "write";
+  readonly access: Access;
 }
 
 /** All that a pipeline reaches, its own collection first. */
@@ -84,7 +94,10 @@ export function pipelineTargets(
 ): PipelineTarget[] {
   const read = [request.collection, ...request.reads];
   const targets = read.map((collection): PipelineTarget => ({ collection, access: "read" }));
-  if (request.type === "aggregateInto") targets.push({ collection: request.into, access: "write" });
+  if (request.type === "aggregate") return targets;
+  targets.push({ collection: request.into, access: "write" });
+  if (request.bypassValidation === true)
+    targets.push({ collection: request.into, access: "admin" });
   return targets;
 }
 

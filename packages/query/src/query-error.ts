@@ -9,7 +9,7 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  *   valid in a document.
  * - `QUERY_BAD_PATH`: a dotted path has an empty part, or is not a well-formed text.
  * - `QUERY_BAD_REGEX`: a regular expression is invalid, too large, or needs what linear time does
- *   not allow: lookaround, back-references.
+ *   not allow, such as back-references.
  * - `QUERY_BAD_PROJECTION`: a projection mixes inclusion and exclusion, or names a field twice; or its positional `$`
  *   finds no element.
  * - `QUERY_UNSUPPORTED`: this part of MongoDB's query language is not available.
@@ -24,8 +24,9 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `QUERY_EXPRESSION_FAILED`: an operator of an expression has no result for the values of a document: a wrong type,
  *   a division by zero, a text that is no date.
  * - `QUERY_EXPRESSION_LIMIT`: for one document an expression takes too many steps, or makes too large or deep a value.
+ * - `QUERY_RESULT_TOO_LARGE`: a stage of a pipeline makes a document of more than 16 MiB.
  * - `QUERY_SCHEMA_LIMIT`: for one document a schema takes too many steps, or nests its subschemas too deep.
- * - `QUERY_BAD_HINT`: a hint names no index that is ready, or a sparse or partial one that lacks documents which may match.
+ * - `QUERY_BAD_HINT`: a hint names no index that is ready.
  * - `QUERY_TIME_LIMIT`: a query took longer than its `maxTimeMS`; add an index, or raise the limit.
  * - `QUERY_DAMAGED_ROW`: a stored row is invalid, though its checksum is right; restore the store from a copy.
  */
@@ -43,6 +44,7 @@ export type QueryErrorCode =
   | "QUERY_SORT_TOO_LARGE"
   | "QUERY_EXPRESSION_FAILED"
   | "QUERY_EXPRESSION_LIMIT"
+  | "QUERY_RESULT_TOO_LARGE"
   | "QUERY_SCHEMA_LIMIT"
   | "QUERY_BAD_HINT"
   | "QUERY_TIME_LIMIT"

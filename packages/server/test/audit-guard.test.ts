@@ -146,6 +146,28 @@ test("a rule for reads records a write that returns its document, and no other w
     expect((await requests()).map(brief)).toEqual(["modify pay ok"]);
   }));
 
+test("a rule for any collection of a pipeline records it, with all of them", () =>
+  audited({ rules: "read@app/pay,write@app/copy" }, async ({ client, requests }) => {
+    const [joining, copying] = [{ $unionWith: "pay" }, { $out: "copy" }].map((stage) =>
+      encodeDocument({ pipeline: [stage] }),
+    );
+
+    await client.ask(
+      RequestCode.AGGREGATE,
+      "staff",
+      encodeDocument({ pipeline: [] }),
+      ["copy"],
+      10,
+    );
+    await client.ask(RequestCode.AGGREGATE, "staff", joining!, ["pay"], 10);
+    await client.ask(RequestCode.AGGREGATE_INTO, "staff", copying!, [], "copy", false);
+
+    expect(await requests()).toMatchObject([
+      { action: "aggregate", outcome: "ok", collection: "staff", reads: ["pay"] },
+      { action: "aggregateInto", outcome: "ok", collection: "staff", into: "copy" },
+    ]);
+  }));
+
 test("a transaction with a recorded request has one record of its end, however it ends", () =>
   audited({ rules: "write" }, async ({ client, requests, sleep }) => {
     const written = async (key: string, options = {}): Promise<[number, string]> => {

@@ -245,6 +245,7 @@ test("every request is refused with all rights but its own, and allowed with tho
     const wire = await world.loggedIn("n1", await users.createApiKey("k", { roles: ["probe"] }));
 
     for (const type of TYPES) {
+      await world.sleep(200); // an account may open only so many sessions in a second
       for (const grants of wrongFor(type)) {
         await users.setRole("probe", [lobby, ...grants]);
         expect([type, ...new Set(await askAllWays(wire, type))]).toEqual([type, "FORBIDDEN"]);

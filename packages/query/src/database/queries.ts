@@ -250,7 +250,7 @@ async function fieldOf(
  * What `distinct` takes from a value, as in MongoDB. Unlike in a filter, an index names only the element at its place,
  * and an array at the end of the path gives only its elements.
  */
-function elementsAt(
+export function elementsAt(
   value: DocumentValue | undefined,
   names: readonly string[],
   at: number,

@@ -80,6 +80,7 @@ export class Evaluation {
       throw beyondLimit(
         `makes a text of more than ${DOCUMENT_MAX_BYTES} characters`,
         DOCUMENT_MAX_BYTES,
+        10_334,
       );
     }
     this.spend(length / STEP_CHARACTERS);
@@ -130,11 +131,11 @@ function leafSteps(value: object): number {
   return value instanceof Decimal128 ? DECIMAL_STEPS / 8 : 0;
 }
 
-function beyondLimit(what: string, max: number): Error {
+function beyondLimit(what: string, max: number, mongoCode = 146): Error {
   return queryError(
     "QUERY_EXPRESSION_LIMIT",
     `for one document an expression ${what}; compute less in it, or work on shorter arrays and texts`,
-    { max, mongoCode: 146 },
+    { max, mongoCode },
   );
 }
 

@@ -57,7 +57,7 @@ function sumOf(values: readonly Value[], run: Evaluation): Sum {
  *
  * Source: Knuth, "The Art of Computer Programming", volume 2, §4.2.2, the exact error of a sum of two.
  */
-class Sum {
+export class Sum {
   #count = 0;
   #type: Exclude<NumberType, "decimal"> = "int";
   #high = 0;
@@ -86,10 +86,31 @@ class Sum {
       this.#special += term;
       return;
     }
-    const sum = this.#high + term;
+    // The error so far joins the term first, as in MongoDB: the last digit of the sum depends on it.
+    const next = term + this.#low;
+    const sum = this.#high + next;
     const taken = sum - this.#high;
-    if (Number.isFinite(sum)) this.#low += this.#high - (sum - taken) + (term - taken);
+    const left = this.#low - (next - term);
+    if (Number.isFinite(sum)) this.#low = left + (this.#high - (sum - taken) + (next - taken));
     this.#high = sum;
+  }
+
+  save(): DocumentValue[] {
+    return [this.#count, this.#type, this.#high, this.#low, this.#special, this.#decimals ?? null];
+  }
+
+  /** Continues from what `save` gave. */
+  load(saved: readonly DocumentValue[]): void {
+    const [count, type, high, low, special, decimals] = saved as [
+      number,
+      "int",
+      number,
+      number,
+      number,
+      Decimal128 | null,
+    ];
+    [this.#count, this.#type, this.#decimals] = [count, type, decimals ?? undefined];
+    [this.#high, this.#low, this.#special] = [high, low, special];
   }
 
   total(): NumberValue {
@@ -107,7 +128,7 @@ class Sum {
   }
 
   #asDouble(): number {
-    return this.#special === 0 ? this.#high + this.#low : this.#special;
+    return this.#special === 0 ? this.#high : this.#special;
   }
 
   #asDecimal(decimals: Decimal128): Decimal128 {
@@ -127,19 +148,46 @@ function extreme(sign: 1 | -1): Operator {
   });
 }
 
-/** Source: Welford, "Note on a Method for Calculating Corrected Sums of Squares and Products" (1962). */
 function deviation(lostDegrees: 0 | 1): Operator {
   return accumulator((values, _call, run) => {
-    let [count, mean, squares] = [0, 0, 0];
-    for (const value of doublesOf(values, run)) {
-      const delta = value - mean;
-      count++;
-      if (delta === 0) continue;
-      mean += delta / count;
-      squares += delta * (value - mean);
-    }
-    return count > lostDegrees ? asDouble(Math.sqrt(squares / (count - lostDegrees))) : null;
+    const spread = new Deviation(lostDegrees);
+    for (const value of doublesOf(values, run)) spread.add(value);
+    return spread.result();
   });
+}
+
+/** Source: Welford, "Note on a Method for Calculating Corrected Sums of Squares and Products" (1962). */
+export class Deviation {
+  readonly #lostDegrees: 0 | 1;
+  #count = 0;
+  #mean = 0;
+  #squares = 0;
+
+  constructor(lostDegrees: 0 | 1) {
+    this.#lostDegrees = lostDegrees;
+  }
+
+  add(value: number): void {
+    const delta = value - this.#mean;
+    this.#count++;
+    if (delta === 0) return;
+    this.#mean += delta / this.#count;
+    this.#squares += delta * (value - this.#mean);
+  }
+
+  result(): DocumentValue {
+    const degrees = this.#count - this.#lostDegrees;
+    return degrees > 0 ? asDouble(Math.sqrt(this.#squares / degrees)) : null;
+  }
+
+  save(): number[] {
+    return [this.#count, this.#mean, this.#squares];
+  }
+
+  /** Continues from what `save` gave. */
+  load(saved: readonly DocumentValue[]): void {
+    [this.#count, this.#mean, this.#squares] = saved as [number, number, number];
+  }
 }
 
 function doublesOf(values: readonly Value[], run: Evaluation): number[] {
@@ -151,15 +199,7 @@ function doublesOf(values: readonly Value[], run: Evaluation): number[] {
 
 /** The method is called approximate; on one array MongoDB gives the exact element of that rank, and so does this. */
 function percentiles(call: Call, isList: boolean): Evaluator {
-  const { input, method, p } = call.named(isList ? ["input", "method", "p"] : ["input", "method"]);
-  if (call.compiler.constantOf(method)?.value !== "approximate") {
-    throw call.malformed('the method is unknown; give "approximate"', 2);
-  }
-  const written = isList ? call.compiler.constantOf(p)?.value : [0.5];
-  if (!isArray(written) || written.length === 0 || !written.every(isFraction)) {
-    throw call.malformed("p is no literal array of numbers from 0 to 1; give one");
-  }
-  const fractions = written.map(toDouble);
+  const { input, fractions } = percentileOptions(call, isList);
   call.compiler.addSteps(fractions.length);
   return (run) => {
     const value = input(run);
@@ -169,13 +209,33 @@ function percentiles(call: Call, isList: boolean): Evaluator {
     const sorted = isArray(value)
       ? doubles.filter((each) => !Number.isNaN(each)).toSorted()
       : doubles;
-    const results = fractions.map((fraction) =>
-      sorted.length === 0
-        ? null
-        : asDouble(sorted[Math.max(0, Math.ceil(sorted.length * fraction) - 1)]!),
-    );
+    const results = percentilesOf(sorted, fractions);
     return isList ? results : results[0];
   };
+}
+
+/** The checked arguments of `$percentile`, or else of `$median`. */
+export function percentileOptions(
+  call: Call,
+  isList: boolean,
+): { input: Evaluator; fractions: number[] } {
+  const { input, method, p } = call.named(isList ? ["input", "method", "p"] : ["input", "method"]);
+  if (call.compiler.constantOf(method)?.value !== "approximate") {
+    throw call.malformed('the method is unknown; give "approximate"', 2);
+  }
+  const written = isList ? call.compiler.constantOf(p)?.value : [0.5];
+  if (!isArray(written) || written.length === 0 || !written.every(isFraction)) {
+    throw call.malformed("p is no literal array of numbers from 0 to 1; give one");
+  }
+  return { input, fractions: written.map(toDouble) };
+}
+
+export function percentilesOf(sorted: Float64Array, fractions: readonly number[]): DocumentValue[] {
+  return fractions.map((fraction) =>
+    sorted.length === 0
+      ? null
+      : asDouble(sorted[Math.max(0, Math.ceil(sorted.length * fraction) - 1)]!),
+  );
 }
 
 function isFraction(value: DocumentValue): value is NumberValue {

@@ -276,7 +276,7 @@ interface HeldEntry extends SortEntry {
 }
 
 /** About what a value takes on the heap, numbers and short texts left out: they are in `ENTRY_BYTES`. */
-function sizeOf(value: DocumentValue | SortKey): number {
+export function sizeOf(value: DocumentValue | SortKey): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 0;
   if (value instanceof Uint8Array) return 100 + value.length;

@@ -1,0 +1,256 @@
+/**
+ * Groups by a key, in a hash table. When that has no room, the states of its groups go into an external sort, and so
+ * do the inputs of all later documents. The sort is stable: each key then begins with its state, and its inputs follow in
+ * their order. So the results do not depend on the memory, but their order does.
+ */
+import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { quote } from "@kvs/env";
+import { collate } from "../collation/collation.ts";
+import { type Evaluation, type Evaluator, type Value, isArray } from "../expression/evaluation.ts";
+import { Call, describe } from "../expression/operator.ts";
+import { type ExternalSorter } from "../sort/external-sorter.ts";
+import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { type Accumulation, type Accumulator, compileAccumulation } from "./accumulators.ts";
+import { type Reservation } from "./pipeline-memory.ts";
+import { type Soon } from "./pipeline-run.ts";
+import {
+  type Stage,
+  StageCall,
+  type Stages,
+  type Stream,
+  keyBytes,
+  keyOf,
+  mapped,
+  visitAll,
+  heapBytes,
+} from "./stage.ts";
+import { BY_KEY, sortedBy } from "./stream-stages.ts";
+
+export const GROUP_STAGES: Stages = { $group: group, $count: count, $sortByCount: sortByCount };
+
+/** What a group takes for each accumulator, beside the values that it holds. */
+const ACCUMULATOR_BYTES = 240;
+
+function group(call: StageCall): Stage {
+  const id = isDocument(call.operand) ? memberOf(call.operand, "_id") : undefined;
+  if (id === undefined)
+    throw call.malformed("there is no _id; give null for one group of all", 15_955);
+  const fields = entriesOf(call.operand as never).filter(([name]) => name !== "_id");
+  return grouping(new Grouping(call, fields), idOf(call, id));
+}
+
+/** In an `_id` that is an object of one field, MongoDB takes a missing value for `null`. */
+function idOf(call: StageCall, id: DocumentValue): Evaluator {
+  const [only, other] = isDocument(id) ? entriesOf(id) : [];
+  const evaluate = call.compile(id, "_id");
+  if (only === undefined || other !== undefined || only[0].startsWith("$")) return evaluate;
+  return (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]);
+}
+
+function count(call: StageCall): Stage {
+  const name = countName(call);
+  return async function* (input) {
+    let total = 0;
+    for await (const documents of input) total += documents.length;
+    if (total > 0) yield [await call.run.encode(documentOf([[name, total]]), call.at)];
+  };
+}
+
+export function countName(call: StageCall): string {
+  const name = call.operand;
+  if (typeof name === "string" && /^(?!_id$)[^$.\0][^.\0]*$/u.test(name)) return name;
+  throw call.malformed(
+    "give the name of a field other than _id, without dots and a leading $",
+    40_156,
+  );
+}
+
+function sortByCount(call: StageCall): Stage {
+  const { operand } = call;
+  const start = isDocument(operand) ? entriesOf(operand)[0]?.[0] : operand;
+  if (typeof start !== "string" || !start.startsWith("$"))
+    throw call.malformed('give a path such as "$field", or an operator', 40_148);
+  const counted = grouping(new Grouping(call, COUNT), call.compiler.compile(operand, call.at));
+  return thenSorted(call, counted, { count: -1 });
+}
+
+/** The default output of buckets. */
+export const COUNT: readonly [string, DocumentValue][] = [["count", { $sum: 1 }]];
+
+export function thenSorted(call: StageCall, stage: Stage, sort: DocumentValue): Stage {
+  const sorting = new StageCall(call, call.within, call.following);
+  const sorted = sortedBy(sorting, sorting.order(sort));
+  return (input) => sorted(stage(input));
+}
+
+export interface Group {
+  id: DocumentValue;
+  readonly accumulators: readonly Accumulator[];
+}
+
+/** The accumulated fields of a stage. */
+export class Grouping {
+  readonly call: StageCall;
+  readonly #names: readonly string[];
+  readonly #fields: readonly Accumulation[];
+
+  constructor(call: StageCall, fields: readonly (readonly [string, DocumentValue])[]) {
+    this.call = call;
+    this.#names = fields.map(([name]) => name);
+    this.#fields = fields.map(([name, given]) => {
+      const [only, other] = isDocument(given) ? entriesOf(given) : [];
+      if (only === undefined || other !== undefined || !only[0].startsWith("$"))
+        throw call.malformed(
+          `${quote(name)} is ${describe(given)}; give one accumulator, such as {$sum: 1}`,
+          40_234,
+        );
+      if (name.includes(".") || name.startsWith("$"))
+        throw call.malformed(
+          `${quote(name)} has a dot or a leading $; choose another name`,
+          40_235,
+        );
+      if (isArray(only[1]))
+        throw call.malformed(
+          `${only[0]} takes one argument here; give it without brackets`,
+          40_237,
+        );
+      return compileAccumulation(
+        new Call(...only, `${call.at}.${name}.${only[0]}`, call.compiler),
+        call,
+      );
+    });
+  }
+
+  inputsOf(evaluation: Evaluation): Value[] {
+    return this.#fields.map(({ input }) => input(evaluation));
+  }
+
+  start(id: DocumentValue): Group {
+    return { id, accumulators: this.#fields.map((field) => field.start(id)) };
+  }
+
+  /** @returns By how many bytes the group has grown. */
+  add({ accumulators }: Group, inputs: readonly Value[]): number {
+    let bytes = 0;
+    for (let at = 0; at < inputs.length; at++) bytes += accumulators[at]!.add(inputs[at]);
+    return bytes;
+  }
+
+  resultOf({ id, accumulators }: Group): Soon<StoredDocument> {
+    const members = this.#names.map((name, at) => [name, accumulators[at]!.result()] as const);
+    return this.call.run.encode(documentOf([["_id", id], ...members]), this.call.at);
+  }
+}
+
+export function grouping(fields: Grouping, id: Evaluator): Stage {
+  const { call } = fields;
+  return async function* (input) {
+    const table = new GroupTable(fields);
+    const add = (evaluation: Evaluation): Promise<void> | undefined =>
+      table.add(evaluation.weigh(id(evaluation)) ?? null, fields.inputsOf(evaluation));
+    try {
+      await visitAll(input, call.run, (document) => call.read(document, add));
+      yield* table.results();
+    } finally {
+      await table.close();
+    }
+  };
+}
+
+/** In the sort: a state with a list for each accumulator, or inputs, each in a list that is empty if it is missing. */
+type Spilled = {
+  readonly id: DocumentValue;
+  readonly isState: boolean;
+  readonly lists: readonly (readonly DocumentValue[])[];
+};
+
+class GroupTable {
+  readonly #fields: Grouping;
+  readonly #call: StageCall;
+  readonly #memory: Reservation;
+  readonly #groups = new Map<string | number, Group>();
+  #sorter: ExternalSorter | undefined;
+
+  constructor(fields: Grouping) {
+    this.#fields = fields;
+    this.#call = fields.call;
+    this.#memory = fields.call.run.memory.reserve(fields.call.at);
+  }
+
+  add(id: DocumentValue, inputs: readonly Value[]): Promise<void> | undefined {
+    if (this.#sorter !== undefined) {
+      const lists = inputs.map((input) => (input === undefined ? [] : [input]));
+      return this.#spill({ id, isState: false, lists });
+    }
+    const key = keyOf(id, this.#call.within.collation);
+    let found = this.#groups.get(key);
+    let bytes = 0;
+    if (found === undefined) {
+      this.#groups.set(key, (found = this.#fields.start(id)));
+      bytes = keyBytes(key) + heapBytes(id) + (inputs.length + 1) * ACCUMULATOR_BYTES;
+    }
+    bytes += this.#fields.add(found, inputs);
+    if (bytes === 0 || this.#memory.tryAdd(bytes)) return undefined;
+    if (this.#groups.size > 1) return this.#spillAll();
+    this.#memory.add(bytes); // the disk does not help one group, which has to be in memory at the end
+    return undefined;
+  }
+
+  async #spillAll(): Promise<void> {
+    const { run, report } = this.#call;
+    report.hasSpilled = true;
+    this.#sorter = run.beginSort([BY_KEY]);
+    for (const [key, { id, accumulators }] of this.#groups) {
+      await this.#spill({ id, isState: true, lists: accumulators.map((each) => each.save()) });
+      this.#groups.delete(key);
+      await run.wait();
+    }
+    this.#memory.release();
+  }
+
+  async #spill(record: Spilled): Promise<void> {
+    const { run, at, within } = this.#call;
+    await this.#sorter!.add(await run.encode(record, at), [collate(record.id, within.collation)]);
+  }
+
+  async *results(): Stream {
+    const [fields, { run, within }] = [this.#fields, this.#call];
+    if (this.#sorter === undefined) {
+      yield* mapped([this.#groups.values()], run, (each) => fields.resultOf(each));
+      return;
+    }
+    let current: { readonly key: string | number; readonly group: Group } | undefined;
+    const add = async (record: Spilled): Promise<StoredDocument | undefined> => {
+      const key = keyOf(record.id, within.collation);
+      let ended: StoredDocument | undefined;
+      if (current === undefined || (!Object.is(current.key, key) && current.key !== key)) {
+        ended = current && (await fields.resultOf(current.group));
+        this.#memory.release();
+        current = { key, group: fields.start(record.id) };
+      }
+      this.#memory.add(restore(current.group, record));
+      return ended;
+    };
+    yield* mapped(this.#sorter.sorted(), run, (record) =>
+      run.read(record, undefined, add as never),
+    );
+    yield [await fields.resultOf(current!.group)];
+  }
+
+  close(): Promise<void> {
+    this.#memory.release();
+    return this.#call.run.endSort(this.#sorter);
+  }
+}
+
+/** @returns By how many bytes the group has grown. */
+function restore({ accumulators }: Group, { isState, lists }: Spilled): number {
+  let bytes = 0;
+  for (const [at, accumulator] of accumulators.entries()) {
+    const values = lists[at]!;
+    if (!isState) bytes += accumulator.add(values[0]);
+    else if (accumulator.load !== undefined) bytes += accumulator.load(values) ?? 0;
+    else for (const value of values) bytes += accumulator.add(value);
+  }
+  return bytes;
+}

@@ -1,0 +1,241 @@
+/** Compiles a list of stages. Those at its start that a query can answer go to the planner. */
+import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { closestName, quote } from "@kvs/env";
+import { type FindQuery, type StageExplanation } from "@kvs/protocol";
+import { QueryExecution } from "../database/query-execution.ts";
+import { readExpression } from "../expression/expression-compiler.ts";
+import { errorAt } from "../expression/operator.ts";
+import { queryError } from "../query-error.ts";
+import { BUCKET_STAGES } from "./buckets.ts";
+import { GROUP_STAGES, countName } from "./group.ts";
+import { JOINING_STAGES } from "./joining-stages.ts";
+import {
+  type GivenStage,
+  type Stage,
+  StageCall,
+  type Stages,
+  type Stream,
+  type Surroundings,
+  planWithin,
+} from "./stage.ts";
+import { RESHAPES, STREAM_STAGES, countOf, filterOf } from "./stream-stages.ts";
+import { WINDOW_STAGES } from "./windows.ts";
+
+/** As in MongoDB, but those of sub-pipelines count. */
+const STAGES_MAX = 1000;
+/** Sub-pipelines within each other, as in MongoDB. */
+const NESTING_MAX = 20;
+
+const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
+  Object.entries({
+    ...STREAM_STAGES,
+    ...GROUP_STAGES,
+    ...BUCKET_STAGES,
+    ...JOINING_STAGES,
+    ...WINDOW_STAGES,
+  }),
+);
+
+/** What MongoDB has and KVS refuses, with what to do instead. */
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
+  (
+    [
+      ["$changeStream $changeStreamSplitLargeEvent", "there are no streams of changes"],
+      ["$geoNear", "there are no geographic indexes"],
+      [
+        "$search $searchMeta $vectorSearch $rankFusion $scoreFusion $score $listSearchIndexes",
+        "there is no search",
+      ],
+      ["$densify $fill", "use $setWindowFields, or fill the gaps in the program"],
+      [
+        "$collStats $indexStats $planCacheStats $queryStats $querySettings $currentOp $listSessions $listLocalSessions " +
+          "$listCatalog $listClusterCatalog $listSampledQueries $shardedDataDistribution",
+        "ask for stats, indexes or the metrics of the server",
+      ],
+    ] as const
+  ).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
+);
+
+/** Stages whose operands hold filters or pipelines, which have limits of their own. */
+const HOLDS_QUERIES: ReadonlySet<string> = new Set(["$match", ...Object.keys(JOINING_STAGES)]);
+
+export interface Pipeline {
+  readonly stage: Stage;
+  /** Begins the query that the leading stages became. Absent if the pipeline reads no collection. */
+  readonly query: (() => QueryExecution) | undefined;
+  /** Of the stages after the query. They are filled in while it runs. */
+  readonly reports: readonly StageExplanation[];
+}
+
+/** The collection that a pipeline begins with. */
+export interface PipelineSource extends Pick<FindQuery, "hint" | "comment"> {
+  readonly collection: string;
+}
+
+/**
+ * Checks and compiles stages, and lets others have their turns in between.
+ *
+ * @param source Without one, the pipeline takes the input of its stage.
+ * @throws {KvsError} `QUERY_…`.
+ */
+export async function compilePipeline(
+  given: readonly GivenStage[],
+  within: Surroundings,
+  source?: PipelineSource,
+): Promise<Pipeline> {
+  checkPlaces(given, within);
+  const left = withEarlyCuts(given);
+  const query =
+    source === undefined || left[0]?.name === "$documents"
+      ? undefined
+      : takeQuery(left, within, source);
+  const calls: StageCall[] = [];
+  const stages: Stage[] = [];
+  for (const [position, { name, operand, at }] of left.entries()) {
+    await within.run.wait();
+    const checked = HOLDS_QUERIES.has(name) ? operand : readExpression(operand, at);
+    calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
+    stages.push(await STAGES.get(name)!(calls.at(-1)!));
+  }
+  const counted = query && calls[0] && counting(calls[0], query);
+  if (counted !== undefined) stages[0] = counted;
+  const stage: Stage = (input) =>
+    stages.reduce(
+      (stream, each, position) => accounted(each(stream), calls[position]!),
+      query === undefined || counted !== undefined ? input : query().found(),
+    );
+  return { stage, query, reports: calls.map(({ report }) => report) };
+}
+
+function checkPlaces(given: readonly GivenStage[], { run, parents }: Surroundings): void {
+  run.stageCount += given.length;
+  if (run.stageCount > STAGES_MAX)
+    throw queryError(
+      "QUERY_TOO_LARGE",
+      `a pipeline has more than the ${STAGES_MAX} stages allowed; split it`,
+    );
+  if (parents.length > NESTING_MAX) {
+    const message = `sub-pipelines nest deeper than the ${NESTING_MAX} levels allowed; split the pipeline`;
+    throw queryError("QUERY_TOO_DEEP", message, { mongoCode: 232 });
+  }
+  for (const [position, { name, at }] of given.entries()) {
+    if (name === "$out" || name === "$merge")
+      throw errorAt(
+        "QUERY_BAD_OPERAND",
+        at,
+        `${name} is the last stage of the outermost pipeline; move it`,
+        40_601,
+      );
+    if (parents.includes("$facet") && (name === "$facet" || name === "$documents"))
+      throw errorAt(
+        "QUERY_BAD_OPERAND",
+        at,
+        `${name} cannot stand within $facet; move it out`,
+        40_600,
+      );
+    if (name === "$documents" && position > 0)
+      throw errorAt(
+        "QUERY_BAD_OPERAND",
+        at,
+        "$documents is the first stage; use it within $unionWith",
+        40_602,
+      );
+    if (!STAGES.has(name)) throw unknownStage(name, at);
+  }
+}
+
+function unknownStage(name: string, at: string): Error {
+  const instead = UNSUPPORTED.get(name);
+  if (instead !== undefined)
+    return errorAt("QUERY_UNSUPPORTED", at, `${name} is not supported: ${instead}`, 238);
+  const nearest = closestName(name.slice(0, 100), [...STAGES.keys(), "$out", "$merge"]);
+  const advice = nearest === undefined ? "see docs/aggregation.md" : `did you mean ${nearest}?`;
+  return errorAt("QUERY_UNKNOWN_OPERATOR", at, `${quote(name)} is no stage; ${advice}`, 40_324);
+}
+
+/** Moves `$skip` and `$limit` before the stages that make one document of each, so that they reach a sort or the query. */
+function withEarlyCuts(given: readonly GivenStage[]): GivenStage[] {
+  const stages: GivenStage[] = [];
+  for (const stage of given) {
+    const isCut = stage.name === "$skip" || stage.name === "$limit";
+    const place = isCut
+      ? stages.findLastIndex(({ name }) => !RESHAPES.includes(name)) + 1
+      : stages.length;
+    stages.splice(place, 0, stage);
+  }
+  return stages;
+}
+
+/** Takes the leading stages out of the list: filters and one sort in any order, then skips and limits. */
+function takeQuery(
+  stages: GivenStage[],
+  within: Surroundings,
+  { collection, ...options }: PipelineSource,
+): () => QueryExecution {
+  const isNext = (name: string): boolean => stages[0]?.name === name;
+  const take = (): StageCall => new StageCall(stages.shift()!, within);
+  const filters: object[] = [];
+  let sort: (readonly [string, 1 | -1])[] | undefined;
+  while (isNext("$match") || (isNext("$sort") && sort === undefined)) {
+    const call = take();
+    if (call.name === "$match") filters.push(filterOf(call));
+    else sort = call.order(call.operand).map(({ path, direction }) => [path.text, direction]);
+  }
+  let [skip, end] = [0, Number.MAX_SAFE_INTEGER];
+  while (isNext("$skip") || isNext("$limit")) {
+    const call = take();
+    const position = Math.min(end, skip + countOf(call));
+    if (call.name === "$skip") skip = position;
+    else end = position;
+  }
+  const filter = filters.length > 1 ? { $and: filters } : (filters[0] ?? {});
+  const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
+  const plan = { ...planWithin(within, { ...options, filter, sort: sort ?? [], skip }), limit };
+  const source = within.run.source(collection);
+  return () => new QueryExecution(plan, source, false);
+}
+
+/** The query's own count, in place of a checked `$count`, or of a `$group` that only counts all documents. */
+function counting(call: StageCall, query: () => QueryExecution): Stage | undefined {
+  const members =
+    call.name === "$count" ? [[countName(call), { $sum: 1 }] as const] : countedBy(call);
+  if (members === undefined) return undefined;
+  call.report.method = "count";
+  return async function* () {
+    const count = await query().count();
+    if (count === 0) return;
+    const result = members.map(([name, given]) => [name, name === "_id" ? given : count] as const);
+    yield [await call.run.encode(documentOf(result), call.at)];
+  };
+}
+
+function countedBy({ name, operand }: StageCall): (readonly [string, DocumentValue])[] | undefined {
+  if (name !== "$group" || !isDocument(operand)) return undefined;
+  const id = memberOf(operand, "_id")!;
+  const isConstant =
+    id === null || typeof id === "number" || (typeof id === "string" && !id.startsWith("$"));
+  const fields = entriesOf(operand).filter(([field]) => field !== "_id");
+  return isConstant && fields.every(counts) ? [["_id", id], ...fields] : undefined;
+}
+
+function counts([, given]: readonly [string, DocumentValue]): boolean {
+  return (
+    isDocument(given) && (memberOf(given, "$sum") === 1 || memberOf(given, "$count") !== undefined)
+  );
+}
+
+/** Counts what a stage gives, and holds the memory of each batch until the next is asked for. */
+async function* accounted(stream: Stream, { run, report, at }: StageCall): Stream {
+  const memory = run.memory.reserve(at);
+  try {
+    for await (const documents of stream) {
+      memory.add(documents.reduce((bytes, { data }) => bytes + data.length, 0));
+      report.documentsReturned += documents.length;
+      yield documents;
+      memory.release();
+      await run.wait();
+    }
+  } finally {
+    memory.release();
+  }
+}

@@ -1,0 +1,325 @@
+/** How pipelines run. What they answer is compared with MongoDB in tools/oracle and tools/conformance. */
+import { Decimal128, type DocumentObject, ObjectId } from "@kvs/codec";
+import { CancelSource, MemoryBudget, sleep } from "@kvs/env";
+import {
+  type AggregateRequest,
+  type Aggregation,
+  ExecutorCollection,
+  type Executor,
+  type HostedDatabase,
+  aggregateRequest,
+  hostedExecutor,
+} from "@kvs/protocol";
+import { InstantWorld } from "@kvs/sim";
+import { expect, test, vi } from "vitest";
+import { openDatabase } from "../../src/index.ts";
+import { newStorage } from "../database/fixture.ts";
+
+const MB = 1 << 20;
+/** With this text the documents have three megabytes. */
+const LONG = "x".repeat(30_000);
+
+interface Place {
+  readonly database: HostedDatabase;
+  readonly executor: Executor;
+  readonly memory: MemoryBudget;
+  readonly things: ExecutorCollection<object, number>;
+  /** The same collection, for a caller whose queries have little memory. */
+  readonly cramped: ExecutorCollection<object, number>;
+  /** Makes each look at the clock take a millisecond. */
+  readonly slowDown: () => void;
+}
+
+/** Afterwards no memory is held, and no cursor is open. */
+async function withThings(body: (place: Place) => Promise<void>, text = ""): Promise<void> {
+  await new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+    const memory = new MemoryBudget(256 * MB);
+    const database = await openDatabase(Object.assign(environment, { memory }), "data", {
+      memoryBytes: 8 * MB,
+    });
+    const executor = hostedExecutor(database);
+    const limited: Executor = {
+      execute: (request, context) => executor.execute(request, { ...context, memoryBytes: MB }),
+    };
+    const things = new ExecutorCollection<object, number>(executor, "things");
+    let nowMs = environment.clock.monotonicMs();
+    const slowDown = (): void =>
+      void vi.spyOn(environment.clock, "monotonicMs").mockImplementation(() => nowMs++);
+    await things.insertMany(
+      Array.from({ length: 100 }, (_, n) => ({ _id: n, group: n % 7, text })),
+    );
+
+    await body({
+      database,
+      executor,
+      memory,
+      things,
+      cramped: new ExecutorCollection(limited, "things"),
+      slowDown,
+    });
+
+    await sleep(environment.clock, 1000); // the store keeps the memory of long values for some turns
+    expect([memory.usedBytes, (await database.stats()).openCursors]).toEqual([0, 0]);
+  });
+}
+
+test("groups that do not fit in memory give the same results, with every accumulator", () =>
+  withThings(async ({ things, cramped }) => {
+    const [input, sortBy] = ["$_id", { tied: 1 }];
+    const $group = {
+      _id: { $cond: [{ $eq: ["$group", 0] }, Number.NaN, "$group"] },
+      texts: { $push: "$text" },
+      sum: { $sum: { $divide: [input, 10] } },
+      decimals: { $avg: Decimal128.fromString("0.1") },
+      spread: { $stdDevSamp: input },
+      median: { $median: { input, method: "approximate" } },
+      set: { $addToSet: { $mod: [input, 3] } },
+      lists: { $concatArrays: { $range: [input, 2] } },
+      merged: { $mergeObjects: { $arrayToObject: [[[{ $toString: input }, 1]]] } },
+      missing: { $first: "$missing" },
+      last: { $lastN: { input, n: 9 } },
+      least: { $minN: { input, n: 3 } },
+      top: { $topN: { output: input, sortBy, n: 2 } },
+      bottom: { $bottomN: { output: input, sortBy, n: 9 } },
+    };
+    const pipeline = [{ $group }, { $set: { texts: { $size: "$texts" } } }, { $sort: { _id: 1 } }];
+
+    const [inMemory, onDisk] = [
+      await things.aggregate(pipeline).explain(),
+      await cramped.aggregate(pipeline).explain(),
+    ];
+
+    expect([inMemory.stages[0]!.hasSpilled, onDisk.stages[0]!.hasSpilled]).toEqual([
+      undefined,
+      true,
+    ]);
+    expect(await cramped.aggregate(pipeline, { exact: true }).toArray()).toStrictEqual(
+      await things.aggregate(pipeline, { exact: true }).toArray(),
+    );
+    expect(onDisk.documentsReturned).toBe(7);
+  }, LONG));
+
+test("a join uses an index, a table if that fits, and else scans", () =>
+  withThings(async ({ things, cramped }) => {
+    const end = [{ $project: { _id: 1 } }];
+    const byFields = { localField: "_id", foreignField: "group", pipeline: end };
+    const byVariable = {
+      let: { n: "$_id" },
+      pipeline: [{ $match: { $expr: { $eq: ["$$n", "$group"] } } }, ...end],
+    };
+    const seen: string[] = [];
+    const look = async (collection: typeof things): Promise<void> => {
+      for (const form of [byFields, byVariable]) {
+        const pipeline = [
+          { $skip: 6 },
+          { $limit: 2 },
+          { $lookup: { from: "things", as: "of", ...form } },
+        ];
+        const found = await collection.aggregate<{ of: unknown[] }>(pipeline).toArray();
+        const { stages } = await collection.aggregate(pipeline).explain();
+        seen.push(`${stages[0]!.method} ${found.map(({ of }) => of.length).join()}`);
+      }
+    };
+
+    await look(things);
+    await look(cramped);
+    await things.createIndex({ group: 1 });
+    await look(cramped);
+
+    expect(seen).toEqual(
+      ["hash", "hash", "scan", "scan", "index", "index"].map((method) => `${method} 14,0`),
+    );
+  }, LONG));
+
+test("leading stages become the query, and a count reads no documents", () =>
+  withThings(async ({ things }) => {
+    await things.createIndex({ group: 1 });
+    const paged = [
+      { $sort: { group: -1 } },
+      { $match: { group: { $lt: 3 } } },
+      { $project: { group: 1 } },
+      { $skip: 1 },
+      { $limit: 2 },
+    ];
+    const counted = [
+      { $match: { group: 1 } },
+      { $skip: 2 },
+      { $group: { _id: 1, n: { $sum: 1 } } },
+    ];
+
+    const { query, stages } = await things.aggregate(paged).explain();
+
+    expect(query).toMatchObject({
+      plan: { type: "index", sortsDocuments: false },
+      documentsReturned: 2,
+    });
+    expect(stages).toEqual([{ name: "$project", documentsReturned: 2 }]);
+    expect((await things.aggregate(counted).explain()).stages[0]!.method).toBe("count");
+    expect(await things.aggregate(counted).toArray()).toEqual([{ _id: 1, n: 13 }]);
+    expect(
+      await things.aggregate([{ $limit: 2 }, { $skip: 2 }, { $count: "n" }]).toArray(),
+    ).toEqual([]);
+  }));
+
+test("what cannot go to disk is refused at its bound", () =>
+  withThings(async ({ things, cramped }) => {
+    const all = {
+      $lookup: {
+        from: "things",
+        pipeline: [1, 2, 3, 4, 5].map(() => ({ $unionWith: "things" })),
+        as: "all",
+      },
+    };
+    const sorts = Object.fromEntries(
+      Array.from({ length: 40 }, (_, at) => [`f${at}`, [{ $sort: { a: 1 } }]]),
+    );
+    const refused = [
+      [cramped, [{ $group: { _id: null, texts: { $push: "$text" } } }]],
+      [cramped, [{ $setWindowFields: { output: { n: { $sum: 1 } } } }]],
+      [cramped, [{ $facet: { all: [] } }]],
+      [things, [all]],
+      [things, [{ $project: { _id: 1 } }, { $facet: sorts }]],
+      [things, [{ $limit: 1 }, ...Array.from({ length: 60 }, () => ({ $facet: { a: [] } }))]],
+      [things, Array.from({ length: 1001 }, () => ({ $skip: 0 }))],
+    ] as const;
+
+    const codes = [];
+    for (const [collection, pipeline] of refused)
+      codes.push(
+        await collection
+          .aggregate(pipeline)
+          .toArray()
+          .catch(({ code }) => code),
+      );
+
+    expect(codes.join(" ")).toBe(
+      "MEMORY_LIMIT MEMORY_LIMIT MEMORY_LIMIT QUERY_RESULT_TOO_LARGE QUERY_TOO_LARGE CODEC_TOO_DEEP QUERY_TOO_LARGE",
+    );
+    expect(
+      await things.aggregate([{ $limit: 1 }, all, { $unwind: "$all" }, { $count: "n" }]).first(),
+    ).toEqual({ n: 600 });
+  }, LONG));
+
+test("a cursor streams, and one that is left gives back what it holds", () =>
+  withThings(async ({ things, memory }) => {
+    const endless = Array.from({ length: 9 }, () => [
+      { $set: { a: { $range: [0, 100] } } },
+      { $unwind: "$a" },
+    ]).flat();
+
+    for await (const document of things.aggregate([
+      { $unset: "text" },
+      { $sort: { group: -1 } },
+      ...endless,
+    ])) {
+      expect([document, memory.usedBytes > 0]).toEqual([{ _id: 6, group: 6, a: 0 }, true]);
+      break;
+    }
+  }));
+
+test("a pipeline ends when it is given up or out of time, and has then written nothing", () =>
+  withThings(async ({ database, executor, things, slowDown }) => {
+    const pipeline = [
+      { $set: { a: { $range: [0, 100] } } },
+      { $unwind: "$a" },
+      { $facet: { a: [{ $count: "n" }] } },
+    ];
+    const found = await executor.execute(
+      aggregateRequest("things", { pipeline }) as AggregateRequest,
+      {},
+    );
+    const canceled = new CancelSource();
+
+    const step = found.next(1, MB).catch(({ code }) => code);
+    await found.close();
+    const writing = executor.execute(
+      aggregateRequest("things", { pipeline: [...pipeline, { $out: "things" }] }),
+      canceled,
+    );
+    canceled.cancel();
+
+    expect(await step).toBe("CANCELED");
+    await expect(writing).rejects.toMatchObject({
+      code: "CANCELED",
+      outcome: "none",
+      retryable: true,
+    });
+    expect(await database.collection("things").count()).toBe(100);
+    slowDown();
+    await expect(things.aggregate(pipeline, { maxTimeMS: 200 }).toArray()).rejects.toMatchObject({
+      code: "QUERY_TIME_LIMIT",
+    });
+  }));
+
+test("a pipeline reaches only the collections that its request lists", () =>
+  withThings(async ({ executor }) => {
+    const join = { from: "secret", localField: "a", foreignField: "a", as: "a" };
+    const graph = {
+      from: "secret",
+      startWith: 1,
+      connectFromField: "a",
+      connectToField: "a",
+      as: "a",
+    };
+    const stages = [
+      { $lookup: join },
+      { $graphLookup: graph },
+      { $unionWith: "secret" },
+      { $unionWith: { coll: "secret" } },
+    ];
+    const nested = stages.map((stage) => ({
+      $facet: { a: [{ $lookup: { from: "things", pipeline: [stage], as: "a" } }] },
+    }));
+    const codeOf = async (request: ReturnType<typeof aggregateRequest>): Promise<unknown> => {
+      const answer = Promise.resolve(executor.execute(request, {}));
+      return answer
+        .then(async (found) => typeof found === "object" && found.next(1, MB))
+        .catch(({ code }) => code);
+    };
+    const out = aggregateRequest("things", { pipeline: [{ $out: "secret" }] });
+
+    for (const stage of [...stages, ...nested]) {
+      const request = aggregateRequest("things", { pipeline: [stage] });
+      expect([request.reads, await codeOf({ ...request, reads: [] })]).toEqual([
+        ["secret"],
+        "PROTOCOL_BAD_REQUEST",
+      ]);
+    }
+    expect(await codeOf({ ...out, type: "aggregate" })).toBe("PROTOCOL_BAD_REQUEST");
+    expect(await codeOf({ ...out, type: "aggregateInto", into: "things" })).toBe(
+      "PROTOCOL_BAD_REQUEST",
+    );
+  }));
+
+test("a pipeline without a collection begins with $documents, and can give its results ObjectIds", () =>
+  withThings(async ({ database, executor }) => {
+    const aggregation: Aggregation = {
+      pipeline: [{ $documents: [{ a: 1 }] }, { $merge: "made" }],
+      makesObjectIds: true,
+    };
+
+    await executor.execute(aggregateRequest("", aggregation), {});
+    const refused = executor.execute(aggregateRequest("", { pipeline: [{ $out: "made" }] }), {});
+
+    await expect(refused).rejects.toMatchObject({ details: { mongoCode: 73 } });
+    expect(await database.collection("made").find().toArray()).toEqual([
+      { _id: expect.any(ObjectId), a: 1 },
+    ]);
+  }));
+
+test("a sample has different documents, and another one each time, also in a sub-pipeline", () =>
+  withThings(async ({ things }) => {
+    const $lookup = {
+      from: "things",
+      pipeline: [{ $sample: { size: 10 } }, { $project: { _id: 1 } }],
+      as: "drawn",
+    };
+
+    const found = await things
+      .aggregate<{ drawn: DocumentObject[] }>([{ $limit: 2 }, { $lookup }])
+      .toArray();
+
+    const [first, second] = found.map(({ drawn }) => new Set(drawn.map(({ _id }) => _id)));
+    expect([first!.size, second!.size]).toEqual([10, 10]);
+    expect(first).not.toEqual(second);
+  }));
