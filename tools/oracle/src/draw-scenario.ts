@@ -7,6 +7,7 @@ import {
   drawExpression,
   drawStage,
 } from "./draw-expression.ts";
+import { drawPipelines } from "./draw-pipeline.ts";
 import { QueryDrawer } from "./draw-query.ts";
 import { UpdateDrawer } from "./draw-update.ts";
 import { drawWrite } from "./draw-write.ts";
@@ -23,9 +24,17 @@ const KINDS: Readonly<Record<Exclude<Kind, "faults">, readonly [Draw, number]>> 
   writes: [drawWrites, 100],
   updates: [drawUpdates, 100],
   expressions: [drawExpressions, 100],
+  pipelines: [drawPipelines, 200],
 };
 
-export type Kind = "faults" | "scans" | "indexes" | "writes" | "updates" | "expressions";
+export type Kind =
+  | "faults"
+  | "scans"
+  | "indexes"
+  | "writes"
+  | "updates"
+  | "expressions"
+  | "pipelines";
 
 export const KIND_NAMES: readonly string[] = ["faults", ...Object.keys(KINDS)];
 

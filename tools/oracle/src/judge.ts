@@ -52,9 +52,9 @@ export async function judge(
     const theirs = recording.answers[at]!;
     if (call.method === "createIndex") indexes = [...indexes, call];
     if (isRead(call)) {
-      for (const hint of side.hints) {
+      for (const hint of call.method === "aggregate" ? [undefined] : side.hints) {
         const ours = await side.read(call, hint);
-        if (!side.isUnfit(hint, ours)) compare({ call, hint, before, indexes, theirs, ours }, at);
+        compare({ call, hint, before, indexes, theirs, ours }, at);
       }
       continue;
     }

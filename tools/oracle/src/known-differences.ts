@@ -23,7 +23,7 @@ export interface KnownDifference {
   readonly reason: string;
   /** The page under docs/, and words of it that state the difference. */
   readonly documented: readonly [
-    page: `${"query-language" | "updates" | "indexes" | "expressions"}.md`,
+    page: `${"query-language" | "updates" | "indexes" | "expressions" | "aggregation"}.md`,
     words: string,
   ];
   readonly explains: (comparison: Comparison, kind: DifferenceKind) => boolean;
@@ -117,6 +117,95 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: ({ ours, theirs }, kind) =>
       kind === "error code" &&
       [ours, theirs].some(({ errors }) => errors!.some(({ code = 0 }) => code > DUPLICATE_KEY)),
+  },
+  {
+    name: "removed-in-pipeline",
+    reason:
+      "MongoDB may keep a place for a field that an earlier stage has removed, or set to a missing value",
+    documented: [
+      "aggregation.md",
+      "A field that one stage removes and a later one sets goes to the end",
+    ],
+    explains: (comparison) =>
+      comparison.call.method === "aggregate" &&
+      /\$(?:set|unset|project|unwind):.*(?:\$set|\$unwind|\$lookup|includeArrayIndex):/.test(
+        show(comparison.call),
+      ) &&
+      isSameAs(comparison, withSortedNames),
+  },
+  {
+    name: "window-deviation",
+    reason:
+      "MongoDB updates the deviation of a window as documents leave it, which rounds otherwise",
+    documented: ["aggregation.md", "may differ in the last digits"],
+    explains: (comparison) =>
+      /w: \{\$stdDev/.test(show(comparison.call)) &&
+      isSameAs(comparison, (value) => {
+        const number = value instanceof Double ? value.value : value;
+        return typeof number === "number" ? Number(number.toFixed(5)).toPrecision(6) : value;
+      }),
+  },
+  {
+    name: "deviation-of-decimals",
+    reason:
+      "MongoDB computes the deviation of a window in decimals, which reach further than doubles",
+    documented: ["aggregation.md", "Deviations are computed in doubles"],
+    explains: ({ call, before }, kind) =>
+      kind === "result" && /w: \{\$stdDev/.test(show(call)) && show(before).includes("1E+400m"),
+  },
+  {
+    name: "equals-in-pipeline",
+    reason: "MongoDB's sort leaves equal documents, such as those with 1 and 1n, in any order",
+    documented: ["aggregation.md", "Equal documents keep their order"],
+    explains: ({ call, ours, theirs }, kind) =>
+      kind === "result" &&
+      /whole: 1|\$bucketAuto:/.test(show(call)) &&
+      areEqual(ours.value!, theirs.value!, call.options?.["collation"]),
+  },
+  {
+    name: "rank-before-sort",
+    reason:
+      "MongoDB moves a later sort that extends sortBy before the window, and then ranks by all of its fields",
+    documented: ["aggregation.md", "A later `$sort` never changes a rank"],
+    explains: ({ call }, kind) =>
+      kind === "result" &&
+      /sortBy: \{(\S+ -?1)\}, output: \{w: \{\$(?:rank|denseRank).*\$sort: \{\1,/.test(show(call)),
+  },
+  {
+    name: "failed-optimization",
+    reason:
+      "MongoDB cannot read back a filter with $all within $elemMatch that it has moved into $unionWith",
+    documented: ["aggregation.md", "MongoDB fails on some filters after a `$unionWith`"],
+    explains: ({ call, theirs }, kind) =>
+      kind === "only MongoDB fails" &&
+      show(call).includes("$unionWith:") &&
+      theirs.errors![0]!.message.includes("unknown top level operator"),
+  },
+  {
+    name: "null-in-graph",
+    reason:
+      "whether null finds an element that lacks the field depends on what MongoDB has cached of earlier searches",
+    documented: [
+      "aggregation.md",
+      "`null` finds an array in which only some objects have the field",
+    ],
+    explains: ({ call, before }, kind) =>
+      kind === "result" &&
+      /connectToField: "\w+\./.test(show(call)) &&
+      /\[[^\]]*\w: null/.test(before.map(show).join()),
+  },
+  {
+    name: "pattern-in-graph",
+    reason:
+      "MongoDB's $graphLookup takes a stored regular expression as a pattern, and its $lookup does not",
+    documented: [
+      "aggregation.md",
+      "`$graphLookup` compares a stored regular expression as a value",
+    ],
+    explains: ({ call, before }, kind) =>
+      kind === "result" &&
+      show(call).includes("$graphLookup:") &&
+      /[ [\]]\/\S+\//.test(show(before)),
   },
   {
     name: "distinct-of-equals",

@@ -9,6 +9,7 @@ import {
   bulkEntry,
   countsOf,
   isSingleWrite,
+  named,
   thenById,
   updateResultOf,
 } from "./scenario.ts";
@@ -28,16 +29,12 @@ export class KvsSide {
   /** The hints under which a read must give the same answer; `undefined` lets the planner choose. */
   get hints(): readonly (DocumentValue | undefined)[] {
     return this.#indexes.size > 0
-      ? [undefined, { $natural: 1 }, ...this.#indexes.keys()]
+      ? [
+          undefined,
+          { $natural: 1 },
+          ...[...this.#indexes.keys()].filter((name) => this.#indexes.get(name)),
+        ]
       : [undefined];
-  }
-
-  /** Whether KVS has refused the hint for a sparse or partial index, as it must if that may lack a match. */
-  isUnfit(hint: DocumentValue | undefined, { errors }: Answer): boolean {
-    return (
-      this.#indexes.get(hint as string) === false &&
-      errors?.[0]!.message.startsWith("QUERY_BAD_HINT") === true
-    );
   }
 
   /** Replaces what the collection holds. */
@@ -61,6 +58,10 @@ export class KvsSide {
     const filter = (call.filter ?? {}) as object;
     const options = { ...call.options, ...(hint !== undefined && { hint: hint as never }) };
     if (call.method === "countDocuments") return this.#collection.countDocuments(filter, options);
+    if (call.method === "aggregate") {
+      const pipeline = named(call.operand!, this.#collection.name) as object[];
+      return this.#collection.aggregate(pipeline, { ...options, ...EXACT }).toArray();
+    }
     if (call.method === "distinct") {
       const values = await this.#collection.distinct(call.operand as string, filter, {
         ...options,
@@ -76,6 +77,7 @@ export class KvsSide {
     const { method } = call;
     const [filter, operand] = [call.filter ?? {}, call.operand] as [never, never];
     if (method === "createIndex") return this.#createIndex(call);
+    if (method === "aggregate") return this.#valueOf(call, undefined);
     // Without `ordered`, KVS inserts all or none.
     const listOptions = { ordered: true, ...call.options };
     if (method === "insertMany")

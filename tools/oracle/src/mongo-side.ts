@@ -27,6 +27,7 @@ import {
   bulkEntry,
   countsOf,
   isRead,
+  named,
   thenById,
   updateResultOf,
 } from "./scenario.ts";
@@ -78,6 +79,7 @@ export class MongoSide {
     if (call.method === "countDocuments") {
       return { value: await this.#collection.countDocuments(filter, options) };
     }
+    if (call.method === "aggregate") return { value: await this.#aggregate(call, options) };
     if (call.method === "distinct") {
       const command = {
         distinct: this.#collection.collectionName,
@@ -93,6 +95,12 @@ export class MongoSide {
     const window = (skip ?? limit) === undefined ? undefined : await this.#find(filter, options);
     const ties = await this.#ties(filter, options);
     return { value: window ?? ties.flat(), ties };
+  }
+
+  async #aggregate({ operand }: Call, options: object): Promise<DocumentValue[]> {
+    const pipeline = toBson(named(operand!, this.#collection.collectionName)) as Document[];
+    const cursor = this.#collection.aggregate(pipeline, { ...options, ...RAW, batchSize: 10_000 });
+    return (await cursor.toArray()).map(fromBson);
   }
 
   async #find(filter: Document, options: object): Promise<DocumentValue[]> {
@@ -138,6 +146,7 @@ export class MongoSide {
     const { method } = call;
     const [filter, operand] = toBson([call.filter ?? {}, call.operand]) as [never, never];
     const given = { ...(toBson(call.options) as Document), ...KEEP_IDS };
+    if (method === "aggregate") return this.#aggregate(call, {});
     if (method === "createIndex")
       return collection.createIndex(operand, toBson(call.options) as Document);
     if (method === "insertMany")

@@ -4,6 +4,7 @@ import {
   documentOf,
   entriesOf,
   isDocument,
+  memberOf,
   toExact,
   toPlain,
 } from "@kvs/codec";
@@ -19,6 +20,7 @@ export type Method =
   | "find"
   | "countDocuments"
   | "distinct"
+  | "aggregate"
   | "createIndex"
   | "insertMany"
   | "bulkWrite"
@@ -30,7 +32,7 @@ export type Method =
 export type Call = {
   readonly method: Method;
   readonly filter?: DocumentValue;
-  /** The update or replacement, the documents to insert, the field of `distinct`, or the fields of an index. */
+  /** The update or replacement, the documents to insert, the pipeline, the field of `distinct`, or the fields of an index. */
   readonly operand?: DocumentValue;
   /** Of `bulkWrite`; `insertMany` stands for `insertOne` there. */
   readonly operations?: readonly Call[];
@@ -64,7 +66,21 @@ export type Failure = {
 /** A scenario with MongoDB's answer to each call. */
 export type Recording = Scenario & { readonly answers: readonly Answer[] };
 
-export function isRead({ method }: Call): boolean {
+/** In a pipeline, stands for the name of the scenario's collection. */
+export const SELF = "<self>";
+
+/** A pipeline for the collection of this name. */
+export function named(value: DocumentValue, name: string): DocumentValue {
+  if (Array.isArray(value)) return value.map((each) => named(each, name));
+  if (!isDocument(value)) return value === SELF ? name : value;
+  return documentOf(entriesOf(value).map(([key, member]) => [key, named(member, name)]));
+}
+
+export function isRead({ method, operand }: Call): boolean {
+  if (method === "aggregate") {
+    const last = (operand as DocumentValue[]).at(-1);
+    return !isDocument(last) || (memberOf(last, "$out") ?? memberOf(last, "$merge")) === undefined;
+  }
   return method === "find" || method === "countDocuments" || method === "distinct";
 }
 

@@ -33,6 +33,8 @@ function* smallerScenarios({ documents, calls }: Scenario): Generator<Scenario> 
   for (const fewer of shorterLists(calls.slice(0, -1)))
     yield { documents, calls: [...fewer, last] };
   for (const fewer of shorterLists(documents)) yield { documents: fewer, calls };
+  // A part of a pipeline, or of the documents that it sorts, may leave the order of its results open.
+  if (last.method === "aggregate") return;
   for (const smaller of withOneSmaller(calls.toReversed(), smallerCalls))
     yield { documents, calls: smaller.toReversed() };
   for (const smaller of withOneSmaller(documents, smallerDocuments))
