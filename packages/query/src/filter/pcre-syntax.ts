@@ -109,8 +109,9 @@ class Translator {
     return character === "$" && !this.#has("m") ? this.#softEnd("$") : character;
   }
 
-  /** The search for a soft end cuts the line feed off, which would also satisfy a `\z` in the same pattern. */
+  /** The search for a soft end cuts the line feed off, which would also satisfy a `\z` in the same pattern, or hide it from a lookahead. */
   #softEnd(end: string): string {
+    if (/\(\?<?[=!]/u.test(this.#source)) return String.raw`(?=\n?\z)`;
     if (this.#source.includes("\\z")) return String.raw`(?:\n?\z)`;
     this.#hasSoftEnd = true;
     return end;

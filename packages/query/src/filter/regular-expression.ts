@@ -4,6 +4,15 @@ import { givenScalar } from "@kvs/protocol";
 import { RE2JS } from "re2js";
 import { queryError } from "../query-error.ts";
 import { type RegexTest } from "./filter-node.ts";
+import {
+  LOOKAROUNDS_MAX,
+  LookaroundRegex,
+  type Places,
+  type Program,
+  inTurns,
+  toEnd,
+  withGroups,
+} from "./lookaround.ts";
 import { badOperand } from "./query-reader.ts";
 import { translatePcre } from "./pcre-syntax.ts";
 import { classEnd } from "./regex-extended.ts";
@@ -138,6 +147,8 @@ export class CompiledRegex {
   /** The most that a character costs, in plain conditions on a byte. */
   readonly cost: number;
   readonly #expression: RE2JS;
+  /** Runs the compiled pattern in place of the library, if it has lookarounds. */
+  readonly #around: LookaroundRegex | undefined;
   readonly #charactersMax: number;
   readonly #hasSoftEnd: boolean;
   readonly #written: RegexTest["written"];
@@ -145,7 +156,15 @@ export class CompiledRegex {
   constructor({ pattern, options, hasSoftEnd = false, written }: RegexTest) {
     this.#hasSoftEnd = hasSoftEnd;
     this.#written = written;
-    this.#expression = compile(pattern, options);
+    const { pattern: plain, lookarounds } = withGroups(pattern);
+    this.#expression = compile(plain, options);
+    if (lookarounds.length > 0) {
+      const numbers = this.#expression.namedGroups();
+      this.#around = new LookaroundRegex((this.#expression.re2() as Engine).prog, lookarounds, {
+        count: this.#expression.groupCount(),
+        numberOf: (name) => numbers[name]!,
+      });
+    }
     const instructions = this.#expression.programSize();
     this.#charactersMax = Math.floor(REGEX_WORK_MAX / instructions);
     this.cost = Math.max(COST_MIN, INSTRUCTION_COST * instructions);
@@ -153,6 +172,7 @@ export class CompiledRegex {
 
   test(text: string): boolean {
     this.#checkLength(text);
+    if (this.#around !== undefined) return toEnd(this.#around.test(text));
     return (
       this.#expression.test(text) ||
       (this.#hasLastLineFeed(text) && this.#expression.test(text.slice(0, -1)))
@@ -185,6 +205,7 @@ export class CompiledRegex {
   /** Finds where the matches and their groups are; each search is linear in the rest of the text. */
   matcher(text: string): Matcher {
     this.#checkLength(text);
+    if (this.#around !== undefined) return matcherAround(this.#around, text);
     const whole = this.#expression.matcher(text);
     if (!this.#hasLastLineFeed(text)) return whole;
     const cut = this.#expression.matcher(text.slice(0, -1));
@@ -209,6 +230,7 @@ export class CompiledRegex {
   }
 
   async #searchInTurns(text: string, turns: Turns): Promise<boolean> {
+    if (this.#around !== undefined) return inTurns(this.#around.test(text), turns);
     const engine = this.#expression.re2() as Engine;
     if (engine.prefixComplete) return this.#expression.test(text);
     const literals: Literals = {
@@ -237,6 +259,23 @@ export interface Matcher {
   group(group: number): string | null;
 }
 
+function matcherAround(regex: LookaroundRegex, text: string): Matcher {
+  if (regex.hasHiddenGroup)
+    throw badRegex("regex", "a group within a lookaround captures nothing here", "write (?:…)");
+  const holding = toEnd(regex.holdingIn(text));
+  let found: Places | undefined;
+  return {
+    find: (from) => (found = toEnd(regex.find(text, holding, from))) !== undefined,
+    start: () => found![0]!,
+    end: () => found![1]!,
+    groupCount: () => regex.groups.length,
+    group(group) {
+      const at = 2 * regex.groups[group - 1]!;
+      return found![at + 1] === undefined ? null : text.slice(found![at], found![at + 1]);
+    },
+  };
+}
+
 /** A pattern without the escapes that `RegExp` adds to its source. */
 function unescaped(pattern: string): string {
   return pattern === "(?:)" ? "" : pattern.replaceAll("\\/", "/").replaceAll("\\n", "\n");
@@ -248,6 +287,7 @@ const INSTRUCTION_COST = 4;
 
 /** What is used of the inner parts of re2js. The library does not document them, so tests compare `testInTurns` with `test`. */
 interface Engine {
+  readonly prog: Program;
   /** Whether the pattern is a plain text. */
   readonly prefixComplete: boolean;
   /** Rules out a text that lacks a literal which every match contains. */
@@ -356,9 +396,14 @@ function checked(pattern: string, options: string, at: string): RegexTest {
     const problem = `it ignores case in more than ${WIDE_RANGES_MAX} ranges that reach beyond U+1000`;
     throw badRegex(at, problem, "use a class such as \\p{L}, or leave out the option i");
   }
+  const { pattern: plain, lookarounds } = withGroups(pattern);
+  if (lookarounds.length > LOOKAROUNDS_MAX) {
+    const problem = `it has ${lookarounds.length} lookarounds, at most ${LOOKAROUNDS_MAX} are allowed`;
+    throw badRegex(at, problem, "split it into several conditions");
+  }
   let instructions: number;
   try {
-    instructions = compile(pattern, options).programSize();
+    instructions = compile(plain, options).programSize();
   } catch (error) {
     throw badRegex(at, ...problemOf(pattern, error));
   }
@@ -376,7 +421,6 @@ type Unsupported = readonly [start: RegExp, what: string, advice: string];
 
 /** What JavaScript has and linear time does not allow. */
 const UNSUPPORTED_IN_JAVASCRIPT: readonly Unsupported[] = [
-  [/^\(\?<?[=!]/, "lookaround", "match what is around as well, or add a second condition"],
   [/^\\(?:[1-9]|k[<{'])/, "a back-reference", "compare the parts outside of the database"],
 ];
 

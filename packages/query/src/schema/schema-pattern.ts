@@ -12,7 +12,7 @@ const AT_ONCE_STEPS = 4096;
 /**
  * A pattern of a schema, tested in linear time.
  *
- * The engine has no lookahead. Schemas mostly have it right behind the first `^`, in rules for passwords and host names,
+ * Lookahead takes a slower engine. Schemas mostly have it right behind the first `^`, in rules for passwords and host names,
  * and there it is a pattern of its own: `^(?=A)(?!B)C` holds if `^A` and `^C` match and `^B` does not.
  */
 export class SchemaPattern {

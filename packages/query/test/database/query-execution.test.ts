@@ -131,7 +131,7 @@ test.each([
 
 test("the last of many regular expressions is checked though no document is tested", () =>
   withDatabase(newStorage(), async (database) => {
-    const filter = { name: { $in: [...EXPRESSIONS, /(?=a)/] } };
+    const filter = { name: { $in: [...EXPRESSIONS, /(a)\1/] } };
 
     for (const query of [{ filter }, { filter, limit: 0 }, { filter: { ...filter, _id: "a" } }]) {
       await expect(database.collection("things").find(query).toArray()).rejects.toThrow(

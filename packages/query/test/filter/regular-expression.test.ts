@@ -53,11 +53,6 @@ test("a text that is too long for the size of its expression is an error, not a 
 });
 
 test("what linear time does not allow is named", () => {
-  expect(problem("a(?=b)")).toMatchInlineSnapshot(
-    `"QUERY_BAD_REGEX: at filter.a.$regex: the regular expression: lookaround is not supported; match what is around as well, or add a second condition"`,
-  );
-  expect(problem("(?<!a)b")).toContain("lookaround is not supported");
-  expect(problem(/(?<=a)b/)).toContain("lookaround is not supported");
   expect(problem("(a)\\1")).toMatchInlineSnapshot(
     `"QUERY_BAD_REGEX: at filter.a.$regex: the regular expression: a back-reference is not supported; compare the parts outside of the database"`,
   );

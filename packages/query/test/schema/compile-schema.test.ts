@@ -81,6 +81,7 @@ test.each<Row>([
   [{ $defs: { "a/b": { type: "string" } }, $ref: "#/$defs/a~1b", minLength: 1 }, ["a"], [1, ""]],
   [{ format: "date-time" }, ["2020-01-31T12:00:00.5+01:00"], ["2020-13-01T12:00:00Z"]],
   [{ ...STANDARD, pattern: "(?i)^\\u00e4$" }, ["Ä"], ["a"]],
+  [{ pattern: "^(?=a)b|(?<!x)c(?=d)" }, ["cd"], ["b", "xcd", "c"]],
   [{ pattern: "^(?=.*[)\\d])(?!a(b|c))\\w{3}$" }, ["ad1"], ["add", "ab1", "ad12"]],
   [{ title: "", description: "", default: 1, readOnly: true }, [2], []],
 ])("keywords of later drafts: %o", expectVerdicts);
@@ -97,12 +98,9 @@ test.each<object>([
   expect(codeOf(() => compileSchema(schema, "schema"))).toBe("QUERY_BAD_OPERAND");
 });
 
-test.each(["a(?=b)", "^(?=a)b|c", "^(?=a)?b", "(?m)^(?=a)b", "(a)\\1", "("])(
-  "the pattern %s is refused",
-  (pattern) => {
-    expect(codeOf(() => compileSchema({ ...STANDARD, pattern }, "schema"))).toBe("QUERY_BAD_REGEX");
-  },
-);
+test.each(["(a)\\1", "("])("the pattern %s is refused", (pattern) => {
+  expect(codeOf(() => compileSchema({ ...STANDARD, pattern }, "schema"))).toBe("QUERY_BAD_REGEX");
+});
 
 describe("a violation", () => {
   const shape = (kind: string, size: string): object => ({
