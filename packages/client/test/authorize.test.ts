@@ -99,3 +99,20 @@ test.each([
     await expect(database.kv.get("a")).rejects.toMatchObject(FORBIDDEN);
   });
 });
+
+test("a rename is authorized for both names, a bypass as admin access, and a list name by name", async () => {
+  let isStrict = false;
+  const authorize = ({ access, collection }: AccessRequest) =>
+    !isStrict || (collection !== "hidden" && (access !== "admin" || collection === "mine"));
+  await withServer({ server: { authorize } }, async ({ environment }) => {
+    const database = await connectWith(environment, SERVER_URL);
+    for (const name of ["hidden", "mine", "shared"]) await database.createCollection(name);
+    isStrict = true;
+
+    const bypassing = database.collection("shared").insertMany([{}], { bypassValidation: true });
+    await expect(bypassing).rejects.toMatchObject(FORBIDDEN);
+    await expect(database.renameCollection("mine", "other")).rejects.toMatchObject(FORBIDDEN);
+
+    expect((await database.collections()).map(({ name }) => name)).toEqual(["mine", "shared"]);
+  });
+});

@@ -58,3 +58,29 @@ test("linearizable reads are answered by all nodes if the client wants it", asyn
     await reader.close();
   });
 });
+
+test("every node follows a name to its new collection", async () => {
+  await withReplicas({}, async (world) => {
+    await world.leader();
+    const db = await world.connect();
+    const nodes = await Promise.all(NODES.map((name) => world.node(name).open(db.name)));
+    const seen = (name: string): Promise<unknown[]> =>
+      Promise.all(
+        nodes.map(
+          async (node) =>
+            (await node.collection(name).get("id"))?._id ?? node.collection(name).count(),
+        ),
+      );
+    await db.collection("a").insert({ _id: "id" });
+    await db.collection("b").insertMany([{}, {}]);
+    expect([await seen("a"), await seen("b")].join()).toBe("id,id,id,2,2,2");
+
+    await db.renameCollection("a", "b", { dropTarget: true });
+    expect([await seen("a"), await seen("b")].join()).toBe("0,0,0,id,id,id");
+    await db.collection("b").drop();
+    await db.collection("b").insert({});
+
+    expect(await seen("b")).toEqual([1, 1, 1]);
+    await db.close();
+  });
+});

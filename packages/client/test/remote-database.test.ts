@@ -301,7 +301,7 @@ test("what cannot be sent is refused where it was asked, and nothing is sent", a
     for (const [refused, code] of refusals) {
       expect(await failureOf(refused)).toMatchObject({ code, outcome: "none" });
     }
-    expect(() => db.collection("a/b")).toThrow("QUERY_BAD_NAME");
+    expect(() => db.collection("a$b")).toThrow("QUERY_BAD_NAME");
     expect(storage.commitCount).toBe(0);
     await kv.put("a", 1);
     expect(await kv.get("a")).toBe(1);

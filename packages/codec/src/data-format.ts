@@ -24,13 +24,25 @@ export const FIRST_FORMAT = 1;
 export const NEW_VALUES: Feature = { name: "BSON's types of values and ids", format: 2 };
 export const INDEXES: Feature = { name: "indexes", format: 2 };
 export const SCHEMAS: Feature = { name: "schemas", format: 2 };
+/** Their options, renames, drops that free the rows later, and names with any character. */
+export const COLLECTIONS: Feature = {
+  name: "renames, options and wider names of collections",
+  format: 2,
+};
 /** An older program would serve every client without a login. */
 export const USERS: Feature = { name: "users", format: 2 };
 /** An older program would never remove the rows of sessions. */
 export const RETRYABLE_WRITES: Feature = { name: "sessions of the MongoDB gateway", format: 2 };
 
 /** All features since, in the order of their formats. */
-const FEATURES: readonly Feature[] = [NEW_VALUES, INDEXES, SCHEMAS, USERS, RETRYABLE_WRITES];
+const FEATURES: readonly Feature[] = [
+  NEW_VALUES,
+  INDEXES,
+  SCHEMAS,
+  COLLECTIONS,
+  USERS,
+  RETRYABLE_WRITES,
+];
 
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {

@@ -18,9 +18,11 @@ import type { RequestFormat } from "./requests.ts";
 import type { ValidationOptions } from "./schema-rules.ts";
 
 /** A filter that documents must match, and how strictly. */
-export interface ValidatorOptions extends ValidationOptions {
+export interface ValidatorOptions extends Pick<ValidationOptions, "validationAction"> {
   /** `{}` demands nothing. */
   readonly validator?: object;
+  /** As that of a schema; `off` keeps the validator and checks nothing. */
+  readonly validationLevel?: "strict" | "moderate" | "off";
 }
 
 export interface CreateCollectionOptions extends ValidatorOptions {
@@ -38,12 +40,17 @@ export interface CollectionChanges extends ValidatorOptions {
   };
 }
 
+export interface RenameOptions {
+  /** Drops a collection that has the new name, in the same commit. Default: false. */
+  readonly dropTarget?: boolean;
+}
+
 export interface CollectionDescription {
   readonly name: string;
   /** No other collection of the store has it. A collection keeps it when it is renamed. */
   readonly id: number;
-  /** Those that were set. The collation is complete, with its defaults. */
-  readonly options: CreateCollectionOptions;
+  /** Those that were set. The collation lacks what is its default. */
+  readonly options: ValidatorOptions & { readonly collation?: object };
 }
 
 export type CatalogRequest =
@@ -97,6 +104,10 @@ export const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions(
   "changeCollection",
   { ...VALIDATOR, index: true },
 );
+
+export const RENAME_OPTIONS: KnownOptions<RenameOptions> = new KnownOptions("renameCollection", {
+  dropTarget: true,
+});
 
 /** `undefined` if there are none. The database checks their content. @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
 export function encodeCreateOptions(

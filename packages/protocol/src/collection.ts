@@ -82,8 +82,8 @@ export interface Collection<T extends object, Id = string> {
   /** Removes a document. Returns whether there was one. @throws {KvsError} `VERSION_MISMATCH`. */
   delete(id: Id, options?: DocumentCondition): Promise<boolean>;
   /**
-   * Removes schema and indexes, then all documents in batches, then the collection itself. The next write creates it again. A crash may leave
-   * some documents: drop it again. Documents that are inserted concurrently may remain, and the collection with them.
+   * Removes the collection with its documents, indexes and options. The next write creates it again. That is one commit,
+   * and the space is freed afterwards. docs/api.md says when the documents are removed in batches instead.
    *
    * @returns Whether there was one.
    * @throws {KvsError} `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this
@@ -212,7 +212,8 @@ export interface DocumentReadOptions extends ReadOptions {
   readonly exact?: boolean | undefined;
 }
 
-export type AggregateOptions = Omit<Aggregation, "pipeline" | "explain"> & DocumentReadOptions;
+export type AggregateOptions = Omit<Aggregation, "pipeline" | "explain" | "makesObjectIds"> &
+  DocumentReadOptions;
 
 export type FindOneOptions = Omit<FindQuery, "filter" | "limit"> & DocumentReadOptions;
 

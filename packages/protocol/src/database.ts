@@ -1,4 +1,14 @@
-import type { Clock, Random } from "@kvs/env";
+import { type DocumentValue, toPlain } from "@kvs/codec";
+import { type Clock, type Random, quote } from "@kvs/env";
+import {
+  type CollectionChanges,
+  type CollectionDescription,
+  type CreateCollectionOptions,
+  RENAME_OPTIONS,
+  type RenameOptions,
+  encodeChanges,
+  encodeCreateOptions,
+} from "./catalog-requests.ts";
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
@@ -6,6 +16,7 @@ import { type DatabaseExecutor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { CURSOR_BATCH_BYTES } from "./limits.ts";
+import { checkCollectionName } from "./names.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
 import { protocolError } from "./protocol-error.ts";
 import { RawView } from "./deprecated.ts";
@@ -19,6 +30,7 @@ import {
   type TransactionOptions,
 } from "./transaction.ts";
 import type { Users } from "./users.ts";
+import { checkFlag } from "./write-options.ts";
 
 /**
  * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
@@ -34,6 +46,37 @@ export interface Database extends AsyncDisposable, HasCollections {
   /** 1 to 64 characters: letters, digits, `_`, `-`. Made by the first write. */
   readonly name: string;
   readonly kv: KeyValue;
+  /**
+   * Creates an empty collection. Only one with options needs this: any other is made by its first write.
+   *
+   * @returns `false` if it was there with the same options.
+   * @throws {KvsError} `COLLECTION_EXISTS` if it has other options; `QUERY_…`, `BAD_OPTION`, `CLUSTER_VERSION`.
+   */
+  createCollection(name: string, options?: CreateCollectionOptions): Promise<boolean>;
+  /** The collections that the caller may see, sorted by name. With a name: that one, or none. */
+  collections(name?: string): Promise<CollectionDescription[]>;
+  /**
+   * Changes the validator of a collection, or when an index expires documents. Stored documents are not checked.
+   *
+   * @returns Whether something differed.
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `INDEX_BAD_DEFINITION`; as `createCollection`.
+   */
+  changeCollection(name: string, changes: CollectionChanges): Promise<boolean>;
+  /**
+   * Gives a collection another name, in one commit whatever its size. It keeps documents, indexes and options.
+   *
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`, `CLUSTER_VERSION`; `TXN_LOCK_TIMEOUT` while a
+   *   prepared transaction writes either collection.
+   */
+  renameCollection(name: string, newName: string, options?: RenameOptions): Promise<void>;
+  /**
+   * Removes all keys, in batches, and then all collections, as `Collection.drop` does. After a crash, call it again.
+   *
+   * @returns Whether there was anything.
+   */
+  dropDatabase(): Promise<boolean>;
+  /** Names of the databases of the store that have a collection or a key and that the caller may see, sorted. */
+  databases(): Promise<string[]>;
   /**
    * Begins a transaction; end it with `commit` or `rollback`, or leave its `await using` block.
    *
@@ -144,6 +187,46 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   /** The overloads of `HasCollections` differ only in their types. */
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
     return openCollection(this.executor, name, options);
+  }
+
+  async createCollection(collection: string, given?: CreateCollectionOptions): Promise<boolean> {
+    checkCollectionName(collection);
+    const options = encodeCreateOptions(given);
+    const answer = await this.executor.execute(
+      { type: "createCollection", collection, options },
+      PLAIN,
+    );
+    if (answer !== "different") return answer === "created";
+    const message = `collection ${quote(collection)} exists with other options; use changeCollection, or drop it first`;
+    throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
+  }
+
+  async collections(name?: string): Promise<CollectionDescription[]> {
+    if (name !== undefined) checkCollectionName(name);
+    const found = await this.executor.execute({ type: "collections", name }, PLAIN);
+    return toPlain(found as unknown as DocumentValue) as unknown as CollectionDescription[];
+  }
+
+  async changeCollection(collection: string, given: CollectionChanges): Promise<boolean> {
+    checkCollectionName(collection);
+    const changes = encodeChanges(given);
+    return this.executor.execute({ type: "changeCollection", collection, changes }, PLAIN);
+  }
+
+  async renameCollection(collection: string, to: string, options?: RenameOptions): Promise<void> {
+    const { dropTarget = false } = RENAME_OPTIONS.read(options);
+    checkFlag("dropTarget", dropTarget);
+    checkCollectionName(collection);
+    checkCollectionName(to);
+    await this.executor.execute({ type: "renameCollection", collection, to, dropTarget }, PLAIN);
+  }
+
+  async dropDatabase(): Promise<boolean> {
+    return this.executor.execute({ type: "dropDatabase" }, PLAIN);
+  }
+
+  async databases(): Promise<string[]> {
+    return [...(await this.executor.execute({ type: "databases" }, PLAIN))];
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {

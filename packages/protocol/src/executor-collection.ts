@@ -70,6 +70,7 @@ import {
   type BulkOptions,
   type BulkResult,
   BulkWriteError,
+  type BypassOptions,
   type DeleteResult,
   type UpdateResult,
   WRITE_METHODS,
@@ -115,9 +116,10 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     const documents = listOf("insertMany", list);
     if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
     // The first release ignored whatever followed the list, as `lists.map(insertMany)` relies on.
-    if (typeof options === "object" && options?.ordered !== undefined) {
+    const { ordered, bypassValidation } = (typeof options === "object" && options) || {};
+    if ((ordered ?? bypassValidation) !== undefined) {
       const operations = documents.map((document) => insertion("insert", document));
-      const { inserted = [] } = await this.#writeList(operations, options);
+      const { inserted = [] } = await this.#writeList(operations, options, "undo");
       return inserted.map(([, id]) => toPlain(id) as Id);
     }
     for (const document of documents) checkDocumentInput("insert", document);
@@ -404,8 +406,9 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     const operation = method.operation(filter, change, options);
     // Within a transaction all parts would be one commit all the same.
     if (options?.atomic !== false || this.#isInTransaction)
-      return this.#modify([operation], "undo");
-    const modify = (part: Modification): Promise<ModifyAnswer> => this.#modify([part], "undo");
+      return this.#modify([operation], "undo", options);
+    const modify = (part: Modification): Promise<ModifyAnswer> =>
+      this.#modify([part], "undo", options);
     return modifyInParts({ ids: (query) => this.#ids(query), modify }, operation);
   }
 
@@ -423,6 +426,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     const { document: data } = await this.#modify(
       [operation],
       "undo",
+      options,
       options?.returnDocument ?? "before",
     );
     return (
@@ -433,10 +437,13 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   async #writeList(
     operations: readonly Modification[],
     options: BulkOptions | undefined,
+    byDefault: ModifyRequest["onError"] = "stop",
   ): Promise<ModifyAnswer> {
-    const { ordered = true } = BULK_OPTIONS.read(options);
+    const { ordered, bypassValidation } = BULK_OPTIONS.read(options);
     checkFlag("ordered", ordered);
-    const answer = await this.#modify(operations, ordered ? "stop" : "continue");
+    checkFlag("bypassValidation", bypassValidation);
+    const onError = ordered === undefined ? byDefault : ordered ? "stop" : "continue";
+    const answer = await this.#modify(operations, onError, options);
     if (answer.errors !== undefined) throw new BulkWriteError(answer, answer.errors);
     return answer;
   }
@@ -444,10 +451,12 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   async #modify(
     operations: readonly Modification[],
     onError: ModifyRequest["onError"],
+    options: BypassOptions | undefined,
     returns?: ModifyRequest["returns"],
   ): Promise<ModifyAnswer> {
+    const bypassValidation = options?.bypassValidation;
     return this.#executor.execute(
-      { type: "modify", collection: this.name, operations, onError, returns },
+      { type: "modify", collection: this.name, operations, onError, returns, bypassValidation },
       PLAIN,
     );
   }

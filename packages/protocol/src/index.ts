@@ -69,7 +69,6 @@ export {
   type BulkOperation,
   type BulkOptions,
   type BulkResult,
-  type BypassOptions,
   BulkWriteError,
   type DeleteManyOptions,
   type DeleteOneOptions,

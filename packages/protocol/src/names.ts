@@ -1,8 +1,11 @@
+import { utf8Length } from "@kvs/codec";
 import { describeValue } from "@kvs/env";
 import { protocolError } from "./protocol-error.ts";
 
 const DATABASE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
-const COLLECTION_NAME = /^[A-Za-z0-9_.-]{1,128}$/;
+/** MongoDB refuses `$` and U+0000. Other control characters would break lines of logs and act on terminals. */
+const COLLECTION_NAME = /^[^$\p{Cc}\p{Cs}]{1,255}$/u;
+const COLLECTION_NAME_BYTES_MAX = 255;
 
 /**
  * Checks the name of a database: 1 to 64 letters, digits, `_`, `-`.
@@ -16,12 +19,17 @@ export function checkDatabaseName(name: string): void {
 }
 
 /**
- * Checks the name of a collection: 1 to 128 letters, digits, `_`, `-`, `.`.
+ * Checks the name of a collection: 1 to 255 bytes, without `$` and control characters.
  *
  * @throws {KvsError} `QUERY_BAD_NAME`.
  */
 export function checkCollectionName(name: string): void {
-  if (typeof name === "string" && COLLECTION_NAME.test(name)) return;
-  const message = `${describeValue(name)} is no name of a collection; use 1 to 128 letters, digits, "_", "-", "."`;
+  const isText = typeof name === "string" && COLLECTION_NAME.test(name);
+  if (
+    isText &&
+    (3 * name.length <= COLLECTION_NAME_BYTES_MAX || utf8Length(name) <= COLLECTION_NAME_BYTES_MAX)
+  )
+    return;
+  const message = `${describeValue(name)} is no name of a collection; use 1 to 255 bytes without "$" and control characters`;
   throw protocolError("QUERY_BAD_NAME", message);
 }

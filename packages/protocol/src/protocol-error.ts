@@ -58,11 +58,11 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `BAD_DATABASE_NAME`: the name of a database must have 1 to 64 letters, digits, `_`, `-`.
  * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
  * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.
- * - `COLLECTION_MOVED`: the collection was renamed or dropped again and again during a request; try again.
+ * - `COLLECTION_MOVED` (retryable): the collection was renamed or dropped again and again during a request; try again.
  * - `DUPLICATE_ID`: the collection has a document with this `_id`; nothing was inserted.
  * - `VERSION_MISMATCH`: the current version is not the one given by `ifVersion`; nothing happened. Read again, and
  *   decide.
- * - `QUERY_BAD_NAME`: the name of a collection must have 1 to 128 letters, digits, `_`, `-`, `.`.
+ * - `QUERY_BAD_NAME`: the name of a collection must have 1 to 255 bytes, without `$` and control characters.
  * - `QUERY_BAD_ID`: an `_id` cannot be a list or a regular expression, nor take more than 1024 bytes; a replacement
  *   cannot change it.
  * - `BULK_WRITE_FAILED`: operations of a list have failed, and the others are committed; the error has `result` and
@@ -117,6 +117,7 @@ const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([
   "SHUTTING_DOWN",
   "NOT_LEADER",
   "CLUSTER_CHANGING",
+  "COLLECTION_MOVED",
   "TOO_MANY_CURSORS",
   "TOO_MANY_TRANSACTIONS",
 ]);

@@ -337,7 +337,7 @@ interface Projecting<D, Given> {
   readonly projection?: Projection<D, Given>;
 }
 
-type Matching<Options, D, Index> = Typed<Omit<Options, "atomic">, D, Index> & {
+type Matching<Options, D, Index> = Typed<Omit<Options, "atomic" | "bypassValidation">, D, Index> & {
   readonly filter: Filter<D>;
 };
 
@@ -460,7 +460,7 @@ export interface HasCollections {
   /**
    * The collection of this name, made by its first write. The type of its documents follows from the zod schema.
    *
-   * @param name 1 to 128 characters: letters, digits, `_`, `-`, `.`.
+   * @param name 1 to 255 bytes, without `$` and control characters.
    * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
    */
   collection<

@@ -24,14 +24,19 @@ import { noFilter } from "./query-document.ts";
 import { refuseUndefined } from "./update-input.ts";
 
 /** How the documents of a write are found. */
-export type MatchOptions = Pick<FindQuery, "collation" | "hint" | "comment" | "maxTimeMS">;
+export type MatchOptions = Pick<FindQuery, "collation" | "hint" | "comment" | "maxTimeMS" | "let">;
+
+export interface BypassOptions {
+  /** Lets the documents break the schema and the validator. It needs the right to change those. Default: false. */
+  readonly bypassValidation?: boolean;
+}
 
 export interface DeleteOneOptions extends MatchOptions, Pick<FindQuery, "sort"> {
   /** Only if the document that matches has this `_version`; 0: only if none matches. */
   readonly ifVersion?: number;
 }
 
-export interface ReplaceOneOptions extends DeleteOneOptions {
+export interface ReplaceOneOptions extends DeleteOneOptions, BypassOptions {
   /** Inserts a document if none matches. Default: false. */
   readonly upsert?: boolean;
 }
@@ -47,7 +52,7 @@ export interface DeleteManyOptions extends MatchOptions {
 }
 
 export interface UpdateManyOptions
-  extends DeleteManyOptions, Pick<UpdateOneOptions, "upsert" | "arrayFilters"> {}
+  extends DeleteManyOptions, BypassOptions, Pick<UpdateOneOptions, "upsert" | "arrayFilters"> {}
 
 /** Of the methods that return the document that they write. */
 export interface ReturnOptions extends Pick<FindQuery, "projection"> {
@@ -69,7 +74,7 @@ export interface DeleteResult {
   readonly deletedCount: number;
 }
 
-type Filtered<Options> = Omit<Options, "atomic"> & { readonly filter: object };
+type Filtered<Options> = Omit<Options, "atomic" | "bypassValidation"> & { readonly filter: object };
 
 /** One operation of `bulkWrite`. */
 export type BulkOperation<T> =
@@ -80,7 +85,7 @@ export type BulkOperation<T> =
   | { readonly deleteOne: Filtered<DeleteOneOptions> }
   | { readonly deleteMany: Filtered<DeleteManyOptions> };
 
-export interface BulkOptions {
+export interface BulkOptions extends BypassOptions {
   /** Whether the first operation that fails ends the list. The operations that succeed are kept in either case. */
   readonly ordered?: boolean;
 }
@@ -151,9 +156,10 @@ const MATCH: OptionNames<MatchOptions> = {
   hint: true,
   comment: true,
   maxTimeMS: true,
+  let: true,
 };
 const DELETE_ONE = { ...MATCH, sort: true, ifVersion: true } as const;
-const REPLACE_ONE = { ...DELETE_ONE, upsert: true } as const;
+const REPLACE_ONE = { ...DELETE_ONE, upsert: true, bypassValidation: true } as const;
 const UPDATE_ONE = { ...REPLACE_ONE, arrayFilters: true } as const;
 const DELETE_MANY = { ...MATCH, atomic: true } as const;
 const RETURN_BEFORE = { projection: true, exact: true } as const;
@@ -187,13 +193,23 @@ export class WriteMethod {
     options: WriteOptions | undefined,
   ): Modification & { readonly query: FindQuery } {
     const given = this.#options.read(options);
-    const { upsert, ifVersion, arrayFilters, atomic, returnDocument, exact, ...match } = given;
+    const {
+      upsert,
+      ifVersion,
+      arrayFilters,
+      atomic,
+      returnDocument,
+      exact,
+      bypassValidation,
+      ...match
+    } = given;
     // A forgotten variable must not stand for all documents.
     if (typeof filter !== "object" || filter === null) throw noFilter("filter", filter);
     checkInteger("ifVersion", ifVersion, 0);
     checkFlag("upsert", upsert);
     checkFlag("atomic", atomic);
     checkFlag("exact", exact);
+    checkFlag("bypassValidation", bypassValidation);
     if (returnDocument !== undefined && returnDocument !== "before" && returnDocument !== "after") {
       throw badArgument(
         "returnDocument",
@@ -223,6 +239,7 @@ export const WRITE_METHODS: Readonly<Record<WriteMethodName, WriteMethod>> = {
     ...DELETE_MANY,
     upsert: true,
     arrayFilters: true,
+    bypassValidation: true,
   }),
   replaceOne: new WriteMethod("replaceOne", "replace", REPLACE_ONE),
   deleteOne: new WriteMethod("deleteOne", "delete", DELETE_ONE),
@@ -241,6 +258,7 @@ type WriteMethodName = (typeof IN_BULK)[number] | `findOneAnd${"Update" | "Repla
 
 export const BULK_OPTIONS: KnownOptions<BulkOptions> = new KnownOptions("a list of writes", {
   ordered: true,
+  bypassValidation: true,
 });
 
 const INSERT_ONE: KnownOptions<{ readonly document: unknown }> = new KnownOptions("insertOne", {
@@ -261,7 +279,8 @@ function writeInBulk(
 ): Modification {
   const method = IN_BULK.find((each) => each === name);
   const { filter, [name === "replaceOne" ? "replacement" : "update"]: change, ...options } = fields;
-  if (method === undefined || options["atomic"] !== undefined) throw noOperation();
+  const ofList = options["atomic"] ?? options["bypassValidation"];
+  if (method === undefined || ofList !== undefined) throw noOperation();
   if (change !== undefined && method.startsWith("delete")) throw noOperation();
   return WRITE_METHODS[method].operation(filter, change, options);
 }

@@ -9,8 +9,9 @@ test("names of databases", () => {
 });
 
 test("names of collections", () => {
-  for (const name of ["a", "users.v2", "A-1_b", "x".repeat(128)]) checkCollectionName(name);
-  for (const name of ["", "a/b", "$x", "é", "x".repeat(129), "a\0"]) {
+  for (const name of ["a", "users.v2", "my list", "größe/😀", "x".repeat(255)])
+    checkCollectionName(name);
+  for (const name of ["", "$x", "é".repeat(128), "x".repeat(256), "a\0", "a\n", "\ud800"]) {
     expect(() => checkCollectionName(name), name).toThrow("QUERY_BAD_NAME");
   }
 });

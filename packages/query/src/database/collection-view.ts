@@ -1,5 +1,5 @@
-import { type DocumentValue } from "@kvs/codec";
-import { type Clock, type TurnBudget } from "@kvs/env";
+import { type DocumentValue, type Turns } from "@kvs/codec";
+import { type Clock } from "@kvs/env";
 import { type ExpressionScope } from "../expression/compile-expression.ts";
 import { type Catalog, type Catalogs } from "../indexes/catalog.ts";
 import { type SlowQueryLog } from "../plan/query-meter.ts";
@@ -15,10 +15,12 @@ export interface DocumentSource {
   readonly collection: string;
   readonly slowQueries: SlowQueryLog | undefined;
   readonly clock: Clock;
-  readonly turns: TurnBudget;
+  readonly turns: Turns;
   readonly sortSpace: SortSpace;
   /** What `$$NOW`, `$rand` and names of time zones need. */
   expressionScope(): ExpressionScope;
+  /** The collection's own collation, which a query without one takes. */
+  collation?(): object | undefined | Promise<object | undefined>;
   byId(id: DocumentValue): Promise<StoredDocument | undefined>;
   /** The collection as it is now; `undefined` if nothing was ever written into it. */
   open(): Promise<CollectionView | undefined>;

@@ -84,7 +84,7 @@ export class DatabaseEngine implements DatabaseProvider {
       enable,
     };
     this.#rows = new RowStore({ ...rowParts, trace });
-    this.#spaces = new SpaceList(this.#rows);
+    this.#spaces = new SpaceList(this.#rows, parts.isReadOnly);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);

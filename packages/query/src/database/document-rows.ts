@@ -25,7 +25,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Evaluated, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
-import { type Catalogs, withoutIndexes } from "../indexes/catalog.ts";
+import { type Catalogs } from "../indexes/catalog.ts";
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { describeIndexes } from "../indexes/index-service.ts";
 import { showValue } from "../show-value.ts";
@@ -50,12 +50,12 @@ import {
   splitReplacementInTurns,
 } from "./document-input.ts";
 import { isoTime } from "./iso-time.ts";
-import { mutationsFor } from "./mutations-for.ts";
+import { type CollectionRows, mutationsFor } from "./mutations-for.ts";
 import { objectWith } from "./queries.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
-import { decodeDocumentRow, rowKey, rowRange, storedDocument } from "./rows.ts";
+import { decodeDocumentRow, rowKey, storedDocument } from "./rows.ts";
 import { type SessionRow } from "./session-rows.ts";
-import { type SpaceList } from "./space-list.ts";
+import { type SpaceList, whileMoved } from "./space-list.ts";
 
 /** Copying such a document takes as long as reading it: half a millisecond a megabyte. */
 const LONG_BYTES: number = 1 << 20;
@@ -64,6 +64,7 @@ export interface DocumentRowsParts {
   readonly database: string;
   readonly rows: RowAccess;
   readonly spaces: SpaceList;
+  readonly bypassesValidation?: boolean;
 }
 
 /** The documents of one database, in its collections. */
@@ -74,6 +75,7 @@ export class DocumentRows {
   readonly memory: ByteSlabs = new ByteSlabs();
   readonly #database: string;
   readonly #spaces: SpaceList;
+  readonly #bypassesValidation: boolean;
   #encoder: ByteWriter | undefined;
 
   constructor(parts: DocumentRowsParts) {
@@ -81,11 +83,29 @@ export class DocumentRows {
     this.rows = parts.rows;
     this.#spaces = parts.spaces;
     this.catalogs = parts.spaces.catalogs;
+    this.#bypassesValidation = parts.bypassesValidation === true;
+  }
+
+  get database(): string {
+    return this.#database;
   }
 
   /** The same documents, reached through a transaction. */
-  within(rows: RowAccess): DocumentRows {
-    return new DocumentRows({ database: this.#database, rows, spaces: this.#spaces });
+  within(rows: RowAccess, bypassesValidation: boolean = this.#bypassesValidation): DocumentRows {
+    const [database, spaces] = [this.#database, this.#spaces];
+    return new DocumentRows({ database, rows, spaces, bypassesValidation });
+  }
+
+  /** What `mutationsFor` takes, for the space that `space` gave. */
+  target(collection: string, space: number): CollectionRows {
+    const { rows, catalogs } = this;
+    const requireNamed = (): void => this.#spaces.requireNamed(space, collection);
+    return { space, rows, catalogs, requireNamed, bypassesValidation: this.#bypassesValidation };
+  }
+
+  /** The collation of the collection, for the space that `space` gave. */
+  collationOf(space: number | undefined): object | undefined {
+    return this.#spaces.collationOf(space);
   }
 
   /** @param makes Whether it is made if there is none. @throws {KvsError} `QUERY_BAD_NAME`. */
@@ -105,7 +125,11 @@ export class DocumentRows {
     checkCollectionName(collection);
     if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
     if (documents.length === 0) return [];
-    if (isLong(documents)) return this.#insertInTurns(request, context, session);
+    if (isLong(documents)) {
+      return whileMoved((isFirst) =>
+        this.#insertInTurns(request, isFirst ? context : { write: context.write }, session),
+      );
+    }
     this.#encoder ??= new ByteWriter({ initialBytes: 1024 });
     const insertion = new Insertion(this.#encoder, this.rows.uuids, request.ids);
     for (const document of documents) {
@@ -129,8 +153,10 @@ export class DocumentRows {
         session,
       });
     };
-    const space = this.#ensureSpace(collection);
-    await (typeof space === "number" ? write(space) : this.#whenFound(space, write));
+    await whileMoved(() => {
+      const space = this.#ensureSpace(collection);
+      return typeof space === "number" ? write(space) : this.#whenFound(space, write);
+    });
     return ids;
   }
 
@@ -261,32 +287,6 @@ export class DocumentRows {
     });
   }
 
-  async drop(collection: string, context: RequestContext): Promise<boolean> {
-    const { rows, catalogs } = this;
-    if (rows.noteAbsentSpace !== undefined) {
-      const message = "a collection is not dropped within a transaction; drop it outside";
-      throw protocolError("BAD_OPTION", message);
-    }
-    const space = await this.space(collection);
-    if (space === undefined) return false;
-    let hadContent = await catalogs.change(space, withoutIndexes);
-    for await (const found of rows.walk(rowRange(space, undefined, undefined))) {
-      const keys = found.map(({ key }) => key);
-      await rows.write(keys, async () => {
-        const changes: DocumentChange[] = [];
-        for (const key of keys) {
-          const reading = rows.readForWrite(key);
-          const row = reading instanceof Promise ? await reading : reading;
-          if (row !== undefined) changes.push({ type: "delete", key, before: row.value });
-        }
-        return mutationsFor({ space, rows, catalogs }, changes);
-      });
-      hadContent = true;
-    }
-    const place = { database: this.#database, name: collection };
-    return this.#spaces.dropCollection(place, hadContent, context.write);
-  }
-
   async indexes(collection: string): Promise<IndexDescription[]> {
     const view = await this.source(collection).open();
     try {
@@ -317,11 +317,13 @@ export class DocumentRows {
         random: this.rows.random,
         timeZones: this.rows.timeZones,
       }),
-      open: async () => {
-        const space = await this.space(collection);
-        if (space === undefined) return undefined;
-        return new CollectionView(space, await this.rows.view(), this.catalogs);
+      collation: () => {
+        const space = this.#spaces.find(this.#database, "collection", collection);
+        return space instanceof Promise
+          ? space.then((found) => this.collationOf(found))
+          : this.collationOf(space);
       },
+      open: () => this.#open(collection),
       byId: async (id) => {
         const idKey = idKeyOf(id);
         const found = idKey && (await this.#find(collection, idKey));
@@ -331,19 +333,48 @@ export class DocumentRows {
   }
 
   async #find(collection: string, idKey: Uint8Array): Promise<VersionedValue | undefined> {
-    const space = await this.space(collection);
-    return space === undefined ? undefined : this.rows.read(rowKey(space, idKey));
+    let space = await this.space(collection);
+    while (space !== undefined) {
+      const reading = this.rows.read(rowKey(space, idKey));
+      const found = reading instanceof Promise ? await reading : reading;
+      const now = this.#spaces.isNamed(space, collection) ? space : await this.space(collection);
+      if (now === space) return found;
+      space = now;
+    }
+    return undefined;
+  }
+
+  async #open(collection: string): Promise<CollectionView | undefined> {
+    let space = await this.space(collection);
+    while (space !== undefined) {
+      const view = new CollectionView(space, await this.rows.view(), this.catalogs);
+      try {
+        space = this.#spaces.isNamed(space, collection) ? space : await this.space(collection);
+      } catch (error) {
+        view.close();
+        throw error;
+      }
+      if (space === view.space) return view;
+      view.close();
+    }
+    return undefined;
   }
 
   /** Changes one document. @returns Whether there was something to change. */
   #writeOne(target: WriteTarget, evaluate: Evaluation): Promise<boolean> {
+    return whileMoved((isFirst) =>
+      this.#writeOnce(isFirst ? target : { ...target, call: undefined }, evaluate),
+    );
+  }
+
+  #writeOnce(target: WriteTarget, evaluate: Evaluation): Promise<boolean> {
     const { collection, idKey, makes, number } = target;
-    const { rows, catalogs } = this;
+    const { rows } = this;
     const write = async (space: number | undefined, call = target.call): Promise<boolean> => {
       if (space === undefined) return evaluate(idKey, undefined).length > 0;
       const key = rowKey(space, idKey);
       const evaluateFound = (found: VersionedValue | undefined): Evaluated | Promise<Evaluated> =>
-        mutationsFor({ space, rows, catalogs }, evaluate(key, found?.value));
+        mutationsFor(this.target(collection, space), evaluate(key, found?.value));
       const evaluateRow = (): Evaluated | Promise<Evaluated> => {
         const reading = rows.readForWrite(key);
         if (target.isLong === true) return this.#afterPause(reading).then(evaluateFound);
@@ -378,7 +409,7 @@ export class DocumentRows {
   }
 
   #ensureSpace(collection: string): number | Promise<number> {
-    return this.#spaces.ensure(this.#database, "collection", collection);
+    return this.#spaces.ensureFor(this.rows, this.#database, collection);
   }
 
   /** Writes rows none of which is there yet. It has its place when this returns. */
@@ -393,7 +424,7 @@ export class DocumentRows {
     session,
   }: NewDocuments): Promise<unknown> {
     const { budget } = this.rows;
-    const target = { space, rows: this.rows, catalogs: this.catalogs };
+    const target = this.target(collection, space);
     const changes: DocumentChange[] = [];
     const add = (existing: VersionedValue | undefined): void => {
       const at = changes.length;
@@ -441,7 +472,7 @@ interface WriteTarget {
   /** Whether reading the old document and copying the new one are too much for one turn. */
   readonly isLong?: boolean;
   /** The caller's write, if it began earlier. */
-  readonly call?: WriteCall;
+  readonly call?: WriteCall | undefined;
   /** That a client gave the write. */
   readonly number: NumberedWrite | undefined;
 }

@@ -18,6 +18,7 @@ import {
 import { type Transactions } from "@kvs/txn";
 import { type IndexService } from "../indexes/index-service.ts";
 import { setSchema } from "../schema/schema-requests.ts";
+import { CollectionService } from "./collection-service.ts";
 import { type EngineParts } from "./database-engine.ts";
 import { type Expiry } from "./expiry.ts";
 import { KeyRows } from "./key-rows.ts";
@@ -54,6 +55,10 @@ type OwnRequests =
   | "awaitIndex"
   | "dropIndex"
   | "setSchema"
+  | "createCollection"
+  | "changeCollection"
+  | "renameCollection"
+  | "dropDatabase"
   | "commit"
   | "inDoubt"
   | "decidePrepared"
@@ -65,6 +70,7 @@ type OwnRequests =
 class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMethods<OwnRequests> {
   readonly #name: string;
   readonly #parts: LocalDatabaseParts;
+  readonly #collections: CollectionService;
 
   constructor(name: string, parts: LocalDatabaseParts) {
     const { rows, spaces, expiry, answers } = parts;
@@ -72,6 +78,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     super({ database: name, rows, spaces, keys, answers, snapshot: () => rows.snapshot() });
     this.#name = name;
     this.#parts = parts;
+    this.#collections = new CollectionService(name, rows, spaces);
   }
 
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
@@ -111,6 +118,35 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     if (retryable === undefined)
       throw protocolError("PROTOCOL_BAD_REQUEST", "a commit needs a transaction");
     return this.#parts.answers.sessions.rowOf(retryable).settleCommit();
+  }
+
+  createCollection(
+    request: RequestOf<"createCollection">,
+    { write }: RequestContext,
+  ): Promise<Answers["createCollection"]> {
+    return this.#collections.create(request, write);
+  }
+
+  changeCollection(
+    request: RequestOf<"changeCollection">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    return this.#collections.change(request, write);
+  }
+
+  renameCollection(
+    request: RequestOf<"renameCollection">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    return this.#collections.rename(request, write);
+  }
+
+  override drop({ collection }: RequestOf<"drop">, { write }: RequestContext): Promise<boolean> {
+    return this.#collections.drop([collection], write);
+  }
+
+  dropDatabase(_request: RequestOf<"dropDatabase">, { write }: RequestContext): Promise<boolean> {
+    return this.#collections.dropDatabase(write);
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {

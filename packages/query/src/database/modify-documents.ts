@@ -28,6 +28,7 @@ import { QUERIES } from "./queries.ts";
 import { QueryExecution } from "./query-execution.ts";
 import { type DocumentRow, decodeDocumentRow, encodeDocumentRow, storedDocument } from "./rows.ts";
 import { type SessionRow } from "./session-rows.ts";
+import { whileMoved } from "./space-list.ts";
 import { type StoredAnswers } from "./stored-answers.ts";
 import { WriteOperation, wholeBytes } from "./write-operation.ts";
 
@@ -63,6 +64,8 @@ export class ModifyDocuments {
   #nowMs: number | undefined;
   /** The memory of what the current attempt has found and changed by filters of many. It holds them until it commits. */
   #heldBytes = 0;
+  /** The only operation. A second try must not read the query again: its caller may have changed it. */
+  #compiling: WriteOperation | Promise<WriteOperation> | undefined;
 
   constructor(
     documents: DocumentRows,
@@ -70,7 +73,7 @@ export class ModifyDocuments {
     request: ModifyRequest,
     context: RequestContext,
   ) {
-    this.#documents = documents;
+    this.#documents = request.bypassValidation ? documents.within(documents.rows, true) : documents;
     this.#answers = answers;
     this.#request = request;
     this.#context = context;
@@ -80,14 +83,15 @@ export class ModifyDocuments {
   /** Everything that a caller may change afterwards is read before the first wait. */
   run(): Promise<ModifyAnswer> {
     try {
-      return this.#session?.answer(() => this.#run()) ?? this.#run();
+      const run = (): Promise<ModifyAnswer> => whileMoved((isFirst) => this.#run(isFirst));
+      return this.#session?.answer(run) ?? run();
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   /** No async function: each on the way of a write of one `_id` would cost it three promises. */
-  #run(): Promise<ModifyAnswer> {
+  #run(isFirst: boolean): Promise<ModifyAnswer> {
     const { collection, operations, onError, returns } = this.#request;
     const { write, executedAt } = this.#context;
     checkCollectionName(collection);
@@ -102,24 +106,31 @@ export class ModifyDocuments {
       return this.#counted(() => this.#runInserts());
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
       return this.#counted(() => this.#runList());
-    const compiling = WriteOperation.of(only, this.#documents.rows.budget, returns);
+    const compiling = (this.#compiling ??= WriteOperation.of(
+      only,
+      this.#documents.rows.budget,
+      returns,
+    ));
     const finding = this.#documents.space(collection, only.upsert === true);
     const isKnown = typeof finding === "number" && !(compiling instanceof Promise);
-    if (isKnown) return this.#runOne(finding, compiling);
-    return this.#counted(() => this.#runWhenKnown(finding, compiling));
+    if (isKnown)
+      return this.#runOne(finding, compiling.under(this.#documents.collationOf(finding)));
+    return this.#counted(() => this.#runWhenKnown(finding, compiling, isFirst));
   }
 
   /** A write of one `_id` keeps the place of its call meanwhile. */
   async #runWhenKnown(
     finding: ReturnType<DocumentRows["space"]>,
     compiling: WriteOperation | Promise<WriteOperation>,
+    isFirst: boolean,
   ): Promise<ModifyAnswer> {
     const { rows } = this.#documents;
     const call = rows.begin();
-    const release = this.#context.hold?.();
+    const release = isFirst ? this.#context.hold?.() : undefined;
     let answer: Promise<ModifyAnswer>;
     try {
-      const [space, operation] = await Promise.all([finding, compiling]);
+      const [space, compiled] = await Promise.all([finding, compiling]);
+      const operation = compiled.under(this.#documents.collationOf(space));
       const isByKey = space !== undefined && keyOf(space, operation) !== undefined;
       answer = space === undefined ? nothingFound(operation) : this.#runOne(space, operation, call);
       release?.();
@@ -207,7 +218,8 @@ export class ModifyDocuments {
   ): Promise<ModifyAnswer> {
     if (given.type === "insert")
       return { inserted: [[0, await this.#insert(documents, given.content!)]] };
-    const operation = await WriteOperation.of(given, documents.rows.budget);
+    const compiled = await WriteOperation.of(given, documents.rows.budget);
+    const operation = compiled.under(documents.collationOf(space));
     if (space === undefined) return nothingFound(operation);
     if (given.isMany !== true) return this.#runWithin(documents, space, operation);
     return documents.rows.atomically(space, {}, () => this.#runWithin(documents, space, operation));
@@ -220,6 +232,8 @@ export class ModifyDocuments {
   ): Promise<ModifyAnswer> {
     try {
       return await this.#documents.rows.atomically(space, this.#context, async (rows) => {
+        // After a rename, a further try would keep other writers out of the wrong space.
+        this.#documents.target(this.#request.collection, space).requireNamed!();
         this.#heldBytes = 0;
         if (this.#session !== undefined) await this.#session.lock(rows);
         const answer = await body(this.#documents.within(rows));
@@ -256,7 +270,7 @@ export class ModifyDocuments {
     const update = await operation.update();
     const none = await nothingFound(operation);
     if (operation.given.upsert !== true || update === undefined) return none;
-    const bytes = await update.upsert(this.#updateContext());
+    const bytes = operation.withUpsertId(await update.upsert(this.#updateContext()));
     const id = await this.#insert(documents, bytes);
     const made =
       this.#request.returns === "after"
@@ -308,7 +322,8 @@ export class ModifyDocuments {
   /** Locks documents, and writes those that match then. */
   #write(batch: Batch): Promise<ModifyAnswer> {
     const { documents, space, keys, isWithin = false, call } = batch;
-    const { rows, catalogs } = documents;
+    const { rows } = documents;
+    const target = documents.target(this.#request.collection, space);
     const isCounted = isWithin && batch.operation.given.isMany === true;
     let answer: ModifyAnswer = {};
     let changedBytes = 0;
@@ -322,7 +337,7 @@ export class ModifyDocuments {
       const changes: DocumentChange[] = [];
       return andThen(finish(this.#evaluate(batch, changes)), (found) => {
         answer = found;
-        return andThen(mutationsFor({ space, rows, catalogs }, changes), withAnswer);
+        return andThen(mutationsFor(target, changes), withAnswer);
       });
     };
     const session = isWithin ? undefined : this.#session;

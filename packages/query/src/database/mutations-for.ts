@@ -10,6 +10,9 @@ export interface CollectionRows {
   readonly space: number;
   readonly rows: RowAccess;
   readonly catalogs: Catalogs;
+  /** Throws if the space has lost the name by which the write found it. Absent for work on the space itself. */
+  readonly requireNamed?: () => void;
+  readonly bypassesValidation?: boolean;
 }
 
 /** More documents are looked through over several turns. */
@@ -21,13 +24,16 @@ const AT_ONCE_MAX = 1024;
  *
  * @param changes Of documents whose keys the write has locked.
  * @returns No promise where the collection has no index or schema, and nothing has to be turned on.
- * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`; as `IndexChanges`.
+ * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges`.
  */
 export function mutationsFor(
   target: CollectionRows,
   changes: readonly DocumentChange[],
 ): Evaluated | Promise<Evaluated> {
-  if (changes.length === 0) return changes;
+  if (changes.length === 0) {
+    target.requireNamed?.();
+    return changes;
+  }
   const enabling = enableValues(target.rows, changes);
   if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
   return withCatalog(target, changes);
@@ -39,14 +45,21 @@ function withCatalog(
 ): Evaluated | Promise<Evaluated> {
   const catalog = target.catalogs.current(target.space);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
+  target.requireNamed?.();
   const derive = (): Evaluated | Promise<Evaluated> =>
     catalog.maintained.length === 0
       ? { basis: catalog, mutations: changes }
       : withIndexes(target.rows, catalog, changes);
-  const { schema } = catalog;
-  return schema === undefined
-    ? derive()
-    : schema.enforce(changes, target.rows, target.catalogs.trace).then(derive);
+  if (catalog.rules.length === 0 || target.bypassesValidation === true) return derive();
+  return enforce(target, catalog, changes).then(derive);
+}
+
+async function enforce(
+  { rows, catalogs }: CollectionRows,
+  { rules }: Catalog,
+  changes: readonly DocumentChange[],
+): Promise<void> {
+  for (const each of rules) await each.enforce(changes, rows, catalogs.trace);
 }
 
 async function withIndexes(

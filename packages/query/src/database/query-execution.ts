@@ -182,6 +182,11 @@ export class QueryExecution implements Turns {
     return (await this.#test([document])).length > 0;
   }
 
+  /** As `matches`, of many: those for which the filter holds. */
+  async matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
+    return (await this.#test(documents)).map(documentOf);
+  }
+
   async #planInTurns({ bytes }: Encoded): Promise<void> {
     const query = await decodeQueryInTurns(bytes, this);
     await this.wait();
@@ -190,16 +195,24 @@ export class QueryExecution implements Turns {
   }
 
   #fillScope(): void {
-    const { scope, decoding, projection } = this.plan;
-    const mayNeedIt = decoding !== "plain" || projection?.computed !== undefined;
-    if (mayNeedIt && Number.isNaN(scope.nowMs))
-      Object.assign(scope, this.#source.expressionScope());
+    const { scope, decoding, projection, variables } = this.plan;
+    const mayNeedIt = decoding !== "plain" || (projection?.computed ?? variables) !== undefined;
+    if (!mayNeedIt || !Number.isNaN(scope.nowMs)) return;
+    Object.assign(scope, this.#source.expressionScope());
+    if (variables !== undefined) scope.variables = variables.valuesIn(scope);
   }
 
   /** Takes the moment of the query, and chooses its plan. `undefined` if its limit leaves nothing to find. */
   async #begin(need: Need): Promise<DocumentSearch | undefined> {
     this.#meter.start();
     if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
+    const { under } = this.plan;
+    const finding = under && this.#source.collation?.();
+    const own = finding instanceof Promise ? await finding : finding;
+    if (own !== undefined) {
+      this.#plan = under!(own);
+      this.#fillScope();
+    }
     const search = new DocumentSearch(this.plan, need, {
       source: this.#source,
       meter: this.#meter,

@@ -3,6 +3,7 @@ import { FIND_QUERY, type FindQuery, checkInteger, plainLimit } from "@kvs/proto
 import { type Collation, parseCollation } from "../collation/collation.ts";
 import { parsePath } from "../document-path.ts";
 import { type ExpressionScope } from "../expression/compile-expression.ts";
+import { Variables } from "../expression/variables.ts";
 import { type UnindexedFilter, compileUnindexed } from "../filter/compile-filter.ts";
 import {
   type FilterNode,
@@ -26,6 +27,9 @@ export interface QueryPlan extends UnindexedFilter {
   readonly collation: Collation | undefined;
   /** What its expressions know beside the document. The first execution fills it, so `$$NOW` is one moment. */
   readonly scope: { -readonly [Name in keyof ExpressionScope]: ExpressionScope[Name] };
+  readonly variables: Variables | undefined;
+  /** The plan on a collection with this collation of its own. `undefined` if the query names one. */
+  readonly under: ((collation: object) => QueryPlan) | undefined;
   readonly testCost: number;
   /** The only `_id` that can match, if the filter names one. */
   readonly id: DocumentValue | undefined;
@@ -39,12 +43,17 @@ export interface QueryPlan extends UnindexedFilter {
   readonly comment: unknown;
 }
 
-/** @throws {KvsError} `QUERY_…`, `BAD_OPTION`. */
-export function planOf(query: FindQuery): QueryPlan {
+/**
+ * @param query Its `let` may be `Variables`, which several plans then share.
+ * @param known Its filter, if that is parsed already.
+ * @throws {KvsError} `QUERY_…`, `BAD_OPTION`.
+ */
+export function planOf(query: FindQuery, known?: FilterNode): QueryPlan {
   const { filter, sort, skip, limit, projection, hint, maxTimeMS, comment, ...options } =
     FIND_QUERY.read(query);
-  const parsed = parseFilterDeferring(filter ?? {});
   const collation = parseCollation(options.collation);
+  const variables = variablesOf(options.let, collation);
+  const parsed = known ?? parseFilterDeferring(filter ?? {}, variables?.names);
   const order = parseSort(sort ?? {}, collation);
   const scope = { nowMs: Number.NaN };
   const names = new Set(order.map(({ path }) => path.names[0]!));
@@ -60,6 +69,11 @@ export function planOf(query: FindQuery): QueryPlan {
     filter: parsed,
     collation,
     scope,
+    variables,
+    under:
+      options.collation === undefined
+        ? (own) => planOf({ ...query, collation: own } as FindQuery, parsed)
+        : undefined,
     testCost: costOf(parsed, lists, collation),
     id: idIn(parsed, collation),
     sort: order,
@@ -68,11 +82,22 @@ export function planOf(query: FindQuery): QueryPlan {
     projection:
       projection === undefined || projection === null
         ? undefined
-        : parseProjection(projection, { filter: parsed, collation, scope }),
+        : parseProjection(projection, {
+            filter: parsed,
+            collation,
+            scope,
+            variables: variables?.names,
+          }),
     hint: parseHint(hint),
     maxTimeMS: countOf("maxTimeMS", maxTimeMS, 0),
     comment,
   };
+}
+
+function variablesOf(given: unknown, collation: Collation | undefined): Variables | undefined {
+  return given === undefined || given instanceof Variables
+    ? given
+    : new Variables(given, collation);
 }
 
 /** Adds the names of the members that a filter looks at, and the names that it reads within them. */

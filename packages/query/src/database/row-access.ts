@@ -10,6 +10,7 @@ import {
   type ScanRange,
   type Timestamp,
   type VersionedValue,
+  type WriteBasis,
   type WriteCall,
 } from "@kvs/txn";
 import { type SlowQueryLog } from "../plan/query-meter.ts";
@@ -84,6 +85,10 @@ export interface RowAccess {
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined>;
   /** The rows as they are now, for several reads and walks that must agree. */
   view(): RowView | Promise<RowView>;
+  /** Whether it is a transaction that only reads. */
+  readonly isReadOnly?: boolean;
+  /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.relyOn`. */
+  relyOnName?(name: WriteBasis): void;
   /**
    * A transaction reads of a space that is not there yet.
    *

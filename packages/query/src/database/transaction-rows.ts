@@ -11,6 +11,7 @@ import {
   type Timestamp,
   type Transaction,
   type VersionedValue,
+  type WriteBasis,
   type WriteCall,
 } from "@kvs/txn";
 import { type SortSpace } from "../sort/external-sorter.ts";
@@ -110,6 +111,14 @@ export class TransactionRows implements RowAccess {
     if (!readOnly) return make();
     await this.#transaction.getEntry(row);
     return undefined;
+  }
+
+  get isReadOnly(): boolean {
+    return this.#transaction.options.readOnly;
+  }
+
+  relyOnName(name: WriteBasis): void {
+    this.#transaction.relyOn(name);
   }
 
   /** As `read`, and locks the row. */
@@ -231,6 +240,9 @@ export class TransactionRows implements RowAccess {
       walk: (options) => this.#walkAfter(admitted, options),
       atomically: (...given) => admitted.then(() => this.atomically(...given)),
       view: () => admitted.then(() => this.view()),
+      isReadOnly: this.isReadOnly,
+      // A conflict ends the transaction, which the call learns at its first read or write.
+      relyOnName: (name) => void admitted.then(() => this.relyOnName(name)).catch(() => undefined),
       noteAbsentSpace: async (row, make, find) => {
         await admitted; // an earlier call may have made it by then
         return (await find()) ?? this.noteAbsentSpace(row, make);

@@ -1,6 +1,7 @@
 import {
   ByteWriter,
   type DocumentValue,
+  MemberWalk,
   ObjectId,
   SHORT_DOCUMENT_BYTES,
   type Turns,
@@ -22,11 +23,13 @@ import {
   isDocumentId,
   protocolError,
 } from "@kvs/protocol";
+import { type Variables } from "../expression/variables.ts";
 import { type FilterNode } from "../filter/filter-node.ts";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import {
   type CompiledUpdate,
+  type UpdateContext,
   type UpdateOptions,
   compileEncodedReplacement,
   compileUpdate,
@@ -47,6 +50,8 @@ export class WriteOperation {
   readonly isSorted: boolean;
   readonly #turns: Turns;
   readonly #selection: UpdateOptions;
+  /** The same operation with a collation; `undefined` if it has its own. */
+  readonly #remake: ((collation: object) => WriteOperation) | undefined;
   #plan: QueryPlan | undefined;
   #update: CompiledUpdate | Promise<CompiledUpdate> | undefined;
 
@@ -59,6 +64,11 @@ export class WriteOperation {
   ) {
     this.given = given;
     this.#turns = turns;
+    this.#remake =
+      query.collation === undefined
+        ? (collation) =>
+            new WriteOperation(given, { ...query, collation } as FindQuery, turns, returns)
+        : undefined;
     this.isSorted = query.sort !== undefined;
     this.id = soleId(query);
     this.isById = this.id !== undefined;
@@ -69,13 +79,25 @@ export class WriteOperation {
     const { projection, skip: _skip, limit: _limit, ...finding } = query;
     const plan = planOf(given.isMany === true ? finding : { ...finding, limit: 1 });
     this.#plan = plan;
-    this.#selection = plan;
-    this.id = plan.id;
-    this.isById = plan.id !== undefined && plan.filter.type === "field";
+    this.#selection = {
+      filter: plan.filter,
+      collation: plan.collation,
+      variables: plan.variables?.names,
+    };
+    // A hinted index may lack the document.
+    this.id = plan.hint === undefined ? plan.id : undefined;
+    this.isById = this.id !== undefined && plan.filter.type === "field";
     if (projection === undefined) return;
     // The positional `$` needs the filter, which only the document before the write is known to match.
     const { sort: _sort, hint: _hint, ...before } = finding;
-    this.projecting = planOf(returns === "before" ? { ...before, projection } : { projection });
+    const { filter: _filter, ...after } = before;
+    const shared = { projection, ...(plan.variables && { let: plan.variables }) };
+    this.projecting = planOf({ ...(returns === "before" ? before : after), ...shared });
+  }
+
+  /** The operation on a collection that has this collation of its own, or none. */
+  under(collation: object | undefined): WriteOperation {
+    return (collation && this.#remake?.(collation)) ?? this;
   }
 
   /** Finds its documents: whole, and only one unless it writes many. */
@@ -115,6 +137,16 @@ export class WriteOperation {
     return this.#update;
   }
 
+  /** @param made What an upsert inserts. Its `_id`, if it has one, is its first member. */
+  withUpsertId(made: Uint8Array): Uint8Array {
+    const { upsertId } = this.given;
+    const walk = new MemberWalk(made);
+    if (upsertId === undefined || (walk.find() === "found" && walk.name() === "_id")) return made;
+    const writer = new ByteWriter({ initialBytes: made.length + 32 });
+    prependMember(writer, "_id", upsertId, made);
+    return writer.view();
+  }
+
   #replacement(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
     const compile = (): CompiledUpdate => compileEncodedReplacement(bytes, this.#selection);
     if (bytes.length > SHORT_DOCUMENT_BYTES)
@@ -128,9 +160,13 @@ export class WriteOperation {
       if (content === undefined) throw tooManyValues();
       if (!isDocument(content))
         throw protocolError("PROTOCOL_BAD_REQUEST", "an update is not an object");
-      const { filter, collation } = this.#selection;
       const arrayFilters = memberOf(content, "arrayFilters");
-      return compileUpdate(memberOf(content, "change"), { filter, arrayFilters, collation });
+      const update = compileUpdate(memberOf(content, "change"), {
+        ...this.#selection,
+        arrayFilters,
+      });
+      const variables = this.#plan?.variables;
+      return variables === undefined ? update : withVariables(update, variables);
     };
     if (bytes.length <= SHORT_DOCUMENT_BYTES) return compile(decodeExact(bytes, CHANGE_LIMITS));
     return decodeExactInTurns(
@@ -139,6 +175,18 @@ export class WriteOperation {
       this.#turns,
     ).then(compile);
   }
+}
+
+function withVariables(update: CompiledUpdate, variables: Variables): CompiledUpdate {
+  const within = (context: UpdateContext): UpdateContext => ({
+    ...context,
+    variables: variables.valuesIn(context),
+  });
+  return {
+    ignoresId: update.ignoresId,
+    apply: (document, context) => update.apply(document, within(context)),
+    upsert: (context) => update.upsert(within(context)),
+  };
 }
 
 /** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */

@@ -95,7 +95,10 @@ function compileNode(node: FilterNode, within: Compilation): ValueQuestion {
       return compileTest(node.test, within);
     case "expr": {
       const { collation, scope } = within;
-      const expression = compileExpression(node.expression, "filter.$expr", { collation });
+      const expression = compileExpression(node.expression, "filter.$expr", {
+        collation,
+        variables: node.variables,
+      });
       return (document) => isTruthy(expression.evaluate(document!, scope));
     }
     case "jsonSchema": {

@@ -27,6 +27,8 @@ export interface ExpressionNode {
   readonly expression: DocumentValue;
   /** The top-level members that it reads. */
   readonly fields: readonly string[] | "all";
+  /** Names of those that its scope has. */
+  readonly variables?: readonly string[];
 }
 
 /** A question about one value. Negations are `not` nodes: `$ne`, `$nin`, `$exists: false`. */

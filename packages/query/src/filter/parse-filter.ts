@@ -29,8 +29,8 @@ export function parseFilter(filter: unknown): FilterNode {
 const EXPRESSIONS_AT_ONCE = 4;
 
 /** As `parseFilter`, for `compileUnindexed`: all but the first regular expressions are checked when its lists are indexed. */
-export function parseFilterDeferring(filter: unknown): FilterNode {
-  return parseDocumentFilter(new QueryReader(EXPRESSIONS_AT_ONCE), filter, TOP);
+export function parseFilterDeferring(filter: unknown, variables?: readonly string[]): FilterNode {
+  return parseDocumentFilter(new QueryReader(EXPRESSIONS_AT_ONCE, variables), filter, TOP);
 }
 
 /** The operand of `$elemMatch` in a projection, as a test of an array. */
@@ -92,8 +92,10 @@ function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Mem
     compileSchema(value, at);
     return { type: "jsonSchema", schema: value };
   }
-  const { fields } = compileExpression(value, at);
-  return { type: "expr", expression: value, fields: fields === "all" ? fields : [...fields] };
+  const { variables } = reader;
+  const { fields } = compileExpression(value, at, { variables });
+  const read = fields === "all" ? fields : [...fields];
+  return { type: "expr", expression: value, fields: read, ...(variables && { variables }) };
 }
 
 function parseLogical(

@@ -26,6 +26,8 @@ const WHOLE_TESTS_MAX = 100;
 
 /** Reads one query from outside: counts what it costs and copies its values. */
 export class QueryReader {
+  /** Names of those that `$expr` may use. */
+  readonly variables: readonly string[] | undefined;
   #tests = 0;
   #wholes = 0;
   #values = 0;
@@ -33,7 +35,8 @@ export class QueryReader {
   #expressionsLeft: number;
 
   /** @param expressionsAtOnce Regular expressions after so many are a `DeferredRegex`. */
-  constructor(expressionsAtOnce: number = Infinity) {
+  constructor(expressionsAtOnce: number = Infinity, variables?: readonly string[]) {
+    this.variables = variables;
     this.#expressionsLeft = expressionsAtOnce;
   }
 

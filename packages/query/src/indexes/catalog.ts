@@ -1,6 +1,11 @@
 import { type DocumentObject, MemberNames, decodeExact, encodeDocument } from "@kvs/codec";
 import { type ErrorDetails, KvsError, type Trace, sleep } from "@kvs/env";
-import { type IndexState, type NumberedWrite } from "@kvs/protocol";
+import {
+  type CreateCollectionOptions,
+  type IndexState,
+  type NumberedWrite,
+  QUERY_LIMITS,
+} from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { type RowView } from "../database/row-access.ts";
 import { type RowStore } from "../database/row-store.ts";
@@ -16,6 +21,19 @@ export interface CatalogEntry {
   readonly failures?: readonly BuildFailure[];
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
+  readonly options?: CreateCollectionOptions;
+  /** Whether no name leads to the space any more, and its rows are being freed. */
+  readonly isDropped?: true;
+}
+
+/** What one commit does to some catalogs. */
+export interface CatalogChanges {
+  /** By the space of the collection; `undefined` removes its entry. */
+  readonly entries: ReadonlyMap<number, CatalogEntry | undefined>;
+  /** Further rows of the commit. */
+  readonly rows?: readonly Mutation[];
+  /** Is called before the commit is proposed, with a promise of its end. */
+  readonly proposing?: (decided: Promise<void>) => void;
 }
 
 export interface StoredIndex {
@@ -52,14 +70,13 @@ export class Catalog {
   seenAt: Timestamp | undefined;
   /** Whether writes may be derived from it. Only `Catalogs` sets it. */
   isCurrent = false;
-  #schema: CollectionSchema | undefined;
+  #rules: readonly CollectionSchema[] | undefined;
 
   constructor(space: number, row: VersionedValue | undefined) {
     this.space = space;
     this.key = catalogKey(space);
     this.version = row?.version ?? 0;
-    this.entry =
-      row === undefined ? { indexes: [] } : (decodeExact(row.value) as unknown as CatalogEntry);
+    this.entry = entryOf(row);
     this.indexes = this.entry.indexes.map((each) =>
       compileIndex(each.definition, each.space, each.state),
     );
@@ -70,12 +87,23 @@ export class Catalog {
     this.members = new MemberNames(new Set(this.maintained.flatMap(({ members }) => [...members])));
   }
 
-  /** Compiled at the first write: queries do not need it. */
-  get schema(): CollectionSchema | undefined {
-    const { schema } = this.entry;
-    return schema && (this.#schema ??= new CollectionSchema(schema));
+  /** Its schema and its validator. They are compiled at the first write: queries do not need them. */
+  get rules(): readonly CollectionSchema[] {
+    const { schema, options } = this.entry;
+    return (this.#rules ??= [
+      schema && CollectionSchema.of(schema),
+      options && CollectionSchema.ofValidator(options),
+    ].filter((each) => each !== undefined));
   }
 }
+
+function entryOf(row: VersionedValue | undefined): CatalogEntry {
+  if (row === undefined) return { indexes: [] };
+  return decodeExact(row.value, ENTRY_LIMITS) as unknown as CatalogEntry;
+}
+
+/** A validator may nest deeper than a document. */
+const ENTRY_LIMITS = { depthMax: QUERY_LIMITS.depthMax! + 2 };
 
 /** How long a change waits for prepared transactions, as a write waits for their locks; and how often it looks. */
 const PREPARED_WAIT_MS = 5000;
@@ -130,6 +158,27 @@ export class Catalogs {
     return catalog;
   }
 
+  /** The entry as of the moment of these rows. Nothing is compiled or kept. */
+  async entryIn(rows: Pick<RowView, "read">, space: number): Promise<CatalogEntry> {
+    return entryOf(await rows.read(catalogKey(space)));
+  }
+
+  /** The entry for a change that has locked it. */
+  async newest(space: number): Promise<CatalogEntry> {
+    return entryOf(await this.#rows.readForWrite(catalogKey(space)));
+  }
+
+  /** Frees what queries keep of a space that has lost its name. */
+  forgetSeen(space: number): void {
+    this.#seen.delete(space);
+  }
+
+  /** Frees what is kept of a space whose rows are gone. */
+  forget(space: number): void {
+    this.#seen.delete(space);
+    this.#current.delete(space);
+  }
+
   /** A row in this space for people, if it is that of an index which this engine has written. */
   describeIndex(space: number): string | undefined {
     const indexes = [...this.#current.values()].flatMap((catalog) => catalog.indexes);
@@ -158,20 +207,38 @@ export class Catalogs {
     change: (entry: CatalogEntry) => CatalogEntry | undefined,
     number?: NumberedWrite,
   ): Promise<boolean> {
-    const key = catalogKey(space);
+    const evaluate = async (): Promise<CatalogChanges> => {
+      const entry = change(await this.newest(space));
+      return { entries: new Map(entry === undefined ? [] : [[space, entry]]) };
+    };
+    return this.changeAll({ spaces: [space], keys: [] }, evaluate, number);
+  }
+
+  /**
+   * As `change`, for several catalogs and further rows. If anything is written, the writes under way in all of these
+   * spaces are evaluated again.
+   */
+  async changeAll(
+    { spaces, keys }: { readonly spaces: readonly number[]; readonly keys: readonly Uint8Array[] },
+    change: () => Promise<CatalogChanges>,
+    number?: NumberedWrite,
+  ): Promise<boolean> {
     const decided = Promise.withResolvers<void>();
     const evaluate = async (): Promise<readonly Mutation[]> => {
-      const entry = change(new Catalog(space, await this.#rows.readForWrite(key)).entry);
-      if (entry === undefined) return [];
-      const value = encodeDocument(entry as unknown as DocumentObject);
-      await this.#outdate(space, decided.promise);
-      return [{ type: "put", key, value }];
+      const { entries, rows = [], proposing } = await change();
+      const mutations = [...rows, ...Array.from(entries, mutationOf)];
+      if (mutations.length === 0) return [];
+      await this.#outdate(spaces, decided.promise);
+      proposing?.(decided.promise);
+      return mutations;
     };
     try {
       // Writes that wait for this one have their places, so it must not wait for them.
-      return (await this.#rows.write([key], evaluate, number, UNORDERED)) !== undefined;
+      const locked = [...keys, ...spaces.map(catalogKey)];
+      return (await this.#rows.write(locked, evaluate, number, UNORDERED)) !== undefined;
     } finally {
-      if (this.#changing.get(space) === decided.promise) {
+      for (const space of spaces) {
+        if (this.#changing.get(space) !== decided.promise) continue;
         this.#changing.delete(space);
         this.onChanged?.(space);
       }
@@ -180,19 +247,23 @@ export class Catalogs {
   }
 
   /** Rules 2 and 3. */
-  async #outdate(space: number, decided: Promise<void>): Promise<void> {
+  async #outdate(spaces: readonly number[], decided: Promise<void>): Promise<void> {
     const { clock, transactions } = this.#rows;
     const endMs = clock.monotonicMs() + PREPARED_WAIT_MS;
     for (;;) {
-      const prepared = transactions.preparedIn(rowRange(space, undefined, undefined));
+      const prepared = spaces
+        .map((space) => transactions.preparedIn(rowRange(space, undefined, undefined)))
+        .find((key) => key !== undefined);
       if (prepared === undefined) break;
       if (clock.monotonicMs() > endMs) throw stillPrepared(prepared);
       await sleep(clock, PREPARED_LOOK_MS);
     }
-    const current = this.#current.get(space);
-    if (current !== undefined) current.isCurrent = false;
-    this.#current.delete(space);
-    this.#changing.set(space, decided);
+    for (const space of spaces) {
+      const current = this.#current.get(space);
+      if (current !== undefined) current.isCurrent = false;
+      this.#current.delete(space);
+      this.#changing.set(space, decided);
+    }
     this.#changeCount++;
   }
 
@@ -240,10 +311,19 @@ export function withState(
   };
 }
 
-/** The entry of a collection that is dropped; `undefined` if it is that already. */
-export function withoutIndexes({ indexes, schema }: CatalogEntry): CatalogEntry | undefined {
-  if (schema === undefined && indexes.every(({ state }) => state === "dropping")) return undefined;
-  return { indexes: indexes.map((index) => ({ ...index, state: "dropping" })) };
+/** The entry of a collection that is dropped. */
+export function droppedEntry({ indexes }: CatalogEntry): CatalogEntry {
+  return { indexes: indexes.map((index) => ({ ...index, state: "dropping" })), isDropped: true };
+}
+
+function mutationOf([space, entry]: [number, CatalogEntry | undefined]): Mutation {
+  const key = catalogKey(space);
+  if (entry === undefined) return { type: "delete", key };
+  return {
+    type: "put",
+    key,
+    value: encodeDocument(entry as unknown as DocumentObject, ENTRY_LIMITS),
+  };
 }
 
 function catalogKey(space: number): Uint8Array {
@@ -252,7 +332,7 @@ function catalogKey(space: number): Uint8Array {
 
 function stillPrepared(key: string): KvsError {
   const message =
-    `a prepared transaction writes ${key}, and the indexes and schema of a collection cannot change meanwhile; ` +
+    `a prepared transaction writes ${key}, and the name, indexes and schema of a collection cannot change meanwhile; ` +
     "decide it, and try again";
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true });
 }

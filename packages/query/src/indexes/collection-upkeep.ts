@@ -4,7 +4,7 @@ import { type Entry, type Evaluated, type Mutation, type ScanRange, UNORDERED } 
 import { mutationsFor } from "../database/mutations-for.ts";
 import { type RowStore } from "../database/row-store.ts";
 import { keyOfRow, rowKey, rowRange } from "../database/rows.ts";
-import { type BuildFailure, type CatalogEntry, type Catalogs, withState } from "./catalog.ts";
+import { type BuildFailure, type Catalogs, withState } from "./catalog.ts";
 import { type DocumentChange, IndexChanges } from "./index-changes.ts";
 import { type Index } from "./index-definition.ts";
 import { idKeyOfEntry, progressKey, writeFieldKey } from "./index-rows.ts";
@@ -23,7 +23,8 @@ const FAILURES_MAX = 8;
 
 /**
  * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
- * dropped ones, removing expired documents. All that it knows is in the store, so any leader goes on where the last stopped.
+ * dropped ones and of a dropped collection, removing expired documents.
+ * All that it knows is in the store, so any leader goes on where the last stopped.
  *
  *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──all rows removed──▶ gone
  *       └───────────dropIndex, or a document does not fit─────▲
@@ -37,8 +38,10 @@ export class CollectionUpkeep {
   readonly #catalogs: Catalogs;
   readonly #space: number;
   readonly #sliceRows: number;
-  /** Up to where a dropped index is empty. Starting at its head each time would pass all that was removed. */
+  /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
   #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
+  /** Whether the collection was dropped, and nothing is left of it. */
+  isGone = false;
 
   constructor(rows: RowStore, catalogs: Catalogs, space: number, hooks: TestHooks) {
     this.#sliceRows = hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
@@ -49,8 +52,9 @@ export class CollectionUpkeep {
 
   /** As `Chore` takes it. */
   async step(): Promise<number | undefined> {
+    if (this.isGone) return undefined;
     await this.#rows.budget.wait();
-    const { indexes, version } = await this.#catalogs.current(this.#space);
+    const { indexes, version, entry } = await this.#catalogs.current(this.#space);
     if (version > this.#rows.publishedTs) {
       // A full disk has left the catalog in doubt, and walks do not see the rows that were written just before it.
       await this.#rows.write([], () => [], undefined, UNORDERED); // ends when they are durable, or says why not
@@ -62,6 +66,10 @@ export class CollectionUpkeep {
     if (dropping !== undefined) await this.#remove(dropping);
     else if (building !== undefined) await this.#buildOrFail(building);
     if ((building ?? dropping) !== undefined) return 0;
+    return entry.isDropped ? this.#removeDocuments() : this.#expireAll(indexes);
+  }
+
+  async #expireAll(indexes: readonly Index[]): Promise<number | undefined> {
     const expiring = indexes.filter(
       ({ definition }) => definition.expireAfterSeconds !== undefined,
     );
@@ -113,21 +121,25 @@ export class CollectionUpkeep {
   }
 
   async #build(index: Index, count: number): Promise<void> {
-    const rows = this.#rows;
-    const progress = progressKey(index);
-    const done = await rows.readForWrite(progress);
+    const done = await this.#rows.readForWrite(progressKey(index));
     const { gte, lt } = rowRange(this.#space, undefined, undefined);
     const slice = await this.#slice(
       done === undefined ? { gte, lt } : { gt: rowKey(this.#space, done.value), lt },
       count,
     );
     const keys = slice.map(({ key }) => key);
-    if (keys.length === 0) {
-      await this.#catalogs.change(this.#space, (entry) =>
-        withState(entry, index.space, "building", "ready"),
-      );
-      return;
-    }
+    if (keys.length > 0) await this.#writeEntries(index, keys);
+    // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
+    const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
+    if (keys.length === count || bytes > SLICE_BYTES) return;
+    await this.#catalogs.change(this.#space, (entry) =>
+      withState(entry, index.space, "building", "ready"),
+    );
+  }
+
+  async #writeEntries(index: Index, keys: readonly Uint8Array[]): Promise<void> {
+    const rows = this.#rows;
+    const progress = progressKey(index);
     await rows.write(keys, async (): Promise<Evaluated> => {
       const basis = await this.#catalogs.current(this.#space);
       if (!basis.maintained.some(({ space }) => space === index.space)) return [];
@@ -148,24 +160,35 @@ export class CollectionUpkeep {
     });
   }
 
-  /** Nobody else writes the rows of a dropped index, so they need no locks. */
   async #remove({ space }: Index): Promise<void> {
+    if (await this.#removeSlice(space)) return;
+    await this.#catalogs.change(this.#space, (entry) => ({
+      ...entry,
+      indexes: entry.indexes.filter((each) => each.space !== space),
+    }));
+  }
+
+  async #removeDocuments(): Promise<number | undefined> {
+    const space = this.#space;
+    if (await this.#removeSlice(space)) return 0;
+    const entries = new Map([[space, undefined]]);
+    await this.#catalogs.changeAll({ spaces: [space], keys: [] }, async () => ({ entries }));
+    this.isGone = true;
+    return undefined;
+  }
+
+  /** Nobody else writes the rows of a dropped space, so they need no locks. Returns whether there were any. */
+  async #removeSlice(space: number): Promise<boolean> {
     const { gte, lt } = rowRange(space, undefined, undefined);
     const slice = await this.#slice({
       gte: this.#removed?.space === space ? this.#removed.key : gte,
       lt,
     });
-    if (slice.length === 0) {
-      const without = (entry: CatalogEntry): CatalogEntry => ({
-        ...entry,
-        indexes: entry.indexes.filter((each) => each.space !== space),
-      });
-      await this.#catalogs.change(this.#space, without);
-      return;
-    }
+    if (slice.length === 0) return false;
     const mutations = slice.map(({ key }): Mutation => ({ type: "delete", key }));
     await this.#rows.write([], () => mutations, undefined, UNORDERED);
     this.#removed = { space, key: slice.at(-1)!.key };
+    return true;
   }
 
   /** Removes a slice of the documents that have expired. Returns whether there were any. */
@@ -177,7 +200,8 @@ export class CollectionUpkeep {
     const keys = entries.map((entry) => rowKey(this.#space, idKeyOfEntry(entry)));
     await rows.write(keys, async (): Promise<Evaluated> => {
       const { maintained } = await this.#catalogs.current(this.#space);
-      if (!maintained.some(({ space }) => space === index.space)) return [];
+      const now = maintained.find(({ space }) => space === index.space);
+      if (now?.definition.expireAfterSeconds !== index.definition.expireAfterSeconds) return [];
       const changes = new Map<string, DocumentChange>();
       let bytes = 0;
       for (const [at, key] of keys.entries()) {

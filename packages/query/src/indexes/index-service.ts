@@ -2,13 +2,17 @@ import {
   type DocumentObject,
   INDEXES,
   SHORT_DOCUMENT_BYTES,
+  compareValues,
   decodeExact,
+  entriesOf,
+  isDocument,
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
 import { KvsError, type TestHooks, isKvsError } from "@kvs/env";
 import {
   type Answers,
+  type CollectionChanges,
   type IndexDescription,
   type RequestContext,
   type RequestOf,
@@ -17,7 +21,7 @@ import {
 } from "@kvs/protocol";
 import { Chore } from "../database/chore.ts";
 import { type RowStore } from "../database/row-store.ts";
-import { type SpaceList } from "../database/space-list.ts";
+import { type SpaceList, whileMoved } from "../database/space-list.ts";
 import { showValue } from "../show-value.ts";
 import { type CatalogEntry, type Catalogs, type StoredIndex, withState } from "./catalog.ts";
 import { CollectionUpkeep } from "./collection-upkeep.ts";
@@ -69,7 +73,15 @@ export class IndexService {
   }
 
   /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */
-  async create(
+  create(
+    database: string,
+    request: RequestOf<"createIndex">,
+    context: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    return whileMoved(() => this.#create(database, request, context));
+  }
+
+  async #create(
     database: string,
     request: RequestOf<"createIndex">,
     { write, executedAt }: RequestContext,
@@ -82,19 +94,14 @@ export class IndexService {
     const given = decodeExact(bytes, { maxBytes: SHORT_DOCUMENT_BYTES });
     if (!isEncodedObject(bytes))
       throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
-    const definition = checkDefinition(given as DocumentObject);
-    const { name } = definition;
+    const asked = checkDefinition(given as DocumentObject);
+    const { name } = asked;
     const space = await this.#spaces.ensure(database, "collection", collection);
-    if (isOfId(definition)) return { name: ID_INDEX.name, id: undefined };
+    if (isOfId(asked)) return { name: ID_INDEX.name, id: undefined };
     const { entry } = await this.#catalogs.current(space);
-    if (executedAt !== undefined)
-      return {
-        name,
-        id:
-          sameAs(entry, definition)?.space ??
-          entry.failures?.findLast((each) => each.name === name)?.space ??
-          0,
-      };
+    const hasCollation = (given as DocumentObject)["collation"] !== undefined;
+    const definition = hasCollation ? asked : withOwnCollation(entry, asked);
+    if (executedAt !== undefined) return { name, id: earlierId(entry, definition) };
     let index = sameAs(entry, definition);
     if (index === undefined) {
       await this.#rows.enable(INDEXES);
@@ -104,6 +111,7 @@ export class IndexService {
         definition,
       };
       const add = (found: CatalogEntry): CatalogEntry | undefined => {
+        this.#spaces.requireNamed(space, collection);
         index = sameAs(found, definition);
         return index === undefined ? withIndex(found, fresh) : undefined;
       };
@@ -148,13 +156,16 @@ export class IndexService {
         { details: { mongoCode: 72 } },
       );
     }
-    const space = await this.#spaces.find(database, "collection", collection);
-    if (space === undefined) return false;
-    const without = (entry: CatalogEntry): CatalogEntry | undefined => {
-      const index = living(entry).find(({ definition }) => definition.name === name);
-      return index && withState(entry, index.space, index.state, "dropping");
-    };
-    return this.#catalogs.change(space, without, write);
+    return whileMoved(async () => {
+      const space = await this.#spaces.find(database, "collection", collection);
+      if (space === undefined) return false;
+      const without = (entry: CatalogEntry): CatalogEntry | undefined => {
+        this.#spaces.requireNamed(space, collection);
+        const index = living(entry).find(({ definition }) => definition.name === name);
+        return index && withState(entry, index.space, index.state, "dropping");
+      };
+      return this.#catalogs.change(space, without, write);
+    });
   }
 
   async #isReady(space: number, id: number): Promise<boolean> {
@@ -184,7 +195,11 @@ export class IndexService {
     let chore = this.#chores.get(space);
     if (chore === undefined) {
       const upkeep = new CollectionUpkeep(this.#rows, this.#catalogs, space, this.#hooks);
-      chore = new Chore(this.#rows.clock, () => upkeep.step());
+      chore = new Chore(this.#rows.clock, async () => {
+        const delayMs = await upkeep.step();
+        if (upkeep.isGone && this.#chores.delete(space)) this.#catalogs.forget(space);
+        return delayMs;
+      });
       this.#chores.set(space, chore);
     }
     chore.wake();
@@ -193,7 +208,7 @@ export class IndexService {
 
 /** The indexes of a collection as users see them. */
 export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
-  const all = [{ definition: ID_INDEX, state: "ready" }, ...living(entry)];
+  const all = [{ definition: withOwnCollation(entry, ID_INDEX), state: "ready" }, ...living(entry)];
   return all.map(({ definition, state }) => {
     const plain = toPlain(definition as unknown as DocumentObject) as unknown as NamedDefinition;
     return {
@@ -204,8 +219,51 @@ export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
   });
 }
 
+function withOwnCollation({ options }: CatalogEntry, definition: NamedDefinition): NamedDefinition {
+  const collation = options?.collation;
+  return collation === undefined ? definition : { ...definition, collation };
+}
+
+/** Of the index that an earlier copy of a request has made; 0 if it is gone. */
+function earlierId(entry: CatalogEntry, definition: NamedDefinition): number {
+  const failure = entry.failures?.findLast(({ name }) => name === definition.name);
+  return (sameAs(entry, definition) ?? failure)?.space ?? 0;
+}
+
+/** The entry with another `expireAfterSeconds` for one index. @throws {KvsError} `INDEX_BAD_DEFINITION`, `BAD_OPTION`. */
+export function withExpiry(entry: CatalogEntry, given: CollectionChanges["index"]): CatalogEntry {
+  const { name, keyPattern, expireAfterSeconds, ...others } = given ?? {};
+  const isWhole =
+    (name === undefined ? isDocument(keyPattern) : keyPattern === undefined) &&
+    expireAfterSeconds !== undefined;
+  if (!isWhole || Object.keys(others).length > 0) {
+    const message = "index is {name, expireAfterSeconds} or {keyPattern, expireAfterSeconds}";
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
+  }
+  const key = isDocument(keyPattern) ? entriesOf(keyPattern) : undefined;
+  const [index, other] = living(entry).filter(({ definition }) =>
+    key === undefined
+      ? definition.name === name
+      : compareValues(definition.key as never, key) === 0,
+  );
+  if (index === undefined || other !== undefined) {
+    const [problem, mongoCode] = other ? ["several indexes fit", 181] : ["no index fits", 27];
+    const message = `${problem}; give a name that indexes() lists`;
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode } });
+  }
+  const seconds = toPlain(expireAfterSeconds);
+  const definition = checkDefinition({ ...index.definition, expireAfterSeconds: seconds } as never);
+  return {
+    ...entry,
+    indexes: entry.indexes.map((each) => (each === index ? { ...each, definition } : each)),
+  };
+}
+
+/** Without the index that keeps the ids of a collection with a collation apart. */
 function living({ indexes }: CatalogEntry): StoredIndex[] {
-  return indexes.filter(({ state }) => state !== "dropping");
+  return indexes.filter(
+    ({ state, definition }) => state !== "dropping" && definition.name !== ID_INDEX.name,
+  );
 }
 
 /** Documents are stored in the order of their ids, and no two have the same. */

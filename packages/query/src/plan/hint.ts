@@ -51,7 +51,8 @@ export function hintedIndex(
       fields.every(({ path, order }, at) => key[at]![0] === path.text && key[at]![1] === order)
     );
   });
-  if (fitting.length === 1) return fitting[0]!;
+  // A collection with a collation has two of the name `_id_`.
+  if (new Set(fitting.map(({ name }) => name)).size === 1) return fitting[0]!;
   const names = (fitting.length === 0 ? indexes : fitting)
     .map(({ name }) => showValue(name))
     .join(", ");
@@ -60,6 +61,6 @@ export function hintedIndex(
   throw badHint(`${problem}; name one of ${names}`);
 }
 
-export function badHint(message: string): Error {
+function badHint(message: string): Error {
   return queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
 }

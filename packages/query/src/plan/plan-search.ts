@@ -51,8 +51,8 @@ export class PlanSearch {
   }
 
   /** The plan on one index, however much it reads; `undefined` if the index lacks documents that may match. */
-  planOn(index: PlannedIndex): IndexPlan | undefined {
-    return this.#plan(index, this.#conditions);
+  planOn(index: PlannedIndex): IndexPlan {
+    return this.#plan(index, this.#conditions, true)!;
   }
 
   /** The plans that read a part of an index, or that it spares a sort. */
@@ -91,14 +91,18 @@ export class PlanSearch {
     return plan.isSorted && this.#query.sort.length > 0 ? plan : undefined;
   }
 
-  #plan(index: PlannedIndex, conditions: readonly FilterNode[]): IndexPlan | undefined {
+  #plan(
+    index: PlannedIndex,
+    conditions: readonly FilterNode[],
+    isForced?: boolean,
+  ): IndexPlan | undefined {
     const markers = this.markers.get(index) ?? NO_MARKERS;
     const found = new IndexBounds(index, markers, this.values);
-    if (!found.boundAll(conditions)) return undefined;
+    const hasAll = found.boundAll(conditions);
     const { bounds, rangeFields, testsKeys, isExact } = found;
     const isWhole = conditions === this.#conditions;
     const skippedField = isWhole ? this.#skippedField(found) : undefined;
-    if (index.isSparse && !found.isPresent && skippedField === undefined) return undefined;
+    if (!isForced && mayLack(found, hasAll, skippedField)) return undefined;
     const order = this.#query.sort.length === 0 ? ANY_ORDER : this.#order(found, isWhole);
     const isSorted = order !== NO_ORDER;
     const needed = isIdIndex(index) ? undefined : this.#neededPaths(isExact && isSorted);
@@ -178,6 +182,11 @@ export class PlanSearch {
     const isReached = field >= 0 && found.bounds.slice(0, field).every(arePoints);
     return isReached && found.keepsValuesOf(paths![0]!) ? field : undefined;
   }
+}
+
+/** Whether a partial or sparse index may lack a document that the query needs. */
+function mayLack(found: IndexBounds, hasAll: boolean, skippedField: number | undefined): boolean {
+  return !hasAll || (found.index.isSparse && !found.isPresent && skippedField === undefined);
 }
 
 interface Order {

@@ -4,7 +4,7 @@ import { type CollectionView } from "../database/collection-view.ts";
 import { type Index } from "../indexes/index-definition.ts";
 import { arrayMarker, cutMarker } from "../indexes/index-rows.ts";
 import { type ChoiceCache, type IndexMarkers, NO_MARKERS } from "./choice-cache.ts";
-import { type Hint, badHint, hintedIndex } from "./hint.ts";
+import { type Hint, hintedIndex } from "./hint.ts";
 import {
   type IndexPlan,
   type PlannedIndex,
@@ -185,13 +185,9 @@ export class Planner {
     const index = hintedIndex(hint, this.#indexes);
     for (;;) {
       const plan = this.#search.planOn(index);
-      const learning = this.#learn(plan === undefined ? [] : [plan]);
-      if (learning !== undefined) await learning;
-      else if (plan !== undefined) return plan;
-      else
-        throw badHint(
-          `the index ${JSON.stringify(index.name)} leaves out documents that the filter may match`,
-        );
+      const learning = this.#learn([plan]);
+      if (learning === undefined) return plan;
+      await learning;
     }
   }
 

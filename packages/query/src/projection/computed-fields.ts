@@ -30,6 +30,8 @@ export interface ProjectionContext {
   readonly filter?: FilterNode;
   readonly collation?: Collation | undefined;
   readonly scope?: ExpressionScope;
+  /** Names of those that the scope has. */
+  readonly variables?: readonly string[] | undefined;
 }
 
 export type FieldRule = { readonly names: readonly string[] } & (
@@ -65,7 +67,7 @@ export class ComputedFields {
     this.#scope = scope;
     this.#finder = new PositionFinder(filter, collation);
     this.writes = new Set(rules.map(({ names }) => names[0]!));
-    const compiler = new ExpressionCompiler({ collation });
+    const compiler = new ExpressionCompiler({ collation, variables: context.variables });
     const reads: (Iterable<string> | "all")[] = [];
     for (const rule of rules) {
       if (rule.type === "position") reads.push(fieldsOf(filter));

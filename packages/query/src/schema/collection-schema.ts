@@ -7,39 +7,63 @@ import {
   decodedSizeInTurns,
 } from "@kvs/codec";
 import { KvsError, type Trace, isKvsError } from "@kvs/env";
-import { type SchemaRules, decodeRules } from "@kvs/protocol";
+import {
+  type CreateCollectionOptions,
+  type ValidatorOptions,
+  decodeRules,
+  protocolError,
+} from "@kvs/protocol";
+import { parseCollation } from "../collation/collation.ts";
 import { describeIdOf } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { spaceOfRow, storedDocument } from "../database/rows.ts";
 import { wholeBytes } from "../database/write-operation.ts";
+import { parseFilter } from "../filter/parse-filter.ts";
+import { showValue } from "../show-value.ts";
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { type CompiledSchema, type SchemaViolation, compileSchema } from "./compile-schema.ts";
+import { type SchemaViolation, compileSchema } from "./compile-schema.ts";
+import { Validator, type ValidatorMeans } from "./validator.ts";
 
 /**
  * Errors of schemas. The request has no effect, and a repetition fails the same way.
  *
- * - `SCHEMA_VIOLATION`: the document would break the schema of its collection; the message names path, rule and value.
+ * - `SCHEMA_VIOLATION`: the document would break the schema or validator of its collection; the message names path, rule and value.
  *   Change the document or the schema.
  */
 export type SchemaErrorCode = "SCHEMA_VIOLATION";
 
 /** What a check may take of the turn and of memory. */
-export type CheckMeans = Pick<RowAccess, "budget" | "sortSpace">;
+export type CheckMeans = Pick<RowAccess, "sortSpace"> & ValidatorMeans;
 
 type Found = SchemaViolation | undefined;
 
-/** The compiled schema of a collection, with its level and action. */
+type Test = (document: DocumentValue, bytes: number, means: CheckMeans) => Found | Promise<Found>;
+
+/** The compiled schema or validator of a collection, with its level and action. */
 export class CollectionSchema {
-  readonly encoded: Uint8Array;
-  readonly #rules: SchemaRules;
-  readonly #compiled: CompiledSchema;
+  readonly #rules: ValidatorOptions;
+  readonly #test: Test;
+
+  private constructor(rules: ValidatorOptions, test: Test) {
+    this.#rules = rules;
+    this.#test = test;
+  }
 
   /** @param encoded `SchemaRules`. @throws {KvsError} as `decodeRules` and `compileSchema`. */
-  constructor(encoded: Uint8Array) {
-    this.encoded = encoded;
-    this.#rules = decodeRules(encoded);
-    this.#compiled = compileSchema(this.#rules.schema, "schema", { allowsId: true });
+  static of(encoded: Uint8Array): CollectionSchema {
+    const rules = decodeRules(encoded);
+    const compiled = compileSchema(rules.schema, "schema", { allowsId: true });
+    return new CollectionSchema(rules, (document, _bytes, { budget }) =>
+      compiled.inTurns(document, budget),
+    );
+  }
+
+  /** `undefined` if the options demand nothing. */
+  static ofValidator(options: CreateCollectionOptions): CollectionSchema | undefined {
+    if (options.validator === undefined || options.validationLevel === "off") return undefined;
+    const validator = new Validator(options.validator, parseCollation(options.collation));
+    return new CollectionSchema(options, (...given) => validator.check(...given));
   }
 
   /**
@@ -65,7 +89,7 @@ export class CollectionSchema {
       const excusing = validationLevel === "moderate" ? change.before : undefined;
       if (excusing !== undefined && (await this.check(storedDocument(change.key, excusing), means)))
         continue;
-      if (validationAction === "error") throw refusal(document, violation);
+      if (validationAction !== "warn") throw refusal(document, violation);
       first ??= violation;
       count++;
     }
@@ -85,6 +109,7 @@ export class CollectionSchema {
     if (data.length > SHORT_DOCUMENT_BYTES) return this.#checkLong(document, means);
     return this.#checkValue(
       id === undefined ? decodeExactAt(data, 0) : decodeExactInto(data, { _id: id }),
+      data.length + (id?.length ?? 0),
       means,
     );
   }
@@ -93,19 +118,35 @@ export class CollectionSchema {
     const { budget, sortSpace } = means;
     const bytes = wholeBytes(document);
     const check = async (): Promise<Found> =>
-      this.#checkValue(await decodeExactListedInTurns(bytes, budget), means);
+      this.#checkValue(await decodeExactListedInTurns(bytes, budget), bytes.length, means);
     if (sortSpace.decoding === undefined) return check();
     return sortSpace.decoding.run(await decodedSizeInTurns(bytes, budget), check);
   }
 
-  #checkValue(value: DocumentValue, { budget }: CheckMeans): Found | Promise<Found> {
+  #checkValue(value: DocumentValue, bytes: number, means: CheckMeans): Found | Promise<Found> {
     try {
-      const found = this.#compiled.inTurns(value, budget);
+      const found = this.#test(value, bytes, means);
       return found instanceof Promise ? found.catch(beyondBounds) : found;
     } catch (error) {
       return beyondBounds(error);
     }
   }
+}
+
+const CHOICES = {
+  validationLevel: ["strict", "moderate", "off"],
+  validationAction: ["error", "warn"],
+} as const;
+
+/** @throws {KvsError} `BAD_OPTION`; as `parseFilter`. */
+export function checkValidator(options: ValidatorOptions): void {
+  for (const name of ["validationLevel", "validationAction"] as const) {
+    const [given, choices]: [unknown, readonly unknown[]] = [options[name], CHOICES[name]];
+    if (given === undefined || choices.includes(given)) continue;
+    const message = `${name} is one of ${choices.join(", ")}, not ${showValue(given as never)}`;
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 2 } });
+  }
+  if (options.validator !== undefined) parseFilter(options.validator);
 }
 
 /** Thrown as it is, such an error would stop a report, and refuse a write that should only be warned of. */

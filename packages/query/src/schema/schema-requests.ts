@@ -11,7 +11,7 @@ import { type DocumentSource } from "../database/collection-view.ts";
 import { idOf } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { keyOfRow, rowRange, storedDocument } from "../database/rows.ts";
-import { type SpaceList } from "../database/space-list.ts";
+import { type SpaceList, whileMoved } from "../database/space-list.ts";
 import { type CatalogEntry } from "../indexes/catalog.ts";
 import { CollectionSchema } from "./collection-schema.ts";
 
@@ -35,19 +35,25 @@ export async function setSchema(
   { write }: RequestContext,
 ): Promise<boolean> {
   checkCollectionName(collection);
-  const wanted = rules && new CollectionSchema(rules.bytes).encoded;
-  if (wanted !== undefined) await rows.enable(SCHEMAS);
-  const space = await (wanted
-    ? spaces.ensure(database, "collection", collection)
-    : spaces.find(database, "collection", collection));
-  if (space === undefined) return false;
-  const change = ({ schema, ...rest }: CatalogEntry): CatalogEntry | undefined => {
-    if (wanted === undefined) return schema && rest;
-    return schema !== undefined && compareBytes(schema, wanted) === 0
-      ? undefined
-      : { ...rest, schema: wanted };
-  };
-  return spaces.catalogs.change(space, change, write);
+  const wanted = rules?.bytes;
+  if (wanted !== undefined) {
+    CollectionSchema.of(wanted);
+    await rows.enable(SCHEMAS);
+  }
+  return whileMoved(async () => {
+    const space = await (wanted
+      ? spaces.ensure(database, "collection", collection)
+      : spaces.find(database, "collection", collection));
+    if (space === undefined) return false;
+    const change = ({ schema, ...rest }: CatalogEntry): CatalogEntry | undefined => {
+      spaces.requireNamed(space, collection);
+      if (wanted === undefined) return schema && rest;
+      return schema !== undefined && compareBytes(schema, wanted) === 0
+        ? undefined
+        : { ...rest, schema: wanted };
+    };
+    return spaces.catalogs.change(space, change, write);
+  });
 }
 
 export async function readSchema(source: DocumentSource): Promise<Answers["schema"]> {
@@ -66,7 +72,7 @@ export async function checkSchema(
   { rules, from }: RequestOf<"checkSchema">,
 ): Promise<Answers["checkSchema"]> {
   const { clock, turns: budget, sortSpace } = source;
-  const schema = new CollectionSchema(rules.bytes);
+  const schema = CollectionSchema.of(rules.bytes);
   const report = {
     checkedCount: 0,
     invalidCount: 0,

@@ -58,6 +58,8 @@ export interface UpdateOptions {
   readonly filter: FilterNode;
   readonly arrayFilters?: unknown;
   readonly collation?: Collation | undefined;
+  /** Names of those that a pipeline finds in its context. */
+  readonly variables?: readonly string[] | undefined;
 }
 
 const PARSERS: ReadonlyMap<string, (operand: Operand) => Operation> = new Map([

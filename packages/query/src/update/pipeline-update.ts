@@ -46,7 +46,7 @@ export class PipelineUpdate {
   readonly #marker: Uint8Array = new Uint8Array(0);
 
   constructor(stages: readonly unknown[], options: UpdateOptions) {
-    const { arrayFilters, collation } = options;
+    const { arrayFilters, collation, variables } = options;
     if (arrayFilters !== undefined && !(Array.isArray(arrayFilters) && arrayFilters.length === 0)) {
       const problem = "a pipeline takes no array filters; use $filter or $map in it";
       throw malformed("arrayFilters", problem, Mongo.FAILED_TO_PARSE);
@@ -56,7 +56,7 @@ export class PipelineUpdate {
       throw updateError("QUERY_TOO_LARGE", Mongo.FAILED_TO_PARSE, message);
     }
     this.#stages = Array.from(stages, (stage, at) =>
-      compileReshape(stage, `update[${at}]`, { collation }),
+      compileReshape(stage, `update[${at}]`, { collation, variables }),
     );
     const named = new Set(["_id"]);
     this.#named = collectNames(stages, named) ? named : undefined;
@@ -132,7 +132,7 @@ function collectNames(value: unknown, names: Set<string>): boolean {
 }
 
 /** Appends a value that may be long. @param depth Arrays and objects around it. */
-function* writeInTurns(rewrite: Rewrite, value: DocumentValue, depth: number): Steps {
+export function* writeInTurns(rewrite: Rewrite, value: DocumentValue, depth: number): Steps {
   if (rewrite.isDue(4 * STEP_WORK)) yield rewrite.pause();
   const header = rewrite.position;
   if (Array.isArray(value)) {

@@ -108,6 +108,20 @@ test("a build goes on after a crash, from where it was", async () => {
   });
 });
 
+test("a build ends while documents with ever greater ids are inserted", () =>
+  withThings(newStorage(), async ({ things, store }) => {
+    let [isBuilt, count] = [false, 0];
+    await things.insert({ _id: count });
+    const built = things.createIndex("u").then(() => (isBuilt = true));
+
+    for (let isLast = false; !isLast && count < 100; isLast = isBuilt)
+      await things.insert({ _id: ++count, u: count });
+    await built;
+
+    expect(count).toBeLessThan(100);
+    await expectIndexesWhole(store);
+  }));
+
 test("dropping an index cancels its build, and frees all its rows", () =>
   withThings(newStorage(), async (opened) => {
     const { things, store, environment } = opened;

@@ -93,4 +93,22 @@ export const mutants = [
     },
     seeds: { cluster: 12 },
   },
+  {
+    id: "indexes.write-under-old-name",
+    breaks: "a write under way lands in a collection that has been renamed",
+    file: "packages/query/src/database/space-list.ts",
+    find: "if (!this.isNamed(space, name)) throw collectionMoved(name);",
+    replace: "",
+    tests: {
+      "packages/query/test/database/collection-service.test.ts": "writes under way land under",
+    },
+  },
+  {
+    id: "indexes.follower-keeps-name",
+    breaks: "a follower reads the old collection of a name after a rename",
+    file: "packages/query/src/database/space-list.ts",
+    find: "readAt === this.#rows.publishedTs",
+    replace: "readAt >= 0",
+    tests: { "packages/client/test/read-consistency.test.ts": "every node follows a name" },
+  },
 ];

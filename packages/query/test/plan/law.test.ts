@@ -30,7 +30,9 @@ type Things = Collection<DocumentObject>;
 class Twins {
   readonly #generated: Generated;
   readonly #random: Random;
-  readonly #indexes: { name: string; paths: string[] }[] = [{ name: "_id_", paths: ["_id"] }];
+  readonly #indexes: { name: string | undefined; paths: string[] }[] = [
+    { name: "_id_", paths: ["_id"] },
+  ];
   readonly #kinds: Set<string>;
   #made = 0;
 
@@ -44,7 +46,10 @@ class Twins {
     for (let tries = 0; tries < 4; tries++) {
       const { fields, options } = this.#generated.index();
       const name = await things.createIndex(fields, options).catch(unless(/^INDEX_/u));
-      if (name !== undefined) this.#indexes.push({ name, paths: fields.map(([path]) => path) });
+      if (name === undefined) continue;
+      // Under a hint, such an index leaves documents out.
+      const isWhole = options.sparse !== true && options.partialFilter === undefined;
+      this.#indexes.push({ name: isWhole ? name : undefined, paths: fields.map(([path]) => path) });
     }
   }
 
@@ -80,12 +85,12 @@ class Twins {
       const { name, paths } = pick(this.#random, this.#indexes);
       const query = {
         ...this.#generated.query(paths),
-        ...(this.#random.chance(0.4) && { hint: name }),
+        ...(this.#random.chance(0.4) && name !== undefined && { hint: name }),
       };
       try {
         await this.#compareOne({ things, plain, all }, query, pick(this.#random, paths));
       } catch (cause) {
-        if (isKvsError(cause) && /^QUERY_(?:BAD_HINT|SORT_PARALLEL)/u.test(cause.code)) continue;
+        if (isKvsError(cause) && cause.code.startsWith("QUERY_SORT_PARALLEL")) continue;
         const facts = {
           query,
           indexes: await things.indexes(),

@@ -5,7 +5,7 @@ import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { summaryOf } from "../../src/plan/describe-plan.ts";
-import { newStorage } from "../database/fixture.ts";
+import { newStorage, withDatabase } from "../database/fixture.ts";
 
 type Things = Collection<DocumentObject>;
 
@@ -108,9 +108,34 @@ test("each kind of query looks at no more than its plan needs", () =>
     expect(logged()).toMatchObject({ keysExamined: 100, documentsExamined: 0 });
     expect(await things.distinct("group")).toHaveLength(10);
     expect(logged()).toMatchObject({ keysExamined: 10, documentsExamined: 0 });
-    await expect(things.find({ hint: "rare_1" }).count()).rejects.toMatchObject({
-      code: "QUERY_BAD_HINT",
-    });
+  }));
+
+test("a hinted sparse or partial index gives only the documents that it has, as in MongoDB", () =>
+  withDatabase(newStorage(), async (database) => {
+    const things = database.collection<object, number>("things");
+    await things.insertMany([
+      { _id: 1, k: 1, a: 5 },
+      { _id: 2, a: 1 },
+      { _id: 3, k: null, a: 9 },
+      { _id: 4, k: 2, a: 1 },
+    ]);
+    await things.createIndex({ k: 1 }, { name: "sparse", sparse: true });
+    await things.createIndex({ k: -1 }, { name: "partial", partialFilter: { a: { $gt: 2 } } });
+    const filters = [
+      {},
+      { k: null },
+      { k: { $exists: false } },
+      { k: { $gt: 0 } },
+      { a: 1 },
+      { _id: 2 },
+    ];
+    const idsBy = async (hint: string): Promise<string> => {
+      const found = filters.map((filter) => things.find({ filter, hint }).toArray());
+      return (await Promise.all(found)).map((all) => all.map(({ _id }) => _id).join("")).join();
+    };
+
+    expect([await idsBy("sparse"), await idsBy("partial")]).toEqual(["314,3,,14,4,", "13,3,,1,,"]);
+    expect(await things.deleteOne({ _id: 2 }, { hint: "sparse" })).toEqual({ deletedCount: 0 });
   }));
 
 test("bounds respect arrays: conditions may hold for different elements, unless $elemMatch ties them", () =>

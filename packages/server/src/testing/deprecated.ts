@@ -130,6 +130,13 @@ export class MemoryDatabase implements HostedDatabase {
     this.kv = new MemoryKeyValue(this);
   }
 
+  readonly createCollection = (): never => refuse("createCollection");
+  readonly collections = (): never => refuse("collections");
+  readonly changeCollection = (): never => refuse("changeCollection");
+  readonly renameCollection = (): never => refuse("renameCollection");
+  readonly dropDatabase = (): never => refuse("dropDatabase");
+  readonly databases = (): never => refuse("databases");
+
   backup(): Backups {
     throw notModeled("backup");
   }
@@ -719,4 +726,8 @@ function unknownPrepared(globalId: string): KvsError {
 
 function notModeled(call: string): KvsError {
   return protocolError("BAD_OPTION", `MemoryDatabases have no ${call}; use EngineDatabases`);
+}
+
+function refuse(method: string): never {
+  throw notModeled(method);
 }

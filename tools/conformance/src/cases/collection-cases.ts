@@ -256,9 +256,9 @@ export const COLLECTION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "collections have names of letters, digits and three signs, and are told apart",
+    name: "collections have names without $ and control characters, and are told apart",
     async run(database) {
-      for (const name of ["", "a/b", "ä", "a b", "x".repeat(129)]) {
+      for (const name of ["", "a$b", "a\0", "a\n", "x".repeat(256)]) {
         await expectError("QUERY_BAD_NAME", () => database.collection(name).insert({}));
       }
       const names = [

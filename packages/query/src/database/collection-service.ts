@@ -1,0 +1,326 @@
+import {
+  COLLECTIONS,
+  type DocumentObject,
+  type DocumentValue,
+  compareValues,
+  encodeDocument,
+  entriesOf,
+  isDocument,
+} from "@kvs/codec";
+import { isKvsError, quote } from "@kvs/env";
+import {
+  type Answers,
+  CHANGE_OPTIONS,
+  CREATE_OPTIONS,
+  type CollectionChanges,
+  type CreateCollectionOptions,
+  type NumberedWrite,
+  type RequestOf,
+  checkCollectionName,
+  decodeOptions,
+  protocolError,
+} from "@kvs/protocol";
+import { type Mutation } from "@kvs/txn";
+import { parseCollation } from "../collation/collation.ts";
+import { type CatalogEntry, type StoredIndex, droppedEntry } from "../indexes/catalog.ts";
+import { type DocumentChange } from "../indexes/index-changes.ts";
+import { ID_INDEX } from "../indexes/index-definition.ts";
+import { withExpiry } from "../indexes/index-service.ts";
+import { checkValidator } from "../schema/collection-schema.ts";
+import { mutationsFor } from "./mutations-for.ts";
+import { type RowStore } from "./row-store.ts";
+import { rowRange } from "./rows.ts";
+import {
+  type Listed,
+  MOVED_NOW,
+  type SpaceList,
+  collectionMoved,
+  listKey,
+  readListed,
+  whileMoved,
+} from "./space-list.ts";
+
+/** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
+const IN_PLACE_ROWS_MAX = 10_000;
+
+/** A name as a change finds it. */
+interface Found {
+  readonly listed: Listed;
+  readonly exists: boolean;
+  readonly entry: CatalogEntry;
+}
+
+/** What becomes of a name, and of the catalog of the space that it had. What is absent stays. */
+interface Outcome {
+  readonly listed?: Listed | undefined;
+  readonly entry?: CatalogEntry | undefined;
+}
+
+/**
+ * Creates, changes, renames and drops the collections of one database.
+ *
+ * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
+ * 2. A drop takes the name from its space and marks the catalog. `CollectionUpkeep` frees the rows afterwards.
+ * 3. Commit 30e44e9 never looks a name up twice, so both need the feature `COLLECTIONS`. A drop that would be the only
+ *    reason to turn it on, or that cannot, removes the documents in place.
+ */
+export class CollectionService {
+  readonly #database: string;
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+
+  constructor(database: string, rows: RowStore, spaces: SpaceList) {
+    this.#database = database;
+    this.#rows = rows;
+    this.#spaces = spaces;
+  }
+
+  async create(
+    { collection, options: given }: RequestOf<"createCollection">,
+    number: NumberedWrite | undefined,
+  ): Promise<Answers["createCollection"]> {
+    checkCollectionName(collection);
+    const options = checkedOptions(given === undefined ? {} : decodeOptions(given, CREATE_OPTIONS));
+    const { collation } = options;
+    const hasOptions = Object.keys(options).length > 0;
+    if (hasOptions) await this.#rows.enable(COLLECTIONS);
+    const indexes = collation === undefined ? [] : [await this.#idIndex(collation)];
+    let answer: Answers["createCollection"] = "created";
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      const { listed, exists, entry } = found!;
+      if (listed.space === undefined) throw collectionMoved(collection);
+      const isSame = compareValues(comparable(entry.options), comparable(options)) === 0;
+      answer = exists ? (isSame ? "same" : "different") : "created";
+      if (exists) return [];
+      const made = { ...entry, indexes: [...entry.indexes, ...indexes], options };
+      const shown = { space: listed.space, movedAt: listed.movedAt, collation };
+      return [{ listed: shown, entry: hasOptions ? made : undefined }];
+    };
+    await whileMoved(async () => {
+      await this.#spaces.reserve(this.#database, collection);
+      await this.#rewrite([collection], decide, number);
+    });
+    return answer;
+  }
+
+  async change(
+    { collection, changes: given }: RequestOf<"changeCollection">,
+    number: NumberedWrite | undefined,
+  ): Promise<boolean> {
+    await this.#require(collection);
+    const changes = decodeOptions(given, CHANGE_OPTIONS);
+    checkValidator(changes);
+    await this.#rows.enable(COLLECTIONS);
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      if (!found!.exists) throw this.#notFound(collection);
+      const entry = changed(found!.entry, changes);
+      return compareValues(entry as never, changed(found!.entry, {}) as never) === 0
+        ? []
+        : [{ entry }];
+    };
+    return whileMoved(() => this.#rewrite([collection], decide, number));
+  }
+
+  async rename(
+    { collection, to, dropTarget }: RequestOf<"renameCollection">,
+    number: NumberedWrite | undefined,
+  ): Promise<boolean> {
+    checkCollectionName(to);
+    await this.#require(collection);
+    if (to === collection) {
+      const message = `${quote(to)} is the name that the collection has; give another`;
+      throw protocolError("BAD_OPTION", message, { details: { mongoCode: 20 } });
+    }
+    await this.#rows.enable(COLLECTIONS);
+    const decide = ([source, target]: readonly Found[]): Outcome[] => {
+      if (!source!.exists) throw this.#notFound(collection);
+      if (target!.exists && !dropTarget) {
+        const message = `there is a collection ${quote(to)}; choose another name, or replace it with dropTarget`;
+        throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
+      }
+      const { space, collation } = source!.listed;
+      return [
+        { listed: { movedAt: MOVED_NOW } },
+        { ...detached(target!), listed: { space, collation, movedAt: MOVED_NOW } },
+      ];
+    };
+    return whileMoved(() => this.#rewrite([collection, to], decide, number));
+  }
+
+  /** Drops all of them in one commit, unless it is in place. @returns Whether any was there. */
+  async drop(names: readonly string[], number: NumberedWrite | undefined): Promise<boolean> {
+    for (const name of names) checkCollectionName(name);
+    return whileMoved(() => this.#dropOnce(names, number));
+  }
+
+  async #dropOnce(names: readonly string[], number: NumberedWrite | undefined): Promise<boolean> {
+    const spaces = await this.#spacesOf(names);
+    const emptied = new Set<number>();
+    const isDetached = await this.#mayDetach(spaces.filter((space) => space !== undefined));
+    for (const [at, space] of isDetached ? [] : spaces.entries()) {
+      if (space !== undefined && (await this.#empty(space, names[at]))) emptied.add(space);
+    }
+    const outcomeOf = (found: Found): Outcome => {
+      const { listed, exists } = found;
+      if (!exists && !emptied.has(listed.space!)) return {};
+      // A catalog shows that the feature is on, though it was made after the look above.
+      const hasCatalog = Object.keys(found.entry).length > 1 || found.entry.indexes.length > 0;
+      return isDetached || hasCatalog
+        ? detached(found)
+        : { listed: { ...listed, isDropped: true } };
+    };
+    return this.#rewrite(names, (all) => all.map(outcomeOf), number);
+  }
+
+  /** The keys go first: the last commit has the number, which tells a repetition that all is done. */
+  async dropDatabase(number: NumberedWrite | undefined): Promise<boolean> {
+    const space = await this.#spaces.find(this.#database, "kv", "");
+    const hadKeys = space !== undefined && (await this.#empty(space, undefined));
+    return (await this.drop(await this.#spaces.collections(this.#database), number)) || hadKeys;
+  }
+
+  /** Rule 3. */
+  async #mayDetach(spaces: readonly number[]): Promise<boolean> {
+    if (this.#rows.isEnabled(COLLECTIONS)) return true;
+    let rows = 0;
+    for (const space of spaces) {
+      const { version } = await this.#spaces.catalogs.current(space);
+      rows += await this.#rows.estimate(rowRange(space, undefined, undefined));
+      if (version > 0) rows = Infinity;
+    }
+    if (rows <= IN_PLACE_ROWS_MAX) return false;
+    try {
+      await this.#rows.enable(COLLECTIONS);
+      return true;
+    } catch (error) {
+      if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
+      return false;
+    }
+  }
+
+  /** Removes the rows that a space has now, in several commits. @returns Whether there were any. */
+  async #empty(space: number, collection: string | undefined): Promise<boolean> {
+    const rows = this.#rows;
+    const { catalogs } = this.#spaces;
+    // A rename meanwhile must not lose the documents under their new name.
+    const requireNamed = (): void => this.#spaces.requireNamed(space, collection!);
+    let hadRows = false;
+    for await (const found of rows.walk(rowRange(space, undefined, undefined))) {
+      const keys = found.map(({ key }) => key);
+      await rows.write(keys, async () => {
+        const changes: DocumentChange[] = [];
+        for (const key of keys) {
+          const reading = rows.readForWrite(key);
+          const row = reading instanceof Promise ? await reading : reading;
+          if (row !== undefined) changes.push({ type: "delete", key, before: row.value });
+        }
+        if (collection === undefined) return changes;
+        return mutationsFor({ space, rows, catalogs, requireNamed }, changes);
+      });
+      hadRows = true;
+    }
+    return hadRows;
+  }
+
+  /**
+   * Changes names and the catalogs of their spaces in one commit.
+   *
+   * @param decide Gives the outcome of each name, in their order, while nobody else can change them.
+   * @returns Whether something was written.
+   * @throws {KvsError} `COLLECTION_MOVED` if a name got another space before it was locked; as `Catalogs.changeAll`.
+   */
+  async #rewrite(
+    names: readonly string[],
+    decide: (found: readonly Found[]) => readonly Outcome[],
+    number: NumberedWrite | undefined,
+  ): Promise<boolean> {
+    const [database, list] = [this.#database, this.#spaces];
+    const keys = names.map((name) => listKey(database, "collection", name));
+    const spaces = await this.#spacesOf(names);
+    const evaluate = async () => {
+      const found: Found[] = [];
+      for (const [at, name] of names.entries()) {
+        await this.#rows.budget.wait();
+        const listed = readListed(await this.#rows.readForWrite(keys[at]!));
+        if (listed.space !== spaces[at]) throw collectionMoved(name);
+        const { space } = listed;
+        const entry = space === undefined ? { indexes: [] } : await list.catalogs.newest(space);
+        found.push({ listed, exists: await list.exists(listed), entry });
+      }
+      const entries = new Map<number, CatalogEntry>();
+      const rows: Mutation[] = [];
+      const renamed: string[] = [];
+      for (const [at, { listed, entry }] of decide(found).entries()) {
+        if (entry !== undefined) entries.set(spaces[at]!, entry);
+        if (listed === undefined) continue;
+        rows.push({ type: "put", key: keys[at]!, value: encodeDocument(listed as DocumentObject) });
+        renamed.push(names[at]!);
+      }
+      const proposing = (decided: Promise<void>): void => list.forget(database, renamed, decided);
+      return { entries, rows, proposing };
+    };
+    const locked = { spaces: spaces.filter((space) => space !== undefined), keys };
+    return list.catalogs.changeAll(locked, evaluate, number);
+  }
+
+  async #spacesOf(names: readonly string[]): Promise<(number | undefined)[]> {
+    const spaces: (number | undefined)[] = [];
+    for (const name of names) {
+      await this.#rows.budget.wait();
+      spaces.push(await this.#spaces.find(this.#database, "collection", name));
+    }
+    return spaces;
+  }
+
+  /** Ids are stored by their bytes. That no two are equal under a collation takes an index. */
+  async #idIndex(collation: object): Promise<StoredIndex> {
+    const definition = { ...ID_INDEX, unique: true, collation };
+    return { space: await this.#spaces.takeNumber(), state: "ready", definition };
+  }
+
+  /** A request that fails for this turns no feature on. */
+  async #require(collection: string): Promise<void> {
+    checkCollectionName(collection);
+    const found = await this.#spaces.describeCollections(this.#database, collection);
+    if (found.length === 0) throw this.#notFound(collection);
+  }
+
+  #notFound(collection: string): Error {
+    const message = `database ${quote(this.#database)} has no collection ${quote(collection)}`;
+    return protocolError("COLLECTION_NOT_FOUND", message, { details: { mongoCode: 26 } });
+  }
+}
+
+function detached({ listed, entry }: Found): Outcome {
+  return {
+    listed: { movedAt: MOVED_NOW },
+    entry: listed.space === undefined ? undefined : droppedEntry(entry),
+  };
+}
+
+/** Options in the one form in which they are stored. @throws {KvsError} `BAD_OPTION`, `QUERY_…`. */
+function checkedOptions(given: CreateCollectionOptions): CreateCollectionOptions {
+  checkValidator(given);
+  return storedOptions({ ...given, collation: parseCollation(given.collation)?.options as never });
+}
+
+function storedOptions(options: CreateCollectionOptions): CreateCollectionOptions {
+  const { collation, validator, validationLevel, validationAction } = options;
+  const demands = isDocument(validator) && entriesOf(validator).length > 0;
+  return {
+    ...(demands && { validator }),
+    ...(validationLevel !== undefined && { validationLevel }),
+    ...(validationAction !== undefined && { validationAction }),
+    ...(collation !== undefined && { collation }),
+  };
+}
+
+function comparable(options: CreateCollectionOptions | undefined): DocumentValue {
+  const all = { validationLevel: "strict", validationAction: "error", ...options } as const;
+  return storedOptions(all) as DocumentValue;
+}
+
+function changed(entry: CatalogEntry, { index, ...changes }: CollectionChanges): CatalogEntry {
+  const options = storedOptions({ ...entry.options, ...changes });
+  return { ...(index === undefined ? entry : withExpiry(entry, index)), options };
+}
