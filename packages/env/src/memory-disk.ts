@@ -26,6 +26,17 @@ export class MemoryDisk implements Disk {
   readonly #directories = new Set<string>(["", "/"]);
   readonly #locks = new Set<string>();
 
+  /**
+   * Another disk with what this one holds now, as after the end of its process: no file is open or locked. The two share
+   * each block until one of them writes to it.
+   */
+  fork(): MemoryDisk {
+    const fork = new MemoryDisk();
+    for (const name of this.#directories) fork.#directories.add(name);
+    for (const [name, bytes] of this.#files) fork.#files.set(name, bytes.fork());
+    return fork;
+  }
+
   async open(path: string, options: OpenOptions = {}): Promise<File> {
     const name = clean(path);
     const { create = false, readOnly = false } = options;
@@ -148,8 +159,19 @@ export class MemoryDisk implements Disk {
 
 /** The content of one file. */
 class MemoryBytes {
-  readonly #blocks = new Map<number, Uint8Array>();
+  #blocks = new Map<number, Uint8Array>();
+  /** The blocks that were written since the last fork; `undefined` before the first, when none is shared. */
+  #own: Set<number> | undefined;
   sizeBytes = 0;
+
+  fork(): MemoryBytes {
+    const fork = new MemoryBytes();
+    fork.#blocks = new Map(this.#blocks);
+    fork.sizeBytes = this.sizeBytes;
+    fork.#own = new Set();
+    this.#own = new Set();
+    return fork;
+  }
 
   get keptBytes(): number {
     return this.#blocks.size * BLOCK_BYTES;
@@ -167,9 +189,7 @@ class MemoryBytes {
 
   write(source: Uint8Array, position: number): void {
     this.#eachBlock(position, source.length, (block, from, at, length) => {
-      let bytes = this.#blocks.get(block);
-      if (bytes === undefined) this.#blocks.set(block, (bytes = new Uint8Array(BLOCK_BYTES)));
-      bytes.set(source.subarray(at, at + length), from);
+      this.#writable(block).set(source.subarray(at, at + length), from);
     });
     this.sizeBytes = Math.max(this.sizeBytes, position + source.length);
   }
@@ -183,8 +203,17 @@ class MemoryBytes {
   clear(from: number, to: number): void {
     this.#eachBlock(from, Math.max(0, to - from), (block, start, _at, length) => {
       if (length === BLOCK_BYTES) this.#blocks.delete(block);
-      else this.#blocks.get(block)?.fill(0, start, start + length);
+      else if (this.#blocks.has(block)) this.#writable(block).fill(0, start, start + length);
     });
+  }
+
+  #writable(block: number): Uint8Array {
+    const kept = this.#blocks.get(block);
+    if (kept !== undefined && this.#own?.has(block) !== false) return kept;
+    const bytes = kept?.slice() ?? new Uint8Array(BLOCK_BYTES);
+    this.#blocks.set(block, bytes);
+    this.#own?.add(block);
+    return bytes;
   }
 
   /** Calls `visit` with each block touched, the place in it, and the place in the caller's bytes. */

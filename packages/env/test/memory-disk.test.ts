@@ -185,3 +185,29 @@ test("answers come after the call, never within it", async () => {
   expect(isAnswered).toBe(false);
   await opening;
 });
+
+test("a fork begins with the same files, and neither disk sees what the other writes", async () => {
+  const disk = new MemoryDisk();
+  await disk.makeDirectory("d");
+  await disk.lock("d/lock");
+  const file = await disk.open("d/f", { create: true });
+  await file.writeAt(Uint8Array.of(1, 2, 3), 0);
+  const contentOf = async (each: MemoryDisk): Promise<number[]> => {
+    const bytes = new Uint8Array(4);
+    return [...bytes.subarray(0, await (await each.open("d/f")).readAt(bytes, 0))];
+  };
+
+  const [first, second] = [disk.fork(), disk.fork()];
+  await file.writeAt(Uint8Array.of(7), 0);
+  const third = disk.fork();
+  await file.writeAt(Uint8Array.of(8), 1);
+  await (await first.open("d/f")).truncate(1);
+  await first.lock("d/lock");
+
+  expect(await Promise.all([disk, first, second, third].map(contentOf))).toEqual([
+    [7, 8, 3],
+    [1],
+    [1, 2, 3],
+    [7, 2, 3],
+  ]);
+});
