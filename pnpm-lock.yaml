@@ -300,12 +300,49 @@ importers:
         specifier: workspace:*
         version: link:../server
     devDependencies:
+      '@kvs/memory-server-app':
+        specifier: workspace:*
+        version: link:../memory-server
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
       rolldown:
         specifier: 'catalog:'
         version: 1.2.19
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  apps/memory-server:
+    dependencies:
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../../packages/env
+      '@kvs/mongodb':
+        specifier: workspace:*
+        version: link:../../packages/mongodb
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../../packages/node
+      '@kvs/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
+      '@kvs/query':
+        specifier: workspace:*
+        version: link:../../packages/query
+      '@kvs/server':
+        specifier: workspace:*
+        version: link:../../packages/server
+      '@kvs/txn':
+        specifier: workspace:*
+        version: link:../../packages/txn
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))

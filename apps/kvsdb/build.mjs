@@ -9,10 +9,10 @@
  * Everything is bundled: no package of ours or of others is asked for when KVS is installed or started.
  * `npm install` of a git URL runs this with the Node.js, and the packages of the root's manifest, that it finds.
  */
-import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { rolldown } from "rolldown";
+import { bundleOptions, licencesOf, root, sources } from "./bundling.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
@@ -23,11 +23,9 @@ const PROGRAMS = {
   "kvsctl-main": "apps/kvsctl/bin/kvsctl.js",
 };
 
-const root = fileURLToPath(new URL("../..", import.meta.url));
 const here = join(root, "apps", "kvsdb");
 const dist = join(root, "dist");
 
-const sources = listWorkspaceEntries();
 rmSync(dist, { recursive: true, force: true });
 const bundled = await bundle();
 cpSync(join(here, "programs"), dist, { recursive: true });
@@ -43,47 +41,13 @@ writeDeclarations({
 });
 writeFileSync(join(dist, "THIRD-PARTY-LICENSES.txt"), licencesOf(bundled));
 
-/** The source of each entry of each package of ours: "@kvs/raft/wal" → "…/packages/raft/src/wal/index.ts". */
-function listWorkspaceEntries() {
-  const entries = new Map();
-  for (const group of ["packages", "apps"]) {
-    for (const name of readdirSync(join(root, group))) {
-      const file = join(root, group, name, "package.json");
-      if (!existsSync(file)) continue;
-      const manifest = JSON.parse(readFileSync(file, "utf8"));
-      for (const [entry, source] of Object.entries(manifest.exports ?? {})) {
-        entries.set(manifest.name + entry.slice(1), join(dirname(file), source));
-      }
-    }
-  }
-  return entries;
-}
-
 /** @returns the files that went into the bundle. */
 async function bundle() {
   const input = Object.fromEntries([
     ...ENTRIES.map((name) => [name, join(here, "src", `${name}.ts`)]),
     ...Object.entries(PROGRAMS).map(([name, file]) => [name, join(root, file)]),
   ]);
-  const build = await rolldown({
-    input,
-    platform: "node",
-    transform: { target: "node22.18" },
-    // Modules of our packages do nothing when they are loaded; without this, entries load what they only have types of.
-    treeshake: {
-      moduleSideEffects: (id, isExternal) => !isExternal && !id.startsWith(join(root, "packages")),
-    },
-    plugins: [
-      {
-        name: "workspace",
-        resolveId: (specifier) => sources.get(specifier) ?? null,
-        transform: (code) => withStaticRequire(code),
-      },
-    ],
-    onLog(level, log) {
-      if (level === "warn") throw new Error(log.message);
-    },
-  });
+  const build = await rolldown({ input, ...bundleOptions });
   const { output } = await build.write({
     dir: dist,
     format: "esm",
@@ -111,27 +75,4 @@ function withLateNames(code) {
     const whole = `node_${name.replaceAll(/\W/g, "_")}`;
     return `import * as ${whole} from "node:${name}";\nconst { ${names.replaceAll(" as ", ": ")} } = ${whole};`;
   });
-}
-
-/** A module that makes its own `require` loads with it what is rarely needed: the bundler shall see that. */
-function withStaticRequire(code) {
-  const own = /^const require = createRequire\(import\.meta\.url\);$/m;
-  return own.test(code) ? code.replace(own, "") : null;
-}
-
-/** @throws {Error} if a library comes without a licence. */
-function licencesOf(modules) {
-  const libraries = new Map();
-  for (const module of modules) {
-    const match = /^\0?(.*[/\\]node_modules[/\\](?:@[^/\\]+[/\\])?[^/\\]+)[/\\]/.exec(module);
-    if (match === null) continue;
-    const folder = match[1];
-    const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-    const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
-    if (file === undefined) throw new Error(`${manifest.name} has no file with its licence`);
-    const title = `${manifest.name} ${manifest.version} (${manifest.license})`;
-    libraries.set(title, `${title}\n\n${readFileSync(join(folder, file), "utf8").trim()}\n`);
-  }
-  const texts = [...libraries].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, text]) => text);
-  return `KVS contains these libraries.\n\n${texts.join(`\n${"-".repeat(80)}\n\n`)}`;
 }

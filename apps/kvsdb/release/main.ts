@@ -1,11 +1,12 @@
 /**
  * `pnpm release --dry-run` builds, packs and checks all that a release consists of:
  *
- *     release/kvsdb-0.1.0.tgz       for the registry
- *     release/kvs-wal-0.1.0.tgz …   the layers, as files: on the registry their scope belongs to others
+ *     release/kvsdb-0.1.0.tgz                 for the registry
+ *     release/kvsdb-memory-server-0.1.0.tgz   for the registry
+ *     release/kvs-wal-0.1.0.tgz …             the layers, as files: on the registry their scope belongs to others
  *
  * `--versions` also installs the last commit from git, with several versions of npm and Node.js: that takes minutes.
- * Without `--dry-run` it publishes `kvsdb` then. `--into FOLDER` takes the place of `release`.
+ * Without `--dry-run` it publishes the first two then. `--into FOLDER` takes the place of `release`.
  */
 import { spawnSync } from "node:child_process";
 import {
@@ -46,6 +47,9 @@ process.env["TURBO_TELEMETRY_DISABLED"] = "1";
 run("turbo", "run", "build", "--output-logs=errors-only");
 run("pnpm", "--silent", "--filter", "./packages/*", "-r", "pack", "--pack-destination", into);
 run("npm", "pack", "--silent", "--pack-destination", into);
+const memoryServer = join(unpacked, "memory-server");
+run("node", "apps/kvsdb/build-memory-server.mjs", memoryServer);
+run("npm", "pack", memoryServer, "--silent", "--pack-destination", into);
 
 const findings: string[] = [];
 const packages = readdirSync(into).filter((file) => file.endsWith(".tgz"));
@@ -54,7 +58,7 @@ const entries = packages.flatMap((file) => {
   const folder = unpack(file, name);
   findings.push(...checkPacked(folder, { name, version }));
   const kilobytes = Math.ceil(statSync(join(into, file)).size / 1000);
-  console.log(`${name.padEnd(14)} ${version} ${String(kilobytes).padStart(5)} kB  ${file}`);
+  console.log(`${name.padEnd(19)} ${version} ${String(kilobytes).padStart(5)} kB  ${file}`);
   return entriesOf(folder).map((entry) => `${name}${entry.slice(1)}`);
 });
 checkTypes(entries);
@@ -66,7 +70,9 @@ if (findings.length > 0) {
   console.error(findings.join("\n"));
   process.exit(1);
 }
-if (!options["dry-run"]) run("npm", "publish", join(into, `kvsdb-${version}.tgz`));
+for (const name of options["dry-run"] ? [] : ["kvsdb", "kvsdb-memory-server"]) {
+  run("npm", "publish", join(into, `${name}-${version}.tgz`));
+}
 
 /** Puts it where it lies once it is installed, so that the check finds what a program would find. */
 function unpack(file: string, name: string): string {

@@ -168,6 +168,39 @@ test("pnpm, which gives a package only what it names, installs it", async () => 
   expect([stdout, version.stdout]).toEqual(["function\n", "0.1.0\n"]);
 });
 
+test("kvsdb-memory-server serves the official driver under the name of the package it replaces", async () => {
+  const own = join(folder, "alias-user");
+  await mkdir(own);
+  const tarball = "file:../release/kvsdb-memory-server-0.1.0.tgz";
+  const dependencies = {
+    mongodb: `file:${join(root, "apps/memory-server/node_modules/mongodb")}`,
+    "mongodb-memory-server": tarball,
+  };
+  await writeFile(join(own, "package.json"), JSON.stringify({ dependencies }));
+  await run("npm", ["install", "--offline", "--ignore-scripts"], { cwd: own });
+  const readme = await readFile(join(own, "node_modules/mongodb-memory-server/README.md"), "utf8");
+  const [, example] = /^```js\n(.*?)^```$/ms.exec(readme)!;
+  const end = `console.log(await client.db("shop").collection("people").distinct("name"));
+    await client.close();
+    await server.stop();`;
+  await writeFile(join(own, "example.mjs"), example + end);
+  // Jest loads neither ES modules nor `import()` by default.
+  const required = `const { MongoMemoryReplSet } = require("mongodb-memory-server");
+    MongoMemoryReplSet.create({ replSet: { auth: { enable: true } } }).then(async (set) => {
+      const auth = { username: "mongodb-memory-server-root", password: "rootuser" };
+      const client = await require("mongodb").MongoClient.connect(set.getUri(), { auth });
+      console.log((await client.db().command({ hello: 1 })).setName);
+      await client.close();
+      await set.stop({ doCleanup: false });
+    });`;
+
+  const imported = await run("node", ["example.mjs"], { cwd: own });
+  const flags = ["--no-experimental-require-module", "-e", required];
+  const { stdout } = await run("node", flags, { cwd: own });
+
+  expect([imported.stdout, imported.stderr, stdout]).toEqual(["[ 'Ada' ]\n", "", "testset\n"]);
+});
+
 test("its programs start on every system", async () => {
   for (const program of ["kvs-server", "kvsctl"]) {
     const file = join(user, "node_modules", ".bin", program);

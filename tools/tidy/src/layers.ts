@@ -97,7 +97,16 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "node:*",
   ],
   // Its tests hold programs of users.
-  "apps/kvsdb": ["kvsdb", "kvsdb/keyv", "kvsdb/level", "node:*"],
+  "apps/kvsdb": [
+    "kvsdb",
+    "kvsdb/keyv",
+    "kvsdb/level",
+    "mongodb",
+    "mongodb-memory-server",
+    "node:*",
+  ],
+  // mongodb is for its tests.
+  "apps/memory-server": ["mongodb", "node:*"],
   "tools/bench": [
     "classic-level",
     "commander",

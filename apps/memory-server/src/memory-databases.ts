@@ -1,0 +1,83 @@
+import { type Environment, type MemoryDisk } from "@kvs/env";
+import {
+  type DatabaseExecutor,
+  type DatabaseProvider,
+  ExecutorDatabase,
+  type HostedDatabase,
+} from "@kvs/protocol";
+import { DatabaseEngine, enginePartsOf } from "@kvs/query/engine";
+import { Store, type StoreOptions } from "@kvs/txn";
+
+/** A small cache bounds what a checkpoint writes before a fork, and short segments what a fork reads of the log. */
+export const SMALL_STORE: StoreOptions = {
+  path: "data",
+  memoryBytes: 4 << 20,
+  segmentBytes: 256 << 10,
+  checkpointLogBytes: 4 << 20,
+};
+
+interface Opened {
+  readonly store: Store;
+  readonly engine: DatabaseEngine;
+}
+
+/** The databases of a disk in memory, which can be replaced while clients stay connected. */
+export class MemoryDatabases implements DatabaseProvider {
+  readonly #environment: Environment;
+  #opened: Opened;
+  /** Resolves once the replaced stores are closed. */
+  #retired: Promise<unknown> = Promise.resolve();
+
+  private constructor(environment: Environment, opened: Opened) {
+    this.#environment = environment;
+    this.#opened = opened;
+  }
+
+  static async open(environment: Environment): Promise<MemoryDatabases> {
+    return new MemoryDatabases(environment, await openEngine(environment));
+  }
+
+  /** The server keeps a database open for good, so it gets one that stands for that of the current engine. */
+  open(name: string): Promise<HostedDatabase> {
+    let opened = this.#opened;
+    let { executor } = opened.engine.database(name);
+    const current = (): DatabaseExecutor => {
+      if (opened !== this.#opened) ({ executor } = (opened = this.#opened).engine.database(name));
+      return executor;
+    };
+    const database = new ExecutorDatabase(name, {
+      clock: this.#environment.clock,
+      random: this.#environment.random,
+      executor: {
+        execute: (request, context) => current().execute(request, context),
+        begin: (options) => current().begin(options),
+      },
+      close: () => Promise.resolve(),
+    });
+    return Promise.resolve(database);
+  }
+
+  /** After it, a copy of the disk opens without replaying the log. */
+  checkpoint(): Promise<void> {
+    return this.#opened.store.checkpoint();
+  }
+
+  /** Later requests go to this disk. Open transactions are rolled back. */
+  async replace(disk: MemoryDisk): Promise<void> {
+    const before = this.#opened;
+    this.#opened = await openEngine({ ...this.#environment, disk });
+    await before.engine.close();
+    this.#retired = Promise.all([this.#retired, before.store.close()]).then(() => undefined);
+  }
+
+  async close(): Promise<void> {
+    await this.#opened.engine.close();
+    await Promise.all([this.#retired, this.#opened.store.close()]);
+  }
+}
+
+async function openEngine(environment: Environment): Promise<Opened> {
+  const store = await Store.open(environment, SMALL_STORE);
+  const parts = await enginePartsOf(environment, store, SMALL_STORE.path);
+  return { store, engine: await DatabaseEngine.open(environment, parts) };
+}

@@ -1,0 +1,96 @@
+import { EventEmitter, once } from "node:events";
+import { MongoMemoryServer } from "./mongo-memory-server.ts";
+import type { Cleanup, InstanceOpts, MongoMemoryReplSetOpts, ReplSetOpts } from "./options.ts";
+import { badOption, requireState } from "./settings.ts";
+
+export type ReplSetState = "stopped" | "init" | "running";
+
+/** A replica set of one `MongoMemoryServer`, whatever count is asked for. Each change of state is emitted as `stateChange`. */
+export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetState] }> {
+  /** Empty before the first start, and after `cleanup`. */
+  servers: MongoMemoryServer[] = [];
+  instanceOpts: InstanceOpts[];
+  replSetOpts: ReplSetOpts;
+  binaryOpts: object;
+  #state: ReplSetState = "stopped";
+
+  constructor(opts: MongoMemoryReplSetOpts = {}) {
+    super();
+    this.instanceOpts = opts.instanceOpts ?? [];
+    this.replSetOpts = { name: "testset", count: 1, dbName: "", ip: "127.0.0.1", ...opts.replSet };
+    this.binaryOpts = { ...opts.binary };
+    if (this.replSetOpts.count! < 1) throw badOption("replSet.count must be at least 1");
+  }
+
+  /** A set that runs. @throws as `start`. */
+  static async create(opts?: MongoMemoryReplSetOpts): Promise<MongoMemoryReplSet> {
+    const set = new this(opts);
+    await set.start();
+    return set;
+  }
+
+  get state(): ReplSetState {
+    return this.#state;
+  }
+
+  /** @throws as `MongoMemoryServer.start`. */
+  async start(): Promise<void> {
+    requireState("start", this.#state, "stopped");
+    const isRestart = this.servers[0]?.instanceInfo !== undefined;
+    if (!isRestart) this.servers = [this.#makeServer()];
+    this.#enter("init");
+    try {
+      await this.servers[0]!.start(isRestart);
+    } catch (error) {
+      this.#enter("stopped");
+      throw error;
+    }
+    this.#enter("running");
+  }
+
+  /** @throws `MEMORY_SERVER_STATE` if it was not started, or if its start fails. */
+  async waitUntilRunning(): Promise<void> {
+    if (this.#state === "init") await once(this, "stateChange");
+    requireState("waitUntilRunning", this.#state, "running");
+  }
+
+  /** @throws `MEMORY_SERVER_STATE` unless it runs. */
+  getUri(otherDb?: string, otherIp?: string): string {
+    requireState("getUri", this.#state, "running");
+    const server = this.servers[0]!;
+    const { port, replSet } = server.instanceInfo!;
+    return `mongodb://${otherIp || "127.0.0.1"}:${port}/${otherDb ?? ""}?replicaSet=${replSet}`;
+  }
+
+  /** @returns false if there was nothing to stop. */
+  async stop(cleanup?: Cleanup): Promise<boolean> {
+    if (this.#state === "init") await once(this, "stateChange");
+    const hasStopped = (await this.servers[0]?.stop(cleanup)) ?? false;
+    if (this.servers[0]?.state === "new") this.servers = [];
+    if (this.#state !== "stopped") this.#enter("stopped");
+    return hasStopped;
+  }
+
+  async cleanup(cleanup?: Cleanup): Promise<void> {
+    requireState("cleanup", this.#state, "stopped");
+    await this.stop(cleanup);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const { dispose } = this.replSetOpts;
+    if (dispose?.enabled !== false) await this.stop(dispose?.cleanup);
+  }
+
+  #makeServer(): MongoMemoryServer {
+    const { name = "testset", auth, args = [], dbName, ip, storageEngine } = this.replSetOpts;
+    const [own = {}] = this.instanceOpts;
+    const joined = { replSet: name, args: [...args, ...(own.args ?? [])] };
+    const instance = { dbName, ip, storageEngine, ...own, ...joined };
+    return new MongoMemoryServer({ auth, instance });
+  }
+
+  #enter(state: ReplSetState): void {
+    this.#state = state;
+    this.emit("stateChange", state);
+  }
+}

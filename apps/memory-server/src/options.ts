@@ -1,0 +1,92 @@
+/** The options of `mongodb-memory-server`, versions 9 to 12. Those that only concern the program `mongod` have no effect. */
+
+export interface MongoMemoryServerOpts {
+  instance?: InstanceOpts | undefined;
+  auth?: AutomaticAuth | undefined;
+  dispose?: DisposeOptions | undefined;
+  /** No effect: nothing is downloaded. */
+  binary?: object | undefined;
+  /** No effect: no process is started. */
+  spawn?: object | undefined;
+}
+
+export interface InstanceOpts {
+  /** Default: a free one. If it is taken, a free one is used, unless `portGeneration` is false. */
+  port?: number | undefined;
+  portGeneration?: boolean | undefined;
+  /** The address to listen on. Default: `127.0.0.1`. */
+  ip?: string | undefined;
+  /** Only shown in `instanceInfo`; `getUri` takes the name of a database. */
+  dbName?: string | undefined;
+  /** A folder that keeps the data. Default: they are in memory. */
+  dbPath?: string | undefined;
+  /** Makes it answer as a replica set of this name. */
+  replSet?: string | undefined;
+  /** Flags of `mongod`. Those that change how clients connect are refused, the others have no effect. */
+  args?: string[] | undefined;
+  /** These four have no effect. */
+  storageEngine?: string | undefined;
+  launchTimeout?: number | undefined;
+  keyfileLocation?: string | undefined;
+  replicaMemberConfig?: object | undefined;
+}
+
+export interface MongoMemoryReplSetOpts {
+  replSet?: ReplSetOpts | undefined;
+  /** The first is that of the set's one member. */
+  instanceOpts?: InstanceOpts[] | undefined;
+  binary?: object | undefined;
+}
+
+export interface ReplSetOpts
+  extends
+    Pick<InstanceOpts, "args" | "dbName" | "ip" | "storageEngine">,
+    Pick<MongoMemoryServerOpts, "auth" | "dispose" | "spawn"> {
+  /** Default: `testset`. */
+  name?: string | undefined;
+  /** At least 1. The set has one member in any case. */
+  count?: number | undefined;
+  configSettings?: object | undefined;
+}
+
+export interface AutomaticAuth {
+  /** Whether clients must log in. Default: false. */
+  enable?: boolean;
+  /** Default: `mongodb-memory-server-root`. */
+  customRootName?: string;
+  /** Default: `rootuser`. */
+  customRootPwd?: string;
+  extraUsers?: CreateUser[];
+  /** These two have no effect: users that are missing are always created. */
+  force?: boolean;
+  keyfileContent?: string;
+}
+
+export interface CreateUser {
+  createUser: string;
+  pwd: string;
+  roles: Role | Role[];
+  /** That of the roles that name none. Default: `admin`. */
+  database?: string;
+  /** Refused unless it is empty. */
+  authenticationRestrictions?: object[];
+  /** These three have no effect: every login is by SCRAM-SHA-256. */
+  customData?: object;
+  mechanisms?: string[];
+  digestPassword?: boolean;
+}
+
+type Role = string | { role: string; db: string };
+
+export interface Cleanup {
+  /** Whether data in memory are dropped, and the state becomes `new`. */
+  doCleanup?: boolean;
+  /** Whether that also removes the folder `dbPath`. */
+  force?: boolean;
+}
+
+export interface DisposeOptions {
+  /** Whether `await using` stops the server. Default: true. */
+  enabled?: boolean;
+  cleanup?: Cleanup;
+}

@@ -1,0 +1,94 @@
+import { KvsError } from "@kvs/env";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import type { AutomaticAuth, CreateUser, MongoMemoryServerOpts } from "./options.ts";
+
+/** What the server's thread needs to know of the options. */
+export interface Settings {
+  readonly host: string;
+  /** Absolute; `undefined` for data in memory. */
+  readonly folder: string | undefined;
+  readonly setName: string | undefined;
+  /** The administrator first. Without any, nobody needs to log in. */
+  readonly users: readonly User[];
+}
+
+export interface User {
+  readonly name: string;
+  readonly password: string;
+  /** As KVS writes them. */
+  readonly roles: readonly string[];
+}
+
+/** Flags of `mongod` that a test would miss. */
+const REFUSED_FLAG =
+  /^(?:-f$|--(?:auth|keyFile|tls|ssl|replSet|port|dbpath|bind_ip|config|shardsvr|notablescan))/u;
+
+/** The nearest role of KVS for each of MongoDB's. One that ends in `@` is held in one database. */
+const ROLES: ReadonlyMap<string, string> = new Map([
+  ["read", "read@"],
+  ["readWrite", "write@"],
+  ["dbAdmin", "admin@"],
+  ["dbOwner", "admin@"],
+  ["readAnyDatabase", "read"],
+  ["readWriteAnyDatabase", "write"],
+  ["dbAdminAnyDatabase", "admin"],
+  ["clusterMonitor", "monitor"],
+  ["root", "admin"],
+]);
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function settingsOf(
+  { instance = {} }: MongoMemoryServerOpts,
+  auth: Required<AutomaticAuth> | undefined,
+): Settings {
+  const flag = instance.args?.find((each) => REFUSED_FLAG.test(each));
+  if (flag !== undefined) {
+    throw badOption(`instance.args has ${flag}, and no mongod runs; use the options in its place`);
+  }
+  const folder = instance.dbPath ? resolve(instance.dbPath) : undefined;
+  if (folder !== undefined && existsSync(join(folder, "WiredTiger"))) {
+    const advice = "name another folder, and move the data with mongodump and mongorestore";
+    throw badOption(`${folder} has the files of MongoDB, which KVS cannot read; ${advice}`);
+  }
+  const root = auth && { name: auth.customRootName, password: auth.customRootPwd };
+  const users = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
+  return { host: hostOf(instance.ip ?? "127.0.0.1"), folder, setName: instance.replSet, users };
+}
+
+/** `mongod` takes a list. One socket can serve it if it has an address that stands for all. */
+function hostOf(ip: string): string {
+  const hosts = ip.split(",");
+  const host = hosts.length === 1 ? ip : ["::", "0.0.0.0"].find((all) => hosts.includes(all));
+  if (host === undefined) throw badOption(`instance.ip names several addresses; choose one`);
+  return host;
+}
+
+function userOf(user: CreateUser): User {
+  const { createUser: name, pwd: password, database = "admin" } = user;
+  if (user.authenticationRestrictions?.length) {
+    throw badOption(`the user ${name} has authenticationRestrictions, which are not supported`);
+  }
+  const roles = [user.roles].flat().map((given) => {
+    const { role, db } = typeof given === "string" ? { role: given, db: database } : given;
+    const own = ROLES.get(role);
+    if (own !== undefined) return own.endsWith("@") ? own + db : own;
+    throw badOption(`the role ${role} is not supported; use ${[...ROLES.keys()].join(", ")}`);
+  });
+  return { name, password, roles: [...new Set(roles)] };
+}
+
+export function badOption(message: string): KvsError<"BAD_OPTION"> {
+  return new KvsError("BAD_OPTION", message, { outcome: "none" });
+}
+
+/**
+ * - `MEMORY_SERVER_STATE`: a `MongoMemoryServer` or `MongoMemoryReplSet` was called in a state that does not allow it.
+ *
+ * @throws {KvsError} unless `state` is one of those allowed.
+ */
+export function requireState(call: string, state: string, ...allowed: readonly string[]): void {
+  if (allowed.includes(state)) return;
+  const message = `${call} needs the state ${allowed.join(" or ")}, and the server is in the state ${state}`;
+  throw new KvsError("MEMORY_SERVER_STATE", message, { outcome: "none", details: { state } });
+}
