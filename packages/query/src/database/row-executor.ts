@@ -21,10 +21,12 @@ import {
   type RequestOf,
   type RequestType,
   batchTooLarge,
+  checkCollectionName,
   keyBytes,
   protocolError,
 } from "@kvs/protocol";
 import { type Snapshot } from "@kvs/txn";
+import { PipelineResults, aggregateInto } from "../aggregate/aggregate.ts";
 import { checkSchema, readSchema } from "../schema/schema-requests.ts";
 import { DocumentRows } from "./document-rows.ts";
 import { ModifyDocuments } from "./modify-documents.ts";
@@ -48,7 +50,11 @@ export type ContentRequestType =
   | "update"
   | "remove"
   | "drop"
+  | "collections"
+  | "databases"
   | "modify"
+  | "aggregate"
+  | "aggregateInto"
   | "indexes"
   | "schema"
   | "checkSchema";
@@ -164,12 +170,32 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.#documents.remove(request, context);
   }
 
-  drop({ collection }: RequestOf<"drop">, context: RequestContext): Promise<boolean> {
-    return this.#documents.drop(collection, context);
+  /** A database has its own. */
+  async drop(_request: RequestOf<"drop">, _context: RequestContext): Promise<boolean> {
+    const message = "a collection is not dropped within a transaction; drop it outside";
+    throw protocolError("BAD_OPTION", message);
+  }
+
+  /** As they are now, also within a transaction. */
+  collections({ name }: RequestOf<"collections">): Promise<Answers["collections"]> {
+    if (name !== undefined) checkCollectionName(name);
+    return this.#parts.spaces.describeCollections(this.#parts.database, name);
+  }
+
+  databases(): Promise<Answers["databases"]> {
+    return this.#parts.spaces.databasesInUse();
   }
 
   modify(request: RequestOf<"modify">, context: RequestContext): Promise<Answers["modify"]> {
     return new ModifyDocuments(this.#documents, this.#parts.answers, request, context).run();
+  }
+
+  aggregate(request: RequestOf<"aggregate">, context: RequestContext): Answers["aggregate"] {
+    return new PipelineResults(this.#documents, request, context);
+  }
+
+  aggregateInto(request: RequestOf<"aggregateInto">, context: RequestContext): Promise<boolean> {
+    return aggregateInto(this.#documents, this.#parts.answers, request, context);
   }
 
   indexes({ collection }: RequestOf<"indexes">): Promise<Answers["indexes"]> {
