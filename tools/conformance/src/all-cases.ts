@@ -1,3 +1,5 @@
+import { AGGREGATE_CASES } from "./cases/aggregate-cases.ts";
+import { CATALOG_CASES } from "./cases/catalog-cases.ts";
 import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
@@ -25,7 +27,9 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...WRITE_CASES,
   ...INDEX_CASES,
   ...SCHEMA_CASES,
+  ...CATALOG_CASES,
   ...PLAN_CASES,
+  ...AGGREGATE_CASES,
   ...INPUT_CASES,
   ...DATABASE_CASES,
   ...TRANSACTION_CASES,

@@ -35,8 +35,13 @@ export class Driver {
 
   async #execute({ on, do: name, with: given = [] }: Step): Promise<unknown> {
     if (on.startsWith("session:")) return this.#onSession(on.slice("session:".length), name);
-    if (on === "db" && name === "createCollection")
-      return this.#create(given[0] as string, given[1] as Members);
+    if (on === "db" || name === "rename") return this.#onDatabase({ on, do: name, with: given });
+    if (name === "indexes" && (await this.#database.collections(this.#prefix + on)).length === 0)
+      return { error: { code: 26, message: "there is no such collection" } };
+    return this.#onCollection({ on, do: name, with: given });
+  }
+
+  #onCollection({ on, do: name, with: given = [] }: Step): Promise<unknown> {
     const [method, optionsAt] = METHODS.get(name) ?? [];
     if (method === undefined) throw new Error(`there is no counterpart of ${on}.${name}`);
     // Every write of KVS is acknowledged by a majority.
@@ -45,6 +50,8 @@ export class Driver {
       this.#transactions.get((session as { $session: string } | undefined)?.$session) ??
       this.#database;
     const before = Array.from({ length: optionsAt! }, (_each, at) => given[at] ?? {});
+    if (name === "aggregate") before[0] = prefixed(before[0], this.#prefix) as object;
+    for (const advice of ADVICE) delete options[advice];
     return method(scope.collection(this.#prefix + on), ...([...before, options] as never[]));
   }
 
@@ -60,24 +67,45 @@ export class Driver {
     return "done";
   }
 
-  /** A collection of KVS exists from its first write on. Of MongoDB's options it takes a `$jsonSchema`. */
-  async #create(name: string, { validator, ...options }: Members = {}): Promise<"done"> {
-    const schema = (validator as Members | undefined)?.["$jsonSchema"];
-    if (schema === undefined)
-      throw new Error("createCollection has no counterpart without $jsonSchema");
-    await this.#database.collection(this.#prefix + name).setSchema(schema as never, options);
+  async #onDatabase({ on, do: name, with: [first, options] = [] }: Step): Promise<unknown> {
+    const [database, prefix] = [this.#database, this.#prefix];
+    if (name === "listCollections") {
+      const { name: wanted } = first as Members;
+      const all = (await database.collections()).filter((each) => each.name.startsWith(prefix));
+      return all
+        .map((each) => ({
+          name: each.name.slice(prefix.length),
+          ...((options as Members | undefined)?.["nameOnly"] !== true && { options: each.options }),
+          type: "collection",
+        }))
+        .filter((each) => (wanted ?? each.name) === each.name);
+    }
+    const other = prefix + (first as string);
+    if (name === "rename") await database.renameCollection(prefix + on, other, options as never);
+    else if (name === "createCollection") await database.createCollection(other, options as never);
+    else throw new Error(`there is no counterpart of db.${name}`);
     return "done";
   }
+}
+
+/** Options for the driver and for MongoDB's memory, which change no result. */
+const ADVICE = ["allowDiskUse", "batchSize", "noCursorTimeout", "readConcern", "readPreference"];
+
+/** A pipeline with the prefix before each name of a collection. */
+function prefixed(value: unknown, prefix: string, name = ""): unknown {
+  if (typeof value === "string")
+    return /^(?:from|coll|into|\$out|\$merge|\$unionWith)$/.test(name) ? prefix + value : value;
+  if (Array.isArray(value)) return value.map((each) => prefixed(each, prefix));
+  if (value?.constructor !== Object) return value;
+  const members = Object.entries(value);
+  return Object.fromEntries(members.map(([key, each]) => [key, prefixed(each, prefix, key)]));
 }
 
 const EXACT = { exact: true } as const;
 
 /** Each method, and the place of its options among its arguments. */
 const METHODS = new Map<string, readonly [Method, number]>([
-  [
-    "insertOne",
-    [async (to, document) => acknowledged({ insertedId: await to.insert(document) }), 1],
-  ],
+  ["insertOne", [insertOne, 1]],
   ["insertMany", [insertMany, 1]],
   [
     "find",
@@ -88,6 +116,13 @@ const METHODS = new Map<string, readonly [Method, number]>([
     [
       async (from, filter, options: object) =>
         (await from.findOne(filter, { ...options, ...EXACT })) ?? null,
+      1,
+    ],
+  ],
+  [
+    "aggregate",
+    [
+      (from, stages, options: object) => from.aggregate(stages, { ...options, ...EXACT }).toArray(),
       1,
     ],
   ],
@@ -132,6 +167,15 @@ const METHODS = new Map<string, readonly [Method, number]>([
 
 function acknowledged(result: object): object {
   return { acknowledged: true, ...result };
+}
+
+async function insertOne(to: AnyCollection, document: Members, options: Members): Promise<object> {
+  const bypassValidation = options["bypassDocumentValidation"] === true;
+  const [insertedId] = await to.insertMany(
+    [document],
+    bypassValidation ? { bypassValidation } : {},
+  );
+  return acknowledged({ insertedId });
 }
 
 /** Without the option `ordered`, KVS would insert all documents or none. */

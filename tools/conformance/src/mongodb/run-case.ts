@@ -17,7 +17,8 @@ export async function runGoldenCase(
   prefix: string,
 ): Promise<void> {
   for (const [name, documents] of Object.entries(golden.setup ?? {})) {
-    if (documents.length > 0) await database.collection(prefix + name).insertMany(documents);
+    if (documents.length === 0) await database.createCollection(prefix + name);
+    else await database.collection(prefix + name).insertMany(documents);
   }
   for (const { on, key, options } of golden.indexes ?? []) {
     await database.collection(prefix + on).createIndex(key as never, options);
