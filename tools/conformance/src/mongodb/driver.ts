@@ -51,7 +51,7 @@ export class Driver {
       this.#database;
     const before = Array.from({ length: optionsAt! }, (_each, at) => given[at] ?? {});
     if (name === "aggregate") before[0] = prefixed(before[0], this.#prefix) as object;
-    for (const advice of ADVICE) delete options[advice];
+    for (const advice of ADVICE) Reflect.deleteProperty(options, advice);
     return method(scope.collection(this.#prefix + on), ...([...before, options] as never[]));
   }
 
