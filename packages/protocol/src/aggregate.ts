@@ -4,12 +4,14 @@
  */
 import { type DocumentValue, encodeDocument, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
+import { DOCUMENTS, FLAG } from "./answer-formats.ts";
 import type { FindQuery } from "./cursor.ts";
 import { Encoded } from "./encoded.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { QUERY_LIMITS, checkMember } from "./query-document.ts";
-import type { Access } from "./requests.ts";
+import { RequestCode, kind } from "./request-kind.ts";
+import type { Access, RequestFormat } from "./requests.ts";
 
 /** Other collections that one pipeline reads. Each takes a check of rights at every step of its cursor. */
 const READS_MAX = 64;
@@ -124,14 +126,47 @@ function at(value: unknown, name: string): DocumentValue | undefined {
   return isDocument(value) ? memberOf(value, name) : undefined;
 }
 
-export function writePipeline(frame: FrameWriter, fields: PipelineFields): void {
+export const AGGREGATE_FORMATS: {
+  readonly [T in "aggregate" | "aggregateInto"]: RequestFormat<T>;
+} = {
+  aggregate: {
+    kind: kind(RequestCode.AGGREGATE, "aggregate"),
+    access: "read",
+    scope: "data",
+    fields: 3,
+    write: writePipeline,
+    read: (reader) => ({ type: "aggregate", ...readPipeline(reader) }),
+    answer: DOCUMENTS,
+  },
+  aggregateInto: {
+    kind: kind(RequestCode.AGGREGATE_INTO, "aggregate-into", "write"),
+    access: "write",
+    scope: "data",
+    fields: 5,
+    write(frame, request) {
+      writePipeline(frame, request);
+      frame.text(request.into);
+      frame.bool(request.bypassValidation === true);
+    },
+    read: (reader) => ({
+      type: "aggregateInto",
+      ...readPipeline(reader),
+      into: reader.text(),
+      bypassValidation: reader.bool(),
+    }),
+    isLong: true,
+    answer: FLAG,
+  },
+};
+
+function writePipeline(frame: FrameWriter, fields: PipelineFields): void {
   frame.text(fields.collection);
   frame.bytes(fields.pipeline.bytes);
   frame.array(fields.reads.length);
   for (const name of fields.reads) frame.text(name);
 }
 
-export function readPipeline(reader: FrameReader): PipelineFields {
+function readPipeline(reader: FrameReader): PipelineFields {
   const collection = reader.text();
   const pipeline = new Encoded(reader.bytes());
   const length = reader.array();

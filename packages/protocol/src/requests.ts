@@ -11,10 +11,9 @@
 import type { DocumentValue, Key } from "@kvs/codec";
 import { ACCOUNT_FORMATS, type AccountAnswers, type AccountRequest } from "./account-requests.ts";
 import {
+  AGGREGATE_FORMATS,
   type AggregateIntoRequest,
   type AggregateRequest,
-  readPipeline,
-  writePipeline,
 } from "./aggregate.ts";
 import {
   type AnswerFormat,
@@ -511,28 +510,6 @@ export const REQUEST_FORMATS: Formats = {
     ...inSteps(readModify),
     answer: MODIFIED,
   },
-  aggregate: {
-    kind: kind(RequestCode.AGGREGATE, "aggregate"),
-    access: "read",
-    scope: "data",
-    fields: 3,
-    write: writePipeline,
-    read: (reader) => ({ type: "aggregate", ...readPipeline(reader) }),
-    answer: DOCUMENTS,
-  },
-  aggregateInto: {
-    kind: kind(RequestCode.AGGREGATE_INTO, "aggregate-into", "write"),
-    access: "write",
-    scope: "database",
-    fields: 4,
-    write(frame, request) {
-      writePipeline(frame, request);
-      frame.text(request.into);
-    },
-    read: (reader) => ({ type: "aggregateInto", ...readPipeline(reader), into: reader.text() }),
-    isLong: true,
-    answer: FLAG,
-  },
   createIndex: {
     kind: kind(RequestCode.CREATE_INDEX, "create-index", "write"),
     access: "admin",
@@ -785,6 +762,7 @@ export const REQUEST_FORMATS: Formats = {
     read: (reader) => ({ type: "leaveCluster", name: reader.text() }),
     answer: NOTHING,
   },
+  ...AGGREGATE_FORMATS,
   ...ACCOUNT_FORMATS,
   ...CATALOG_FORMATS,
 };

@@ -103,6 +103,12 @@ const RULES: Readonly<Record<Operation, Rule>> = {
   cluster: SERVER,
 };
 
+const OF_PIPELINE = {
+  read: "aggregate",
+  write: "aggregateInto",
+  admin: "changeCollection",
+} as const;
+
 /** The names that the `operations` of a grant may have. */
 export const GRANTED_OPERATIONS: readonly Operation[] = (Object.keys(RULES) as Operation[]).filter(
   (operation) => RULES[operation].place !== "none" && RULES[operation].grantedAs === undefined,
@@ -156,6 +162,13 @@ export class Rights {
 
   /** What is missing for a request; `undefined` if it is allowed. Cost: one look-up, with a right to the whole database. */
   missingFor(request: DataRequest): Need | undefined {
+    if (request.type === "aggregate" || request.type === "aggregateInto") {
+      return pipelineTargets(request)
+        .map(({ collection, access }) =>
+          this.missing({ operation: OF_PIPELINE[access], collection }),
+        )
+        .find((need) => need !== undefined);
+    }
     if (request.type === "databases" && this.#grants.some(showsName)) return undefined;
     const missing = this.#missingOwn(request);
     return missing ?? furtherNeeds(request)?.find((need) => this.missing(need) !== undefined);
@@ -165,12 +178,6 @@ export class Rights {
     const operation = request.type;
     if (this.#everywhere.get(operation) === true) return undefined;
     if (isOwnPassword(request)) return undefined;
-    if (request.type === "aggregate" || request.type === "aggregateInto") {
-      const needs = pipelineTargets(request).map(({ collection, access }) =>
-        this.missing({ operation: access === "read" ? "aggregate" : "aggregateInto", collection }),
-      );
-      return needs.find((need) => need !== undefined);
-    }
     const collection = "collection" in request ? request.collection : undefined;
     if (operation !== "modify" || request.operations.some(({ type }) => type !== "insert")) {
       return this.missing({ operation, collection });
