@@ -52,7 +52,7 @@ export class PipelineMemory {
   #hasRoom(bytes: number, isNeeded: boolean): boolean {
     const { usedBytes, limitBytes } = this.#budget;
     const held = this.#heldBytes + bytes;
-    if (held <= FLOOR_BYTES) return true;
+    if (held <= (isNeeded ? FLOOR_BYTES : FLOOR_BYTES / 2)) return true;
     if (isNeeded)
       return held <= this.#maxBytes && (!this.#isShared || usedBytes + bytes <= limitBytes);
     return (

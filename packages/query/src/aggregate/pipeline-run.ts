@@ -196,8 +196,10 @@ export class PipelineRun implements Turns {
   async #encodeInTurns(value: DocumentValue, at: string): Promise<StoredDocument> {
     const memory = this.memory.reserve(at);
     try {
-      memory.add(sizeOf(value));
-      const rewrite = new Rewrite(this.scope, AT_ONCE.maxBytes);
+      const bytes = sizeOf(value);
+      const expectedBytes = Math.min(bytes, DOCUMENT_MAX_BYTES);
+      memory.add(bytes + expectedBytes);
+      const rewrite = new Rewrite(this.scope, expectedBytes);
       await finish(writeInTurns(rewrite, value, 0));
       return { id: undefined, data: rewrite.take() };
     } catch (error) {

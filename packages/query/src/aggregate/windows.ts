@@ -11,7 +11,7 @@ import {
 } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { collate } from "../collation/collation.ts";
-import { exactInt, isNumber, toDouble } from "../expression/arithmetic.ts";
+import { exactInt, intOrLong, isNumber, toDouble } from "../expression/arithmetic.ts";
 import { compileExpression } from "../expression/compile-expression.ts";
 import { type Evaluation, type Evaluator, type Value, isArray } from "../expression/evaluation.ts";
 import { Call, errorAt } from "../expression/operator.ts";
@@ -161,7 +161,7 @@ function functionOf(field: string, given: DocumentValue, context: Context): Wind
     );
   const window = memberOf(given as AnyDocument, "window");
   const positional = POSITIONAL.get(call.name);
-  if (positional === undefined) return accumulating(call, boundsOf(window ?? {}, context), stage);
+  if (positional === undefined) return accumulating(call, window ?? {}, context);
   if (window !== undefined) throw call.malformed(`${call.name} takes no window; leave it out`, 9);
   if (context.sortBy.length === 0 && call.name !== "$locf")
     throw call.malformed(`${call.name} needs an order; give sortBy`, 9);
@@ -222,9 +222,12 @@ function lastObservation(call: Call): WindowFunction {
 type Bounds = (rows: readonly Row[], position: number) => readonly [from: number, to: number];
 
 /** A window that has only grown at its end continues the one before. Any other is accumulated anew. */
-function accumulating(call: Call, bounds: Bounds, stage: StageCall): WindowFunction {
-  const accumulation = compileAccumulation(call, stage);
-  const isDeviation = call.name.startsWith("$stdDev"); // in a window MongoDB gives null for NaN
+function accumulating(call: Call, window: DocumentValue, context: Context): WindowFunction {
+  const { stage } = context;
+  const [accumulation, bounds] = [compileAccumulation(call, stage), boundsOf(window, context)];
+  const isMoving = entriesOf(window as AnyDocument).some(
+    ([, given]) => isArray(given) && given[0] !== "unbounded",
+  );
   const over = (partition: Partition): ((position: number) => Promise<Value>) => {
     let [accumulator, first, next] = [accumulation.start(null), 0, 0];
     let result: Value;
@@ -238,7 +241,11 @@ function accumulating(call: Call, bounds: Bounds, stage: StageCall): WindowFunct
         if (next % 64 === 63) await stage.run.wait();
       }
       result ??= accumulator.result();
-      return isDeviation && Number.isNaN(result) ? null : result;
+      // In a window MongoDB gives null for a deviation that is NaN, and in a moving one the narrowest integer for a sum.
+      if (call.name.startsWith("$stdDev") && Number.isNaN(result)) return null;
+      return isMoving && call.name === "$sum" && typeof result === "bigint"
+        ? intOrLong(result)
+        : result;
     };
   };
   return { input: accumulation.input, over };
