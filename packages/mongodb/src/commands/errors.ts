@@ -6,7 +6,7 @@
  * 2. The message of any other outcome says that the command may have taken effect.
  */
 import { type AnyDocument, decodeBase64, decodeExact, entriesOf } from "@kvs/codec";
-import { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
+import { type ErrorDetails, KvsError, type Outcome, isKvsError } from "@kvs/env";
 import { QUERY_LIMITS } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
 import { BSON_UNDEFINED } from "../wire/bson-writer.ts";
@@ -31,8 +31,8 @@ export function unsupported(what: string, advice?: string): KvsError {
 class MongoError extends KvsError<GatewayErrorCode> {
   readonly more: Reply;
 
-  constructor(mongoCode: number, message: string, more: Reply) {
-    super("MONGODB_REFUSED", message, { outcome: "none", details: { mongoCode } });
+  constructor(mongoCode: number, message: string, more: Reply, outcome: Outcome = "none") {
+    super("MONGODB_REFUSED", message, { outcome, details: { mongoCode } });
     this.more = more;
   }
 }
@@ -60,10 +60,12 @@ export function errorMembers(failure: Failure, namespace = ""): Reply & { readon
   const text = message.startsWith(`${failure.code}: `)
     ? message.slice(failure.code.length + 2)
     : message;
-  const errmsg = `${text.toWellFormed()}${EFFECTS[outcome]}`;
+  const errmsg = text + EFFECTS[outcome];
   if (failure instanceof MongoError) return { code, errmsg };
-  if (code === CODES.DuplicateKey)
-    return { code, ...duplicate(failure.details, namespace, errmsg) };
+  if (code === CODES.DuplicateKey) {
+    const { message: told, ...key } = duplicate(failure.details, namespace, text);
+    return { code, errmsg: told + EFFECTS[outcome], ...key };
+  }
   if (code === CODES.DocumentValidationFailure)
     return { code, errmsg: `Document failed validation: ${errmsg}` };
   // These labels make a driver wait, and send any command again.
@@ -72,9 +74,10 @@ export function errorMembers(failure: Failure, namespace = ""): Reply & { readon
 
 /** Gives the error of a duplicate key the name of its collection, which applications look for. Others stay as they are. */
 export function inNamespace(error: unknown, namespace: string): unknown {
-  if (!(error instanceof KvsError) || error.outcome !== "none") return error;
-  const { code, errmsg, ...more } = errorMembers(error, namespace);
-  return code === CODES.DuplicateKey ? new MongoError(code, errmsg as string, more) : error;
+  if (!isKvsError(error, "DUPLICATE_ID", "DUPLICATE_KEY")) return error;
+  const text = error.message.slice(error.code.length + 2);
+  const { message, ...key } = duplicate(error.details, namespace, text);
+  return new MongoError(CODES.DuplicateKey, message, key, error.outcome);
 }
 
 const EFFECTS: Readonly<Record<Outcome, string>> = {
@@ -83,12 +86,16 @@ const EFFECTS: Readonly<Record<Outcome, string>> = {
   unknown: " (the command may have taken effect; read before you repeat it)",
 };
 
-function duplicate(details: ErrorDetails, namespace: string, text: string): Reply {
+function duplicate(
+  details: ErrorDetails,
+  namespace: string,
+  text: string,
+): Reply & { readonly message: string } {
   const { index = "_id_", locale, key, keyPattern, keyValue } = details;
   const collation = locale === undefined ? "" : ` collation: { locale: "${locale}" }`;
   const shown = typeof key === "string" ? `{ ${key.slice(1, -1)} }` : text;
   return {
-    errmsg: `E11000 duplicate key error collection: ${namespace} index: ${index}${collation} dup key: ${shown}`,
+    message: `E11000 duplicate key error collection: ${namespace} index: ${index}${collation} dup key: ${shown}`,
     keyPattern: keyIn(keyPattern),
     keyValue: keyIn(keyValue),
   };

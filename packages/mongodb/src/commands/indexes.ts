@@ -9,7 +9,7 @@ import {
   isDocument,
 } from "@kvs/codec";
 import { KvsError, isKvsError, quote } from "@kvs/env";
-import { Encoded, type IndexDescription } from "@kvs/protocol";
+import { Encoded, type IndexDescription, type RequestOf } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";
 import { inNamespace, mongoError, unsupported } from "./errors.ts";
@@ -40,11 +40,7 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
         context,
       );
       hasBegun = true;
-      for (let isReady = id === undefined; !isReady;) {
-        if (command.signal.aborted)
-          throw new KvsError("CANCELED", "the build goes on", { outcome: "applied" });
-        isReady = await executor.execute({ type: "awaitIndex", collection, id: id! }, context);
-      }
+      if (id !== undefined) await untilBuilt({ type: "awaitIndex", collection, id }, scope);
     }
     const after = await executor.execute({ type: "indexes", collection }, context);
     const isSame = after.length === before?.length;
@@ -56,6 +52,16 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
     };
   } catch (error) {
     throw inNamespace(hasBegun ? afterEffect(error) : error, `${command.database}.${collection}`);
+  }
+}
+
+async function untilBuilt(
+  request: RequestOf<"awaitIndex">,
+  { executor, context }: Scope,
+): Promise<void> {
+  while (!(await executor.execute(request, context))) {
+    if (context.signal?.aborted === true)
+      throw new KvsError("CANCELED", "the build goes on", { outcome: "applied" });
   }
 }
 
@@ -141,9 +147,7 @@ export async function dropIndexes(command: Command, scope: Scope): Promise<Reply
   const wanted = members.value("index") ?? members.missing("index");
   const all = await existingIndexes(command, scope);
   const chosen =
-    wanted === "*"
-      ? all.slice(1)
-      : [wanted].flat().flatMap((each) => oneOf(all, each as DocumentValue) ?? []);
+    wanted === "*" ? all.slice(1) : [wanted].flat().flatMap((each) => oneOf(all, each) ?? []);
   if (chosen.includes(all[0]!)) throw mongoError("InvalidOptions", "cannot drop _id index");
   for (const [at, { name }] of chosen.entries()) {
     try {

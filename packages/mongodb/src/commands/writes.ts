@@ -1,27 +1,16 @@
-/** The commands that write documents. Each is one request `modify`, unless it is too large for one commit. */
+/** The commands that write documents. Each statement becomes an operation of the request `modify`. */
 import {
   ByteWriter,
-  type DocumentValue,
   MemberNames,
   MemberWalk,
   isEncodedArray,
   isEncodedObject,
   prependMember,
 } from "@kvs/codec";
-import { type Environment, type KvsError, TurnBudget, isKvsError } from "@kvs/env";
-import {
-  Encoded,
-  type FindQuery,
-  type Modification,
-  type ModifyAnswer,
-  type ModifyRequest,
-  OpenBatches,
-  type PlacedId,
-  afterParts,
-  decodeQueryInTurns,
-  modifyInParts,
-} from "@kvs/protocol";
+import { type Environment, TurnBudget } from "@kvs/env";
+import { Encoded, type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { commit } from "./commit.ts";
 import { errorMembers, inNamespace, mongoError } from "./errors.ts";
 import { Members, collectionOf, documentFrom, firstName, membersOf } from "./members.ts";
 import { ObjectIds } from "./object-ids.ts";
@@ -104,13 +93,7 @@ export class Writes {
     try {
       const returns = isNew === true ? "after" : "before";
       const answer = await scope.executor.execute({ ...request, returns }, scope.context);
-      const { matched = 0, upserted: [made] = [], document } = answer;
-      const lastErrorObject = {
-        n: made === undefined ? matched : 1,
-        updatedExisting: isRemove ? undefined : matched > 0,
-        upserted: made?.[1],
-      };
-      return { lastErrorObject, value: document === undefined ? null : new Encoded(document) };
+      return returned(answer, isRemove);
     } catch (error) {
       throw inNamespace(error, `${command.database}.${request.collection}`);
     }
@@ -134,43 +117,11 @@ export class Writes {
     // An error ends a transaction, so what follows it is not tried.
     const stops = members.flag("ordered") !== false || scope.isInTransaction;
     const request = requestOf(command, operations, stops ? "stop" : "continue");
-    // A write that may be repeated is known again by its one commit.
-    const isWhole = scope.isInTransaction || members.stored("txnNumber") !== undefined;
-    return isWhole ? modify(scope, request) : this.#modifyInParts(scope, request);
-  }
-
-  /** Halves a list until its parts fit a commit. A single write of many documents then takes several. */
-  async #modifyInParts(scope: Scope, request: ModifyRequest): Promise<ModifyAnswer> {
-    const { operations, onError } = request;
     try {
-      return await modify(scope, request);
+      return await commit(scope, request, this.#turns);
     } catch (error) {
-      const isDivisible = operations.length > 1 || operations[0]!.isMany === true;
-      if (!isDivisible || !isKvsError(error, "TXN_TOO_LARGE") || error.outcome !== "none")
-        throw error;
+      throw inNamespace(error, `${command.database}.${request.collection}`);
     }
-    if (operations.length === 1) {
-      const query = await decodeQueryInTurns((operations[0]!.query as Encoded).bytes, this.#turns);
-      const target = {
-        ids: (finding: FindQuery) => idsOf(scope, request.collection, finding),
-        modify: async (part: Modification) =>
-          scope.executor.execute(
-            { ...request, operations: [part], onError: "undo" },
-            scope.context,
-          ),
-      };
-      return modifyInParts(target, { ...operations[0]!, query });
-    }
-    const half = operations.length >> 1;
-    const write = (part: Modification[]): Promise<ModifyAnswer> =>
-      this.#modifyInParts(scope, { ...request, operations: part });
-    const first = await write(operations.slice(0, half));
-    if (first.errors !== undefined && onError === "stop") return first;
-    const second = await write(operations.slice(half)).catch((error: unknown) => {
-      const { modified = 0, deleted = 0, inserted = [], upserted = [] } = first;
-      throw afterParts(error, modified + deleted + inserted.length + upserted.length);
-    });
-    return joined(first, second, half);
   }
 
   /** An update by operators or by a pipeline, or a replacement: the first name decides. */
@@ -210,72 +161,20 @@ function requestOf(
   };
 }
 
-/** One request. A list takes a transaction, so a single update or delete is sent alone, and its error is listed here. */
-async function modify({ executor, context }: Scope, request: ModifyRequest): Promise<ModifyAnswer> {
-  const isAlone = request.operations.length === 1;
-  try {
-    return await executor.execute(isAlone ? { ...request, onError: "undo" } : request, context);
-  } catch (error) {
-    if (!isAlone || !isOfStatement(error)) throw error;
-    const { code, message, details } = error;
-    return { errors: [{ index: 0, code, message, details }] };
-  }
-}
-
-/** Whether a statement has failed for what it says or meets, and would fail again. */
-function isOfStatement(error: unknown): error is KvsError {
-  if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
-  const isOfCommand = error.code === "QUERY_BAD_NAME" || error.code === "QUERY_TIME_LIMIT";
-  return !isOfCommand && /^(?:QUERY|UPDATE|INDEX|DUPLICATE|SCHEMA|CODEC)_/u.test(error.code);
+function returned(
+  { matched = 0, upserted: [made] = [], document }: ModifyAnswer,
+  isRemove: boolean,
+): Reply {
+  const lastErrorObject = {
+    n: made === undefined ? matched : 1,
+    updatedExisting: isRemove ? undefined : matched > 0,
+    upserted: made?.[1],
+  };
+  return { lastErrorObject, value: document === undefined ? null : new Encoded(document) };
 }
 
 function writeErrors(command: Command, { errors }: ModifyAnswer): Reply[] | undefined {
   if (errors === undefined) return undefined;
   const namespace = `${command.database}.${collectionOf(command)}`;
   return errors.map((error) => ({ index: error.index, ...errorMembers(error, namespace) }));
-}
-
-async function* idsOf(
-  { executor, context }: Scope,
-  collection: string,
-  query: FindQuery,
-): AsyncGenerator<DocumentValue, void, undefined> {
-  const request = {
-    type: "find",
-    collection,
-    query: { ...query, projection: { _id: 1 } },
-  } as const;
-  const batches = new OpenBatches(executor.execute(request, context));
-  try {
-    for (let isEnd = false; !isEnd;) {
-      const step = await batches.next(1000, Infinity);
-      for (const { id, data } of step.items)
-        yield id ?? Members.within(data, "").value("_id") ?? null;
-      ({ isEnd } = step);
-    }
-  } finally {
-    await batches.close();
-  }
-}
-
-/** The answer to a list, from those to its parts. @param at Where the second part begins. */
-function joined(first: ModifyAnswer, second: ModifyAnswer, at: number): ModifyAnswer {
-  const sum = (name: "matched" | "modified" | "deleted"): number =>
-    (first[name] ?? 0) + (second[name] ?? 0);
-  const ids = (name: "inserted" | "upserted"): PlacedId[] => [
-    ...(first[name] ?? []),
-    ...(second[name] ?? []).map(([index, id]): PlacedId => [index + at, id]),
-  ];
-  const errors = [
-    ...(first.errors ?? []),
-    ...(second.errors ?? []).map((error) => Object.assign({}, error, { index: error.index + at })),
-  ];
-  return {
-    matched: sum("matched"),
-    modified: sum("modified"),
-    deleted: sum("deleted"),
-    inserted: ids("inserted"),
-    upserted: ids("upserted"),
-    errors: errors.length > 0 ? errors : undefined,
-  };
 }

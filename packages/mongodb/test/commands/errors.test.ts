@@ -1,6 +1,6 @@
 import { KvsError, type Outcome } from "@kvs/env";
 import { expect, test } from "vitest";
-import { errorReply, mongoError } from "../../src/commands/errors.ts";
+import { errorReply, inNamespace, mongoError } from "../../src/commands/errors.ts";
 
 function replyTo(code: string, outcome: Outcome, retryable = false): Record<string, unknown> {
   return errorReply(new KvsError(code, "it failed", { outcome, retryable }));
@@ -39,6 +39,15 @@ test("an unknown outcome never passes for a refusal", () => {
 
   expect(errorReply(error)).toMatchObject({ code: 8, codeName: "UnknownError" });
   expect(replyTo("DISK_FULL", "unknown")).toMatchObject({ code: 8 });
+});
+
+test("a duplicate after earlier commits has its namespace, and says that they stay", () => {
+  const details = { index: "n_1", key: "{n: 5}", mongoCode: 11_000 };
+  const error = new KvsError("DUPLICATE_KEY", "", { outcome: "applied", details });
+
+  expect(errorReply(inNamespace(error, "db.c") as KvsError)["errmsg"]).toBe(
+    "E11000 duplicate key error collection: db.c index: n_1 dup key: { n: 5 } (the command has taken effect, wholly or in part)",
+  );
 });
 
 test("an error of the gateway has its message and its members as they were given", () => {

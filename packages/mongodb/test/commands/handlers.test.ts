@@ -1,10 +1,11 @@
 import { KvsError } from "@kvs/env";
-import { type Executor, type ModifyRequest, hostedExecutor, notLeader } from "@kvs/protocol";
+import { type Executor, hostedExecutor, notLeader } from "@kvs/protocol";
 import { BSON, type Db, type MongoClient, ObjectId } from "mongodb";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Command } from "../../src/command.ts";
 import { Handlers } from "../../src/commands/handlers.ts";
 import { MessageBody } from "../../src/wire/message-body.ts";
+import { PASSWORD, startWithAccounts } from "../raw-client.ts";
 import { type GatewayWorld, startGateway } from "../world.ts";
 
 let world: GatewayWorld;
@@ -91,6 +92,22 @@ test("inserts and upserts without an _id get an ObjectId of the present second",
   const made = (await idsOf(db, { n: { $gt: 0 } })) as ObjectId[];
   expect(made).toEqual([expect.any(ObjectId), upsertedId, expect.any(ObjectId)]);
   expect(Math.abs(made[0]!.getTimestamp().getTime() - Date.now())).toBeLessThan(3_600_000);
+});
+
+test.each([
+  [true, { n: 1500, writeErrors: [{ index: 1500, code: 11_000 }] }],
+  [false, { n: 2000, writeErrors: [{ index: 1500, code: 11_000 }] }],
+])("each part of a long retryable list takes effect once, ordered: %s", async (ordered, answer) => {
+  const db = await filled(1);
+  const session = client.startSession();
+  // The session is never ended, so the driver does not use it again with a lower number.
+  const documents = Array.from({ length: 2001 }, (_, at) => (at === 1500 ? { _id: 0 } : {}));
+  const insert = { insert: "c", documents, ordered, txnNumber: BSON.Long.fromInt(1000) };
+
+  const answers = [await db.command(insert, { session }), await db.command(insert, { session })];
+
+  expect(answers).toMatchObject([answer, answer]);
+  expect(await db.collection("c").countDocuments()).toBe(answer.n + 1);
 });
 
 test("a duplicate key is told with its collection, index and exact value by each command", async () => {
@@ -209,6 +226,21 @@ test("a cursor is read on any connection, in natural order either way, and ends 
   expect([within, await open()]).toEqual([1, 0]);
 });
 
+test("the admin of one database renames and lists there, and sees no other", async () => {
+  await using guarded = await startWithAccounts();
+  await guarded.addUser("ada", ["admin@shop"]);
+  const [root, ada] = await Promise.all(
+    ["root", "ada"].map((username) => guarded.connect({ auth: { username, password: PASSWORD } })),
+  );
+  for (const name of ["bank", "shop"]) await root!.db(name).createCollection("old");
+
+  await ada!.db("shop").renameCollection("old", "new");
+
+  await expect(ada!.db("bank").renameCollection("old", "new")).rejects.toMatchObject({ code: 13 });
+  expect(await ada!.db("shop").listCollections({ name: /^n/ }).toArray()).toHaveLength(1);
+  expect((await ada!.db().admin().listDatabases()).databases).toMatchObject([{ name: "shop" }]);
+});
+
 test("the server describes itself as the shell asks", async () => {
   const admin = client.db("admin");
 
@@ -227,7 +259,7 @@ describe("writes beyond the memory of one commit", () => {
     let writes = 0;
     const execute: Executor["execute"] = async (request, context): Promise<never> => {
       if (request.type === "modify" && ++writes === failsAt) throw notLeader(undefined);
-      if (request.type === "modify" && (request as ModifyRequest).operations.length > 2)
+      if (request.type === "modify" && request.operations.length > 2)
         throw new KvsError("TXN_TOO_LARGE", "", { outcome: "none" });
       return inner.execute(request, context) as never;
     };

@@ -39,7 +39,7 @@ afterAll(() => world.close());
 
 for (const [at, line] of readFileSync(CASES, "utf8").trim().split("\n").entries()) {
   const { name } = JSON.parse(line) as Situation;
-  if (hasTurn(at, 4)) test(name, () => run(line, client.db(`case${at}`)));
+  if (hasTurn(at, 8)) test(name, () => run(line, client.db(`case${at}`)));
 }
 
 test("a situation fails if it expects another type", async () => {
@@ -58,13 +58,7 @@ async function run(line: string, db: Db): Promise<void> {
   const situation = JSON.parse(text, (_, value) => revive(value, session)) as Situation;
   const show = (value: unknown, isAnyOrder = false): unknown =>
     shown(value, line, isAnyOrder, situation.anyMemberOrder === true);
-  for (const [name, documents] of Object.entries(situation.setup ?? {})) {
-    await (documents.length > 0
-      ? db.collection(name).insertMany(documents)
-      : db.createCollection(name));
-  }
-  for (const { on, key, options } of situation.indexes ?? [])
-    await db.collection(on).createIndex(key, options);
+  await setUp(situation, db);
   for (const [at, step] of situation.steps.entries()) {
     const [, name] = step.on.split("session:");
     const other = step.on === "db" ? db : name === undefined ? undefined : session(name);
@@ -78,6 +72,16 @@ async function run(line: string, db: Db): Promise<void> {
   for (const [name, documents] of Object.entries(situation.after ?? {}))
     expect(show(await db.collection(name).find().toArray(), true)).toEqual(show(documents, true));
   for (const each of sessions.values()) await each.endSession();
+}
+
+async function setUp(situation: Situation, db: Db): Promise<void> {
+  for (const [name, documents] of Object.entries(situation.setup ?? {})) {
+    await (documents.length > 0
+      ? db.collection(name).insertMany(documents)
+      : db.createCollection(name));
+  }
+  for (const { on, key, options } of situation.indexes ?? [])
+    await db.collection(on).createIndex(key, options);
 }
 
 function revive(value: BSON.Document | null, session: (name: string) => unknown): unknown {
