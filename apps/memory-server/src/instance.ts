@@ -4,11 +4,13 @@ import { createNodeEnvironment } from "@kvs/node";
 import { scramVerifier } from "@kvs/protocol";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { GatewayNetwork } from "./gateway-network.ts";
-import { MemoryDatabases, SMALL_STORE } from "./memory-databases.ts";
+import { MemoryDatabases } from "./memory-databases.ts";
 import { type Settings, type User, badOption } from "./settings.ts";
 
 /** Suites make a database for each test, and do not wait long for a command when they end. */
 const LIMITS = { databasesMax: 10_000, closeGraceMs: 1000 };
+/** The defaults would fill 64 MiB for each log at the first start. */
+const NODE_STORE = { memoryBytes: 32 << 20, segmentBytes: 1 << 20, checkpointLogBytes: 8 << 20 };
 /** The least that drivers accept. The passwords of tests are no secrets. */
 const SCRAM_ITERATIONS = 4096;
 
@@ -95,7 +97,7 @@ export class Instance {
 function openNode(environment: Environment, folder: string | undefined): Promise<ReplicatedNode> {
   return ReplicatedNode.open(environment, {
     cluster: { nodeName: "node-1", nodes: [{ name: "node-1", host: "127.0.0.1", port: 5000 }] },
-    store: { ...SMALL_STORE, ...(folder !== undefined && { path: folder }) },
+    store: { path: folder ?? "data", ...NODE_STORE },
     onFailure: (error) =>
       environment.clock.defer(() => {
         throw error;

@@ -9,10 +9,10 @@ import { DatabaseEngine, enginePartsOf } from "@kvs/query/engine";
 import { Store, type StoreOptions } from "@kvs/txn";
 
 /** A small cache bounds what a checkpoint writes before a fork, and short segments what a fork reads of the log. */
-export const SMALL_STORE: StoreOptions = {
+const SMALL_STORE: StoreOptions = {
   path: "data",
   memoryBytes: 4 << 20,
-  segmentBytes: 256 << 10,
+  segmentBytes: 64 << 10,
   checkpointLogBytes: 4 << 20,
 };
 

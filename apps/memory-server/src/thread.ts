@@ -1,4 +1,5 @@
 import { KvsError } from "@kvs/env";
+import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { Answer, Call } from "./worker.ts";
@@ -20,7 +21,9 @@ export class Thread {
 
   constructor() {
     const file = join(import.meta.dirname, `worker${extname(import.meta.filename)}`);
-    this.#worker = new Worker(file, { execArgv: [] }); // the caller's loaders and flags are not meant for it
+    // Parsing is half of a start. This is where `module.enableCompileCache` keeps its results by default.
+    const env = { NODE_COMPILE_CACHE: join(tmpdir(), "node-compile-cache"), ...process.env };
+    this.#worker = new Worker(file, { env, execArgv: [] }); // the caller's loaders and flags are not meant for it
     this.#worker.on("message", (answer: Answer) => {
       const call = this.#waiting.shift()!;
       if ("port" in answer) call.resolve(answer.port);

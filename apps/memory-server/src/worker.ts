@@ -1,5 +1,6 @@
 /** What runs in a `Thread`: its servers, and the calls to them, one after the other. */
 import { isKvsError, unreachable } from "@kvs/env";
+import { flushCompileCache } from "node:module";
 import { parentPort } from "node:worker_threads";
 import { Instance } from "./instance.ts";
 import type { Settings } from "./settings.ts";
@@ -47,6 +48,7 @@ async function execute(call: Call): Promise<void> {
       return instances.get(key)!.start(call.settings, call.port, call.isPortFixed);
     }
     case "stop":
+      flushCompileCache(); // a thread that is terminated would not write it
       return instances.get(call.key)!.stop();
     case "reset":
       return instances.get(call.key)!.reset();

@@ -192,10 +192,6 @@ test("a fork begins with the same files, and neither disk sees what the other wr
   await disk.lock("d/lock");
   const file = await disk.open("d/f", { create: true });
   await file.writeAt(Uint8Array.of(1, 2, 3), 0);
-  const contentOf = async (each: MemoryDisk): Promise<number[]> => {
-    const bytes = new Uint8Array(4);
-    return [...bytes.subarray(0, await (await each.open("d/f")).readAt(bytes, 0))];
-  };
 
   const [first, second] = [disk.fork(), disk.fork()];
   await file.writeAt(Uint8Array.of(7), 0);
@@ -204,10 +200,7 @@ test("a fork begins with the same files, and neither disk sees what the other wr
   await (await first.open("d/f")).truncate(1);
   await first.lock("d/lock");
 
-  expect(await Promise.all([disk, first, second, third].map(contentOf))).toEqual([
-    [7, 8, 3],
-    [1],
-    [1, 2, 3],
-    [7, 2, 3],
-  ]);
+  expect(
+    await Promise.all([disk, first, second, third].map((each) => contentOf(each, "d/f"))),
+  ).toEqual([[7, 8, 3], [1], [1, 2, 3], [7, 2, 3]]);
 });
