@@ -44,14 +44,22 @@ export function readConcernOf(
     throw mongoError("TypeMismatch", "readConcern.afterClusterTime must be a timestamp");
   if (numbering?.type === "continue")
     throw mongoError("InvalidOptions", "only the first command of a transaction has a readConcern");
-  const isStart = numbering?.type === "start";
-  if ((isStart || after !== undefined) && (level === "available" || level === "linearizable")) {
+  if (concern.stored("atClusterTime") !== undefined) throw noSnapshots();
+  const isCausal = after !== undefined;
+  checkLevel(level, numbering?.type === "start", isCausal);
+  return { level, isCausal };
+}
+
+function checkLevel(level: string, isInTransaction: boolean, isCausal: boolean): void {
+  if (level === "snapshot" && !isInTransaction) throw noSnapshots();
+  if ((isInTransaction || isCausal) && (level === "available" || level === "linearizable")) {
     const message = `the level ${level} goes with neither a transaction nor afterClusterTime`;
     throw mongoError("InvalidOptions", message);
   }
-  if ((level === "snapshot" && !isStart) || concern.stored("atClusterTime") !== undefined)
-    throw unsupported("snapshot sessions and atClusterTime", "read in a transaction");
-  return { level, isCausal: after !== undefined };
+}
+
+function noSnapshots(): Error {
+  return unsupported("snapshot sessions and atClusterTime", "read in a transaction");
 }
 
 /**

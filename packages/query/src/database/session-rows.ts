@@ -220,7 +220,7 @@ export class SessionRow {
 }
 
 function withPart(key: Uint8Array, part: number): Uint8Array {
-  return key.at(-1) === part ? key : key.with(-1, part);
+  return key.at(-1) === part ? key : key.with(key.length - 1, part);
 }
 
 /**
