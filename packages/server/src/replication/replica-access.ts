@@ -160,17 +160,22 @@ export class ReplicaAccess {
    */
   write<T>(body: () => Promise<T>, answers: WriteAnswers<T>, write?: NumberedWrite): Promise<T> {
     const { isProof, recall } = answers;
+    const { engine } = this.leadership;
     let answered: Promise<T>;
     try {
       const pipe = this.leadership.require();
       const isRepeated = write?.isRepeated === true && recall !== undefined;
       answered = isRepeated ? repeatWrite(pipe, write, body, { isProof, recall }) : body();
     } catch (error) {
-      return this.#refused(error);
+      return this.#refused(error, engine);
     }
     return answered.then(
-      (answer) => (isProof(answer) ? answer : this.confirm().then(() => answer)),
-      (error: unknown) => this.#refused(error),
+      (answer) => {
+        if (isProof(answer)) return answer;
+        // A request without `recall` may have had its effect, so it is not sent on to the next leader.
+        return (recall ? this.#confirmLeading(engine) : this.confirm()).then(() => answer);
+      },
+      (error: unknown) => this.#refused(error, engine),
     );
   }
 
@@ -255,9 +260,18 @@ export class ReplicaAccess {
     return roster.hint(node.leader);
   }
 
-  async #refused(error: unknown): Promise<never> {
-    if (isKvsError(error) && error.outcome === "none" && !error.retryable) await this.confirm();
+  async #refused(error: unknown, engine: DatabaseEngine | undefined): Promise<never> {
+    const isFinal = isKvsError(error) && error.outcome === "none" && !error.retryable;
+    if (isFinal) await this.#confirmLeading(engine);
     throw this.explain(error);
+  }
+
+  /** `confirm` alone also succeeds on a node that has become a follower, and what that has evaluated may be stale. */
+  async #confirmLeading(engine: DatabaseEngine | undefined): Promise<void> {
+    await this.confirm();
+    if (this.leadership.engine === engine) return;
+    const { node, roster } = this.#parts;
+    throw notLeader(node.leader === roster.self ? undefined : this.#hint);
   }
 
   async #readAgain(): Promise<void> {

@@ -115,8 +115,8 @@ export const mutants = [
     id: "server.refuse-without-proof",
     breaks: "a failed condition is reported without proof that the node still leads",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "!error.retryable) await this.confirm();",
-    replace: "false) await this.confirm();",
+    find: "if (isFinal) await",
+    replace: "if (false) await",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
@@ -126,8 +126,8 @@ export const mutants = [
     id: "server.answer-without-proof",
     breaks: "a write that changed nothing is answered without proof that the node still leads",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "isProof(answer) ? answer",
-    replace: "true ? answer",
+    find: "if (isProof(answer)) return answer;",
+    replace: "if (true) return answer;",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
         "a leader that is cut off answers nothing",

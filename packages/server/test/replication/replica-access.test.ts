@@ -1,6 +1,7 @@
 import { encodeKey } from "@kvs/codec";
 import { type HostedDatabase } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
+import { ReplicaAccess } from "../../src/replication/replica-access.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -61,6 +62,31 @@ test("a follower that shuts down sends waiting and later reads to other nodes", 
 
     expect(await waiting).toMatchObject([refused]);
     expect(await Promise.allSettled([kv.get("a")])).toMatchObject([refused]);
+  });
+});
+
+test("a write without effect is not answered if its node has ceased to lead while it was evaluated", async () => {
+  await withNodes({}, async (world) => {
+    const follower = await followerWithData(world);
+    const first = await world.leader();
+    const { kv } = await world.app(first);
+    const slowDisk = Promise.withResolvers<void>();
+    // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+    const { write } = ReplicaAccess.prototype;
+    const spy = vi.spyOn(ReplicaAccess.prototype, "write");
+    spy.mockImplementation(function (this: ReplicaAccess, body, ...rest) {
+      return write.call(this, () => body().finally(() => slowDisk.promise), ...rest);
+    });
+    const answers = Promise.allSettled([kv.delete("b"), kv.put("a", 2, { ifVersion: 0 })]);
+    await world.sleep(10);
+    spy.mockRestore();
+
+    await world.node(first).transferLeadership(follower);
+    await world.leader(first);
+    slowDisk.resolve();
+
+    const refused = { reason: { code: "NOT_LEADER", outcome: "none" } };
+    expect(await answers).toMatchObject([refused, refused]);
   });
 });
 
