@@ -4,6 +4,10 @@ import { KvsError, type MemoryBudget, Mutex } from "@kvs/env";
 const FREE_BYTES: number = 1 << 20;
 /** Decoded values take at most this part of the memory of all requests. */
 const SHARE = 0.5;
+/** A result may exceed what it was made of by so much without being counted. */
+const FREE_GROWTH_BYTES: number = 16 << 10;
+/** A computed result exists so often on its way to a socket or a log, with the garbage that computing it leaves. */
+const RESULT_COPIES = 8;
 
 /**
  * Bounds the memory that queries take to decode members of long documents: a list of 8 million empty objects has
@@ -46,11 +50,45 @@ export class DecodingMemory {
       }
     });
   }
+
+  /** Runs `body`, which may hold values of unknown size while it waits for turns. Only one at a time may wait so. */
+  alone<T>(body: () => T | Promise<T>): T | Promise<T> {
+    if (this.#mutex.isHeld) return this.#mutex.run(body);
+    const result = body();
+    return result instanceof Promise ? this.#mutex.run(() => result) : result;
+  }
+
+  /**
+   * Takes memory for a result that is longer than its request and its document, which are counted already: an
+   * expression of a hundred bytes can make 16 MB. The result exists, so it cannot wait.
+   *
+   * @returns What the caller has to `give` back.
+   * @throws {KvsError} `MEMORY_LIMIT`.
+   */
+  takeForGrowth(grownBytes: number): number {
+    if (grownBytes <= FREE_GROWTH_BYTES) return 0;
+    const bytes = RESULT_COPIES * grownBytes;
+    const { usedBytes, limitBytes } = this.#memory;
+    if (usedBytes + bytes > limitBytes) throw noRoom(bytes, limitBytes);
+    this.#memory.charge(bytes);
+    return bytes;
+  }
+
+  give(bytes: number): void {
+    this.#memory.give(bytes);
+  }
 }
 
 function tooLarge(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
     `the fields that the query looks into take ${bytes} bytes of memory in one document, and ${limitBytes} ` +
     "are allowed; query other fields, split the document, or give the server or the query more memory";
+  return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
+}
+
+function noRoom(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
+  const message =
+    `a computed result takes ${bytes} bytes of memory, and the ${limitBytes} of all requests leave no room for it; ` +
+    "compute less, or fewer at once";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
 }

@@ -64,6 +64,8 @@ export class ModifyDocuments {
   #nowMs: number | undefined;
   /** The memory of what the current attempt has found and changed by filters of many. It holds them until it commits. */
   #heldBytes = 0;
+  /** The memory of documents that updates have made longer, until their write has ended. */
+  #grownBytes = 0;
   /** The only operation. A second try must not read the query again: its caller may have changed it. */
   #compiling: WriteOperation | Promise<WriteOperation> | undefined;
 
@@ -334,6 +336,7 @@ export class ModifyDocuments {
       return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
     };
     const evaluate = (): Evaluated | Promise<Evaluated> => {
+      this.#giveGrown();
       const changes: DocumentChange[] = [];
       return andThen(finish(this.#evaluate(batch, changes)), (found) => {
         answer = found;
@@ -343,10 +346,28 @@ export class ModifyDocuments {
     const session = isWithin ? undefined : this.#session;
     const locked = session === undefined ? keys : [...keys, session.key];
     const withSession = session?.around(evaluate, () => answer) ?? evaluate;
-    return rows.write(locked, withSession, this.#context.write, call).then(() => {
-      if (isCounted) this.#hold(changedBytes);
-      return answer;
-    });
+    return rows.write(locked, withSession, this.#context.write, call).then(
+      () => {
+        this.#giveGrown();
+        if (isCounted) this.#hold(changedBytes);
+        return answer;
+      },
+      (error: unknown) => {
+        this.#giveGrown();
+        throw error;
+      },
+    );
+  }
+
+  /** @throws {KvsError} `MEMORY_LIMIT`. */
+  #takeGrown({ given }: WriteOperation, beforeBytes: number, after: Uint8Array): void {
+    const bytes = after.length - beforeBytes - (given.content?.length ?? 0);
+    this.#grownBytes += this.#documents.rows.sortSpace.decoding?.takeForGrowth(bytes) ?? 0;
+  }
+
+  #giveGrown(): void {
+    if (this.#grownBytes > 0) this.#documents.rows.sortSpace.decoding!.give(this.#grownBytes);
+    this.#grownBytes = 0;
   }
 
   /**
@@ -372,8 +393,9 @@ export class ModifyDocuments {
       returned = this.#toReturn(key, row.value, change);
       if (change === undefined) continue;
       changes.push(change);
-      if (change.type === "put" && (bytes += change.value.length) > BATCH_BYTES_MAX)
-        throw tooLarge();
+      if (change.type !== "put") continue;
+      if ((bytes += change.value.length) > BATCH_BYTES_MAX) throw tooLarge();
+      this.#takeGrown(operation, row.value.length, change.value);
     }
     const document = returned && (yield* awaited(this.#returned(operation, returned)));
     return { matched, [operation.counted]: changes.length, document };
@@ -453,6 +475,7 @@ export class ModifyDocuments {
     const update = await operation.update();
     if (operation.given.upsert !== true || update === undefined) return none;
     const value = await this.#rowOf(1, await update.upsert(this.#updateContext()));
+    this.#takeGrown(operation, 0, value);
     const made = storedDocument(keys[0]!, value);
     const id = idOf(made);
     checkedIdKey(id);
@@ -505,6 +528,7 @@ export class ModifyDocuments {
       turns: rows.budget,
       random: rows.random,
       timeZones: rows.timeZones,
+      decoding: rows.sortSpace.decoding,
     };
   }
 }

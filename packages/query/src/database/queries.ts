@@ -13,7 +13,7 @@ import {
   decodeObjectInto,
   encodeDocument,
 } from "@kvs/codec";
-import { type CancelSignal } from "@kvs/env";
+import { type CancelSignal, type Clock } from "@kvs/env";
 import {
   type Answers,
   type Batch,
@@ -28,6 +28,7 @@ import { collate } from "../collation/collation.ts";
 import { type DocumentPath, indexOfName, parsePath, readMember } from "../document-path.ts";
 import { isArray, isObject } from "../filter/value-kind.ts";
 import { applyProjection } from "../projection/apply-projection.ts";
+import type { Projection } from "../projection/parse-projection.ts";
 import { projectStored } from "../projection/project-in-turns.ts";
 import { queryError } from "../query-error.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
@@ -48,12 +49,17 @@ type Queries = {
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
     const execution = new QueryExecution(query, source, decodes);
-    return new FoundDocuments(execution, execution.found("projected"), decodes);
+    return new FoundDocuments(execution, execution.found("projected"), source, decodes);
   },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");
     const execution = new QueryExecution(query, source, false);
-    return new FoundDocuments(execution, distinctValues(execution, path, source.sortSpace), false);
+    return new FoundDocuments(
+      execution,
+      distinctValues(execution, path, source.sortSpace),
+      source,
+      false,
+    );
   },
   count: ({ query }, source, { signal }) =>
     whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
@@ -72,6 +78,7 @@ class FoundDocuments implements Batches<FoundDocument> {
   readonly #execution: QueryExecution;
   readonly #decodes: boolean;
   readonly #steps: Steps;
+  readonly #source: DocumentSource;
   /** Documents of the latest step, and how many of them were given out. */
   #found: readonly StoredDocument[] = [];
   #used = 0;
@@ -80,7 +87,8 @@ class FoundDocuments implements Batches<FoundDocument> {
   #isDone = false;
 
   /** @param decodes Whether the reader decodes them. */
-  constructor(execution: QueryExecution, steps: Steps, decodes: boolean) {
+  constructor(execution: QueryExecution, steps: Steps, source: DocumentSource, decodes: boolean) {
+    this.#source = source;
     this.#execution = execution;
     this.#steps = steps;
     this.#decodes = decodes;
@@ -130,14 +138,31 @@ class FoundDocuments implements Batches<FoundDocument> {
         ),
       };
     }
-    const project = (): Uint8Array | Promise<Uint8Array> =>
-      projectStored(projection, document, this.#execution);
-    const decodesMuch = projection.computed !== undefined && data.length > SHORT_DOCUMENT_BYTES;
-    const bytes = decodesMuch
-      ? this.#execution.withDecoded([data], async () => project())
-      : project();
+    if (projection.computed !== undefined) return this.#compute(projection, document);
+    const bytes = projectStored(projection, document, this.#execution);
     return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
   }
+
+  /** Neither the time nor the length of the result follows from the document's length. */
+  async #compute(projection: Projection, document: StoredDocument): Promise<FoundDocument> {
+    const execution = this.#execution;
+    const { clock, sortSpace } = this.#source;
+    const project = async (): Promise<Uint8Array> => projectStored(projection, document, execution);
+    const pause = execution.wait();
+    if (pause !== undefined) await pause;
+    const isShort = document.data.length <= SHORT_DOCUMENT_BYTES;
+    const data = await (isShort ? project() : execution.withDecoded([document.data], project));
+    const bytes = sortSpace.decoding?.takeForGrowth(data.length - document.data.length) ?? 0;
+    if (bytes > 0) afterTurns(clock, TURNS_KEPT, () => sortSpace.decoding!.give(bytes));
+    return { data };
+  }
+}
+
+/** After so many turns the connection counts a result among its answers. */
+const TURNS_KEPT = 4;
+
+function afterTurns(clock: Clock, turns: number, action: () => void): void {
+  clock.defer(turns === 1 ? action : () => afterTurns(clock, turns - 1, action));
 }
 
 /** Runs a query to its end, which comes soon after the signal says that nobody waits. */

@@ -44,7 +44,12 @@ export interface CompiledUpdate {
 export function compileUpdate(update: unknown, options: UpdateOptions): CompiledUpdate {
   if (Array.isArray(update)) {
     const pipeline = new PipelineUpdate(update, options);
-    return replacing((document, context) => pipeline.apply(document, context), options, "all");
+    const stages = replacing(pipeline.apply.bind(pipeline), options, "all");
+    return {
+      ignoresId: false,
+      apply: (document, context) => alone(context, () => stages.apply(document, context)),
+      upsert: (context) => alone(context, () => stages.upsert(context)),
+    };
   }
   const members = givenMembers(update);
   if (members === undefined || members.length === 0) {
@@ -55,9 +60,19 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
   const operators = new OperatorUpdate(members, options);
   return {
     ignoresId: operators.ignoresId,
-    apply: (document, context) => finish(operators.apply(document, context, false)),
+    apply: (document, context) =>
+      document.length > DECODES_LITTLE_BYTES
+        ? alone(context, () => finish(operators.apply(document, context, false)))
+        : finish(operators.apply(document, context, false)),
     upsert: (context) => finish(upsertByOperators(operators, options, context)),
   };
+}
+
+/** Operators hold at most some tens of megabytes decoded of a document of this length. */
+const DECODES_LITTLE_BYTES: number = 256 << 10;
+
+function alone<T>({ decoding }: UpdateContext, body: () => T | Promise<T>): T | Promise<T> {
+  return decoding === undefined ? body() : decoding.alone(body);
 }
 
 function* upsertByOperators(

@@ -9,6 +9,7 @@ import {
 } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { COLLATION_COST } from "../collation/collation.ts";
+import type { DecodingMemory } from "../decoding-memory.ts";
 import { PAUSE_WORK } from "../element-stack.ts";
 import { type ExpressionScope } from "../expression/compile-expression.ts";
 import { Mongo, updateError } from "./update-error.ts";
@@ -17,6 +18,8 @@ import { Mongo, updateError } from "./update-error.ts";
 export interface UpdateContext extends ExpressionScope {
   readonly turns: Turns;
   readonly random: Random;
+  /** Absent in a process without a limit of memory. */
+  readonly decoding?: DecodingMemory | undefined;
 }
 
 /**
@@ -148,12 +151,16 @@ export class Effort {
       if (this.isDue(STEP_WORK + value.length)) yield this.pause();
       size += yield* awaited(decodedSizeInTurns(value, this.context.turns));
     }
-    if (size <= UPDATE_DECODED_BYTES_MAX) return;
+    const maxBytes = Math.min(
+      UPDATE_DECODED_BYTES_MAX,
+      this.context.decoding?.maxBytes ?? Infinity,
+    );
+    if (size <= maxBytes) return;
     throw updateError(
       "UPDATE_TOO_LARGE",
       Mongo.EXCEEDED_MEMORY_LIMIT,
       `the values that the update looks into take ${size} bytes of memory in one document, and ` +
-        `${UPDATE_DECODED_BYTES_MAX} are allowed; name narrower fields, or split the document`,
+        `${maxBytes} are allowed; name narrower fields, or split the document`,
     );
   }
 }

@@ -36,6 +36,7 @@ const REFUSALS = [
   "TXN_OVERLOADED",
   "OVERLOADED",
   "QUERY_SORT_TOO_LARGE",
+  "UPDATE_TOO_LARGE",
 ] as const;
 
 /**
@@ -73,6 +74,19 @@ const text = (bytes: number): string => "x".repeat(bytes);
 const emptyObjects = (length: number): unknown[] => Array.from({ length }).fill({});
 const nested = (levels: number): object =>
   levels === 0 ? { n: 1 } : { $and: [nested(levels - 1)] };
+/** An expression of a few bytes whose value is a text of so many megabytes, a power of two. */
+const madeText = (megabytes: number): object => ({
+  $reduce: {
+    input: { $range: [0, 14 + Math.log2(megabytes)] },
+    initialValue: text(64),
+    in: { $concat: ["$$value", "$$value"] },
+  },
+});
+const copies = (count: number): object[] => [
+  { $set: { at: { $range: [0, count] } } },
+  { $unwind: "$at" },
+];
+const SET_ONE = { $set: { one: 1 } };
 
 const LOADS: readonly Load[] = [
   {
@@ -235,6 +249,57 @@ const LOADS: readonly Load[] = [
       if ((await things.count(nested(100))) !== 1) server.violation("the document is not found");
       const refusal = await things.count(nested(101)).catch((error: unknown) => error);
       if (!isKvsError(refusal, "QUERY_TOO_DEEP")) server.violation("the filter is not refused");
+    },
+  },
+  {
+    name: "memory-updates",
+    isLight: true,
+    description: "updates at once that look into eight lists of a million empty objects",
+    run: async (server) => {
+      const lists = (await server.client()).collection("updated");
+      const list = emptyObjects(server.size({ full: MIB, least: MIB / 4 }));
+      const ids: string[] = [];
+      while (ids.length < server.size({ full: 8, least: 2 }))
+        ids.push(await lists.insert({ list }));
+      for (const change of [{ $max: { list: [1] } }, [{ $set: { n: { $size: "$list" } } }]]) {
+        await server.all(ids.map((_id) => lists.updateOne({ _id }, change)));
+      }
+    },
+  },
+  {
+    name: "memory-pipelines",
+    isLight: true,
+    description: "pipelines that sort 300 MB, collect 800 MB in a group, and copy 8 MB 200 times",
+    run: async (server) => {
+      const one = (await server.client()).collection("one");
+      await one.insert({});
+      const run = (...stages: object[]): Promise<boolean> =>
+        server.all([one.aggregate([...stages, { $count: "n" }]).toArray()]);
+      const megabytes = server.size({ full: 300, least: 10 });
+      await run(...copies(megabytes), { $set: { text: madeText(1) } }, { $sort: { at: -1 } });
+      await run(...copies(100), { $group: { _id: 1, texts: { $push: madeText(8) } } });
+      const length = server.size({ full: 200, least: 3 });
+      await run({ $set: { text: madeText(8) } }, ...Array.from({ length }, () => SET_ONE));
+    },
+  },
+  {
+    name: "memory-computed",
+    description: "60 pipelines, projections and updates at once that each compute 8 MB",
+    run: async (server) => {
+      const client = await server.client();
+      const length = server.size({ full: 60, least: 40 });
+      const objects = { $map: { input: { $range: [0, 100_000] }, in: { at: "$$this" } } };
+      for (const made of [madeText(8), objects].slice(0, server.size({ full: 2, least: 1 }))) {
+        const small = client.collection(made === objects ? "objects" : "texts");
+        const ids = await small.insertMany(Array.from({ length }, () => ({})));
+        const stages = [{ $set: { made } }, SET_ONE];
+        const some = ids.slice(0, server.size({ full: length, least: 3 }));
+        await server.all(ids.map((_id) => small.findOne({ _id }, { projection: { made } })));
+        await server.all(
+          some.map((_id) => small.aggregate([{ $match: { _id } }, ...stages]).toArray()),
+        );
+        await server.all(some.map((_id) => small.updateOne({ _id }, stages)));
+      }
     },
   },
   {
