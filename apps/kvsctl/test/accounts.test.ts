@@ -35,14 +35,20 @@ afterAll(async () => {
 });
 
 test("a key with an own role does what its grants say, until it is revoked", async () => {
-  await as(admin, "role set ingest write@default/events:insert read@*/prices:find");
+  await as(
+    admin,
+    'role set ingest write@default/events:insert read@*/prices:find read@*/"a:count"',
+  );
   const made = await as(admin, "api-key create ci --role ingest --expires 2h --json");
   const ci = { KVS_API_KEY: (JSON.parse(made) as { key: string }).key };
 
   expect(await as(ci, 'insert events {"_id":"a"}')).not.toMatch(/^1 /);
   expect(await as(ci, "find prices --json")).toBe("");
   expect(await as(ci, "find events")).toMatch(/^1 .*needs read access to collection "events"/);
-  expect(await as(admin, "role list")).toMatch(/ingest +│ write@default\/events:insert/);
+  expect(await as(ci, "find a:count --json")).toBe("");
+  expect(await as(admin, "role list")).toMatch(
+    /ingest +│ write@default\/events:insert[^]*read@\*\/"a:count"/,
+  );
   expect(await as(admin, "api-key list --json")).not.toContain(ci.KVS_API_KEY.slice(-64));
   expect(await as(admin, "role set bad select@shop")).toMatch(/^1 .*is no grant/);
   expect(await as(admin, "api-key change ci --without-role ingest")).toBe(

@@ -3,8 +3,11 @@ import { describeValue } from "@kvs/env";
 import { protocolError } from "./protocol-error.ts";
 
 const DATABASE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
-/** MongoDB refuses `$` and U+0000. Other control characters would break lines of logs and act on terminals. */
-const COLLECTION_NAME = /^[^$\p{Cc}\p{Cs}]{1,255}$/u;
+/**
+ * MongoDB refuses `$` and U+0000. Other control characters would break lines of logs and act on terminals; so would
+ * Unicode's separators of lines, and its controls that turn the text behind them around.
+ */
+const COLLECTION_NAME = /^[^$\p{Cc}\p{Cs}\u2028-\u202E\u2066-\u2069]{1,255}$/u;
 const COLLECTION_NAME_BYTES_MAX = 255;
 
 /**

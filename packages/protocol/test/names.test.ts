@@ -11,7 +11,8 @@ test("names of databases", () => {
 test("names of collections", () => {
   for (const name of ["a", "users.v2", "my list", "größe/😀", "x".repeat(255)])
     checkCollectionName(name);
-  for (const name of ["", "$x", "é".repeat(128), "x".repeat(256), "a\0", "a\n", "\ud800"]) {
+  const controls = ["a\0", "a\n", "\ud800", "a\u2028", "a\u202E", "a\u2067"];
+  for (const name of ["", "$x", "é".repeat(128), "x".repeat(256), ...controls]) {
     expect(() => checkCollectionName(name), name).toThrow("QUERY_BAD_NAME");
   }
 });

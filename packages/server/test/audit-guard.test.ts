@@ -168,6 +168,27 @@ test("a rule for any collection of a pipeline records it, with all of them", () 
     ]);
   }));
 
+test("a pipeline cannot hide what it reads behind long names, nor that it bypasses validation", () =>
+  audited({ rules: 'read@app/"my, pay"', data: "values" }, async ({ client, requests }) => {
+    const padding = Array.from({ length: 63 }, (_, n) => `${"é".repeat(126)}${n}`);
+    const reads = [...padding, "my, pay"];
+    const pipeline = encodeDocument({ pipeline: [{ $unionWith: "my, pay" }, { $out: "copy" }] });
+
+    await client.ask(RequestCode.AGGREGATE_INTO, "staff", pipeline, reads, "copy", true);
+
+    expect(await requests()).toMatchObject([{ outcome: "ok", reads, bypassValidation: true }]);
+  }));
+
+test("a rule for writes records what removes the documents of its collection", () =>
+  audited({ rules: "write@app/pay" }, async ({ client, requests }) => {
+    await client.ask(INSERT, "staff", [encodeDocument({})]);
+
+    await client.ask(RequestCode.RENAME_COLLECTION, "staff", "pay", true);
+    await client.ask(RequestCode.DROP_DATABASE);
+
+    expect((await requests()).map(brief)).toEqual(["renameCollection staff ok", "dropDatabase ok"]);
+  }));
+
 test("a transaction with a recorded request has one record of its end, however it ends", () =>
   audited({ rules: "write" }, async ({ client, requests, sleep }) => {
     const written = async (key: string, options = {}): Promise<[number, string]> => {

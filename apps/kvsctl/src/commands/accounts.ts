@@ -171,10 +171,12 @@ async function oldPassword({ options }: Invocation): Promise<string> {
   return password ?? (process.env["KVS_PASSWORD"] || askPerson("Old password: ", otherWay, true));
 }
 
-/** `write@shop/orders:insert,update`. The database checks the names. */
+/** `write@shop/orders:insert,update`, or `read@shop/"log:2026"`. The database checks the names. */
 function parseGrant(text: string): Grant {
   const [, access, database, collection, operations] =
-    /^(read|write|admin)(?:@([^/:]+)(?:\/([^:]+))?)?(?::(.+))?$/.exec(text) ?? [];
+    /^(read|write|admin)(?:@([^/:]+)(?:\/("(?:[^"\\]|\\["\\])+"|[^:"]+))?)?(?::(.+))?$/.exec(
+      text,
+    ) ?? [];
   if (access === undefined) {
     const examples = "read, admin@shop, write@shop/orders:insert, read@*/prices";
     throw new CommandFailure(`${JSON.stringify(text)} is no grant; write one such as ${examples}`);
@@ -182,13 +184,17 @@ function parseGrant(text: string): Grant {
   return {
     access: access as Grant["access"],
     database: database === "*" ? undefined : database,
-    collection,
+    collection:
+      collection?.startsWith('"') === true
+        ? collection.slice(1, -1).replaceAll(/\\(.)/g, "$1")
+        : collection,
     operations: operations?.split(","),
   };
 }
 
 function showGrant({ access, database, collection, operations }: Grant): string {
-  const place = collection === undefined ? database : `${database ?? "*"}/${collection}`;
+  const name = /[:"]/.test(collection ?? "") ? JSON.stringify(collection) : collection;
+  const place = name === undefined ? database : `${database ?? "*"}/${name}`;
   return `${access}${place === undefined ? "" : `@${place}`}${operations === undefined ? "" : `:${operations.join()}`}`;
 }
 

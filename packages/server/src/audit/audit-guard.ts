@@ -69,6 +69,8 @@ type Kind = RequestType | "findAndModify";
 /** A rule for either category asks for these requests. */
 const SECOND_CATEGORY: { readonly [K in Kind]?: AuditCategory } = {
   drop: "write",
+  dropDatabase: "write",
+  renameCollection: "write",
   decidePrepared: "write",
   copy: "read",
   getForUpdate: "read",

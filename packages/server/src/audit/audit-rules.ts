@@ -26,7 +26,7 @@ export interface AuditTarget {
 export const RULES_CHARACTERS_MAX = 4096;
 
 const RULE =
-  /^\s*([a-z]+)(?:@([\w-]{1,64}|\*)(?:\/([^\s,$*]{1,255}))?)?(?:\s+by\s+("(?:[^"\\]|\\["\\])+"|[^\s",]+))?\s*(?:,|$)/;
+  /^\s*([a-z]+)(?:@([\w-]{1,64}|\*)(?:\/("(?:[^"\\]|\\["\\])+"|[^\s",$*]{1,255}))?)?(?:\s+by\s+("(?:[^"\\]|\\["\\])+"|[^\s",]+))?\s*(?:,|$)/;
 
 /**
  * Reads rules with commas between them: `CATEGORY[@DATABASE[/COLLECTION]][ by USER]`.
@@ -45,13 +45,17 @@ export function parseAuditRules(text: string): AuditRule[] {
     if (categories.length === 0) throw badRule(rest);
     const target = {
       database: database === "*" ? undefined : database,
-      collection,
-      user: user?.startsWith('"') === true ? user.slice(1, -1).replaceAll(/\\(.)/g, "$1") : user,
+      collection: unquoted(collection),
+      user: unquoted(user),
     };
     for (const category of categories) rules.push({ category, ...target });
     rest = rest.slice(whole.length);
   }
   return rules;
+}
+
+function unquoted(name: string | undefined): string | undefined {
+  return name?.startsWith('"') === true ? name.slice(1, -1).replaceAll(/\\(.)/g, "$1") : name;
 }
 
 /** Whether one of the rules asks for a record. */

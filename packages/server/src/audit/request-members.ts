@@ -26,6 +26,8 @@ import { member, quote, scalar } from "./audit-format.ts";
 const DATA_CHARACTERS_MAX = 4096;
 /** Of a change of accounts: several hundred roles or grants. */
 const CHANGE_CHARACTERS_MAX: number = 32 << 10;
+/** The 64 collections that a pipeline may read, with every character escaped. None is left out, and the line still fits. */
+const READS_CHARACTERS_MAX = 49_500;
 /** Longer encoded values are not decoded, which would take time from other requests. */
 const DECODED_BYTES_MAX = 4096;
 /** Parsers of JSON have limits, that of jq 1.6 is 256. */
@@ -46,7 +48,10 @@ const FACTS: Table<Requests, string> = {
   renameCollection: ({ to, dropTarget }) =>
     member("to", to) + member("dropTarget", dropTarget || undefined),
   aggregate: readsMember,
-  aggregateInto: (request) => readsMember(request) + member("into", request.into),
+  aggregateInto: (request) =>
+    readsMember(request) +
+    member("into", request.into) +
+    member("bypassValidation", request.bypassValidation || undefined),
   dropIndex: ({ name }) => member("index", name),
   setSchema: ({ rules }) => member("removes", rules === undefined || undefined),
   rollbackTo: ({ mark }) => member("savepoint", mark),
@@ -78,7 +83,7 @@ const FACTS: Table<Requests, string> = {
 };
 
 function readsMember({ reads }: { readonly reads: readonly string[] }): string {
-  return reads.length === 0 ? "" : `,"reads":${new Excerpt(CHANGE_CHARACTERS_MAX).of(reads, 0)}`;
+  return reads.length === 0 ? "" : `,"reads":${new Excerpt(READS_CHARACTERS_MAX).of(reads, 0)}`;
 }
 
 const unchanged = (hasChanged: boolean): string => (hasChanged ? "" : ',"changed":false');
