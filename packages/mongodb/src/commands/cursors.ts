@@ -5,6 +5,7 @@
  * 2. It ends with its last document, an error, `killCursors`, its transaction, the gateway, or after `IDLE_MS`. It also
  *    ends if a connection closes while a batch is made for it, since that batch is lost.
  * 3. A cursor that was ended early fails. It never passes for complete.
+ * 4. A batch counts as request memory while it grows. Once that is exceeded, it ends at the size of KVS's own batches.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import {
@@ -22,7 +23,8 @@ import {
   type RequestContext,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
-import { Found } from "../wire/bson.ts";
+import { type BsonDocument, SLICE_BYTES } from "../wire/bson-writer.ts";
+import { foundInTurns } from "../wire/bson.ts";
 import { mongoError } from "./errors.ts";
 import { membersOf } from "./members.ts";
 
@@ -34,6 +36,8 @@ const LONG_IDLE_MS = 1_800_000;
 /** Each pins old versions of documents. One owner cannot take all. */
 const CURSORS_MAX = 10_000;
 const OWNER_CURSORS_MAX = 1000;
+/** What the cursors of an owner may have read ahead. As request memory, idle cursors would make everybody wait. */
+const OWNER_AHEAD_BYTES_MAX: number = 256 << 20;
 /** What an element of an array takes beside its value: its type and its index. */
 const ELEMENT_BYTES = 10;
 
@@ -92,6 +96,7 @@ export class Cursors {
       const message = "too many cursors are open; read them to their end, or close them";
       throw mongoError("TemporarilyUnavailable", message);
     }
+    if (this.#holdsTooMuch(cursor)) await refuseMemory(cursor);
     if (!cursor.isEnded) cursor.release = scope.keep();
     return { cursor: { firstBatch, id: isLast ? 0n : id, ns: options.namespace } };
   }
@@ -112,6 +117,7 @@ export class Cursors {
     }
     if (cursor.isBusy) throw mongoError("CursorInUse", `cursor id ${id} is already in use`);
     const nextBatch = await cursor.next(batchSize === 0 ? Infinity : batchSize, command.signal);
+    if (this.#holdsTooMuch(cursor)) await refuseMemory(cursor);
     return { cursor: { nextBatch, id: cursor.isComplete ? 0n : id, ns } };
   }
 
@@ -144,6 +150,13 @@ export class Cursors {
     return this.#open.size > CURSORS_MAX || owned.length > OWNER_CURSORS_MAX;
   }
 
+  /** A cursor within its own share always passes. */
+  #holdsTooMuch({ aheadBytes, isEnded, facts: { owner } }: Cursor): boolean {
+    if (isEnded || aheadBytes <= OWNER_AHEAD_BYTES_MAX / OWNER_CURSORS_MAX) return false;
+    const owned = [...this.#open.values()].filter(({ facts }) => facts.owner === owner);
+    return owned.reduce((bytes, each) => bytes + each.aheadBytes, 0) > OWNER_AHEAD_BYTES_MAX;
+  }
+
   /** From 2^62 on: a driver makes a smaller long a number, and may send that back as another type. */
   #newId(): bigint {
     const { random } = this.#environment;
@@ -152,6 +165,12 @@ export class Cursors {
       if (!this.#open.has(id)) return id;
     }
   }
+}
+
+async function refuseMemory(cursor: Cursor): Promise<never> {
+  await cursor.end();
+  const message = "the open cursors of this account hold too many long documents; close some";
+  throw mongoError("ExceededMemoryLimit", message);
 }
 
 function cursorId(value: unknown): bigint {
@@ -169,6 +188,8 @@ class Cursor {
   readonly facts: CursorFacts;
   isBusy = false;
   isEnded = false;
+  /** Of the documents that it keeps for the next batch. */
+  aheadBytes = 0;
   /** Gives back the database that it reads. */
   release: (() => void) | undefined;
   readonly #environment: Environment;
@@ -176,6 +197,8 @@ class Cursor {
   /** The latest step of `#batches`, and how many of its documents were given out. */
   #step = { items: [] as readonly FoundDocument[], isEnd: false };
   #used = 0;
+  /** Of the batch that is being made. */
+  #batchBytes = 0;
   #idle: Timer | undefined;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
@@ -191,13 +214,16 @@ class Cursor {
   }
 
   /** At most `count` documents and 16 MB. @param lost Set if nobody receives them. */
-  async next(count: number, lost: CancelSignal): Promise<Found[]> {
+  async next(count: number, lost: CancelSignal): Promise<BsonDocument[]> {
     this.#idle?.cancel();
     this.isBusy = true;
     lost.addEventListener("abort", this.#stop);
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
     try {
       const batch = await this.#fill(count);
+      const items = this.#step.items.slice(this.#used);
+      [this.#step, this.#used] = [{ ...this.#step, items }, 0];
+      this.aheadBytes = items.reduce((bytes, { data }) => bytes + data.length, 0);
       if (this.isComplete) await this.end();
       if (!this.isEnded) {
         const idleMs = this.facts.isLongLived === true ? LONG_IDLE_MS : IDLE_MS;
@@ -209,6 +235,8 @@ class Cursor {
       throw error;
     } finally {
       this.isBusy = false;
+      this.#environment.memory?.give(this.#batchBytes);
+      this.#batchBytes = 0;
       lost.removeEventListener("abort", this.#stop);
     }
   }
@@ -226,10 +254,10 @@ class Cursor {
   readonly #stop = (): void => void this.end();
 
   /** Reads one document ahead, so that the last batch says that it is the last. */
-  async #fill(count: number): Promise<Found[]> {
+  async #fill(count: number): Promise<BsonDocument[]> {
     const turns = TurnBudget.of(this.#environment.clock);
-    const batch: Found[] = [];
-    for (let bytes = 0; !this.isEnded;) {
+    const batch: BsonDocument[] = [];
+    for (let pauseAt = SLICE_BYTES; !this.isEnded;) {
       const document = this.#step.items[this.#used];
       if (document === undefined) {
         if (this.#step.isEnd) return batch;
@@ -239,14 +267,27 @@ class Cursor {
         if (!this.#step.isEnd) await turns.wait();
         continue;
       }
-      if (batch.length === count) return batch;
-      const found = new Found(document);
-      bytes += found.bson.length + ELEMENT_BYTES;
-      if (bytes > DOCUMENT_MAX_BYTES && batch.length > 0) return batch;
+      if (batch.length === count || this.#lacksMemory) return batch;
+      const converting = foundInTurns(document, turns);
+      const found = converting instanceof Promise ? await converting : converting;
+      const bytes = found.bson.length + ELEMENT_BYTES;
+      if (this.#batchBytes + bytes > DOCUMENT_MAX_BYTES && batch.length > 0) return batch;
       batch.push(found);
       this.#used++;
+      this.#batchBytes += bytes;
+      this.#environment.memory?.charge(bytes);
+      if (this.#batchBytes < pauseAt) continue;
+      await turns.wait();
+      pauseAt = this.#batchBytes + SLICE_BYTES;
     }
     throw mongoError("CursorKilled", "the cursor was ended while it was read; begin again");
+  }
+
+  /** A single batch is never cut: its rest would be lost. */
+  get #lacksMemory(): boolean {
+    const { memory } = this.#environment;
+    const mayEnd = this.#batchBytes >= CURSOR_BATCH_BYTES && this.facts.isSingleBatch !== true;
+    return mayEnd && memory !== undefined && memory.usedBytes > memory.limitBytes;
   }
 }
 

@@ -8,8 +8,9 @@ import {
   prependMember,
 } from "@kvs/codec";
 import { type Environment, TurnBudget } from "@kvs/env";
-import { Encoded, type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
+import { type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { foundInTurns } from "../wire/bson.ts";
 import { commit } from "./commit.ts";
 import { errorMembers, inNamespace, mongoError } from "./errors.ts";
 import { Members, collectionOf, documentFrom, firstName, membersOf } from "./members.ts";
@@ -93,7 +94,9 @@ export class Writes {
     try {
       const returns = isNew === true ? "after" : "before";
       const answer = await scope.executor.execute({ ...request, returns }, scope.context);
-      return returned(answer, isRemove);
+      const { document: data } = answer;
+      const value = data === undefined ? null : await foundInTurns({ data }, this.#turns);
+      return { lastErrorObject: lastErrorOf(answer, isRemove), value };
     } catch (error) {
       throw inNamespace(error, `${command.database}.${request.collection}`);
     }
@@ -161,16 +164,15 @@ function requestOf(
   };
 }
 
-function returned(
-  { matched = 0, upserted: [made] = [], document }: ModifyAnswer,
+function lastErrorOf(
+  { matched = 0, upserted: [made] = [] }: ModifyAnswer,
   isRemove: boolean,
 ): Reply {
-  const lastErrorObject = {
+  return {
     n: made === undefined ? matched : 1,
     updatedExisting: isRemove ? undefined : matched > 0,
     upserted: made?.[1],
   };
-  return { lastErrorObject, value: document === undefined ? null : new Encoded(document) };
 }
 
 function writeErrors(command: Command, { errors }: ModifyAnswer): Reply[] | undefined {

@@ -11,6 +11,7 @@ import {
   Shape,
   TIMESTAMP_TYPE,
   Token,
+  type Turns,
   WIDTH_OF,
   encodeDocument,
   readLength,
@@ -34,6 +35,9 @@ export class BsonDocument {
 
 /** BSON's deprecated type as a value of a reply. No document holds it. */
 export const BSON_UNDEFINED: symbol = Symbol("undefined");
+
+/** BSON that is written between two looks at the clock: half a millisecond of the shortest values. */
+export const SLICE_BYTES: number = 64 << 10;
 
 /** The upper half of a decimal whose exponent is 0 and whose coefficient has at most 64 bits. */
 const WHOLE_DECIMAL = Uint8Array.of(0, 0, 0, 0, 0, 0, 0x40, 0x30);
@@ -69,7 +73,38 @@ export class BsonWriter {
   }
 
   /** Writes a found document, with its `_id` first. */
-  found({ id, data }: FoundDocument): void {
+  found(document: FoundDocument): void {
+    const start = this.#beginFound(document);
+    this.#elements(0, true);
+    this.#finish(start, Bson.DOCUMENT);
+  }
+
+  /** As `found`, over as many turns as it takes. Nothing else is written meanwhile. */
+  async foundInTurns(document: FoundDocument, turns: Turns): Promise<void> {
+    const { output } = this;
+    const start = this.#beginFound(document);
+    const open = [{ start, isMap: true, count: this.#enter(0), index: 0 }];
+    for (let pauseAt = SLICE_BYTES; open.length > 0;) {
+      const inner = open.at(-1)!;
+      if (inner.index === inner.count) {
+        this.#finish(open.pop()!.start, Bson.DOCUMENT);
+        continue;
+      }
+      const typeAt = output.claim(1);
+      const at = this.#label(inner.isMap, inner.index++);
+      const shape = SHAPE_OF[document.data[at]!];
+      const isMap = shape === Shape.MAP;
+      if (isMap || shape === Shape.ARRAY) {
+        this.#setType(typeAt, isMap ? Bson.DOCUMENT : Bson.ARRAY);
+        open.push({ start: output.claim(4), isMap, count: this.#enter(at), index: 0 });
+      } else this.#setType(typeAt, this.#value(at));
+      if (output.position < pauseAt) continue;
+      await turns.wait();
+      pauseAt = output.position + SLICE_BYTES;
+    }
+  }
+
+  #beginFound({ id, data }: FoundDocument): number {
     const { output } = this;
     const start = output.claim(4);
     if (id !== undefined) {
@@ -78,8 +113,7 @@ export class BsonWriter {
       this.#string(id);
     }
     this.#stored = data;
-    this.#elements(0, true);
-    this.#finish(start, Bson.DOCUMENT);
+    return start;
   }
 
   #any(value: unknown): number {
@@ -136,19 +170,30 @@ export class BsonWriter {
   }
 
   #elements(headerAt: number, isMap: boolean): void {
-    const stored = this.#stored;
-    const count = readLength(stored, headerAt);
-    this.#at = tokenEnd(stored, headerAt);
+    const count = this.#enter(headerAt);
     for (let index = 0; index < count; index++) {
       const typeAt = this.output.claim(1);
-      let at = this.#at;
-      if (isMap) {
-        const from = at + 1 + WIDTH_OF[stored[at]!]!;
-        at = from + readLength(stored, at);
-        this.#name(from, at);
-      } else this.#index(index);
-      this.#setType(typeAt, this.#value(at));
+      this.#setType(typeAt, this.#value(this.#label(isMap, index)));
     }
+  }
+
+  /** Moves to the first element of a document or an array, and gives their count. */
+  #enter(headerAt: number): number {
+    this.#at = tokenEnd(this.#stored, headerAt);
+    return readLength(this.#stored, headerAt);
+  }
+
+  /** Writes the name or the position of the next element, and gives the offset of its value. */
+  #label(isMap: boolean, index: number): number {
+    const at = this.#at;
+    if (!isMap) {
+      this.#index(index);
+      return at;
+    }
+    const from = at + 1 + WIDTH_OF[this.#stored[at]!]!;
+    const to = from + readLength(this.#stored, at);
+    this.#name(from, to);
+    return to;
   }
 
   #scalar(token: number, from: number): number {

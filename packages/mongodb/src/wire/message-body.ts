@@ -21,6 +21,8 @@ const SEQUENCE = -1;
 const STATEMENTS: ReadonlySet<string> = new Set(["documents", "updates", "deletes"]);
 /** A value of at most this many bytes is converted in one step: some 0.2 ms. */
 const SHORT_BYTES: number = 16 << 10;
+/** The longest member that is given in another form than `prepare` has made. The 10,000 ids of an `endSessions` fit. */
+const UNPREPARED_BYTES_MAX: number = 512 << 10;
 
 interface Member extends BsonValue {
   readonly member: string;
@@ -82,7 +84,9 @@ export class MessageBody implements CommandBody {
   }
 
   value(name: string): DocumentValue | undefined {
-    if (this.#members.get(name)?.type === SEQUENCE) {
+    const member = this.#members.get(name);
+    if (member?.type === SEQUENCE) {
+      requireShort(member);
       return this.list(name)!.map((stored) => decodeExactAt(stored, 0));
     }
     const stored = this.stored(name);
@@ -103,6 +107,7 @@ export class MessageBody implements CommandBody {
   list(name: string): readonly Uint8Array[] | undefined {
     const member = this.#member(name);
     if (member?.type !== SEQUENCE && member?.type !== Bson.ARRAY) return undefined;
+    if (member.list === undefined) requireShort(member);
     member.list ??= Array.from(this.#elementsOf(member), (each) => this.#converter.convert(each));
     return member.list;
   }
@@ -176,6 +181,12 @@ export class MessageBody implements CommandBody {
       this.#members.set(member, { type, from, to, member });
     }
   }
+}
+
+function requireShort({ from, to, member }: Member): void {
+  if (to - from <= UNPREPARED_BYTES_MAX) return;
+  const problem = `has more than the ${UNPREPARED_BYTES_MAX} bytes allowed; send several commands`;
+  throw conversionError("CODEC_TOO_LARGE", [member], problem);
 }
 
 /**

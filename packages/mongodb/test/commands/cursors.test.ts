@@ -1,5 +1,5 @@
 import { type DocumentValue, encodeDocument } from "@kvs/codec";
-import { CancelSource, type Environment, createRandom } from "@kvs/env";
+import { CancelSource, type Environment, MemoryBudget, createRandom } from "@kvs/env";
 import type { Batches, FoundDocument } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import type { Command, Reply, Scope } from "../../src/command.ts";
@@ -15,7 +15,9 @@ interface Page {
 /** Cursors on a clock whose timers the test fires. */
 class Fixture {
   readonly timers = new Map<() => void, number>();
+  readonly memory = new MemoryBudget(64 << 20);
   readonly cursors = new Cursors({
+    memory: this.memory,
     random: createRandom(1),
     clock: {
       monotonicMs: () => 0,
@@ -97,6 +99,36 @@ test("a batch ends before 16 MB, and loses no document", async () => {
   const last = await fixture.more(first.id);
 
   expect([first.firstBatch.length, last.nextBatch.length, last.id]).toEqual([2, 2, 0n]);
+});
+
+test("a batch counts as memory while it grows, and ends early once there is none", async () => {
+  const fixture = new Fixture();
+  const others = fixture.memory.limitBytes - 1_500_000;
+  fixture.memory.charge(others);
+
+  const first = await fixture.start(documents(4, "x".repeat(600_000)));
+  const last = await fixture.more(first.id);
+
+  expect([first.firstBatch.length, last.nextBatch.length, last.id]).toEqual([3, 1, 0n]);
+  expect(fixture.memory.usedBytes).toBe(others);
+});
+
+test("what the cursors of an owner have read ahead is bounded", async () => {
+  const fixture = new Fixture();
+  const [short, long] = [{}, { text: "x".repeat(15 << 20) }].map((each) => ({
+    data: encodeDocument(each),
+  }));
+  const start = (owner: string, ...items: FoundDocument[]): Promise<Page> =>
+    fixture.start(batchesOf(items), { owner, batchSize: 0 });
+  const { id } = await start("ada", short!, long!);
+  for (let count = 0; count < 17; count++) await start("ada", long!);
+  const body = command({ getMore: id, collection: "c", batchSize: 1 }).body;
+
+  const refusals = [await start("ada", long!).catch(nameOf), await fixture.more(id, { body })];
+  await start("bob", long!);
+
+  expect(refusals).toEqual(["ExceededMemoryLimit", "ExceededMemoryLimit"]);
+  expect([fixture.cursors.count, fixture.held]).toEqual([18, 36]);
 });
 
 test("a cursor serves only its owner, its collection and its transaction", async () => {

@@ -8,7 +8,7 @@ import {
 import { isKvsError } from "@kvs/env";
 import * as bson from "bson";
 import { expect, test } from "vitest";
-import { Found, storedFromBson } from "../../src/wire/bson.ts";
+import { Found, foundInTurns, storedFromBson } from "../../src/wire/bson.ts";
 import { bsonOf, flipped, generatedDocuments, hexOf, patched } from "./generated.ts";
 
 const storedOf = (value: unknown): Uint8Array => encodeDocument(value as DocumentValue);
@@ -33,6 +33,16 @@ test("both directions give the bytes of encodeDocument and of the package bson",
     expect(hexOf(stored)).toBe(hexOf(storedOf(document)));
     expect(hexOf(new Found({ data: stored }).bson)).toBe(hexOf(sent));
   }
+});
+
+test("a long document gives the same bytes over several turns", async () => {
+  const document = { id: "a", data: storedOf({ all: [...generatedDocuments(2, 50)], ...long }) };
+  let waitCount = 0;
+
+  const found = await foundInTurns(document, { wait: () => void waitCount++ });
+
+  expect(hexOf(found.bson)).toBe(hexOf(new Found(document).bson));
+  expect(waitCount).toBeGreaterThan(10);
 });
 
 test("a found document gets its _id first", () => {

@@ -156,6 +156,16 @@ test.each([2, 3000])("of %i documents, one with code fails only its member", asy
   expect(() => body.list("updates")).toThrow(/CODEC_UNSUPPORTED: "updates.1.u" .* JavaScript code/);
 });
 
+test("a long member is refused in a form that would take one long turn to make", async () => {
+  const long = [{ text: "x".repeat(1 << 20) }];
+
+  const { body } = await read(message(0, command({ indexes: long }), sequence("lsid", long)));
+
+  expect(() => body.stored("lsid")).toThrow("CODEC_TOO_LARGE");
+  expect(() => body.value("lsid")).toThrow("CODEC_TOO_LARGE");
+  expect(() => body.list("indexes")).toThrow("CODEC_TOO_LARGE");
+});
+
 test("a long document is converted over several turns", async () => {
   const filter = { list: Array.from({ length: 30_000 }, (_, index) => index) };
   let nowMs = 0;
