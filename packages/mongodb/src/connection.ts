@@ -6,9 +6,15 @@
  * 3. Once the client has gone, its command is cancelled. Commands that want no answer are still executed: drivers hang up
  *    right after them.
  * 4. Greetings and logins are never answered compressed, which would let lengths tell of secrets.
+ * 5. They are short after a login, too: no rate holds for them, and a `hello` keeps its memory for as long as it waits.
  */
 import { AssertionFailure, CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
-import { type GatewayClient, type GatewayCommandKind, toKvsError } from "@kvs/protocol";
+import {
+  type GatewayClient,
+  type GatewayCommandKind,
+  checkDatabaseName,
+  toKvsError,
+} from "@kvs/protocol";
 import type { Command, CommandBody, Reply } from "./command.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
@@ -17,6 +23,7 @@ import { Login, SCRAM } from "./login.ts";
 import { STATE_CHANGES, failure } from "./sessions/numbering.ts";
 import type { Sessions } from "./sessions/sessions.ts";
 import { MESSAGE_MAX_BYTES, readInt32 } from "./wire/bson-element.ts";
+import { messageError } from "./wire/message-body.ts";
 import {
   MessageReader,
   type Request,
@@ -63,6 +70,8 @@ const SHORT_MESSAGE_BYTES: number = 16 << 10;
 const HEAD_BYTES = 24;
 const OP_COMPRESSED = 2012;
 const SOFTWARE_CHARACTERS_MAX = 128;
+/** No database has a longer name. A session remembers that of its transaction, even if it could not be opened. */
+const DATABASE_CHARACTERS_MAX = 64;
 /** A transfer of leadership ends or fails within an election timeout. */
 const HAND_OVER_MS = 1000;
 
@@ -124,6 +133,8 @@ export class Connection {
     const client = this.#client;
     const name = sent.body.names[0] ?? "";
     const isOwn = OWN.has(name) || (name === "ping" && client.isStranger);
+    if (isOwn && sent.plainBytes > SHORT_MESSAGE_BYTES)
+      throw messageError(`a greeting or a login has at most ${SHORT_MESSAGE_BYTES} bytes`);
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
     const reply = await this.#execute(request, name, isOwn);
     if (request.wantsAnswer) {
@@ -251,8 +262,9 @@ function longestForm(head: Uint8Array, maxBytes: number): number {
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */
-function checkRequest({ refusal, isLegacy }: Request, name: string): void {
+function checkRequest({ refusal, database, isLegacy }: Request, name: string): void {
   if (refusal !== undefined) throw refusal;
+  if (database.length > DATABASE_CHARACTERS_MAX) checkDatabaseName(database);
   if (!isLegacy || HELLOS.has(name)) return;
   const message = "only hello and isMaster may come as OP_QUERY; upgrade the driver";
   throw mongoError("UnsupportedOpQueryCommand", message);

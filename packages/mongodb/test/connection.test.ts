@@ -55,7 +55,7 @@ test("an HTTP request whose body is a command has no effect", async () => {
 
 test("a long message ends the connection before a login, and is served after it", async () => {
   await using world = await startWithAccounts();
-  const long = { hello: 1, comment: "x".repeat(20_000) };
+  const long = { ping: 1, comment: "x".repeat(20_000) };
 
   expect(await (await RawClient.at(world)).ask(long)).toEqual(CLOSED);
   expect(await (await RawClient.at(world, "root")).ask(long)).toMatchObject({ ok: 1 });

@@ -4,6 +4,7 @@ import { type MongoClient } from "mongodb";
 import { expect, test } from "vitest";
 import { Handlers } from "../src/commands/handlers.ts";
 import { OWN } from "../src/connection.ts";
+import { SESSION_COMMANDS } from "../src/sessions/sessions.ts";
 import {
   type AccountWorld,
   PASSWORD,
@@ -217,8 +218,8 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
 
 test("every command is refused without a login, with an ended one and with too few rights", async () => {
   await using world = await startWithAccounts();
-  const names = [...new Handlers(world.environment).names, ...OWN];
-  expect(names.filter((name) => !(name in ROWS))).toEqual([]);
+  const names = [...new Handlers(world.environment).names, ...OWN, ...SESSION_COMMANDS];
+  expect(Object.keys(ROWS).toSorted()).toEqual(names.toSorted());
   const roles = {
     login: "admin@other",
     read: "read@shop",

@@ -112,7 +112,7 @@ export interface GatewayClient {
    *   `SHUTTING_DOWN`, `CANCELED`: the command must not be executed.
    */
   begin(kind: GatewayCommandKind): Promise<void> | undefined;
-  /** @throws {KvsError} `FORBIDDEN`, `UNAUTHENTICATED`, `TOO_MANY_DATABASES`; as `DatabaseProvider.open`. */
+  /** @throws {KvsError} `BAD_DATABASE_NAME`, `FORBIDDEN`, `UNAUTHENTICATED`, `TOO_MANY_DATABASES`; as `DatabaseProvider.open`. */
   open(database: string): GatewayUse | Promise<GatewayUse>;
   /** Sends an answer. While the client does not keep up, it gives a promise, which never fails. */
   send(bytes: Uint8Array): Promise<void> | undefined;

@@ -21,6 +21,8 @@ export interface RetryableWrite {
   readonly session: Uint8Array;
   /** Grows from each write or transaction of the session to the next. */
   readonly number: number;
+  /** Whether its owner may write nowhere. The question whether it has committed then stores nothing. */
+  readonly isReadOnly?: boolean;
 }
 
 /** How stale the data of a read may be. */

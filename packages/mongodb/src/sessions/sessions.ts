@@ -6,7 +6,13 @@
  */
 import { UUID } from "@kvs/codec";
 import { CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
-import type { DataRequest, Executor, GatewayCluster, RequestContext } from "@kvs/protocol";
+import {
+  type DataRequest,
+  type Executor,
+  type GatewayCluster,
+  type RequestContext,
+  protocolError,
+} from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";
 import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
@@ -25,6 +31,8 @@ const ENDS: ReadonlySet<string> = new Set(["commitTransaction", "abortTransactio
 const OF_SESSIONS: ReadonlySet<string> = new Set(
   "startSession refreshSessions endSessions killSessions killAllSessions".split(" "),
 );
+/** The commands that have no handler, because `Sessions` answers them itself. */
+export const SESSION_COMMANDS: readonly string[] = [...ENDS, ...OF_SESSIONS];
 /** They go to the node that has the cursor, and name no read preference. */
 const OF_CURSORS: ReadonlySet<string> = new Set(["getMore", "killCursors"]);
 
@@ -174,7 +182,8 @@ export class Sessions {
     } catch (error) {
       const isStopped = isKvsError(error, "CANCELED", "TXN_LOCK_TIMEOUT", "MONGODB_REFUSED");
       if (!isStopped || !source.signal.aborted) throw error;
-      throw mongoError("MaxTimeMSExpired", `operation exceeded time limit of ${limitMs} ms`);
+      const message = `operation exceeded time limit of ${limitMs} ms`;
+      throw protocolError("DEADLINE_EXCEEDED", message, { outcome: error.outcome });
     } finally {
       timer.cancel();
       command.signal.removeEventListener("abort", cancel);

@@ -38,6 +38,8 @@ import { MessageBody, messageError } from "./message-body.ts";
 
 export interface Request {
   readonly id: number;
+  /** The length of its message, once expanded. */
+  readonly plainBytes: number;
   /** Has no names if the command is empty. */
   readonly body: CommandBody;
   /** Empty if there is a `refusal`. */
@@ -224,6 +226,7 @@ function parse(
   const refusal = refusalOf(body, database);
   return {
     id: readInt32(bytes, 4),
+    plainBytes: bytes.length,
     body,
     database: refusal === undefined ? database! : "",
     refusal,

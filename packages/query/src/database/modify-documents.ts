@@ -79,7 +79,9 @@ export class ModifyDocuments {
     this.#answers = answers;
     this.#request = request;
     this.#context = context;
-    this.#session = context.retryable && answers.sessions.rowOf(context.retryable);
+    const { retryable } = context;
+    this.#session =
+      retryable && answers.sessions.rowOf(retryable, `${documents.database}.${request.collection}`);
   }
 
   /** Everything that a caller may change afterwards is read before the first wait. */

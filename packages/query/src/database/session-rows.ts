@@ -9,6 +9,8 @@
  * 2. A write that changes nothing or fails writes the row alone. Otherwise a late copy could take effect after its
  *    caller was told that none did. The same holds for the question whether a transaction was committed.
  * 3. The number of a row only grows, until the row is removed `KEPT_MS` after its last write.
+ * 4. Errors are given again only to a write of the same collection: its rights decide how much of them is shown.
+ * 5. An owner that may not write stores nothing. Its rights keep a late copy from taking effect.
  */
 import { ByteReader, ByteWriter, RETRYABLE_WRITES, concatBytes, decodeExactAt } from "@kvs/codec";
 import { KvsError, isKvsError } from "@kvs/env";
@@ -35,6 +37,8 @@ import { SPACE_SESSIONS, answerParts, rowKey, rowRange } from "./rows.ts";
 /** MongoDB's `logicalSessionTimeoutMinutes`. */
 const KEPT_MS = 1_800_000;
 const SWEEP_MS = 300_000;
+/** The longest names of a database and a collection, and a dot. A longer one has not been checked yet. */
+const PLACE_CHARACTERS_MAX = 320;
 const WHOLE_SPACE = rowRange(SPACE_SESSIONS, undefined, undefined);
 
 /** What became of a number: of a write, or of a transaction. */
@@ -43,7 +47,7 @@ const State = { ANSWERED: 0, FAILED: 1, COMMITTED: 2, ABORTED: 3 } as const;
 interface Result {
   readonly state: number;
   /** Of `FAILED`: its one error. */
-  readonly answer: ModifyAnswer;
+  readonly answer: ModifyAnswer & { readonly place?: string };
 }
 
 export class SessionRows {
@@ -66,37 +70,39 @@ export class SessionRows {
     return this.#sweeps.stop();
   }
 
-  /** The row of one write, or of one commit. */
-  rowOf(write: RetryableWrite): SessionRow {
+  /** The row of one write, or of one commit. @param place The database and the collection of a write. */
+  rowOf(write: RetryableWrite, place = ""): SessionRow {
     this.#sweeps.wake(SWEEP_MS);
-    return new SessionRow(this.#rows, write);
+    return new SessionRow(this.#rows, write, place);
   }
 
   async #sweep(): Promise<number | undefined> {
+    // One moment for all, or a further part could go while part 0 stays.
+    const nowMs = this.#rows.nowMs();
     let keptCount = 0;
     for await (const rows of this.#rows.walk(WHOLE_SPACE)) {
-      const old = rows.filter((row) => this.#isOld(row)).map(({ key }) => key);
+      const old = rows.filter((row) => isOld(row, nowMs)).map(({ key }) => key);
       keptCount += rows.length - old.length;
       if (old.length === 0) continue;
       const locked = old.flatMap((key) => [key, withPart(key, 0)]);
-      await this.#rows.write(locked, () => this.#removals(old), undefined, UNORDERED);
+      await this.#rows.write(locked, () => this.#removals(old, nowMs), undefined, UNORDERED);
     }
     return keptCount > 0 ? SWEEP_MS : undefined;
   }
 
   /** A session may have written since the walk began. */
-  async #removals(keys: readonly Uint8Array[]): Promise<Mutation[]> {
+  async #removals(keys: readonly Uint8Array[], nowMs: number): Promise<Mutation[]> {
     const removals: Mutation[] = [];
     for (const key of keys) {
       const row = await this.#rows.readForWrite(key);
-      if (row !== undefined && this.#isOld(row)) removals.push({ type: "delete", key });
+      if (row !== undefined && isOld(row, nowMs)) removals.push({ type: "delete", key });
     }
     return removals;
   }
+}
 
-  #isOld({ version }: VersionedValue): boolean {
-    return this.#rows.nowMs() - timestampToMs(version) >= KEPT_MS;
-  }
+function isOld({ version }: VersionedValue, nowMs: number): boolean {
+  return nowMs - timestampToMs(version) >= KEPT_MS;
 }
 
 /** The row of a session, as one copy of a write uses it. Its methods throw {KvsError} `WRITE_SUPERSEDED`. */
@@ -104,13 +110,21 @@ export class SessionRow {
   readonly key: Uint8Array;
   readonly #rows: RowStore;
   readonly #number: number;
+  readonly #isReadOnly: boolean;
+  readonly #place: string;
 
-  constructor(rows: RowStore, { session, number }: RetryableWrite) {
+  constructor(
+    rows: RowStore,
+    { session, number, isReadOnly = false }: RetryableWrite,
+    place: string,
+  ) {
     const key = new Uint8Array(session.length + 1);
     key.set(session);
     this.key = rowKey(SPACE_SESSIONS, key);
     this.#rows = rows;
     this.#number = number;
+    this.#isReadOnly = isReadOnly;
+    this.#place = place.slice(0, PLACE_CHARACTERS_MAX).toWellFormed();
   }
 
   /**
@@ -131,7 +145,11 @@ export class SessionRow {
       const { code, message, details } = error;
       own = { state: State.FAILED, answer: { errors: [{ index: 0, code, message, details }] } };
     }
-    const { state, answer } = await this.#settle(own);
+    const {
+      state,
+      answer: { place = this.#place, ...answer },
+    } = await this.#settle(own);
+    if (place !== this.#place) throw superseded(this.#number, this.#number);
     if (state === State.ANSWERED) return answer;
     if (state !== State.FAILED) throw superseded(this.#number, this.#number);
     const { code, message, details } = answer.errors![0]!;
@@ -165,7 +183,8 @@ export class SessionRow {
 
   /** The rows that keep an answer. */
   mutations(answer: ModifyAnswer, state: number = State.ANSWERED): Mutation[] {
-    const [first, ...further] = answerParts(encodeModifyAnswer(answer));
+    const kept: Result["answer"] = answer.errors ? { ...answer, place: this.#place } : answer;
+    const [first, ...further] = answerParts(encodeModifyAnswer(kept));
     const head = new ByteWriter({ initialBytes: first!.length + 10 });
     head.varint(this.#number);
     head.u8(state);
@@ -187,7 +206,7 @@ export class SessionRow {
 
   /** The version under which the transaction was committed; 0 if it was not, and then it never will be. */
   async settleCommit(): Promise<Timestamp> {
-    await this.#rows.enable(RETRYABLE_WRITES);
+    if (!this.#isReadOnly) await this.#rows.enable(RETRYABLE_WRITES);
     const { state, version = 0 } = await this.#settle({ state: State.ABORTED, answer: {} });
     return state === State.COMMITTED ? version : 0;
   }
@@ -199,7 +218,8 @@ export class SessionRow {
       const row = await this.#rows.readForWrite(this.key);
       const reader = row && new ByteReader(row.value);
       const number = reader?.varint() ?? -1;
-      if (number < this.#number) return this.mutations(own.answer, own.state);
+      if (number < this.#number)
+        return this.#isReadOnly ? [] : this.mutations(own.answer, own.state);
       if (number > this.#number) throw superseded(this.#number, number);
       const [state, partCount] = [reader!.u8(), reader!.u8()];
       const parts = [reader!.bytes(reader!.remaining)];

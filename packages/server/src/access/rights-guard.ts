@@ -235,9 +235,11 @@ export class RightsGuard implements DatabaseExecutor {
     );
   }
 
-  /** The context with the owner of its session. */
+  /** The context with what its session has to know of its owner. */
   #owned(context: RequestContext): RequestContext {
     const { owner } = this.#parts;
+    if (context.retryable !== undefined && !this.#rights!.writesAnywhere)
+      return { ...context, retryable: { ...context.retryable, isReadOnly: true } };
     if (owner === undefined || context.write === undefined) return context;
     const { session, sequence, floor, isRepeated } = context.write;
     return { ...context, write: { session, sequence, floor, isRepeated, owner } };

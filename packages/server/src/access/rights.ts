@@ -201,6 +201,11 @@ export class Rights {
     return this.missing({ operation, collection }) === undefined;
   }
 
+  /** Whether some grant allows more than reads, in whatever database. */
+  get writesAnywhere(): boolean {
+    return this.#grants.some(({ access }) => access !== "read");
+  }
+
   /** Whether a list of collections may name this one. */
   knowsOf(collection: string): boolean {
     return this.#ofCollections.has(collection) || this.#ofDatabase.some((g) => covers(g, "stats"));

@@ -13,6 +13,7 @@ import {
   type GatewayUse,
   type Principal,
   REQUEST_TIMEOUT_MS,
+  checkDatabaseName,
   protocolError,
   toKvsError,
 } from "@kvs/protocol";
@@ -163,6 +164,7 @@ export class GatewayConnection implements GatewayClient {
   }
 
   async #open(login: GatewayLogin, database: string): Promise<GatewayUse> {
+    checkDatabaseName(database); // rights are remembered by this name
     try {
       if (database !== this.#port.commonDatabase) await login.admit(database);
     } catch (error) {
