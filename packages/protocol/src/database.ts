@@ -66,7 +66,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * Gives a collection another name, in one commit whatever its size. It keeps documents, indexes and options.
    *
    * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`, `CLUSTER_VERSION`; `TXN_LOCK_TIMEOUT` while a
-   *   prepared transaction writes either collection.
+   *   prepared transaction uses either collection.
    */
   renameCollection(name: string, newName: string, options?: RenameOptions): Promise<void>;
   /**

@@ -119,7 +119,7 @@ const PREPARED_LOOK_MS = 20;
  * 2. A change clears `isCurrent` before it is proposed. Each write tests that flag in the turn that proposes it. So all
  *    that were derived from the old catalog are applied before the change, and the others are evaluated again.
  * 3. A prepared transaction has passed its test and is applied later, so a change waits until none writes documents
- *    of the collection.
+ *    of the collection, or has read any: a rename or a drop would change what it was told.
  * 4. A query reads the catalog at its own moment, on whatever node.
  */
 export class Catalogs {
@@ -332,7 +332,7 @@ function catalogKey(space: number): Uint8Array {
 
 function stillPrepared(key: string): KvsError {
   const message =
-    `a prepared transaction writes ${key}, and the name, indexes and schema of a collection cannot change meanwhile; ` +
+    `a prepared transaction holds ${key}, and the name, indexes and schema of a collection cannot change meanwhile; ` +
     "decide it, and try again";
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true });
 }

@@ -4,7 +4,7 @@ import { BatchReader, checkSizes, encodeBatchInTurns, writeMutation } from "../b
 import { type GuardedKeys, type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { type NameSet, SEPARATE_NAMES_MAX, isInRange } from "./key-name.ts";
+import { type NameRange, type NameSet, SEPARATE_NAMES_MAX, isInRange } from "./key-name.ts";
 import {
   GLOBAL_ID_BYTES_MAX,
   type PreparedRow,
@@ -79,6 +79,8 @@ interface Held {
 export class PreparedTransactions {
   readonly #parts: PreparedTransactionsParts;
   readonly #held = new Map<string, Held>();
+  /** By id: what each has read or locked, from its validation on, which is before it is held. */
+  readonly #reads = new Map<string, Footprint>();
   /** Two calls about one id must see each other. Others need not wait: one may stand in a queue. */
   readonly #turns = new IdTurns();
   readonly #memory: DecisionMemory;
@@ -100,6 +102,7 @@ export class PreparedTransactions {
         const globalId = decodeUtf8(batch.key(index));
         const held = this.#lockAll(globalId, namesOfBatch(row.batch));
         this.#parts.locks.guard(held.owner, guardedBy(row.reads));
+        this.#reads.set(globalId, row.reads);
         this.#held.set(globalId, { ...held, row, preparedAt: batch.version(index) });
       }
     }
@@ -118,6 +121,17 @@ export class PreparedTransactions {
       oldestMs = Math.max(oldestMs, nowMs - row.preparedAtMs);
     }
     return oldestMs;
+  }
+
+  /** A name of the range that one of them has read or locked, if there is any. */
+  readIn(range: NameRange): string | undefined {
+    for (const { points, ranges } of this.#reads.values()) {
+      if (ranges.some((read) => isInRange(range.from, read))) return range.from;
+      const isWithin = (name: string): boolean => isInRange(name, range);
+      const name = points.find(isWithin) ?? ranges.find(({ from }) => isWithin(from))?.from;
+      if (name !== undefined) return name;
+    }
+    return undefined;
   }
 
   /** Those that wait for a decision, the oldest first. */
@@ -168,6 +182,7 @@ export class PreparedTransactions {
       const nameSet = long?.nameSet;
       const reads = this.#guard(transaction, nameSet ?? new Set(names), readSet);
       window.pin(names, nameSet); // what was validated stays so: the rest may take several turns
+      this.#reads.set(globalId, reads);
       const preparedAtMs = Math.max(clock.wallMs(), 0);
       const batch = long?.batch.slice() ?? bytesOf(encode); // kept for long, so without spare bytes
       const row = { state: "prepared", preparedAtMs, coordinator, reads, batch } as const;
@@ -182,7 +197,10 @@ export class PreparedTransactions {
         // If nobody can tell yet whether it is prepared, it is kept as if it were, and can be decided.
         const version = isKvsError(error) && error.details["version"];
         if (typeof version === "number") takeOver({ names, nameSet, row, preparedAt: version });
-        else window.unpin(names, nameSet);
+        else {
+          window.unpin(names, nameSet);
+          this.#reads.delete(globalId);
+        }
         throw error;
       }
     });
@@ -319,6 +337,7 @@ export class PreparedTransactions {
   #letGo(globalId: string, { owner, names, nameSet }: Held): void {
     this.#parts.window.unpin(names, nameSet);
     this.#held.delete(globalId);
+    this.#reads.delete(globalId);
     this.#parts.locks.releaseAll(owner);
   }
 

@@ -283,9 +283,10 @@ export class Transactions {
     }
   }
 
-  /** A key of the range that a prepared transaction may write at any time, as people call it; else `undefined`. */
+  /** A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`. */
   preparedIn(range: KeyRange): string | undefined {
-    const name = this.#window.writtenInRange(namesOf(range), Infinity);
+    const names = namesOf(range);
+    const name = this.#window.writtenInRange(names, Infinity) ?? this.#prepared?.readIn(names);
     return name && this.#describe(name);
   }
 

@@ -209,6 +209,21 @@ test("the keys of a prepared transaction are found by their range, until it is d
     expect(transactions.preparedIn(RANGE)).toBeUndefined();
   }));
 
+test("a range that a prepared transaction has read is found by each that overlaps it", () =>
+  withTransactions(true, async ({ transactions }) => {
+    const transaction = transactions.begin();
+    await transaction.scan({ gte: bytes("c"), lt: bytes("f") }).next();
+    await transaction.put(bytes("z"), bytes("1"));
+    await transactions.prepared.prepare(transaction, "g", "");
+
+    const found = ["ac", "ad", "de", "eg", "fg"].filter(
+      ([gte, lt]) => transactions.preparedIn({ gte: bytes(gte!), lt: bytes(lt!) }) !== undefined,
+    );
+
+    expect(found).toEqual(["ad", "de", "eg"]);
+    await transactions.prepared.rollback("g");
+  }));
+
 test.each(BOTH)(
   "a favoured transaction commits while writers of its range never pause; in order: %s",
   (isOrdered) =>
