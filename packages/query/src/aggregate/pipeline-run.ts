@@ -102,7 +102,8 @@ export class PipelineRun implements Turns {
         space === undefined ? undefined : new CollectionView(space, shared, documents.catalogs);
       this.#sources.set(name, this.#sourceOf(name, collection));
     }
-    this.firstCollation = documents.collationOf(spaces[0]);
+    if (spaces[0] !== undefined)
+      this.firstCollation = await documents.source(collections[0]!).collation?.();
   }
 
   #sourceOf(name: string, collection: CollectionView | undefined): DocumentSource {

@@ -7,12 +7,13 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { isKvsError, quote } from "@kvs/env";
+import { KvsError, isKvsError, quote } from "@kvs/env";
 import {
   type Answers,
   CHANGE_OPTIONS,
   CREATE_OPTIONS,
   type CollectionChanges,
+  type CollectionDescription,
   type CreateCollectionOptions,
   type NumberedWrite,
   type RequestOf,
@@ -56,6 +57,14 @@ interface Outcome {
   readonly entry?: CatalogEntry | undefined;
 }
 
+/** A drop, which may take several commits. */
+interface Removal {
+  /** Its last commit has it. */
+  readonly number: NumberedWrite | undefined;
+  /** Whether an earlier commit has removed rows. */
+  hasRemoved: boolean;
+}
+
 /**
  * Creates, changes, renames and drops the collections of one database.
  *
@@ -63,6 +72,9 @@ interface Outcome {
  * 2. A drop takes the name from its space and marks the catalog. `CollectionUpkeep` frees the rows afterwards.
  * 3. Commit 30e44e9 never looks a name up twice, so both need the feature `COLLECTIONS`. A drop that would be the only
  *    reason to turn it on, or that cannot, removes the documents in place.
+ * 4. Only the last commit of such a drop has the number of its request. The others ask whether another copy came first,
+ *    or a late one would remove what was written after the answer.
+ * 5. A request is checked before it turns the feature on: that closes the way back to an older program.
  */
 export class CollectionService {
   readonly #database: string;
@@ -83,14 +95,19 @@ export class CollectionService {
     const options = checkedOptions(given === undefined ? {} : decodeOptions(given, CREATE_OPTIONS));
     const { collation } = options;
     const hasOptions = Object.keys(options).length > 0;
-    if (hasOptions) await this.#rows.enable(COLLECTIONS);
+    const compare = (own: CreateCollectionOptions | undefined): "same" | "different" =>
+      compareValues(comparable(own), comparable(options)) === 0 ? "same" : "different";
+    if (hasOptions) {
+      const there = await this.#describe(collection);
+      if (there !== undefined) return compare(there.options as CreateCollectionOptions);
+      await this.#rows.enable(COLLECTIONS);
+    }
     const indexes = collation === undefined ? [] : [await this.#idIndex(collation)];
     let answer: Answers["createCollection"] = "created";
     const decide = ([found]: readonly Found[]): Outcome[] => {
       const { listed, exists, entry } = found!;
       if (listed.space === undefined) throw collectionMoved(collection);
-      const isSame = compareValues(comparable(entry.options), comparable(options)) === 0;
-      answer = exists ? (isSame ? "same" : "different") : "created";
+      answer = exists ? compare(entry.options) : "created";
       if (exists) return [];
       const made = { ...entry, indexes: [...entry.indexes, ...indexes], options };
       const shown = { space: listed.space, movedAt: listed.movedAt, collation };
@@ -107,9 +124,10 @@ export class CollectionService {
     { collection, changes: given }: RequestOf<"changeCollection">,
     number: NumberedWrite | undefined,
   ): Promise<boolean> {
-    await this.#require(collection);
+    const { id } = await this.#require(collection);
     const changes = decodeOptions(given, CHANGE_OPTIONS);
     checkValidator(changes);
+    changed(await this.#spaces.catalogs.entryIn(this.#rows, id), changes); // rule 5
     await this.#rows.enable(COLLECTIONS);
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw this.#notFound(collection);
@@ -131,13 +149,11 @@ export class CollectionService {
       const message = `${quote(to)} is the name that the collection has; give another`;
       throw protocolError("BAD_OPTION", message, { details: { mongoCode: 20 } });
     }
+    if (!dropTarget && (await this.#describe(to)) !== undefined) throw taken(to);
     await this.#rows.enable(COLLECTIONS);
     const decide = ([source, target]: readonly Found[]): Outcome[] => {
       if (!source!.exists) throw this.#notFound(collection);
-      if (target!.exists && !dropTarget) {
-        const message = `there is a collection ${quote(to)}; choose another name, or replace it with dropTarget`;
-        throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
-      }
+      if (target!.exists && !dropTarget) throw taken(to);
       const { space, collation } = source!.listed;
       return [
         { listed: { movedAt: MOVED_NOW } },
@@ -150,15 +166,15 @@ export class CollectionService {
   /** Drops all of them in one commit, unless it is in place. @returns Whether any was there. */
   async drop(names: readonly string[], number: NumberedWrite | undefined): Promise<boolean> {
     for (const name of names) checkCollectionName(name);
-    return whileMoved(() => this.#dropOnce(names, number));
+    return removing(number, (removal) => whileMoved(() => this.#dropOnce(names, removal)));
   }
 
-  async #dropOnce(names: readonly string[], number: NumberedWrite | undefined): Promise<boolean> {
+  async #dropOnce(names: readonly string[], removal: Removal): Promise<boolean> {
     const spaces = await this.#spacesOf(names);
     const emptied = new Set<number>();
     const isDetached = await this.#mayDetach(spaces.filter((space) => space !== undefined));
     for (const [at, space] of isDetached ? [] : spaces.entries()) {
-      if (space !== undefined && (await this.#empty(space, names[at]))) emptied.add(space);
+      if (space !== undefined && (await this.#empty(space, names[at], removal))) emptied.add(space);
     }
     const outcomeOf = (found: Found): Outcome => {
       const { listed, exists } = found;
@@ -169,14 +185,22 @@ export class CollectionService {
         ? detached(found)
         : { listed: { ...listed, isDropped: true } };
     };
-    return this.#rewrite(names, (all) => all.map(outcomeOf), number);
+    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.number);
   }
 
   /** The keys go first: the last commit has the number, which tells a repetition that all is done. */
-  async dropDatabase(number: NumberedWrite | undefined): Promise<boolean> {
-    const space = await this.#spaces.find(this.#database, "kv", "");
-    const hadKeys = space !== undefined && (await this.#empty(space, undefined));
-    return (await this.drop(await this.#spaces.collections(this.#database), number)) || hadKeys;
+  dropDatabase(number: NumberedWrite | undefined): Promise<boolean> {
+    return removing(number, async (removal) => {
+      const space = await this.#spaces.find(this.#database, "kv", "");
+      const hadKeys = space !== undefined && (await this.#empty(space, undefined, removal));
+      const names = await this.#spaces.collections(this.#database);
+      if (await whileMoved(() => this.#dropOnce(names, removal))) return true;
+      if (!hadKeys) return false;
+      // No commit has the number yet. This one leaves its row as it is.
+      const [key, value] = [listKey(this.#database, "kv", ""), encodeDocument({ space })];
+      await this.#rows.write([key], () => [{ type: "put", key, value }], number);
+      return true;
+    });
   }
 
   /** Rule 3. */
@@ -199,7 +223,7 @@ export class CollectionService {
   }
 
   /** Removes the rows that a space has now, in several commits. @returns Whether there were any. */
-  async #empty(space: number, collection: string | undefined): Promise<boolean> {
+  async #empty(space: number, collection: string | undefined, removal: Removal): Promise<boolean> {
     const rows = this.#rows;
     const { catalogs } = this.#spaces;
     // A rename meanwhile must not lose the documents under their new name.
@@ -208,6 +232,7 @@ export class CollectionService {
     for await (const found of rows.walk(rowRange(space, undefined, undefined))) {
       const keys = found.map(({ key }) => key);
       await rows.write(keys, async () => {
+        rows.requireNew(removal.number);
         const changes: DocumentChange[] = [];
         for (const key of keys) {
           const reading = rows.readForWrite(key);
@@ -218,6 +243,7 @@ export class CollectionService {
         return mutationsFor({ space, rows, catalogs, requireNamed }, changes);
       });
       hadRows = true;
+      removal.hasRemoved = true;
     }
     return hadRows;
   }
@@ -278,17 +304,46 @@ export class CollectionService {
     return { space: await this.#spaces.takeNumber(), state: "ready", definition };
   }
 
-  /** A request that fails for this turns no feature on. */
-  async #require(collection: string): Promise<void> {
+  async #require(collection: string): Promise<CollectionDescription> {
     checkCollectionName(collection);
-    const found = await this.#spaces.describeCollections(this.#database, collection);
-    if (found.length === 0) throw this.#notFound(collection);
+    const found = await this.#describe(collection);
+    if (found === undefined) throw this.#notFound(collection);
+    return found;
+  }
+
+  async #describe(collection: string): Promise<CollectionDescription | undefined> {
+    return (await this.#spaces.describeCollections(this.#database, collection))[0];
   }
 
   #notFound(collection: string): Error {
     const message = `database ${quote(this.#database)} has no collection ${quote(collection)}`;
     return protocolError("COLLECTION_NOT_FOUND", message, { details: { mongoCode: 26 } });
   }
+}
+
+/**
+ * Runs a drop, and tells if a lock or a full disk has stopped it half way. An error of the cluster keeps the outcome
+ * `none`, so that the client has the next leader finish the drop.
+ */
+async function removing(
+  number: NumberedWrite | undefined,
+  drop: (removal: Removal) => Promise<boolean>,
+): Promise<boolean> {
+  const removal = { number, hasRemoved: false };
+  try {
+    return await drop(removal);
+  } catch (error) {
+    const isStopped = isKvsError(error, "TXN_LOCK_TIMEOUT", "TXN_DEADLOCK", "DISK_FULL");
+    if (!removal.hasRemoved || !isStopped || error.outcome !== "none") throw error;
+    const { code, message, details } = error;
+    const text = `${message.slice(code.length + 2)}. The drop has removed a part; repeat it for the rest`;
+    throw new KvsError(code, text, { outcome: "applied", details, cause: error });
+  }
+}
+
+function taken(name: string): Error {
+  const message = `there is a collection ${quote(name)}; choose another name, or replace it with dropTarget`;
+  return protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
 }
 
 function detached({ listed, entry }: Found): Outcome {

@@ -317,12 +317,7 @@ export class DocumentRows {
         random: this.rows.random,
         timeZones: this.rows.timeZones,
       }),
-      collation: () => {
-        const space = this.#spaces.find(this.#database, "collection", collection);
-        return space instanceof Promise
-          ? space.then((found) => this.collationOf(found))
-          : this.collationOf(space);
-      },
+      collation: () => this.#spaces.collationFor(this.rows, this.#database, collection),
       open: () => this.#open(collection),
       byId: async (id) => {
         const idKey = idKeyOf(id);

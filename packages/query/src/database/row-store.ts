@@ -30,6 +30,8 @@ export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot"
 export interface EnginePipe extends CommitPipe {
   /** The way in for the one write that a client gave this number. Absent: `propose` gets it as `origin`. */
   numbered?(write: NumberedWrite): CommitPipe;
+  /** Throws what `numbered` would refuse this write with because another copy of it came first. */
+  requireNew?(write: NumberedWrite): void;
 }
 
 const NEWEST = { isNewest: true };
@@ -176,6 +178,11 @@ export class RowStore implements RowAccess {
   viaOf(number: NumberedWrite | undefined): CommitPipe | object | undefined {
     if (number === undefined) return undefined;
     return this.#pipe.numbered?.(number) ?? number;
+  }
+
+  /** For a commit that a write makes before the one that has its number. See `EnginePipe.requireNew`. */
+  requireNew(number: NumberedWrite | undefined): void {
+    if (number !== undefined) this.#pipe.requireNew?.(number);
   }
 
   write(

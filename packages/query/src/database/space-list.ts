@@ -113,9 +113,11 @@ export class SpaceList {
     name: string,
   ): number | undefined | Promise<number | undefined> {
     const label = lockKey(database, kind, name);
+    const making = this.#beingMade(label);
+    if (making !== undefined) return making;
     const known = this.#known.get(label);
     if (known !== undefined && this.#isFresh(known)) return known.space;
-    return this.#making.get(label) ?? this.#look({ database, kind, name }).catch(this.#explain);
+    return this.#look({ database, kind, name }).catch(this.#explain);
   }
 
   /**
@@ -153,15 +155,20 @@ export class SpaceList {
   /** The space, made if there is none. A collection exists from then on. */
   ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
     const label = lockKey(database, kind, name);
+    const making = this.#beingMade(label);
+    if (making !== undefined) return making;
     const known = this.#known.get(label);
     if (known !== undefined && known.listed.isDropped !== true) return known.space;
-    const making = this.#making.get(label);
-    if (making !== undefined) return making;
     const made = this.#make({ database, kind, name }, false)
       .catch(this.#explain)
       .finally(() => this.#making.delete(label));
     this.#making.set(label, made);
     return made;
+  }
+
+  /** A space may be known meanwhile: a collection that was emptied in place has kept its own. */
+  #beingMade(label: string): Promise<number> | undefined {
+    return this.#making.size === 0 ? undefined : this.#making.get(label);
   }
 
   /** The space of a collection, made if there is none. That does not make the collection exist. */
@@ -185,6 +192,22 @@ export class SpaceList {
   /** Of a space that was just found. */
   collationOf(space: number | undefined): object | undefined {
     return space === undefined ? undefined : this.#bySpace.get(space)?.listed.collation;
+  }
+
+  /** The collation of the collection that has this name for these rows. */
+  collationFor(
+    rows: RowAccess,
+    database: string,
+    name: string,
+  ): object | undefined | Promise<object | undefined> {
+    if (rows.isReadOnly === true) {
+      const reading = rows.read(listKey(database, "collection", name));
+      return Promise.resolve(reading).then((row) => readListed(row).collation);
+    }
+    const space = this.find(database, "collection", name);
+    return space instanceof Promise
+      ? space.then((found) => this.collationOf(found))
+      : this.collationOf(space);
   }
 
   /** Rule 1. */

@@ -189,3 +189,66 @@ test("where format 2 cannot be turned on, what needs it is refused and a large d
     expect(await database.collection("a").drop()).toBe(true);
     expect([await contentOf(database), await rowsIn(store, FIRST_SPACE, 1000)]).toEqual(["", 0]);
   }));
+
+test("a request that is refused leaves the format as it is", () =>
+  withThings(newStorage(), async ({ database, store }) => {
+    await Promise.all([fill(database, "a", 1), fill(database, "b", 1)]);
+    const index = { name: "n_1", expireAfterSeconds: 1 };
+
+    await expect(database.renameCollection("a", "b")).rejects.toThrow("COLLECTION_EXISTS");
+    await expect(database.createCollection("a", { validator: { n: 1 } })).rejects.toThrow(
+      "COLLECTION_EXISTS",
+    );
+    await expect(database.changeCollection("a", { index })).rejects.toThrow("no index fits");
+
+    expect(store.format).toBe(1);
+  }));
+
+test("a drop in place that fails half way says that it has removed something", () =>
+  withThings(newStorage(), async ({ database, things }) => {
+    await things.insert({ _id: "a" });
+    const tx = await database.begin();
+    await tx.collection("things").insert({ _id: "prepared" });
+    await tx.prepare("g");
+
+    const failed = { code: "TXN_LOCK_TIMEOUT", outcome: "applied" };
+    await expect(things.drop()).rejects.toMatchObject(failed);
+    await expect(things.drop()).rejects.toMatchObject({ ...failed, outcome: "none" });
+    await database.kv.put("k", 1);
+    await expect(database.dropDatabase()).rejects.toMatchObject(failed);
+  }));
+
+test("a read-only transaction keeps the collation of its collection: first, and after a drop", async () => {
+  const storage = newStorage();
+  await withThings(storage, async ({ database, things }) => {
+    await database.createCollection("things", { collation: { locale: "en", strength: 2 } });
+    await things.insert({ name: "Rome" });
+  });
+
+  await withThings(storage, async ({ database, things }) => {
+    const earlier = (await database.begin({ readOnly: true })).collection("things");
+    const found = await earlier.aggregate([{ $match: { name: "ROME" } }]).toArray();
+    await things.drop();
+
+    expect([found.length, await earlier.count({ name: "ROME" })]).toEqual([1, 1]);
+  });
+});
+
+test("a rename waits for a prepared transaction that has read a document, also after a restart", async () => {
+  const storage = newStorage();
+  const rename = (database: Database): Promise<void> => database.renameCollection("a", "b");
+  await withThings(storage, async ({ database }) => {
+    await fill(database, "a", 1);
+    const tx = await database.begin();
+    await tx.collection("copies").insert({ ...(await tx.collection("a").get("a0")) });
+    await tx.prepare("g");
+
+    await expect(rename(database)).rejects.toThrow("TXN_LOCK_TIMEOUT");
+  });
+
+  await withThings(storage, async ({ database }) => {
+    await expect(rename(database)).rejects.toThrow("TXN_LOCK_TIMEOUT");
+    await database.commitPrepared("g");
+    await rename(database);
+  });
+});

@@ -59,6 +59,10 @@ export class RaftPipe implements EnginePipe {
     return { propose: (batch) => this.#reserveAndPropose(batch, write) };
   }
 
+  requireNew(write: NumberedWrite): void {
+    this.claims.requireNew(write);
+  }
+
   #reserveAndPropose(
     batch: Uint8Array,
     write?: NumberedWrite,

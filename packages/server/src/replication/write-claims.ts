@@ -49,6 +49,12 @@ export class WriteClaims {
     this.#note(claims, sequence);
   }
 
+  /** Notes nothing. @throws {KvsError} `SERVER_WRITE_KNOWN`, `SESSION_EXPIRED`, as `claim`. */
+  requireNew(write: NumberedWrite): void {
+    const claims = this.#claimsOf(write, this.#table.lastTs);
+    if (this.#isKnown(claims, write.sequence)) throw writeKnown(write);
+  }
+
   /** Notes that a write is given up: no copy of it is proposed after this. @throws {KvsError} `SESSION_EXPIRED`. */
   close(write: NumberedWrite, version: Timestamp): void {
     this.#note(this.#claimsOf(write, version), write.sequence);

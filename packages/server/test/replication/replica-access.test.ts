@@ -113,3 +113,16 @@ test("a leader answers a read whose confirmation takes longer than a follower ma
     expect(await kv.get("a")).toBe(1);
   });
 });
+
+test("a write does not overtake the insert that makes a dropped collection again", async () => {
+  await withNodes({ names: ["n1"] }, async ({ app, leader }) => {
+    const documents = (await app(await leader())).collection("c");
+    await documents.insert({});
+    await documents.drop();
+    expect(await documents.count()).toBe(0);
+
+    const answers = await Promise.all([documents.insert({ _id: "a" }), documents.delete("a")]);
+
+    expect(answers).toEqual(["a", true]);
+  });
+});

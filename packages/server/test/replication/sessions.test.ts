@@ -1,6 +1,6 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { type HostedDatabase, type NumberedWrite } from "@kvs/protocol";
+import { type HostedDatabase, type NumberedWrite, hostedExecutor } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { hasTurn } from "../../../../vitest.config.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
@@ -358,3 +358,29 @@ test("reads of one run of the event loop are confirmed together", async () => {
     expect(state.lastReadContext - before).toBe(1);
   });
 });
+
+test.each([
+  { request: { type: "drop", collection: "c" }, isOfKeys: false },
+  { request: { type: "dropDatabase" }, isOfKeys: false },
+  { request: { type: "dropDatabase" }, isOfKeys: true },
+] as const)(
+  "a late copy of $request.type leaves what was written after its answer (keys: $isOfKeys)",
+  async ({ request, isOfKeys }) => {
+    await withNodes({ names: ["n1"] }, async ({ app, leader }) => {
+      const database = await app(await leader());
+      const [{ kv }, documents] = [database, database.collection("c")];
+      const fill = (): Promise<unknown> => (isOfKeys ? kv.put("a", 1) : documents.insert({}));
+      const drop = async (write: NumberedWrite): Promise<boolean> =>
+        hostedExecutor(database).execute(request, { write });
+      const write = (await Caller.at(database)).next();
+      await fill();
+      expect(await drop(again(write))).toBe(true);
+      await fill();
+
+      await codeOf(drop(write));
+
+      expect(isOfKeys ? await kv.get("a") : await documents.count()).toBe(1);
+      expect(await drop(again(write))).toBe(true);
+    });
+  },
+);
