@@ -204,6 +204,7 @@ class Transaction {
   /** @returns Whether it is committed; `false` if only the session's row can tell. */
   commit(): Promise<boolean> {
     return this.#commands.run(async () => {
+      if (this.mayStartAgain) return false; // it may have started again on another node
       if (this.#state === "aborted") throw this.refusal();
       if (this.#state !== "open") return this.#state === "committed";
       const executor = this.#executor!;

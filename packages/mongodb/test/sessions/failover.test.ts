@@ -33,6 +33,31 @@ test.each(SEEDS)("failovers and lost answers lose and double nothing (seed %i)",
   }),
 );
 
+test("a new leader finishes a long list that the old one has begun", () =>
+  withCluster({}, async (cluster) => {
+    const old = await cluster.primary();
+    const count = async (node: string): Promise<number> =>
+      (await cluster.ask(node, { count: "log" }))!["n"];
+    // Without an `_id`, a document that is inserted again is no duplicate.
+    const documents = Array.from({ length: 2002 }, (_, at) =>
+      [0, 1, 2000].includes(at) ? { _id: 1 } : {},
+    );
+    const list = { insert: "log", documents, ordered: false, ...cluster.session().write(1) };
+    void cluster.ask(old, list);
+    while ((await count(old)) === 0);
+    cluster.simulation.host(old).crash();
+    const primary = await cluster.primary(old);
+    // The first message of a connection is short, so this also prepares two of them.
+    const [begun] = await Promise.all([count(primary), count(primary)]);
+    expect([999, 1999]).toContain(begun);
+
+    const copies = await Promise.all([1, 2].map(() => cluster.ask(primary, list)));
+
+    const answer = { n: 2000, writeErrors: [1, 2000].map((index) => ({ index })) };
+    expect(copies).toMatchObject([answer, answer]);
+    expect(await count(primary)).toBe(2000);
+  }));
+
 /** Breaks one node at a time. */
 class Faults {
   count = 0;

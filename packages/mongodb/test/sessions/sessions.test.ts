@@ -254,3 +254,29 @@ test("a commit that outlasts its leader is in doubt there, and never denied", ()
     );
     expect([await first, await second]).toMatchObject([unknown, unknown]);
   }));
+
+test("a node that has refused the start of a transaction does not deny its commit elsewhere", () =>
+  withCluster({}, async (cluster) => {
+    const primary = await cluster.primary();
+    const other = NODES.find((name) => name !== primary)!;
+    const session = cluster.session();
+    const start = { ...insert(1), ...session.start(1) };
+    expect(await cluster.ask(other, start)).toMatchObject({ ok: 0 });
+    await cluster.ask(primary, start);
+    expect(await cluster.ask(primary, session.commit(1))).toMatchObject(OK);
+
+    expect(await cluster.ask(other, session.commit(1))).toMatchObject({
+      errorLabels: ["RetryableWriteError", "UnknownTransactionCommitResult"],
+    });
+  }));
+
+test("a list whose time is over after its first commit says that it has taken effect", () =>
+  withNode(async (ask, cluster) => {
+    await ask({ ...insert(1000), ...cluster.session().start(1) });
+    const documents = Array.from({ length: 1001 }, (_, _id) => ({ _id }));
+
+    expect(await ask({ insert: "things", documents, maxTimeMS: 100 })).toMatchObject({
+      codeName: "MaxTimeMSExpired",
+      errmsg: expect.stringContaining("has taken effect"),
+    });
+  }));
