@@ -37,18 +37,11 @@ export function authorized(
     (executor: Executor): Executor["execute"] =>
     (request, context) => {
       if (request.type === "rollback") return executor.execute(request, context);
-      if (request.type === "aggregate" || request.type === "aggregateInto") {
-        for (const target of pipelineTargets(request)) {
-          const refusal = refusalOf({ ...target, database, request, context }, authorize);
-          if (refusal !== undefined) throw refusal;
-        }
-        return executor.execute(request, context);
-      }
       const { access } = REQUEST_FORMATS[request.type];
       const collection = "collection" in request ? request.collection : undefined;
       const asked = { access, database, collection, request, context };
-      const further = furtherAccess(asked);
-      const refusal = refusalOf(asked, authorize) ?? (further && refusalOf(further, authorize));
+      let refusal: KvsError | undefined;
+      for (const each of questionsFor(asked)) refusal ??= refusalOf(each, authorize);
       if (refusal === undefined && (request.type === "databases" || request.type === "collections"))
         return allowedOf(executor.execute(request, context), asked, authorize) as never;
       if (refusal === undefined) return executor.execute(request, context);
@@ -74,14 +67,17 @@ export function authorized(
   };
 }
 
-function furtherAccess(asked: AccessRequest): AccessRequest | undefined {
+/** All that a request needs. */
+function questionsFor(asked: AccessRequest): AccessRequest[] {
   const { request } = asked;
-  if (request.type === "renameCollection") return { ...asked, collection: request.to };
+  if (request.type === "aggregate" || request.type === "aggregateInto")
+    return pipelineTargets(request).map((target) => ({ ...asked, ...target }));
+  if (request.type === "renameCollection") return [asked, { ...asked, collection: request.to }];
   const isOfAdmin =
     request.type === "modify"
       ? request.bypassValidation === true
       : request.type === "createCollection" && request.options !== undefined;
-  return isOfAdmin ? { ...asked, access: "admin" } : undefined;
+  return isOfAdmin ? [asked, { ...asked, access: "admin" }] : [asked];
 }
 
 async function allowedOf(
