@@ -535,9 +535,6 @@ importers:
       '@kvs/node':
         specifier: workspace:*
         version: link:../node
-      '@kvs/query':
-        specifier: workspace:*
-        version: link:../query
       '@kvs/server':
         specifier: workspace:*
         version: link:../server

@@ -62,7 +62,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     externals: ["zod"],
     areas: [wiring("env", "codec", "protocol")],
   }),
-  mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "query", "server"] }),
+  mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   level: pure(["env", "codec", "txn"], {
     externals: ["abstract-level"],
     areas: [wiring("env", "codec", "txn")],
