@@ -367,7 +367,7 @@ test("mistakes are told in a line, with what was meant", async () => {
     ],
     [["import", "x", "a.xlsx"], 1, /there is no file a.xlsx/],
     [["insert", "people", "[1]"], 1, /expected a document such as/],
-    [["insert", "bad name", "{}"], 1, /"bad name" is no name of a collection/],
+    [["insert", "bad$name", "{}"], 1, /"bad\$name" is no name of a collection/],
     [["import", "x", "none.json"], 1, /there is no file none\.json/],
     [["import", "x", "."], 1, /say --format json, jsonl or csv/],
     [["import", "x", ".", "--format", "csv"], 1, /\. cannot be read: it is a folder/],
