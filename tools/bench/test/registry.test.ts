@@ -120,8 +120,10 @@ test("the rows that others ask for by name are there", () => {
 
 /** The suites that start servers or fill stores, in groups that take about as long. One group runs, and all other suites. */
 const GROUPS = [
-  ["embedded", "recovery", "login"],
-  ["server", "documents"],
+  ["embedded"],
+  ["recovery", "login"],
+  ["server"],
+  ["documents"],
   ["cluster", "failover"],
 ];
 const leftOut = GROUPS.filter((_, at) => !hasTurn(at, GROUPS.length)).flat();

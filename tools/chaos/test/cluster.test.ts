@@ -50,7 +50,8 @@ test(
 /** It cuts the leader off from the other nodes, not from its clients. */
 const LONE_LEADER = FAULTS.find(({ name }) => name === "leader alone")!;
 
-test(
+// A test of the checker, which seldom changes.
+test.runIf(hasTurn(0, 4))(
   "a leader that answers before a majority has a write is found out",
   async () => {
     const sandbox = Sandbox.create();

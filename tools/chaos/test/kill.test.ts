@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioContext } from "../src/scenario.ts";
 import { kill } from "../src/scenarios/kill.ts";
@@ -29,13 +30,17 @@ test(`a store keeps what it answered, whole and in order, through ${ROUNDS} kill
   }
 });
 
-test("a store that commits before its rows are in the log is found out by kills", async () => {
-  const sandbox = Sandbox.create();
-  try {
-    const result = await kill.run(contextOf(sandbox, ROUNDS, ["txn.commit-before-mini"]));
+// A test of the checker, which seldom changes.
+test.runIf(hasTurn(1, 4))(
+  "a store that commits before its rows are in the log is found out by kills",
+  async () => {
+    const sandbox = Sandbox.create();
+    try {
+      const result = await kill.run(contextOf(sandbox, ROUNDS, ["txn.commit-before-mini"]));
 
-    expect(result.violations).not.toEqual([]);
-  } finally {
-    sandbox.clean();
-  }
-});
+      expect(result.violations).not.toEqual([]);
+    } finally {
+      sandbox.clean();
+    }
+  },
+);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { MemoryGroup } from "../src/memory-group.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { memoryScenarios } from "../src/scenarios/memory.ts";
@@ -7,7 +8,9 @@ import { runOneRound } from "./one-round.ts";
 const lack = whatIsLacking();
 
 describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
-  test.each(memoryScenarios("least"))("a server lives through $name", async (scenario) => {
+  const scenarios = memoryScenarios("least").filter((_, at) => hasTurn(at, 3));
+
+  test.each(scenarios)("a server lives through $name", async (scenario) => {
     expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
   });
 });

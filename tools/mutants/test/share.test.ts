@@ -7,7 +7,7 @@ import { trialsOf } from "../src/trial.ts";
 import { tryOne } from "../src/try-all.ts";
 
 /** Trials of each type, of some 250; `pnpm mutants` runs all. One by seeds costs as much as several by tests. */
-const SHARES = { tests: 4, seeds: 1 };
+const SHARES = { tests: 2, seeds: 1 };
 
 /** Another share with each commit: a number that follows from its id. */
 function seedOfCommit(): number {

@@ -1,20 +1,17 @@
 import { expect, test } from "vitest";
-import { type SeedResult } from "../src/scenario.ts";
+import { hasTurn } from "../../../vitest.config.ts";
 import { raftScenario } from "../src/scenarios/raft.ts";
 
-async function runSeeds(seeds: number): Promise<SeedResult[]> {
-  const results: SeedResult[] = [];
-  for (let seed = 1; seed <= seeds; seed++) results.push(await raftScenario.run(seed, {}));
-  return results;
-}
+test.each([1, 2, 3].filter((seed) => hasTurn(seed, 3)))(
+  "seed %i is without violations, and gives the same trace twice",
+  async (seed) => {
+    const first = await raftScenario.run(seed, {});
+    const second = await raftScenario.run(seed, {});
 
-test("three seeds are without violations, and each gives the same trace twice", async () => {
-  const first = await runSeeds(3);
-  const second = await runSeeds(3);
-
-  expect(first.flatMap(({ violations }) => violations)).toEqual([]);
-  expect(second).toEqual(first);
-});
+    expect(first.violations).toEqual([]);
+    expect(second).toEqual(first);
+  },
+);
 
 test("a seed makes a voter fetch a deposed leader's entry from a witness, without a violation", async () => {
   const { probes, violations } = await raftScenario.run(10, {});

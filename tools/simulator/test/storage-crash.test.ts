@@ -9,7 +9,8 @@ const TIMEOUT_MS = 600_000;
 /** Of so many moments at which the disk has changed, one has its power cuts tried. */
 const TURNS = 7;
 
-test(
+// The two scripts take turns as well.
+test.runIf(hasTurn(0, 2))(
   "a crash at any disk call of fifty operations loses nothing that was answered",
   { timeout: TIMEOUT_MS },
   async () => {
@@ -31,7 +32,7 @@ test(
   },
 );
 
-test(
+test.runIf(hasTurn(1, 2))(
   "nor does one amid splits, merges, long values, undo and checkpoints",
   { timeout: TIMEOUT_MS },
   async () => {
