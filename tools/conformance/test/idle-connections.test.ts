@@ -12,13 +12,14 @@ import { wait } from "../src/walks.ts";
 
 /** The server's default limit. */
 const CONNECTIONS_MAX = 10_000;
-/** Of these, connections that are open and never say hello. */
+/** Connections that never say hello. They end after 10 s, so on a busy machine they cannot help to fill the server. */
 const MUTE = 999;
 /** Sockets beside them that send nothing at all. */
 const BARE = 500;
 /** The connection of the client that works. */
 const ACTIVE = 1;
-const SILENT = CONNECTIONS_MAX - MUTE - ACTIVE;
+/** Those that say hello and nothing more, in two processes. */
+const HALF = CONNECTIONS_MAX / 2;
 /** Connections beyond the limit that are tried. */
 const BEYOND = 50;
 /** What one costs the server: some 25 KB were measured. */
@@ -45,16 +46,13 @@ test.skipIf(missing !== undefined)(
     await work.during(wait(500));
     const before = await observe(server);
 
-    const half = SILENT / 2;
     await work.during(
       Promise.all([
-        first.open(server.port, "silent", half),
-        second.open(server.port, "silent", half),
+        first.open(server.port, "silent", HALF),
+        second.open(server.port, "silent", HALF - ACTIVE),
       ]),
     );
-    await work.during(
-      Promise.all([first.open(server.port, "mute", MUTE), second.open(server.port, "bare", BARE)]),
-    );
+    await work.during(second.open(server.port, "bare", BARE));
     const full = await observe(server);
     expect(full.connections).toBe(CONNECTIONS_MAX);
     expect(full.health).toBe("degraded");
@@ -69,13 +67,15 @@ test.skipIf(missing !== undefined)(
       message: expect.stringContaining("as many connections as it takes") as string,
     });
 
-    const { reasons } = await work.during(first.waitUntilOpen(half));
-    expect(reasons).toEqual({ DEADLINE_EXCEEDED: MUTE });
-    await work.during(second.waitUntilOpen(half));
-    expect((await observe(server)).connections).toBe(SILENT + ACTIVE);
+    await work.during(second.waitUntilOpen(HALF - ACTIVE));
+    expect((await work.during(second.close())).open).toBe(0);
+    await work.during(until(async () => (await observe(server)).connections === HALF + ACTIVE));
 
-    const ends = await work.during(Promise.all([first.close(), second.close()]));
-    expect(ends.map(({ open }) => open)).toEqual([0, 0]);
+    await work.during(first.open(server.port, "mute", MUTE));
+    const { reasons } = await work.during(first.waitUntilOpen(HALF));
+    expect(reasons).toEqual({ DEADLINE_EXCEEDED: MUTE });
+
+    expect((await work.during(first.close())).open).toBe(0);
     await work.during(until(async () => (await observe(server)).connections === ACTIVE));
     const after = await observe(server);
     expect(after.descriptors).toBeLessThanOrEqual(before.descriptors + DESCRIPTORS_SLACK);
