@@ -2,9 +2,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { type Ending } from "@kvs/server-app/testing";
+import { type Ending, bundled } from "@kvs/server-app/testing";
 
-const MAIN = fileURLToPath(new URL("../bin/kvsctl.js", import.meta.url));
+const MAIN =
+  bundled("kvsctl-main.js") ?? fileURLToPath(new URL("../bin/kvsctl.js", import.meta.url));
 
 export interface RunOptions {
   readonly cwd: string;

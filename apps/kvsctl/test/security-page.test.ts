@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import { bundled } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { freePorts } from "../src/demo/free-ports.ts";
 
@@ -27,6 +28,11 @@ test("the commands of docs/operating/security.md print what it says", async () =
     await shells.stop();
     await rm(folder, { recursive: true });
   });
+  for (const name of ["kvsctl", "kvs-server"]) {
+    const file = bundled(`${name}.js`);
+    if (file !== undefined)
+      await writeFile(join(folder, name), `#!/bin/sh\nexec node "${file}" "$@"\n`, { mode: 0o755 });
+  }
   const blocks = await readBlocks(await freePorts(3));
 
   for (const { language, text } of blocks) {
@@ -125,7 +131,8 @@ class Shells {
   }
 
   #spawn(script: string): Shell {
-    const path = [dirname(process.execPath), join(ROOT, "node_modules/.bin"), process.env["PATH"]];
+    const ours = [this.#folder, dirname(process.execPath), join(ROOT, "node_modules/.bin")];
+    const path = [...ours, process.env["PATH"]];
     const child = spawn("sh", ["-c", [...this.#first, script].join("\n")], {
       cwd: this.#folder,
       env: { PATH: path.join(delimiter), NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] },

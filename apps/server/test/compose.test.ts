@@ -9,11 +9,11 @@ import { connect } from "@kvs/client";
 import { expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { loadConfig } from "../src/index.ts";
+import { SERVER_MAIN } from "../src/testing/server-process.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-const MAIN = fileURLToPath(new URL("../src/main.ts", import.meta.url));
 const FILES = ["compose.yaml", "compose.cluster.yaml"];
 const PORT = 5000;
 /** The machine may be busy. */
@@ -165,7 +165,7 @@ class ComposeCluster implements AsyncDisposable {
       KVS_LOG_DIR: join(this.#folder, name, variables["KVS_LOG_DIR"]!),
       KVS_MEMORY: "16MB",
     };
-    const command = [...WITH_HOSTS, this.#hosts, process.execPath, MAIN];
+    const command = [...WITH_HOSTS, this.#hosts, process.execPath, SERVER_MAIN];
     this.#nodes.set(name, spawn("unshare", command, { env, stdio: "ignore" }));
   }
 

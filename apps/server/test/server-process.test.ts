@@ -15,17 +15,15 @@ import { type Socket, createServer } from "node:net";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { crc32 } from "node:zlib";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { ServerProcess } from "../src/testing/server-process.ts";
+import { SERVER_MAIN as MAIN, ServerProcess } from "../src/testing/server-process.ts";
 
 // Every command is a process, and the machine may be busy.
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const PAGE_BYTES = 4096;
 const FORMAT_OFFSET = 72;
-const MAIN = fileURLToPath(new URL("../src/main.ts", import.meta.url));
 
 let folder: string;
 let running: ServerProcess[];

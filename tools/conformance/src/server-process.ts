@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
-import { SERVER_MAIN } from "./programs.ts";
+import { SERVER_MAIN } from "@kvs/server-app/testing";
 
 /**
  * How long a client waits for its connection and for an answer. The machine may be busy with anything else:

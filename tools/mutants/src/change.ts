@@ -18,14 +18,15 @@ export interface Change {
 const VARIABLE = "SOURCE_CHANGES";
 const HOOK: string = new URL("./load-hook.ts", import.meta.url).href;
 
-/** The variables of a process in which the sources are changed. Its own child processes load the same. */
+/** The variables of a process in which the sources are changed. Its child processes load the same, and no bundle. */
 export function changedEnvironment(
   changes: readonly Change[],
   variables: NodeJS.ProcessEnv = process.env,
 ): NodeJS.ProcessEnv {
   if (changes.length === 0) return variables;
   const options = [variables["NODE_OPTIONS"], `--import=${HOOK}`].filter(Boolean).join(" ");
-  return { ...variables, NODE_OPTIONS: options, [VARIABLE]: JSON.stringify(changes) };
+  const { BUNDLE_DIR: _unchanged, ...others } = variables;
+  return { ...others, NODE_OPTIONS: options, [VARIABLE]: JSON.stringify(changes) };
 }
 
 /** The changes that are made in this process. */

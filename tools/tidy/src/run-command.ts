@@ -11,9 +11,11 @@ export interface CommandOptions {
   readonly cwd: string;
   /** Aborting ends the command with SIGTERM. */
   readonly stop?: AbortSignal;
+  /** Beside those of this process. */
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
-/** A step that takes longer hangs, on the slowest machine: on two idle cores all of `npm test` takes 20 minutes. */
+/** A step that takes longer hangs, on the slowest machine: on two idle cores all of `npm test` takes a quarter of that. */
 const COMMAND_MAX_MS = 60 * 60_000;
 
 /** What would make the same check print or decide differently on another machine. */
@@ -25,7 +27,7 @@ export function runCommand(
   programArguments: readonly string[],
   options: CommandOptions,
 ): Promise<CommandResult> {
-  const environment: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: "1" };
+  const environment: NodeJS.ProcessEnv = { ...process.env, ...options.variables, NO_COLOR: "1" };
   for (const name of DROPPED_VARIABLES) delete environment[name];
   return new Promise((resolve) => {
     const child = spawn(program, programArguments, {

@@ -37,6 +37,7 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
     })),
     command("unused", "knip", "--no-progress", "--no-config-hints"),
     task("packages", "package"),
+    command("bundle", "node", "apps/kvsdb/build.mjs"),
     { name: "tests", run: () => runTests(root, stop) },
     ...(await listScriptSteps(root, stop)),
   ];
@@ -52,7 +53,9 @@ async function runTests(root: string, stop: AbortSignal): Promise<StepResult> {
     .filter((project) => project.manifest.scripts?.["test"] !== undefined)
     .map(({ folder }) => folder);
   await removeTestReports(root, projects);
-  const { exitCode, output } = await runTurbo("test", root, stop);
+  const { exitCode, output } = await runTurbo("test", root, stop, {
+    BUNDLE_DIR: join(root, "dist"),
+  });
   const sum = await sumTestReports(root, projects);
   // Turbo may fail before or beside any test; its failure must not be lost.
   const failed = sum.failed === 0 && exitCode !== 0 ? 1 : sum.failed;

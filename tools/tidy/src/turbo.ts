@@ -18,8 +18,13 @@ export async function runTurbo(
   task: string,
   root: string,
   stop: AbortSignal,
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<CommandResult> {
-  const result = await runCommand("turbo", ["run", task, ...OPTIONS], { cwd: root, stop });
+  const result = await runCommand("turbo", ["run", task, ...OPTIONS], {
+    cwd: root,
+    stop,
+    variables,
+  });
   return { ...result, output: dropChatter(result.output) };
 }
 

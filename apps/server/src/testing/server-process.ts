@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** How a process ended, and all that it wrote. */
@@ -33,6 +34,19 @@ const TEST_FLAGS = ["--port", "0", "--memory", "16MB", "--wal-segment-size", "1M
 /** Without these flags, main.ts restarts the process to set them. */
 const NODE_FLAGS = ["--max-semi-space-size=16", "--v8-pool-size=1"];
 
+/** The file that starts the server. Beside this file's folder there is a source, or what was built from it. */
+export const SERVER_MAIN: string =
+  bundled("main.js") ??
+  fileURLToPath(
+    new URL(import.meta.url.endsWith(".ts") ? "../main.ts" : "../main.js", import.meta.url),
+  );
+
+/** A file of the package `kvsdb`, if `BUNDLE_DIR` says where that was built. Its programs start in a third of the time. */
+export function bundled(file: string): string | undefined {
+  const folder = process.env["BUNDLE_DIR"];
+  return folder === undefined ? undefined : join(folder, file);
+}
+
 /** A real server in a process of its own, for tests: started on a free port, stopped by a signal. */
 export class ServerProcess {
   readonly #child: ChildProcess;
@@ -42,7 +56,7 @@ export class ServerProcess {
 
   private constructor(options: ServerProcessOptions) {
     const flags = [...TEST_FLAGS, "--log-format", "json", "--data-dir", options.dataDir];
-    const program = options.program ?? [...NODE_FLAGS, mainFile()];
+    const program = options.program ?? [...NODE_FLAGS, SERVER_MAIN];
     const commandLine = [...program, ...flags, ...(options.flags ?? [])];
     const node = options.node ?? process.execPath;
     const [command, ...parameters] = [...(options.through ?? []), node, ...commandLine];
@@ -118,12 +132,6 @@ export class ServerProcess {
       await Promise.race([once(this.#child.stdout!, "data"), this.#ended]);
     }
   }
-}
-
-/** Beside this file's folder: a source, or what was built from it. */
-function mainFile(): string {
-  const name = import.meta.url.endsWith(".ts") ? "../main.ts" : "../main.js";
-  return fileURLToPath(new URL(name, import.meta.url));
 }
 
 function variablesOfOthers(): Record<string, string | undefined> {

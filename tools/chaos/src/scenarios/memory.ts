@@ -1,11 +1,9 @@
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { type Socket, connect as connectSocket } from "node:net";
-import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { SERVER_MAIN, ServerProcess } from "@kvs/server-app/testing";
 import { sendHalfFrame } from "../half-frame.ts";
 import { MemoryGroup } from "../memory-group.ts";
 import { SmallGets } from "../small-gets.ts";
@@ -431,12 +429,11 @@ async function loadServer(
   const { sandbox, progress } = context;
   const group = MemoryGroup.create(sandbox, LIMIT_BYTES);
   if (group === undefined) progress("no control group can be made: only the peak is measured");
-  const main = join(createRequire(import.meta.url).resolve("@kvs/server-app"), "../main.ts");
   const heapMib = LIMIT_BYTES / MIB / 2; // what V8 takes of so much memory
   const flags = group === undefined ? [`--max-old-space-size=${heapMib}`] : [];
   const server = await ServerProcess.start({
     dataDir: sandbox.makeFolder(`data-${tally.rounds}`),
-    program: ["--max-semi-space-size=16", ...flags, main],
+    program: ["--max-semi-space-size=16", ...flags, SERVER_MAIN],
     ...(group !== undefined && { through: group.command }),
     flags: ["--memory", "128MB", "--wal-segment-size", "64MB"],
   });
