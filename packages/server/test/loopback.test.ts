@@ -1,6 +1,8 @@
 import { encodeDocument } from "@kvs/codec";
+import { type Environment } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { RequestCode } from "@kvs/protocol";
+import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, test } from "vitest";
 import { Server } from "../src/server.ts";
@@ -40,8 +42,19 @@ test("over real sockets: many frames at once wait for one another", async () => 
   await server.close();
 });
 
+/** Its listeners wait minutes for an upgrade, so that a short `handshakeTimeoutMs` holds only for the hello. */
+function patientWithUpgrades(): Environment {
+  const real = createNodeEnvironment();
+  const network: Environment["network"] = {
+    listen: (options) => real.network.listen({ ...options, handshakeTimeoutMs: 300_000 }),
+    connect: (url, options) => real.network.connect(url, options),
+    request: (url, options) => real.network.request(url, options),
+  };
+  return { ...real, network };
+}
+
 test("over real sockets: who sends a byte now and then is hung up on", async () => {
-  const environment = createNodeEnvironment();
+  const environment = patientWithUpgrades();
   const databases = new EngineDatabases(environment);
   const limits = { handshakeTimeoutMs: 300, endingGraceMs: 300 };
   const server = await Server.start(environment, { databases, port: 0, limits });
@@ -54,11 +67,12 @@ test("over real sockets: who sends a byte now and then is hung up on", async () 
   });
   // A masked message of 60,000 bytes, of which one follows the other.
   const dripping = [0x82, 0xfe, 0xea, 0x60, 0, 0, 0, 0];
-  const drip = setInterval(() => socket.write(new Uint8Array([dripping.shift() ?? 0x90])), 20);
   const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
   socket.on("error", () => undefined);
+  await once(socket, "data"); // an earlier byte could overtake the request
   socket.resume();
 
+  const drip = setInterval(() => socket.write(new Uint8Array([dripping.shift() ?? 0x90])), 20);
   await closed;
   clearInterval(drip);
 
@@ -67,22 +81,31 @@ test("over real sockets: who sends a byte now and then is hung up on", async () 
   await server.close();
 });
 
-test("over real sockets: who asks for nothing, for half of something, or says no hello is hung up on, and counted", async () => {
+test.concurrent("over real sockets: who asks for nothing, or for half of something, is hung up on, and counted", async () => {
   const environment = createNodeEnvironment();
   const databases = new EngineDatabases(environment);
-  const limits = { handshakeTimeoutMs: 200, endingGraceMs: 100 };
-  const server = await Server.start(environment, { databases, port: 0, limits });
+  const limits = { handshakeTimeoutMs: 200 };
+  await using server = await Server.start(environment, { databases, port: 0, limits });
+
   const closings = ["", "GET /health HTTP/1.1\r\nHo"].map((text) => {
     const socket = connect(server.port, "127.0.0.1", () => socket.write(text));
     socket.on("error", () => undefined);
     socket.resume();
     return new Promise<void>((resolve) => socket.once("close", () => resolve()));
   });
-  const url = `ws://127.0.0.1:${server.port}/v1`;
-  const mute = await Peer.at(environment, url, { hello: false });
+  await Promise.all(closings);
 
-  await Promise.all([...closings, mute.ending()]);
+  expect(server.metrics()).toContain("kvs_connections_silent_total 2\n");
+});
 
-  expect(server.metrics()).toContain("kvs_connections_silent_total 3\n");
-  await server.close();
+test.concurrent("over real sockets: who says no hello is hung up on, and counted", async () => {
+  const environment = patientWithUpgrades();
+  const databases = new EngineDatabases(environment);
+  const limits = { handshakeTimeoutMs: 200 };
+  await using server = await Server.start(environment, { databases, port: 0, limits });
+
+  const mute = await Peer.at(environment, `ws://127.0.0.1:${server.port}/v1`, { hello: false });
+
+  expect(await mute.ending()).toBe("DEADLINE_EXCEEDED");
+  expect(server.metrics()).toContain("kvs_connections_silent_total 1\n");
 });

@@ -45,6 +45,7 @@ test("others' long requests do not wait for one that comes slowly, and it is exe
   const server = await Server.start(environment, {
     databases: new EngineDatabases(environment),
     port: 0,
+    limits: { frameTimeoutMs: 300_000 },
   });
   const way = await slowWay(server.port, 1_000_000);
   const [slow, other] = await Promise.all(

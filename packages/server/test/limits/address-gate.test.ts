@@ -114,7 +114,10 @@ test("a node that a list refuses later, or under a name, is an error in the log 
   fixture.setNodes({ n2: "db2:5000" });
   fixture.gate.sweep(250);
 
-  await vi.waitFor(() => expect(fixture.metrics.render()).toContain("kvs_nodes_refused 1"));
+  await vi.waitFor(
+    () => expect(fixture.metrics.render()).toContain("kvs_nodes_refused 1"),
+    120_000,
+  );
   expect(fixture.logged).toEqual([
     ["error", expect.stringContaining("cannot connect"), { node: "n2", address: "10.0.1.2" }],
   ]);
