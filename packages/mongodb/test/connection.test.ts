@@ -21,9 +21,21 @@ function insert(document: Document): Document {
 
 const COUNT = { count: "orders", $db: "shop" };
 
-function withMemory(limitBytes: number): WorldOptions & { readonly memory: MemoryBudget } {
+/** No client counts as slow before `startClock`, however busy the machine is. */
+function withMemory(
+  limitBytes: number,
+): WorldOptions & { readonly memory: MemoryBudget; readonly startClock: () => void } {
   const memory = new MemoryBudget(limitBytes);
-  return { memory, environment: { ...memoryEnvironment(), memory } };
+  const real = memoryEnvironment();
+  let stoppedMs: number | undefined = real.clock.monotonicMs();
+  const clock = {
+    monotonicMs: () => stoppedMs ?? real.clock.monotonicMs(),
+    wallMs: () => real.clock.wallMs(),
+    schedule: real.clock.schedule.bind(real.clock),
+    defer: real.clock.defer.bind(real.clock),
+  };
+  const startClock = (): void => void (stoppedMs = undefined);
+  return { memory, startClock, environment: { ...real, clock, memory } };
 }
 
 /** Databases that open only when the test says so. */
@@ -149,7 +161,7 @@ test("a long message is not read before there is memory for it, and gives that b
 });
 
 test("clients that are silent, stop within a message or do not read lose connection and memory", async () => {
-  const { memory, ...options } = withMemory(256 << 20);
+  const { memory, startClock, ...options } = withMemory(256 << 20);
   const limits = { handshakeTimeoutMs: 1000, frameTimeoutMs: 300, slowReaderMs: 300 };
   await using world = await startGateway({ ...options, server: { limits } });
   const [idle, halting] = [await RawClient.at(world), await RawClient.at(world)];
@@ -157,6 +169,7 @@ test("clients that are silent, stop within a message or do not read lose connect
   await RawClient.silent(world);
   await idle.ask(insert({ text: "x".repeat(2 << 20) }));
 
+  startClock();
   halting.socket.write(message(insert({ text: "x".repeat(1 << 20) })).subarray(0, 1000));
   deaf.socket.pause();
   for (let n = 0; n < 50; n++) deaf.socket.write(message({ find: "orders", $db: "shop" }));

@@ -1,23 +1,11 @@
 import { type AuditRecord, readAudit } from "@kvs/server";
 import { type Binary, type Document, Long, UUID } from "bson";
-import { type MongoClient } from "mongodb";
 import { expect, test } from "vitest";
 import { Handlers } from "../src/commands/handlers.ts";
 import { OWN } from "../src/connection.ts";
 import { SESSION_COMMANDS } from "../src/sessions/sessions.ts";
-import {
-  type AccountWorld,
-  PASSWORD,
-  RawClient,
-  metric,
-  startWithAccounts,
-  until,
-} from "./raw-client.ts";
+import { PASSWORD, RawClient, metric, startWithAccounts, until } from "./raw-client.ts";
 import { startGateway } from "./world.ts";
-
-function connectAs(world: AccountWorld, username: string): Promise<MongoClient> {
-  return world.connect({ auth: { username, password: PASSWORD }, retryReads: false });
-}
 
 test.each([
   ["by default", {}],
@@ -111,16 +99,15 @@ test("a login takes its steps in order and once, and logout ends it", async () =
 test("a cursor outlives its connection, serves only its account, and ends with the right", async () => {
   await using world = await startWithAccounts();
   await world.addUser("ada", ["read@shop", "read@other", "monitor"]);
-  const orders = (await connectAs(world, "root")).db("shop").collection("orders");
-  await orders.insertMany([1, 2, 3, 4].map((n) => ({ n })));
+  const root = await RawClient.at(world, "root"); // a driver opens connections when it likes
+  await root.ask({ insert: "orders", documents: [1, 2, 3, 4].map((n) => ({ n })), $db: "shop" });
   const opener = await RawClient.at(world, "ada");
   const { cursor } = await opener.ask({ find: "orders", batchSize: 1, $db: "shop" });
   const id = Long.fromValue((cursor as Document)["id"] as Long);
   const more = { getMore: id, collection: "orders", batchSize: 1, $db: "shop" };
-  const open = metric(world, "kvs_mongodb_connections");
   opener.socket.end();
-  await until(() => metric(world, "kvs_mongodb_connections") < open);
-  const [ada, root] = [await RawClient.at(world, "ada"), await RawClient.at(world, "root")];
+  await until(() => metric(world, "kvs_mongodb_connections") === 1);
+  const ada = await RawClient.at(world, "ada");
 
   expect(await root.ask(more)).toMatchObject({ ok: 0 });
   expect(await ada.ask(more)).toMatchObject({ cursor: { nextBatch: [{ n: 2 }] } });

@@ -31,6 +31,14 @@ async function namesOf(client: RawClient, commands: Document[]): Promise<unknown
   return names;
 }
 
+/** Of the rows of sessions, in space 4. The version of the whole store also grows when the node updates its members. */
+async function sessionVersions({ node }: AccountWorld): Promise<number[]> {
+  const space = { gte: Uint8Array.of(0, 0, 0, 4), lt: Uint8Array.of(0, 0, 0, 5) };
+  const versions: number[] = [];
+  for await (const { version } of node!.store.scan(space)) versions.push(version);
+  return versions;
+}
+
 test("no command reaches a collection that the roles leave out", async () => {
   await using world = await startWithAccounts();
   const ann = await shop(world);
@@ -134,12 +142,13 @@ test("an account that may not write stores nothing by a commit, and still learns
     revoke: ["write@shop"],
     grant: ["read"],
   });
-  const { version } = await (await world.databases.open("shop")).stats();
+  const before = await sessionVersions(world);
 
   const names = await namesOf(ann, [commit, { ...commit, lsid: { id: new UUID() } }]);
 
   expect(names).toEqual([undefined, "NoSuchTransaction"]);
-  expect(await (await world.databases.open("shop")).stats()).toMatchObject({ version });
+  expect(before).toHaveLength(1);
+  expect(await sessionVersions(world)).toEqual(before);
 });
 
 test("a long greeting, which could wait for ever with its memory, ends the connection", async () => {
