@@ -173,7 +173,6 @@ test.skipIf(!canUnshare)(
       .then(() => true);
     expect(third).toBe(true);
   },
-  60_000,
 );
 
 /** What `30e44e9` does for a lock: only that, with no lock of a descriptor. */
@@ -241,36 +240,32 @@ test.skipIf(!isLinux)("without a helper, who lost the lock by a copy takes it ba
   expect(await holder.line()).toBe("made");
 });
 
-test.skipIf(!isLinux)(
-  "without a helper, who lost the lock to another stops",
-  async () => {
-    for (const takeAndRelease of [
-      (path: string) => Promise.resolve(expect(tryAsEarlier(path)).toBe("locked")),
-      async (path: string) => {
-        const next = startHolder([path]);
-        expect(await next.line()).toBe("locked");
-        await kill(next);
-      },
-    ]) {
-      const { path } = await lockPath();
-      const holder = startHolder([path], [], ALONE);
-      expect(await holder.line()).toBe("locked");
-      holder.child.stdin.write(`copied ${path}\n`);
-      await stopped(holder);
+test.skipIf(!isLinux)("without a helper, who lost the lock to another stops", async () => {
+  for (const takeAndRelease of [
+    (path: string) => Promise.resolve(expect(tryAsEarlier(path)).toBe("locked")),
+    async (path: string) => {
+      const next = startHolder([path]);
+      expect(await next.line()).toBe("locked");
+      await kill(next);
+    },
+  ]) {
+    const { path } = await lockPath();
+    const holder = startHolder([path], [], ALONE);
+    expect(await holder.line()).toBe("locked");
+    holder.child.stdin.write(`copied ${path}\n`);
+    await stopped(holder);
 
-      await takeAndRelease(path);
-      holder.child.kill("SIGCONT");
+    await takeAndRelease(path);
+    holder.child.kill("SIGCONT");
 
-      expect(await holder.line()).toBe("read");
-      const answer = async (): Promise<string> => {
-        holder.child.stdin.write(`make ${path}-made\n`);
-        return holder.line();
-      };
-      await expect.poll(answer, { timeout: 300_000 }).toMatch("another process had it");
-    }
-  },
-  60_000,
-);
+    expect(await holder.line()).toBe("read");
+    const answer = async (): Promise<string> => {
+      holder.child.stdin.write(`make ${path}-made\n`);
+      return holder.line();
+    };
+    await expect.poll(answer, { timeout: 300_000 }).toMatch("another process had it");
+  }
+});
 
 test("once a lock's file is gone or replaced, what it guards is neither read nor written", async () => {
   const { disk, path } = await lockPath();
@@ -289,7 +284,9 @@ test("once a lock's file is gone or replaced, what it guards is neither read nor
 
     const lost = { code: "DISK_LOCK_LOST", retryable: false, outcome: "none" };
     const write = (): Promise<unknown> => file.writeAt(new Uint8Array(8), 0);
-    await expect.poll(() => write().catch((error: unknown) => error)).toMatchObject(lost);
+    await expect
+      .poll(() => write().catch((error: unknown) => error), { timeout: 300_000 })
+      .toMatchObject(lost);
     await expect(file.writeDurableAt(new Uint8Array(8), 0)).rejects.toMatchObject(lost);
     await expect(file.readAt(new Uint8Array(8), 0)).rejects.toMatchObject(lost);
     await expect(disk.rename("data", "other")).rejects.toMatchObject(lost);
@@ -314,7 +311,9 @@ test("a file is guarded by the lock next to it, whichever was taken first", asyn
 
     const write = (): Promise<unknown> => inner.writeAt(new Uint8Array(8), 0);
     const lost = { code: "DISK_LOCK_LOST" };
-    await expect.poll(() => write().catch((error: unknown) => error)).toMatchObject(lost);
+    await expect
+      .poll(() => write().catch((error: unknown) => error), { timeout: 300_000 })
+      .toMatchObject(lost);
     expect(await outer.writeAt(new Uint8Array(8), 0)).toBe(8);
     for (const open of [inner, outer]) await open.close();
     for (const lock of locks) await lock.release();

@@ -6,7 +6,7 @@ import {
 } from "@kvs/env";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { WsNetwork } from "../src/ws-network.ts";
 import { connectTo, loopback } from "./loopback.ts";
 
@@ -149,8 +149,11 @@ test("a request without an answer is NET_TIMEOUT with an unknown outcome", async
     () =>
       new Promise((resolve) => {
         release = () => resolve({ status: 200 });
+        vi.advanceTimersByTime(200); // only now: a request that never left has no unknown outcome
       }),
   );
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
   await expect(network.request(url, { timeoutMs: 200 })).rejects.toMatchObject({
     code: "NET_TIMEOUT",
     outcome: "unknown",

@@ -52,12 +52,11 @@ test("timers run in the order of their due times, whatever the order of scheduli
 test("a shorter timer scheduled later runs before a longer one that is not due", async () => {
   const clock = new NodeClock();
   const ran: string[] = [];
-  const all = Promise.all([
-    sleep(clock, 60).then(() => ran.push("long")),
-    yieldTurn(clock).then(() => sleep(clock, 2).then(() => ran.push("short"))),
-  ]);
-  await all;
-  expect(ran).toEqual(["short", "long"]);
+  const long = clock.schedule(3_600_000, () => ran.push("long"));
+  await yieldTurn(clock);
+  await sleep(clock, 2).then(() => ran.push("short"));
+  long.cancel();
+  expect(ran).toEqual(["short"]);
 });
 
 test("a cancelled timer does not run, and cancelling it again does nothing", async () => {

@@ -298,6 +298,7 @@ test("a first frame that grows beyond its own limit is cut off long before it is
   const peer = connectTcp(server.listener.port, "127.0.0.1");
   onTestFinished(() => void peer.destroy());
   peer.on("error", () => undefined); // it is cut off
+  const closed = new Promise((resolve) => peer.once("close", resolve));
   peer.write(
     "GET /v1 HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
       "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n",
@@ -311,7 +312,7 @@ test("a first frame that grows beyond its own limit is cut off long before it is
 
   expect(await server.served[0]!.closed()).toBe("frame-too-large");
   expect(server.served[0]!.frames).toEqual([]);
-  await once(peer, "close");
+  await closed;
 });
 
 test("frames in many fragments count as one first frame", async () => {
