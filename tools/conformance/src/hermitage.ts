@@ -17,8 +17,8 @@ export interface Interleaving {
   run(test: InterleavedTest): Promise<boolean>;
 }
 
-/** A step that has not ended by then waits for a lock, and the next begins: commits of a busy cluster take tens of ms. */
-const LOCK_WAIT_MS = 400;
+/** Between two looks at whether a step waits for a lock. */
+const LOOK_MS = 20;
 
 interface Row {
   readonly _id?: string;
@@ -55,7 +55,7 @@ export class InterleavedTest {
   readonly #name: string;
   readonly #isolation: Isolation;
   readonly #open: Promise<void>[] = [];
-  #begun = 0;
+  readonly #actors: Actor[] = [];
 
   constructor(database: Database, name: string, isolation: Isolation) {
     this.#database = database;
@@ -65,11 +65,20 @@ export class InterleavedTest {
 
   async begin(): Promise<Actor> {
     const tx = await this.#database.begin(this.#isolation);
-    const label = `T${++this.#begun}`;
-    return new Actor(tx, tx.collection<Row>(this.#name), {
+    const label = `T${this.#actors.length + 1}`;
+    const actor = new Actor(tx, tx.collection<Row>(this.#name), {
       failed: (code) => void this.errors.push(`${label}: ${code}`),
       began: (step) => void this.#open.push(step),
+      isBlocked: () => this.#isBlocked(),
     });
+    this.#actors.push(actor);
+    return actor;
+  }
+
+  /** Whether each transaction with a step under way waits for a lock. */
+  async #isBlocked(): Promise<boolean> {
+    const busy = this.#actors.filter(({ openSteps }) => openSteps > 0);
+    return (await this.#database.stats()).transactions.waits >= busy.length;
   }
 
   /** The value of a row as everybody sees it. */
@@ -87,6 +96,7 @@ export class InterleavedTest {
 interface ActorObserver {
   readonly failed: (code: string) => void;
   readonly began: (step: Promise<void>) => void;
+  readonly isBlocked: () => Promise<boolean>;
 }
 
 /** One of the transactions: after an error it has ended, and its later steps do nothing. */
@@ -96,6 +106,7 @@ class Actor {
   readonly #observer: ActorObserver;
   #last: Promise<void> = Promise.resolve();
   #hasFailed = false;
+  openSteps = 0;
   isCommitted = false;
 
   constructor(tx: Transaction, rows: Collection<Row>, observer: ActorObserver) {
@@ -149,7 +160,8 @@ class Actor {
 
   /** Begins a step behind the one before it, and returns when it has ended or waits for a lock. */
   async #step(step: () => Promise<void>): Promise<void> {
-    this.#last = this.#last.then(async () => {
+    this.openSteps++;
+    const ended = this.#last.then(async () => {
       if (this.#hasFailed) return;
       try {
         await step();
@@ -160,7 +172,9 @@ class Actor {
         await this.#tx.rollback();
       }
     });
+    this.#last = ended.finally(() => this.openSteps--);
     this.#observer.began(this.#last);
-    await Promise.race([this.#last, wait(LOCK_WAIT_MS)]);
+    do await Promise.race([this.#last, wait(LOOK_MS)]);
+    while (this.openSteps > 0 && !(await this.#observer.isBlocked()));
   }
 }

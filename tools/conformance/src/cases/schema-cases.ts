@@ -135,13 +135,17 @@ export const SCHEMA_CASES: readonly ConformanceCase[] = [
       assert.deepEqual(await Promise.all(calls), ["a", true, true, 1]);
       await expectError("DUPLICATE_KEY", () => things.insert({ n: 6 }));
 
-      const { version } = await database.stats();
-      const indexes = await database.collection("things", options).indexes();
-      assert.deepEqual(
-        indexes.map(({ name }) => name),
-        ["_id_", "n_-1", "folded"],
-      );
-      assert.equal((await database.stats()).version, version);
+      // The upkeep of the store writes now and then; a declaration that writes would do so each time.
+      for (let round = 0; ; round++) {
+        const { version } = await database.stats();
+        const indexes = await database.collection("things", options).indexes();
+        assert.deepEqual(
+          indexes.map(({ name }) => name),
+          ["_id_", "n_-1", "folded"],
+        );
+        if ((await database.stats()).version === version) break;
+        assert.ok(round < 5, "a repeated declaration writes nothing");
+      }
       assert.deepEqual(reports, [1]);
     },
   },
