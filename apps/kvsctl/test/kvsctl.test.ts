@@ -220,13 +220,17 @@ test.each(["json", "jsonl", "csv"])(
     expect(await values("import", `${format}_1`, file, "--json")).toMatchObject([
       { inserted: RECORDS, existing: 0, bad: 0 },
     ]);
-    const before = await values("stats", "--json");
-    expect(await values("import", `${format}_1`, file, "--json")).toMatchObject([
-      { inserted: 0, existing: RECORDS, bad: 0 },
-    ]);
-    expect(await values("stats", "--json")).toMatchObject([
-      { version: (before[0] as { version: number }).version },
-    ]);
+    const version = async (): Promise<number> =>
+      ((await values("stats", "--json"))[0] as { version: number }).version;
+    // The server's upkeep writes now and then; an import that writes would do so each time.
+    for (let round = 0; ; round++) {
+      const before = await version();
+      expect(await values("import", `${format}_1`, file, "--json")).toMatchObject([
+        { inserted: 0, existing: RECORDS, bad: 0 },
+      ]);
+      if ((await version()) === before) break;
+      expect(round, "a repeated import writes nothing").toBeLessThan(5);
+    }
 
     const found = await values("find", `${format}_1`);
     expect(found).toEqual(

@@ -10,7 +10,7 @@ import { MongoMemoryReplSet, MongoMemoryServer } from "../src/index.ts";
 let empty: MongoMemoryServer;
 beforeAll(async () => {
   empty = await MongoMemoryServer.create({ binary: { version: "8.0.0" } });
-}, 120_000);
+});
 afterAll(() => empty.stop());
 
 async function connect(uri: string, options?: MongoClientOptions): Promise<MongoClient> {
@@ -131,7 +131,7 @@ test("a set with a folder and users keeps both, and avoids a port that is taken"
   await expect(set.servers[0]!.fork()).rejects.toThrow(/without dbPath and without auth/);
   await set.stop({ doCleanup: true, force: true });
   expect([set.state, set.servers, existsSync(dbPath)]).toEqual(["stopped", [], false]);
-}, 120_000);
+});
 
 test("what cannot be served is refused by name", async () => {
   const dbPath = await temporaryFolder();
