@@ -56,6 +56,14 @@ const RELEASING_CODES: ReadonlySet<number> = new Set([
   RequestCode.CURSOR_CLOSE,
 ]);
 
+/** Fewer answers are not worth a second frame, and neither are requests for one key: it costs up to a sixth of their work. */
+const HALVED_ANSWERS_MIN = 32;
+const CHEAP_CODES: ReadonlySet<number> = new Set([
+  RequestCode.GET,
+  RequestCode.PUT,
+  RequestCode.DELETE,
+]);
+
 /** How a server refuses a request that only later releases know. */
 const UNREADABLE_CODES: ReadonlySet<string> = new Set([
   "PROTOCOL_UNKNOWN_CODE",
@@ -85,6 +93,8 @@ export class Dispatcher implements RequestPath, ChannelPath {
   /** Channels whose node no longer leads. It may still wait for a refused write that has gone to the new leader. */
   readonly #deposed = new Set<Channel>();
   #isFlushScheduled = false;
+  /** Half of the answers in the latest frame; 0 if they were few. */
+  #halfCount = 0;
   readonly #timer: SweepTimer;
   #closing: Promise<void> | undefined;
   /** Why the last attempt to connect failed. Requests that time out report it as their cause. */
@@ -192,8 +202,18 @@ export class Dispatcher implements RequestPath, ChannelPath {
       lane.add(request as PendingRequest, nowMs);
       this.#pending.add(request as PendingRequest);
       this.#timer.arm(deadlineMs);
-      this.#flushSoon(lane);
+      if (lane.count === this.#halfCount && this.#sendsHalf(lane, kind)) this.#flush();
+      else this.#flushSoon(lane);
     });
+  }
+
+  /**
+   * Callers that were answered together ask again together, and client, server and disk would work in turns. So an idle
+   * server gets the first half early. Not over several connections, where the second half could overtake it.
+   */
+  #sendsHalf(lane: RequestFrames, { code }: RequestKind): boolean {
+    if (lane !== this.#frames || this.#settings.connections > 1) return false;
+    return this.#pending.size === lane.count && !CHEAP_CODES.has(code);
   }
 
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
@@ -325,6 +345,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
   /** @throws {KvsError} `PROTOCOL_…`, `CODEC_…` for a frame that holds no answers. */
   #answered(reader: FrameReader, channel: Channel): void {
     const redirected: PendingRequest[] = [];
+    const pendingBefore = this.#pending.size;
     while (reader.next()) {
       if (reader.id === NO_REQUEST) {
         this.#noted(reader, channel);
@@ -338,6 +359,8 @@ export class Dispatcher implements RequestPath, ChannelPath {
       if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
       else this.#refused(request, readError(reader), redirected);
     }
+    const answers = pendingBefore - this.#pending.size;
+    this.#halfCount = answers < HALVED_ANSWERS_MIN ? 0 : answers >> 1;
     if (redirected.length === 0) this.#pacers.get(channel)?.answered();
     else this.#sendInOrder(redirected, channel);
   }

@@ -42,6 +42,10 @@ export class PendingRequests {
     return this.#lastId;
   }
 
+  get size(): number {
+    return this.#requests.size;
+  }
+
   /** The id that was taken last. */
   get lastId(): number {
     return this.#lastId;

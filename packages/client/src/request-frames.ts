@@ -58,6 +58,11 @@ export class RequestFrames {
     return this.#written.length > 0;
   }
 
+  /** The requests in the frame being filled. */
+  get count(): number {
+    return this.#written.length;
+  }
+
   /** Whether the frame being filled is worth sending before the turn ends. */
   get isLarge(): boolean {
     return this.#writer.sizeBytes >= FRAME_TARGET_BYTES;

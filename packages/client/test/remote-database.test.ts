@@ -342,3 +342,30 @@ test("what one turn asks for leaves in one frame and comes back in one", async (
     await db.close();
   });
 });
+
+test.each([
+  { what: "documents", callers: 64, connections: 1, expected: 2 },
+  { what: "documents", callers: 16, connections: 1, expected: 1 },
+  { what: "documents", callers: 64, connections: 2, expected: 1 },
+  { what: "keys", callers: 64, connections: 1, expected: 1 },
+])(
+  "$callers callers that ask again for $what on $connections connections send $expected frames, in order",
+  ({ what, callers, connections, expected }) =>
+    withServer({ knobs: { buggify: false } }, async ({ connect, server }) => {
+      await using db = await connect({ connections });
+      const things = db.collection<{ n: number }>("things");
+      const frames = (): number =>
+        Number(/^kvs_frames_received_total (\d+)$/m.exec(server().metrics())![1]);
+      const all = (call: (n: number) => Promise<unknown>): Promise<unknown> =>
+        Promise.all(Array.from({ length: callers }, (_, n) => call(n)));
+      await things.insert({ _id: "one", n: -1 });
+      await all((n) => db.kv.get(n));
+      const before = frames();
+
+      await all((n) => (what === "keys" ? db.kv.put("one", { n }) : things.update("one", { n })));
+
+      expect(frames() - before).toBe(expected);
+      const last = await (what === "keys" ? db.kv.get("one") : things.get("one"));
+      expect(last).toMatchObject({ n: callers - 1 });
+    }),
+);
