@@ -20,6 +20,7 @@ export default {
     // Tests assert no times; this only ends what hangs, on a machine that may be busy.
     testTimeout: 300_000,
     hookTimeout: 300_000,
+    expect: { poll: { timeout: 300_000 } },
     pool: "forks",
     // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
     experimental: { viteModuleRunner: false, nodeLoader: false },

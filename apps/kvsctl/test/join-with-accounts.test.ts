@@ -1,6 +1,6 @@
 import { connect } from "@kvs/client";
 import { expect, test, vi } from "vitest";
-import { freePorts } from "../src/demo/free-ports.ts";
+import { freePorts } from "@kvs/server-app/testing";
 import { TestAuthority, TestServer } from "./tls-world.ts";
 
 const WAIT_MS = 120_000;
@@ -37,7 +37,7 @@ test.each(["none", "required"])(
       const { members, commitIndex } = await admin.cluster().getClusterStatus();
       return members.filter((each) => each.role === "voter" && each.matchIndex === commitIndex)[1];
     }, WAIT_MS);
-    await admin.cluster().transferLeadership("n2");
+    await vi.waitFor(() => admin.cluster().transferLeadership("n2"), WAIT_MS);
     await using there = await open(port, ROOT);
     expect(await there.kv.get("k")).toBe(1);
     await expect(open(port, {})).rejects.toMatchObject({ code: "UNAUTHENTICATED" });

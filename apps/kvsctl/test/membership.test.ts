@@ -2,9 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { freePorts } from "../src/demo/free-ports.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 // The machine may be busy.

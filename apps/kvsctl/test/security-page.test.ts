@@ -3,9 +3,8 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { bundled } from "@kvs/server-app/testing";
+import { bundled, freePorts } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freePorts } from "../src/demo/free-ports.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { expect, test, vi } from "vitest";
-import { freePorts } from "../src/demo/free-ports.ts";
+import { freePorts } from "@kvs/server-app/testing";
 import { TestAuthority, TestServer } from "./tls-world.ts";
 
 const WAIT_MS = 120_000;

@@ -1,27 +1,17 @@
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { newMasterKeyLine } from "@kvs/node";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runKvsctl } from "./real-kvsctl.ts";
 
 /** conda-forge has it: `micromamba create -p DIR -c conda-forge vault`. */
 const VAULT_PROGRAM = process.env["VAULT_PROGRAM"];
 const NODES = [0, 1, 2];
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
-}
 
 /** A Vault with the key `kvs`. Returns its key source, and a way to administer it. */
 async function vaultIn(folder: string) {

@@ -1,6 +1,6 @@
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { type ConnectedDatabase } from "@kvs/client";
+import { freePorts } from "@kvs/server-app/testing";
 import { ServerProcess, connectPatiently } from "./server-process.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -45,17 +45,4 @@ export class ServerCluster {
   async stop(): Promise<void> {
     await Promise.all([...this.#servers.values()].map((server) => server.stop()));
   }
-}
-
-/** Ports that nobody used a moment ago. */
-async function freePorts(count: number): Promise<number[]> {
-  const listeners = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  const ports = await Promise.all(
-    listeners.map(async (listener) => {
-      await new Promise((resolve) => listener.once("listening", resolve));
-      return (listener.address() as { readonly port: number }).port;
-    }),
-  );
-  await Promise.all(listeners.map((listener) => new Promise((done) => listener.close(done))));
-  return ports;
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
+import { freePorts } from "@kvs/server-app/testing";
 import { kvsctl } from "../src/programs.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { collect, wait } from "../src/walks.ts";
@@ -34,7 +35,7 @@ test(`nothing acknowledged is lost and nothing is half there when the server is 
   const ledger = new Ledger();
   const start = (port: number): Promise<ServerProcess> =>
     ServerProcess.start(data, "--wal-segment-size", "256KB", "--port", String(port));
-  let server = await start(0);
+  let server = await start((await freePorts(1))[0]!);
   for (let round = 0; round < ROUNDS; round++) {
     await verify(server, ledger);
     const { port } = server;

@@ -1,14 +1,9 @@
-import { once } from "node:events";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { type ClusterNode } from "@kvs/server";
-import { ServerProcess } from "@kvs/server-app/testing";
-
-/** The cluster's nodes listen below the ports that the system gives out by itself, so that none is taken between two starts. */
-const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
+import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 
 /** The file of a server's program, or `undefined` for today's. */
 export type ServerFile = string | undefined;
@@ -43,8 +38,8 @@ export class RunningNodes implements AsyncDisposable {
     names: readonly string[],
     file?: ServerFile,
   ): Promise<RunningNodes> {
-    const ports = new Map<string, number>();
-    for (const name of names) ports.set(name, await findPort([...ports.values()]));
+    const free = await freePorts(names.length);
+    const ports = new Map(names.map((name, at) => [name, free[at]!]));
     const nodes = new RunningNodes(folder, ports);
     await Promise.all(names.map((name) => nodes.start(name, file)));
     return nodes;
@@ -79,7 +74,7 @@ export class RunningNodes implements AsyncDisposable {
     const { token } = await database.cluster().addNode({ name });
     const seeds = [...this.#ports.values()].map((port) => `127.0.0.1:${port}`).join();
     this.#invitations.set(name, ["--join", seeds, "--join-token", token]);
-    this.#ports.set(name, await findPort([...this.#ports.values()]));
+    this.#ports.set(name, (await freePorts(1, [...this.#ports.values()]))[0]!);
     await this.start(name, file);
   }
 
@@ -124,17 +119,3 @@ export class RunningNodes implements AsyncDisposable {
 
 /** Requests of tests may wait for as long as a busy machine takes. */
 export const PATIENCE_MS = 240_000;
-
-async function findPort(taken: readonly number[]): Promise<number> {
-  for (;;) {
-    const port = PORT_MIN + Math.floor(Math.random() * (PORT_MAX - PORT_MIN));
-    if (taken.includes(port)) continue;
-    const listener = createServer().listen(port, "127.0.0.1");
-    const isFree = await once(listener, "listening").then(
-      () => true,
-      () => false,
-    );
-    listener.close();
-    if (isFree) return port;
-  }
-}

@@ -354,7 +354,7 @@ function closing(running: RunningNode): AsyncDisposable & { readonly running: Ru
 async function lead({ node }: RunningNode, nodes: RunningNodes): Promise<void> {
   await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
   while ((await database.cluster().getLeader())?.name !== node.name) {
-    await database.cluster().transferLeadership(node.name);
+    await vi.waitFor(() => database.cluster().transferLeadership(node.name), PATIENCE_MS);
   }
   await database.kv.put("who leads", node.name);
 }

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
+export { freePorts } from "./free-ports.ts";
+
 /** How a process ended, and all that it wrote. */
 export interface Ending {
   /** `null` if a signal killed it. */
