@@ -350,10 +350,10 @@ test.each([
   { what: "keys", callers: 64, connections: 1, expected: 1 },
 ])(
   "$callers callers that ask again for $what on $connections connections send $expected frames, in order",
-  ({ what, callers, connections, expected }) =>
-    withServer({ knobs: { buggify: false } }, async ({ connect, server }) => {
+  async ({ what, callers, connections, expected }) => {
+    await withServer({ knobs: { buggify: false } }, async ({ connect, server }) => {
       await using db = await connect({ connections });
-      const things = db.collection<{ n: number }>("things");
+      const things = db.collection<{ _id?: string; n: number }>("things");
       const frames = (): number =>
         Number(/^kvs_frames_received_total (\d+)$/m.exec(server().metrics())![1]);
       const all = (call: (n: number) => Promise<unknown>): Promise<unknown> =>
@@ -367,5 +367,6 @@ test.each([
       expect(frames() - before).toBe(expected);
       const last = await (what === "keys" ? db.kv.get("one") : things.get("one"));
       expect(last).toMatchObject({ n: callers - 1 });
-    }),
+    });
+  },
 );

@@ -19,6 +19,7 @@ import {
   expect,
   onTestFinished,
   test,
+  vi,
 } from "vitest";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
