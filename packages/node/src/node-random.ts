@@ -3,6 +3,8 @@ import { randomFillSync } from "node:crypto";
 
 /** Bytes drawn from the generator at once: a call for four bytes costs as much as for these. */
 const POOL_BYTES = 4096;
+/** Ids and nonces come from the pool. Keys are longer, and are not in memory before they are asked for. */
+const NONCE_BYTES_MAX = 18;
 
 /**
  * Chance from the operating system's cryptographic generator: good for keys, nonces and tokens.
@@ -42,7 +44,9 @@ export class NodeRandom implements Random {
   }
 
   fill(target: Uint8Array): Uint8Array {
-    return randomFillSync(target);
+    if (target.length > NONCE_BYTES_MAX) return randomFillSync(target);
+    for (let at = 0; at < target.length; at++) target[at] = this.nextUint32();
+    return target;
   }
 
   split(label: string): Random {

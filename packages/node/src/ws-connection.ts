@@ -114,6 +114,7 @@ export class WsConnection implements Connection {
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#isClient = parts.isClient === true;
+    endOnce(socket);
     webSocket.pause();
     webSocket.on("message", (data, isBinary) => this.#receive(data as Buffer, isBinary));
     webSocket.on("error", (error) => this.#noteError(error));
@@ -224,6 +225,7 @@ export class WsConnection implements Connection {
     // ws has no option for this. Its version is pinned, and no connection starts if the member is gone.
     const { _receiver: parser } = this.#webSocket as unknown as { readonly _receiver: WsParser };
     const parse = parser.write.bind(parser);
+    endOnce(parser);
     parser.write = (chunk) => {
       let wantsMore = true;
       for (const bytes of heads.read(chunk, found)) wantsMore = parse(bytes) && wantsMore;
@@ -384,8 +386,19 @@ export class WsConnection implements Connection {
 }
 
 /** The stream that ws writes all bytes of its socket to: `Receiver` in lib/receiver.js. */
-interface WsParser {
+interface WsParser extends Ending {
   write: (chunk: Uint8Array) => boolean;
+}
+
+interface Ending {
+  readonly writableEnded: boolean;
+  end: () => unknown;
+}
+
+/** ws ends its streams several times, without arguments. Node.js would make an error for each repeat, and drop it. */
+function endOnce(stream: Ending): void {
+  const end = stream.end.bind(stream);
+  stream.end = () => (stream.writableEnded ? stream : end());
 }
 
 const SEND_OPTIONS = { binary: true, compress: false };

@@ -51,6 +51,14 @@ test("fill fills the whole target, whatever its length, and returns it", () => {
   }
 });
 
+test("each byte of a short fill takes every value", () => {
+  const random = new NodeRandom();
+
+  const fills = Array.from({ length: 10_000 }, () => random.fill(new Uint8Array(18)));
+
+  for (let at = 0; at < 18; at++) expect(new Set(fills.map((fill) => fill[at])).size).toBe(256);
+});
+
 test("a bound outside its range and a stream without a name are bugs", () => {
   const random = new NodeRandom();
   for (const bound of [0, -1, 1.5, 2 ** 32 + 1]) {

@@ -11,7 +11,7 @@ import {
 import { type Caller, type Guard } from "../connection/guard.ts";
 import { Bucket } from "../limits/usage.ts";
 import { ReplicatedNode } from "../replication/replicated-node.ts";
-import { type Accounts } from "./account-view.ts";
+import { type Accounts, type UserAccount } from "./account-view.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
 import { type Need, Rights, grantsOf } from "./rights.ts";
 import { RightsGuard } from "./rights-guard.ts";
@@ -53,6 +53,8 @@ export class Access {
   readonly #remembered = new Map<string, Rights>();
   #definitions: (readonly [string, readonly Grant[]])[] = [];
   #revision = -1;
+  /** A change of an account replaces its object, and the token key outlasts all users. */
+  readonly #owners = new WeakMap<UserAccount, number>();
   /** The last pass over all connections, and whether it has yet to begin. */
   #pass: Promise<void> = Promise.resolve();
   #isPassDue = false;
@@ -226,11 +228,21 @@ export class Access {
   }
 
   /** 52 bits that stand for an account. They stay when its password changes, and not when its name is used anew. */
-  ownerOf({ type, name, keyId }: Principal): number | undefined {
+  ownerOf(principal: Principal): number | undefined {
+    const { type, name } = principal;
     if (type === "anonymous" || type === "node") return undefined;
+    const { accounts } = this.#parts;
+    const user = type === "user" ? accounts?.user(name) : undefined;
+    if (user === undefined || accounts?.tokenKey === undefined)
+      return this.#hashOf(principal, user);
+    const owner = this.#owners.get(user) ?? this.#hashOf(principal, user);
+    this.#owners.set(user, owner);
+    return owner;
+  }
+
+  #hashOf({ type, name, keyId }: Principal, user: UserAccount | undefined): number {
     const { environment, accounts } = this.#parts;
-    const createdAtMs = type === "user" ? accounts?.user(name)?.createdAtMs : undefined;
-    const who = encodeUtf8(JSON.stringify([type, name, keyId, createdAtMs]));
+    const who = encodeUtf8(JSON.stringify([type, name, keyId, user?.createdAtMs]));
     // With a key, nobody can search for a subject of a JWT that has the bits of another.
     const hash = hashesOf(environment).hmacSha256(accounts?.tokenKey ?? new Uint8Array(0), who);
     const view = new DataView(hash.buffer, hash.byteOffset);

@@ -598,8 +598,10 @@ function shortBytes({ reservation, bytes }: InFlight): number {
   return reservation === undefined ? bytes : 0;
 }
 
+const NO_COUNTS: readonly number[] = Array.from({ length: 128 }, () => 0);
+
 function countsByCode(): number[] {
-  return Array.from({ length: 128 }, () => 0);
+  return NO_COUNTS.slice();
 }
 
 /** Ids of answers are 32 bits wide, and 0 stands for none. */
