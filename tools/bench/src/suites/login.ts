@@ -29,11 +29,12 @@ export const loginSuite: Suite = {
         cpuMicrosPerOp: (cpuMicrosOf(pid) - allBefore) / count,
       };
     }),
-    ...[1, 64].map((callers) =>
+    ...[1, 64].flatMap((callers) => [
       measure(`login.p99-ratio-beside-logins.${callers}`, "1", 5, (subject, context) =>
         p99Ratio(subject, callers, { ...RIGHT, count: context.operations(200) }),
       ),
-    ),
+      control(callers),
+    ]),
     measure("login.p99-ratio-beside-wrong.64", "1", 1, (subject, context) =>
       p99Ratio(subject, 64, { ...WRONG, count: context.operations(10_000) }),
     ),
@@ -48,6 +49,7 @@ interface Subject {
   readonly other: ConnectedDatabase;
   /** Has another process connect, log in and close, again and again. */
   readonly logIn: (logins: Logins) => Promise<void>;
+  readonly stop: () => Promise<void>;
 }
 
 function measure(
@@ -63,30 +65,56 @@ function measure(
     better: "less",
     samples,
     prepare: async ({ folder }) => {
-      const server = await KvsServer.start(join(folder, id));
-      const url = server.url("default");
-      const other = await connect(url, { ...ADMIN, setupCode: "" });
-      const crowd = startChild(process.execPath, [CROWD], {
-        stdio: ["ignore", "inherit", "inherit", "ipc"],
-      });
-      const ended = once(crowd, "exit");
-      const logIn = async (logins: Logins): Promise<void> => {
-        crowd.send({ ...logins, url } satisfies CrowdOrder);
-        const [answer] = await Promise.race([once(crowd, "message"), ended]);
-        if (answer !== "done") throw new Error("the process that logs in has ended");
-      };
-      await other.kv.put("key", 1);
-      await logIn({ ...RIGHT, count: 1 });
-      subject = { server, other, logIn };
-      const dispose = async (): Promise<void> => {
-        await endChild(crowd);
-        await other.close();
-        await server.stop();
-      };
-      return { type: "ready", dispose };
+      subject = await startSubject(join(folder, id));
+      return { type: "ready", dispose: subject.stop };
     },
     run: (context) => run(subject, context),
   };
+}
+
+/** The crowd logs in to another server. What the callers notice of that comes from the cores that all share. */
+function control(callers: number): Measure {
+  const id = `login.p99-ratio-beside-logins-elsewhere.${callers}`;
+  let subject: Subject;
+  return {
+    id,
+    unit: "1",
+    better: "less",
+    samples: 5,
+    prepare: async ({ folder }) => {
+      const here = await startSubject(join(folder, id));
+      const elsewhere = await startSubject(join(folder, `${id}-other`));
+      subject = { ...here, logIn: elsewhere.logIn };
+      const dispose = async (): Promise<void> => {
+        await Promise.all([here.stop(), elsewhere.stop()]);
+      };
+      return { type: "ready", dispose };
+    },
+    run: (context) => p99Ratio(subject, callers, { ...RIGHT, count: context.operations(200) }),
+  };
+}
+
+async function startSubject(dataFolder: string): Promise<Subject> {
+  const server = await KvsServer.start(dataFolder);
+  const url = server.url("default");
+  const other = await connect(url, { ...ADMIN, setupCode: "" });
+  const crowd = startChild(process.execPath, [CROWD], {
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+  });
+  const ended = once(crowd, "exit");
+  const logIn = async (logins: Logins): Promise<void> => {
+    crowd.send({ ...logins, url } satisfies CrowdOrder);
+    const [answer] = await Promise.race([once(crowd, "message"), ended]);
+    if (answer !== "done") throw new Error("the process that logs in has ended");
+  };
+  await other.kv.put("key", 1);
+  await logIn({ ...RIGHT, count: 1 });
+  const stop = async (): Promise<void> => {
+    await endChild(crowd);
+    await other.close();
+    await server.stop();
+  };
+  return { server, other, logIn, stop };
 }
 
 /** The 99th percentile of gets beside logins, over that without them. */
