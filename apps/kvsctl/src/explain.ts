@@ -1,4 +1,4 @@
-import { type KvsError, isKvsError } from "@kvs/env";
+import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { UnfitValue } from "./json/exact-text.ts";
 import { CommandFailure } from "./invocation.ts";
 
@@ -33,9 +33,4 @@ function explainKvsError(error: KvsError): string {
   const doubt =
     error.outcome === "unknown" ? "\n  it may have happened or not: look before you repeat it" : "";
   return `${withoutCode(error)} (${code})${doubt}`;
-}
-
-/** The code stands behind the message, not before it. */
-function withoutCode({ code, message }: KvsError): string {
-  return message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
 }

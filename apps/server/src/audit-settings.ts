@@ -1,10 +1,9 @@
-import { isKvsError } from "@kvs/env";
+import { isKvsError, withoutCode } from "@kvs/env";
 import { readKeyFile } from "@kvs/node";
 import { type AuditOptions, parseAuditKeys, parseAuditRules } from "@kvs/server";
 import * as z from "zod/mini";
 import { choice, duration, place, size } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
-import { withoutCode } from "./without-code.ts";
 
 /** The settings of the audit log. Absent from a configuration that a program wrote before they existed. */
 export interface AuditConfig {

@@ -1,10 +1,9 @@
-import { isKvsError } from "@kvs/env";
+import { isKvsError, withoutCode } from "@kvs/env";
 import { parseAddress } from "@kvs/server";
 import { idleAuditSettings } from "./audit-settings.ts";
 import { checkLogin } from "./login-settings.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 import { checkTls } from "./tls-settings.ts";
-import { withoutCode } from "./without-code.ts";
 
 /** Settings that are good alone and not together: a line for each mistake. */
 export function contradictions(config: ServerConfig): string[] {

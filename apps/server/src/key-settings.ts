@@ -1,9 +1,8 @@
-import { type KeyProvider, isKvsError } from "@kvs/env";
+import { type KeyProvider, isKvsError, withoutCode } from "@kvs/env";
 import { type KeySource, keyProvider, parseKeySource } from "@kvs/node";
 import * as z from "zod/mini";
 import { text } from "./setting-schemas.ts";
 import type { ServerConfig } from "./settings.ts";
-import { withoutCode } from "./without-code.ts";
 
 /** The text of a key source, or none. */
 export function keySource(): z.ZodMiniType<string> {

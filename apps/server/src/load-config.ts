@@ -1,10 +1,9 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
-import { KvsError, closestName, isKvsError } from "@kvs/env";
+import { KvsError, closestName, isKvsError, withoutCode } from "@kvs/env";
 import { addressOf, isLoopback, parseClusterNodes } from "@kvs/server";
 import type * as Yaml from "yaml";
 import { contradictions } from "./contradictions.ts";
-import { withoutCode } from "./without-code.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 
 /**

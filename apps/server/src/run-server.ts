@@ -1,7 +1,14 @@
 import { statSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { type Environment, type KvsError, MemoryDisk, isKvsError, noTrace } from "@kvs/env";
+import {
+  type Environment,
+  type KvsError,
+  MemoryDisk,
+  isKvsError,
+  noTrace,
+  withoutCode,
+} from "@kvs/env";
 import { openEngine } from "@kvs/query";
 import { type CheckStatus, type ReplicatedNode, Server, addressOf, warmUp } from "@kvs/server";
 import { auditOptionsOf } from "./audit-settings.ts";
@@ -12,7 +19,6 @@ import { loadGateway } from "./mongodb-settings.ts";
 import { compressionOf, openData } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
 import { followFiles, openTls } from "./tls-settings.ts";
-import { withoutCode } from "./without-code.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
 const SPACE_WARN_SHARE = 0.05;

@@ -1,13 +1,12 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { type Environment, type Trace, isKvsError } from "@kvs/env";
+import { type Environment, type Trace, isKvsError, withoutCode } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
 import { loadConfig } from "./load-config.ts";
 import { createLog } from "./log.ts";
 import { makeMemoryBudget } from "./request-memory.ts";
 import { type RunningServer, explainStart, runServer } from "./run-server.ts";
-import { withoutCode } from "./without-code.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 import { shellPathLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";

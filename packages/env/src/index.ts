@@ -54,6 +54,7 @@ export {
   type KvsErrorOptions,
   type Outcome,
   isKvsError,
+  withoutCode,
 } from "./kvs-error.ts";
 export { MemoryBudget } from "./memory-budget.ts";
 export { MemoryDisk } from "./memory-disk.ts";

@@ -47,3 +47,8 @@ export class KvsError<Code extends string = string> extends Error {
 export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError {
   return error instanceof KvsError && (codes.length === 0 || codes.includes(error.code));
 }
+
+/** The message of an error without the code before it: for people, or for another error, which puts its own there. */
+export function withoutCode({ code, message }: Pick<KvsError, "code" | "message">): string {
+  return message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
+}

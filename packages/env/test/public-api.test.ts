@@ -43,6 +43,7 @@ test("the package exports these names", () => {
       "sleep",
       "throwIfCanceled",
       "unreachable",
+      "withoutCode",
       "writeFullyAt",
       "yieldTurn",
     ]

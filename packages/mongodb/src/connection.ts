@@ -30,6 +30,8 @@ import {
   commonCompressors,
   readRequest,
   writeReply,
+  HEAD_BYTES,
+  longestForm,
 } from "./wire/message.ts";
 
 /** What all connections of a gateway share. */
@@ -66,9 +68,6 @@ const KINDS: ReadonlyMap<string, GatewayCommandKind> = new Map([
 
 /** A greeting has at most 1 KB about its client, and the first step of a login. */
 const SHORT_MESSAGE_BYTES: number = 16 << 10;
-/** OP_COMPRESSED states its plain length within so many bytes. */
-const HEAD_BYTES = 24;
-const OP_COMPRESSED = 2012;
 const SOFTWARE_CHARACTERS_MAX = 128;
 /** No database has a longer name. A session remembers that of its transaction, even if it could not be opened. */
 const DATABASE_CHARACTERS_MAX = 64;
@@ -253,12 +252,6 @@ export class Connection {
       ...(speculative !== undefined && (await this.#login.speculate(speculative))),
     };
   }
-}
-
-/** The length of a message as it was sent or once it is expanded, whichever is greater. */
-function longestForm(head: Uint8Array, maxBytes: number): number {
-  const plainBytes = readInt32(head, 12) === OP_COMPRESSED ? readInt32(head, 20) : 0;
-  return Math.max(readInt32(head, 0), Math.min(plainBytes, maxBytes));
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */

@@ -10,7 +10,7 @@
  * Source: auth.md and handshake.md of mongodb/specifications.
  */
 import { type DocumentValue, decodeUtf8, encodeUtf8, isUtf8, toPlain } from "@kvs/codec";
-import { type KvsError, isKvsError, quote } from "@kvs/env";
+import { type KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import { type GatewayClient, type GatewayScram, splitHeldRole } from "@kvs/protocol";
 import type { Reply } from "./command.ts";
 import { mongoError } from "./commands/errors.ts";
@@ -120,7 +120,7 @@ function refuse(error: unknown): never {
 }
 
 /** Applications look for MongoDB's first words. */
-function failed({ code, message, retryable }: KvsError): KvsError {
-  const text = `Authentication failed: ${message.slice(code.length + 2)}`;
-  return mongoError(retryable ? "NotPrimaryOrSecondary" : "AuthenticationFailed", text);
+function failed(error: KvsError): KvsError {
+  const text = `Authentication failed: ${withoutCode(error)}`;
+  return mongoError(error.retryable ? "NotPrimaryOrSecondary" : "AuthenticationFailed", text);
 }

@@ -1,4 +1,4 @@
-import { type KeyProvider, KvsError, isKvsError } from "@kvs/env";
+import { type KeyProvider, KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { type AwsKeySource, awsKeyProvider } from "./aws-key-provider.ts";
 import { type CommandKeySource, commandKeyProvider } from "./command-key-provider.ts";
 import { fileKeyProvider } from "./file-key-provider.ts";
@@ -162,7 +162,6 @@ function bothFailed(one: unknown, two: unknown): unknown {
   if (!isKvsError(two)) return two;
   const { code, retryable, details } =
     two.retryable || one.code === "KEY_UNKNOWN_MASTER" ? two : one;
-  const [first, second] = [one, two].map((error) => error.message.slice(error.code.length + 2));
-  const message = `neither source opens a data key. First: ${first}. Other: ${second}`;
+  const message = `neither source opens a data key. First: ${withoutCode(one)}. Other: ${withoutCode(two)}`;
   return new KvsError(code, message, { outcome: "none", retryable, details });
 }

@@ -7,7 +7,7 @@ import {
   isDocument,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, type Outcome, isKvsError } from "@kvs/env";
+import { KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
 import type { AnswerFormat } from "./answer-formats.ts";
 import { badArgument, describeGiven } from "./arguments.ts";
 import { Encoded } from "./encoded.ts";
@@ -125,7 +125,7 @@ export async function checkAgainst<Id>(
 export function withOutcome(error: unknown, outcome: Outcome, when: string): unknown {
   if (!isKvsError(error) || error.outcome === outcome) return error;
   const { code, retryable, details } = error;
-  const message = `${when}: ${error.message.slice(code.length + 2)}`;
+  const message = `${when}: ${withoutCode(error)}`;
   return new KvsError(code, message, { outcome, retryable, details, cause: error });
 }
 

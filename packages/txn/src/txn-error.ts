@@ -1,4 +1,4 @@
-import { type ErrorDetails, KvsError, type Outcome, isKvsError } from "@kvs/env";
+import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
 
 /**
  * Codes of this package.
@@ -77,10 +77,9 @@ export function txnError(
 
 /** The error for a caller whose batch may still take effect, and then under this version. */
 export function inDoubtUntil(error: KvsError, version: number): KvsError {
-  const { code, message, outcome, retryable } = error;
+  const { code, outcome, retryable } = error;
   const details = { ...error.details, version };
-  const text = message.slice(code.length + 2); // the code is put before it again
-  return new KvsError(code, text, { outcome, retryable, details, cause: error });
+  return new KvsError(code, withoutCode(error), { outcome, retryable, details, cause: error });
 }
 
 /** What every call gets after `close`. */
@@ -103,8 +102,12 @@ export function notEncrypted(): KvsError<TxnErrorCode> {
 /** The error, of any layer, for a caller whose request certainly has no effect. */
 export function withoutEffect(error: unknown): unknown {
   if (!isKvsError(error) || error.outcome === "none") return error;
-  const { code, message, retryable } = error;
+  const { code, retryable } = error;
   const { version: _version, ...details } = error.details; // under which another's batch may take effect
-  const text = message.slice(code.length + 2); // the code is put before it again
-  return new KvsError(code, text, { outcome: "none", retryable, details, cause: error });
+  return new KvsError(code, withoutCode(error), {
+    outcome: "none",
+    retryable,
+    details,
+    cause: error,
+  });
 }

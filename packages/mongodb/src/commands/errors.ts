@@ -6,7 +6,7 @@
  * 2. The message of any other outcome says that the command may have taken effect.
  */
 import { type AnyDocument, decodeBase64, decodeExact, entriesOf } from "@kvs/codec";
-import { type ErrorDetails, KvsError, type Outcome, isKvsError } from "@kvs/env";
+import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
 import { QUERY_LIMITS } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
 import { BSON_UNDEFINED } from "../wire/bson-writer.ts";
@@ -56,10 +56,8 @@ export interface Failure {
 /** What an answer and an entry of `writeErrors` have in common. @param namespace `database.collection`, if it is known. */
 export function errorMembers(failure: Failure, namespace = ""): Reply & { readonly code: number } {
   const code = numberOf(failure);
-  const { message, outcome = "none" } = failure;
-  const text = message.startsWith(`${failure.code}: `)
-    ? message.slice(failure.code.length + 2)
-    : message;
+  const { outcome = "none" } = failure;
+  const text = withoutCode(failure);
   const errmsg = text + EFFECTS[outcome];
   if (failure instanceof MongoError) return { code, errmsg };
   if (code === CODES.DuplicateKey) {
@@ -75,7 +73,7 @@ export function errorMembers(failure: Failure, namespace = ""): Reply & { readon
 /** Gives the error of a duplicate key the name of its collection, which applications look for. Others stay as they are. */
 export function inNamespace(error: unknown, namespace: string): unknown {
   if (!isKvsError(error, "DUPLICATE_ID", "DUPLICATE_KEY")) return error;
-  const text = error.message.slice(error.code.length + 2);
+  const text = withoutCode(error);
   const { message, ...key } = duplicate(error.details, namespace, text);
   return new MongoError(CODES.DuplicateKey, message, key, error.outcome);
 }

@@ -8,7 +8,7 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { KvsError, isKvsError, quote } from "@kvs/env";
+import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import { Encoded, type IndexDescription, type RequestOf } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";
@@ -68,8 +68,10 @@ async function untilBuilt(
 /** An error that invites a repetition would tell the driver that nothing has happened. */
 function afterEffect(error: unknown): unknown {
   if (!isKvsError(error) || !error.retryable || error.outcome !== "none") return error;
-  const { code, message, details } = error;
-  return new KvsError(code, message.slice(code.length + 2), { outcome: "applied", details });
+  return new KvsError(error.code, withoutCode(error), {
+    outcome: "applied",
+    details: error.details,
+  });
 }
 
 function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {

@@ -20,6 +20,7 @@ import {
   isKvsError,
   quote,
   scheduleUpkeep,
+  withoutCode,
 } from "@kvs/env";
 import type { RetryableWrite, TransactionExecutor } from "@kvs/protocol";
 import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
@@ -143,8 +144,7 @@ async function wasCommitted(command: Command, retryable: RetryableWrite): Promis
   } catch (error) {
     if (!isKvsError(error) || error.code === "WRITE_SUPERSEDED") throw error;
     // That the question had no effect says nothing of the commit.
-    const message = error.message.slice(error.code.length + 2);
-    throw new KvsError(error.code, message, { outcome: "unknown", cause: error });
+    throw new KvsError(error.code, withoutCode(error), { outcome: "unknown", cause: error });
   } finally {
     use?.release();
   }

@@ -64,6 +64,8 @@ const Flag = { CHECKSUM: 1, MORE_TO_COME: 2, EXHAUST_ALLOWED: 0x1_0000 } as cons
 const UNKNOWN_REQUIRED_FLAGS = 0xffff & ~(Flag.CHECKSUM | Flag.MORE_TO_COME);
 const HEADER_BYTES = 16;
 const COMPRESSED_HEADER_BYTES = HEADER_BYTES + 9;
+/** A compressed message states its plain length within so many bytes. */
+export const HEAD_BYTES: number = HEADER_BYTES + 8;
 const NOOP_COMPRESSOR = 0;
 /** Snappy, which has the number 1, is not offered. */
 const COMPRESSORS: ReadonlyMap<number, "zlib" | "zstd"> = new Map([
@@ -354,4 +356,10 @@ async function compress(
   view.setInt32(HEADER_BYTES + 4, plain.length - HEADER_BYTES, true);
   view.setUint8(HEADER_BYTES + 8, id);
   return bytes;
+}
+
+/** The length of a message as it was sent or once it is expanded, whichever is greater. */
+export function longestForm(head: Uint8Array, maxBytes: number): number {
+  const plainBytes = readInt32(head, 12) === Operation.COMPRESSED ? readInt32(head, 20) : 0;
+  return Math.max(readInt32(head, 0), Math.min(plainBytes, maxBytes));
 }

@@ -7,7 +7,7 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { KvsError, isKvsError, quote } from "@kvs/env";
+import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import {
   type Answers,
   CHANGE_OPTIONS,
@@ -335,8 +335,8 @@ async function removing(
   } catch (error) {
     const isStopped = isKvsError(error, "TXN_LOCK_TIMEOUT", "TXN_DEADLOCK", "DISK_FULL");
     if (!removal.hasRemoved || !isStopped || error.outcome !== "none") throw error;
-    const { code, message, details } = error;
-    const text = `${message.slice(code.length + 2)}. The drop has removed a part; repeat it for the rest`;
+    const { code, details } = error;
+    const text = `${withoutCode(error)}. The drop has removed a part; repeat it for the rest`;
     throw new KvsError(code, text, { outcome: "applied", details, cause: error });
   }
 }

@@ -13,7 +13,7 @@
  * 5. An owner that may not write stores nothing. Its rights keep a late copy from taking effect.
  */
 import { ByteReader, ByteWriter, RETRYABLE_WRITES, concatBytes, decodeExactAt } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type ModifyAnswer,
   type RetryableWrite,
@@ -152,8 +152,8 @@ export class SessionRow {
     if (place !== this.#place) throw superseded(this.#number, this.#number);
     if (state === State.ANSWERED) return answer;
     if (state !== State.FAILED) throw superseded(this.#number, this.#number);
-    const { code, message, details } = answer.errors![0]!;
-    throw new KvsError(code, message.slice(code.length + 2), { outcome: "none", details });
+    const error = answer.errors![0]!;
+    throw new KvsError(error.code, withoutCode(error), { outcome: "none", details: error.details });
   }
 
   /** Adds the row to the batch of a single write, which has to lock `key`. @param answer Asked after `evaluate`. */

@@ -1,5 +1,5 @@
 import { ByteWriter, DATE_MAX_MS, MemberNames, toDate } from "@kvs/codec";
-import { type TestHooks, isKvsError } from "@kvs/env";
+import { type TestHooks, isKvsError, withoutCode } from "@kvs/env";
 import { type Entry, type Evaluated, type Mutation, type ScanRange, UNORDERED } from "@kvs/txn";
 import { mutationsFor } from "../database/mutations-for.ts";
 import { type RowStore } from "../database/row-store.ts";
@@ -100,12 +100,12 @@ export class CollectionUpkeep {
         !isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "TXN_TOO_LARGE", "MEMORY_LIMIT")
       )
         throw error;
-      const { code, message, details } = error;
+      const { code, details } = error;
       const failure: BuildFailure = {
         space: index.space,
         name: index.name,
         code,
-        message: message.slice(code.length + 2),
+        message: withoutCode(error),
         details,
       };
       await this.#catalogs.change(this.#space, (entry) => {

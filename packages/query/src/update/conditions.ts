@@ -1,6 +1,6 @@
 /** The conditions within an update, on elements of arrays: those of `$pull`, and array filters. */
 import { DOCUMENT_DEPTH_MAX, type DocumentObject, isEncodedObject } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentQuestion } from "../document-path.ts";
@@ -110,9 +110,7 @@ function parseCondition(filter: unknown, at: string, wrapper = ""): FilterNode {
     return parseFilter(filter);
   } catch (error) {
     if (!isKvsError(error)) throw error;
-    const message = error.message
-      .slice(error.code.length + 2)
-      .replace(`at filter${wrapper}`, () => `at ${at}`);
+    const message = withoutCode(error).replace(`at filter${wrapper}`, () => `at ${at}`);
     throw new KvsError(error.code, message, { outcome: "none", details: error.details });
   }
 }

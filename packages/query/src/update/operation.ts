@@ -9,7 +9,7 @@ import {
   isEncodedObject,
   toExact,
 } from "@kvs/codec";
-import { type KvsError, describeValue, isKvsError } from "@kvs/env";
+import { type KvsError, describeValue, isKvsError, withoutCode } from "@kvs/env";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 
@@ -150,7 +150,7 @@ function unstorable(error: KvsError, at: string): Error {
     return updateError("UPDATE_TOO_LARGE", Mongo.BSON_OBJECT_TOO_LARGE, message);
   }
   if (error.code === "CODEC_TOO_DEEP") return tooDeep(at);
-  return malformed(at, error.message.slice(error.code.length + 2));
+  return malformed(at, withoutCode(error));
 }
 
 /** `QUERY_TOO_DEEP` for an update whose result would nest too deeply. */

@@ -1,5 +1,5 @@
 /** What a caller is told: why it is refused, and what is left of answers and errors that would show it too much. */
-import { type ErrorDetails, KvsError, isKvsError, quote } from "@kvs/env";
+import { type ErrorDetails, KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import {
   type Answers,
   type DataRequest,
@@ -47,8 +47,7 @@ function nameOf({ type, name }: Principal): string {
 /** The same error about a request that has taken effect, or may have. */
 export function withOutcome(error: KvsError, outcome: KvsError["outcome"]): KvsError {
   if (outcome === error.outcome) return error;
-  const { code, message, details } = error;
-  return new KvsError(code, message.slice(code.length + 2), { outcome, details });
+  return new KvsError(error.code, withoutCode(error), { outcome, details: error.details });
 }
 
 /** An answer without what the rights do not cover. */

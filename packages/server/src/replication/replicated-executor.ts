@@ -1,5 +1,5 @@
 import { type DocumentValue, MemberNames, MemberWalk, toExact } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type AnswerTo,
   type Answers,
@@ -167,8 +167,8 @@ export function answersOf(request: DataRequest, again: Recall<unknown>): WriteAn
 function afterEffect(error: unknown): unknown {
   const told = toClientError(error, undefined);
   if (!isKvsError(told) || told.retryable || told.outcome !== "none") return error;
-  const { code, message, details } = told;
-  const text = `the write took effect, and its answer cannot be told: ${message.slice(code.length + 2)}`;
+  const { code, details } = told;
+  const text = `the write took effect, and its answer cannot be told: ${withoutCode(told)}`;
   return new KvsError(code, text, { outcome: "applied", details, cause: error });
 }
 

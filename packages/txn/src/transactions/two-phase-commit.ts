@@ -1,5 +1,13 @@
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Clock, type Random, type TestHooks, KvsError, isKvsError, sleep } from "@kvs/env";
+import {
+  type Clock,
+  type Random,
+  type TestHooks,
+  KvsError,
+  isKvsError,
+  sleep,
+  withoutCode,
+} from "@kvs/env";
 import { type CommitPipe } from "../commit-pipe.ts";
 import { type Mutation, encodeBatch } from "../batch-format.ts";
 import { type TransactionSource } from "./transaction.ts";
@@ -130,9 +138,8 @@ export class TwoPhaseCommit {
         void this.#tell(globalId, participants, "rollback");
         throw error;
       }
-      const { code, message, details } = error; // it stays undecided until the next `resume`
-      const text = message.slice(code.length + 2); // the code is put before it again
-      throw new KvsError(code, text, { outcome: "unknown", details, cause: error });
+      const { code, details } = error; // it stays undecided until the next `resume`
+      throw new KvsError(code, withoutCode(error), { outcome: "unknown", details, cause: error });
     }
   }
 
