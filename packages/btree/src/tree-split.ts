@@ -44,6 +44,7 @@ export class TreeSplit {
   readonly #child = new PageView();
   readonly #separator = new SeparatorChoice();
   #level = 0;
+  #isInRun = false;
 
   constructor(tree: TreeState, pages: PageReader, writer: PageWriter) {
     this.#tree = tree;
@@ -51,8 +52,13 @@ export class TreeSplit {
     this.#descent = new Descent(tree, pages);
   }
 
-  /** Begins to make room where an entry with this probe belongs, in the page of `level` there. */
-  begin(probe: Probe, level: number): void {
+  /**
+   * Begins to make room where an entry with this probe belongs, in the page of `level` there.
+   *
+   * @param isInRun Whether the latest rows came in ascending order, side by side.
+   */
+  begin(probe: Probe, level: number, isInRun = false): void {
+    this.#isInRun = isInRun;
     this.#descent.probe.set(probe.bytes, probe.length, probe.version);
     this.#descent.restart();
     this.#level = level;
@@ -176,6 +182,7 @@ export class TreeSplit {
     const isLeaf = pageLevel(page) === 0;
     const before = isLeaf ? lowerBound(page, probe) : findChild(page, probe) + 1;
     if (before === entryCount(page) && nextPage(page) === NO_PAGE) return IN_ORDER_SHARE;
+    if (this.#isInRun) return Math.max(HALF, runShare(before, entryCount(page)));
     if (before > 0 || this.#descent.low.isFinite) return HALF;
     const isVersion = isLeaf && hasKey(page, 0, probe, false); // of a key that was there before
     return isVersion ? HALF : 1 - IN_ORDER_SHARE;
@@ -193,8 +200,19 @@ export class TreeSplit {
   }
 }
 
+/**
+ * The share of the left page, where a run has come to the slot `before`. The run does not come back to fill that page.
+ * So it goes on there, without the rows that lie ahead of it, or if these are few, in the right page.
+ */
+function runShare(before: number, count: number): number {
+  if (before < count * RUN_SHARE) return before / count;
+  return Math.min(RUN_SHARE, (before - 2) / count);
+}
+
 /** Share of a page that stays together when entries arrive in order. */
 const IN_ORDER_SHARE = 0.95;
+/** The same for a run between other keys, at most: the rest is room for new versions. */
+const RUN_SHARE = 0.85;
 const HALF = 0.5;
 /** How far the halves may differ so that the versions of a key stay together. */
 const KEY_BOUNDARY_SLOTS = 8;

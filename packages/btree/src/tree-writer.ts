@@ -53,6 +53,8 @@ export class TreeWriter {
   /** What the operation is busy with besides its row. */
   #detour: "none" | "split" | "merge" = "none";
   #hasVacuumed = false;
+  /** How many new keys in a row went closely behind the one before, and where the last went; slot -1 after a split. */
+  readonly #run = { length: 0, frame: 0, slot: -1 };
 
   constructor(
     tree: TreeState,
@@ -94,6 +96,7 @@ export class TreeWriter {
     if (this.#detour === "split") {
       this.#split.step();
       this.#detour = "none";
+      this.#run.slot = -1;
       return false;
     }
     this.#needLeaf(false);
@@ -107,6 +110,7 @@ export class TreeWriter {
       if (leafVersion(view, slot) === probe.version) return this.#replace(slot, value, horizon);
       staleFrom = this.#staleFrom(slot, horizon);
       staleTo = this.#staleTo(slot, staleFrom);
+      this.#run.length = 0;
     }
     if (staleTo === staleFrom && contiguousFreeBytes(view) < cell + ENTRY_BYTES) {
       const gone = replaceableSlot(view, horizon, cell);
@@ -125,6 +129,7 @@ export class TreeWriter {
     writer.apply(this.#leaf.frame);
     writer.end();
     this.#tree.changeVersion++;
+    this.#noteInsert(slot);
     return true;
   }
 
@@ -155,6 +160,15 @@ export class TreeWriter {
     const slots = prunableSlots(view, horizon, this.#isLastKeyWhole(), this.#isSeen);
     if (slots.length > 0 && !this.#removal.remove(this.#leaf, slots, UPKEEP)) return false;
     return this.#mergeIfUnderfull();
+  }
+
+  #noteInsert(slot: number): void {
+    const run = this.#run;
+    const { frame } = this.#leaf;
+    const isNext = frame === run.frame && slot > run.slot && slot <= run.slot + RUN_STEP_MAX;
+    run.length = isNext || run.slot < 0 ? Math.min(run.length + 1, RUN_ROWS) : 0;
+    run.frame = frame;
+    run.slot = slot;
   }
 
   #needLeaf(withFences: boolean): void {
@@ -296,7 +310,7 @@ export class TreeWriter {
       this.#hasVacuumed = !hasAny || this.#removal.remove(this.#leaf, slots, UPKEEP);
       if (hasAny && freeBytes(this.#descent.view) >= wanted) return false;
     }
-    this.#split.begin(this.#descent.probe, 0);
+    this.#split.begin(this.#descent.probe, 0, this.#run.length === RUN_ROWS);
     this.#detour = "split";
     return false;
   }
@@ -309,6 +323,9 @@ export class TreeWriter {
   }
 }
 
+/** So many rows make a run, if each passes at most one older row. */
+const RUN_ROWS = 8;
+const RUN_STEP_MAX = 2;
 const NO_SLOTS: readonly number[] = [];
 /** What nobody can need is not brought back. */
 const UPKEEP = { undo: "none", freesValues: true } as const;

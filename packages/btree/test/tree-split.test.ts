@@ -113,3 +113,16 @@ test("a root keeps its number at every height", () => {
   expect([...heights]).toEqual([0, 1, 2, 3, 4]);
   expect(look(tree, root, entryCount)).toBeGreaterThan(0);
 });
+
+test("keys that come in order fill their pages also before other keys, and between a few", async () => {
+  const tree = new TestTree(new MemoryPages());
+  const insert = (key: string): unknown => tree.insert(utf8(key), 1, utf8("x".repeat(100)));
+  for (let at = 0; at < 50; at++) insert(`a${String(40 * at).padStart(4, "0")}+`);
+  for (let at = 0; at < 50; at++) insert(`b${at}`);
+
+  for (let at = 0; at < 2000; at++) insert(`a${String(at).padStart(4, "0")}`);
+
+  const { pages } = await tree.check();
+  const used = pages.reduce((sum, id) => sum + look(tree, id, usedBytes), 0);
+  expect(used / pages.length / 4008).toBeGreaterThan(0.6);
+});
