@@ -169,6 +169,7 @@ export class ByteWriter {
 
   /** An integer in [0, 2^53), in one to eight bytes. */
   varint(value: number): void {
+    if ((value & 0x7f) === value) return this.u8(value);
     const at = this.claim(varintLength(value));
     writeVarint(this.#bytes, at, value);
   }

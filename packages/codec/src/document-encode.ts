@@ -79,6 +79,19 @@ export function encodeDocumentInto(
   }
 }
 
+/** Writes a text of up to 31 ASCII characters, as most names and ids are. Of any other, nothing is written. */
+export function tryWriteShortAscii(writer: ByteWriter, text: string): boolean {
+  if (text.length >= 32) return false;
+  const at = writer.claim(1 + text.length);
+  const { buffer } = writer;
+  let seen = 0;
+  buffer[at] = Token.STRING | text.length;
+  for (let unit = 0; unit < text.length; unit++)
+    seen |= buffer[at + 1 + unit] = text.charCodeAt(unit);
+  if (seen >= 0x80) writer.truncate(at);
+  return seen < 0x80;
+}
+
 interface EncoderParts {
   readonly depthMax: number;
   readonly maxBytes: number;
@@ -256,8 +269,9 @@ class DocumentEncoder {
   }
 
   #text(text: string, depth: number): void {
-    if (!text.isWellFormed()) throw this.#unsupported("a text with a lone surrogate", depth);
     const writer = this.#writer;
+    if (tryWriteShortAscii(writer, text)) return;
+    if (!text.isWellFormed()) throw this.#unsupported("a text with a lone surrogate", depth);
     const before = writer.position;
     if (text.length < 32) {
       writer.claim(1);

@@ -2,7 +2,7 @@ import { assert } from "@kvs/env";
 import { ByteWriter } from "./byte-writer.ts";
 import { malformed, truncated } from "./codec-error.ts";
 import { CheckedDecoder, SlicedDecoder, decodeExactAt } from "./document-decode.ts";
-import { encodeDocumentInto } from "./document-encode.ts";
+import { encodeDocumentInto, tryWriteShortAscii } from "./document-encode.ts";
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
 import { type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readName } from "./member-name.ts";
@@ -392,22 +392,18 @@ export function prependMember(
   writeObjectHeader(writer, readLength(object, 0) + 1);
   writeValue(writer, name);
   writeValue(writer, value);
-  writer.bytes(membersOf(object));
+  if (WIDTH_OF[object[0]!] !== 0) return writer.bytes(membersOf(object));
+  // A view of the members costs more than their copy. So all is copied, and the header lands on a byte that is put back.
+  const last = writer.position - 1;
+  const kept = writer.buffer[last]!;
+  writer.truncate(last);
+  writer.bytes(object);
+  writer.buffer[last] = kept;
 }
 
 /** As `encodeDocumentInto`. Setting that up takes longer than writing a short text, as most ids are. */
 function writeValue(writer: ByteWriter, value: DocumentValue): void {
-  const at = writer.position;
-  if (typeof value === "string" && value.length < 32) {
-    writer.claim(1 + value.length);
-    const { buffer } = writer;
-    let seen = 0;
-    buffer[at] = Token.STRING | value.length;
-    for (let unit = 0; unit < value.length; unit++)
-      seen |= buffer[at + 1 + unit] = value.charCodeAt(unit);
-    if (seen < 0x80) return;
-    writer.truncate(at);
-  }
+  if (typeof value === "string" && tryWriteShortAscii(writer, value)) return;
   encodeDocumentInto(value, writer);
 }
 

@@ -91,6 +91,7 @@ export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";
 export { rewriteCount } from "./rewrite-count.ts";
+export { tryWriteFlatWithout } from "./flat-document.ts";
 export { SeriesDecoder } from "./series-decoder.ts";
 export { readTimestampMs } from "./timestamp.ts";
 export { type BsonType } from "./typed-value.ts";

@@ -70,7 +70,8 @@ export class SeriesDecoder {
   }
 }
 
-function isNameAt(bytes: Uint8Array, at: number, name: string): boolean {
+/** Whether this name, which is short and in ASCII, begins there. */
+export function isNameAt(bytes: Uint8Array, at: number, name: string): boolean {
   if (bytes[at] !== (Token.STRING | name.length)) return false;
   for (let unit = 0; unit < name.length; unit++) {
     if (bytes[at + 1 + unit] !== name.charCodeAt(unit)) return false;
@@ -79,7 +80,7 @@ function isNameAt(bytes: Uint8Array, at: number, name: string): boolean {
 }
 
 /** Whether a scalar or a text begins there and ends within the bytes. Decoding a text checks it. */
-function isSimpleAt(bytes: Uint8Array, at: number): boolean {
+export function isSimpleAt(bytes: Uint8Array, at: number): boolean {
   const token = bytes[at];
   if (token === undefined) return false;
   if (SHAPE_OF[token] === Shape.SCALAR) return at + WIDTH_OF[token]! < bytes.length;

@@ -29,7 +29,7 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Up to this many units a text is encoded by a loop in JavaScript. */
 const SHORT_UNITS = 48;
 /** Up to this many bytes an ASCII text is put together in JavaScript. */
-const SHORT_BYTES = 16;
+const SHORT_BYTES = 32;
 /** Beyond this many units or bytes the platform counts and checks: a loop takes 30 to 50 ms for 16 MB, in one turn. */
 const LOOP_MAX = 256;
 
@@ -141,25 +141,18 @@ export function decodeUtf8(bytes: Uint8Array, from = 0, to: number = bytes.lengt
   }
 }
 
-/** The text, or `undefined` as soon as it turns out not to be ASCII. */
+/** A list of each length. Filled before each use in the same call. */
+const codesByLength = Array.from({ length: SHORT_BYTES + 1 }, (_, length) =>
+  Array.from({ length }, () => 0),
+);
+
+/** The text, or `undefined` if it is not ASCII. In one piece: from eleven bytes on, joining pieces takes half as long again. */
 function decodeShortAscii(bytes: Uint8Array, from: number, to: number): string | undefined {
-  let text = "";
-  let at = from;
-  while (to - at >= 4) {
-    const a = bytes[at]!;
-    const b = bytes[at + 1]!;
-    const c = bytes[at + 2]!;
-    const d = bytes[at + 3]!;
-    if ((a | b | c | d) >= 0x80) return undefined;
-    text += String.fromCharCode(a, b, c, d);
-    at += 4;
-  }
-  while (at < to) {
-    const byte = bytes[at++]!;
-    if (byte >= 0x80) return undefined;
-    text += String.fromCharCode(byte);
-  }
-  return text;
+  if (from === to) return "";
+  const codes = codesByLength[to - from]!;
+  let seen = 0;
+  for (let at = from; at < to; at++) seen |= codes[at - from] = bytes[at]!;
+  return seen < 0x80 ? String.fromCharCode.apply(undefined, codes) : undefined;
 }
 
 /** Whether the bytes in [from, to) are well-formed UTF-8. Copies nothing; a range of more than 256 bytes allocates one view. */

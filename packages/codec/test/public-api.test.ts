@@ -111,6 +111,7 @@ test("the package exports these names", () => {
       "toExact",
       "toPlain",
       "tokenEnd",
+      "tryWriteFlatWithout",
       "typeKeyRange",
       "usesNewTypes",
       "usesNewTypesInTurns",
