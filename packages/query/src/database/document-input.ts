@@ -16,6 +16,7 @@ import {
   prependMember,
   takeMember,
   takeMemberInTurns,
+  tryWriteFlatWithout,
   writeWithoutMember,
 } from "@kvs/codec";
 import {
@@ -62,6 +63,7 @@ function writeRow(writer: ByteWriter, version: number, id: DocumentValue, rest: 
 export class Insertion {
   /** Exact values. */
   readonly ids: DocumentValue[] = [];
+  #flatCount = 0;
   readonly #writer: ByteWriter;
   readonly #uuids: UuidSource;
   readonly #ends: number[] = [];
@@ -73,6 +75,11 @@ export class Insertion {
     this.#uuids = uuids;
     this.#given = given;
     writer.reset();
+  }
+
+  /** Whether none of them can need `NEW_VALUES`. */
+  get hasOnlyOldTypes(): boolean {
+    return this.#flatCount === this.ids.length;
   }
 
   add(document: object): void {
@@ -91,13 +98,19 @@ export class Insertion {
 
   /** Checks and adds one that is encoded. */
   addEncoded(bytes: Uint8Array): void {
-    checkDocument(bytes);
-    requireObject(bytes);
     const writer = this.#writer;
     const from = writer.position;
     writeDocumentHead(writer, 1);
-    const text = writeWithoutMember(writer, bytes, ID);
-    if (text === undefined || isDocumentId(text)) return this.#end(text);
+    const flat = tryWriteFlatWithout(writer, bytes, "_id");
+    if (flat === undefined) {
+      checkDocument(bytes);
+      requireObject(bytes);
+    }
+    const text = flat === undefined ? writeWithoutMember(writer, bytes, ID) : flat.text;
+    if (text === undefined || isDocumentId(text)) {
+      if (flat !== undefined) this.#flatCount++;
+      return this.#end(text);
+    }
     writer.truncate(from);
     const { id, rest } = splitChecked(bytes);
     writeRow(writer, 1, id!, rest);

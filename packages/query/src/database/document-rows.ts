@@ -202,6 +202,7 @@ export class DocumentRows {
         ids,
         rows,
         call: named,
+        hasOnlyOldTypes: insertion.hasOnlyOldTypes,
         number: context.write,
         session,
       });
@@ -417,9 +418,11 @@ export class DocumentRows {
     call,
     number,
     session,
+    hasOnlyOldTypes,
   }: NewDocuments): Promise<unknown> {
     const { budget } = this.rows;
-    const target = this.target(collection, space);
+    const plain = this.target(collection, space);
+    const target = hasOnlyOldTypes === true ? { ...plain, hasOnlyOldTypes } : plain;
     const changes: DocumentChange[] = [];
     const add = (existing: VersionedValue | undefined): void => {
       const at = changes.length;
@@ -519,6 +522,7 @@ interface NewDocuments {
   readonly call: WriteCall | undefined;
   readonly number: NumberedWrite | undefined;
   readonly session: SessionRow | undefined;
+  readonly hasOnlyOldTypes?: boolean;
 }
 
 /** Documents that are decoded and evaluated within one turn: some 3 ms. */

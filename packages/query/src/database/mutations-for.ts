@@ -13,6 +13,8 @@ export interface CollectionRows {
   /** Throws if the space has lost the name by which the write found it. Absent for work on the space itself. */
   readonly requireNamed?: () => void;
   readonly bypassesValidation?: boolean;
+  /** Whether the documents are known not to need `NEW_VALUES`. */
+  readonly hasOnlyOldTypes?: boolean;
 }
 
 /** More documents are looked through over several turns. */
@@ -34,7 +36,7 @@ export function mutationsFor(
     target.requireNamed?.();
     return changes;
   }
-  const enabling = enableValues(target.rows, changes);
+  const enabling = target.hasOnlyOldTypes === true ? undefined : enableValues(target.rows, changes);
   if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
   return withCatalog(target, changes);
 }

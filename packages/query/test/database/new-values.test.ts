@@ -1,5 +1,5 @@
-import { Double, FIRST_FORMAT, MinKey, NEW_VALUES } from "@kvs/codec";
-import { type Database, type KeyOperation } from "@kvs/protocol";
+import { Double, FIRST_FORMAT, MinKey, NEW_VALUES, encodeDocument } from "@kvs/codec";
+import { type Database, Encoded, type KeyOperation, hostedExecutor } from "@kvs/protocol";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { createRandom } from "@kvs/env";
 import { Store } from "@kvs/txn";
@@ -62,4 +62,20 @@ test("later writes do not overtake the one that raises the format", async () => 
     expect(versions).toEqual(versions.toSorted((a, b) => a - b));
     expect(await kv.get("a")).toBe(2);
   });
+});
+
+test.each([
+  ["none", { n: 1 }, FIRST_FORMAT],
+  ["a value", { value }, NEW_VALUES.format],
+  ["an empty _id", { _id: "" }, NEW_VALUES.format],
+])("many encoded documents raise the format if one needs it: %s", async (_what, last, format) => {
+  const storage = newStorage();
+  const flat = Array.from({ length: 600 }, (_, n) => ({ n }));
+  const documents = [...flat, last].map((each) => new Encoded(encodeDocument(each)));
+
+  await withDatabase(storage, async (database) =>
+    hostedExecutor(database).execute({ type: "insert", collection: "c", documents }, {}),
+  );
+
+  expect(await formatOf(storage)).toBe(format);
 });
