@@ -17,7 +17,7 @@ import {
 import { KvsError, isKvsError } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../database/collection-view.ts";
-import { idKeyOf } from "../database/document-id.ts";
+import { rowKeyOfId } from "../database/document-id.ts";
 import { type DocumentRows } from "../database/document-rows.ts";
 import { type RowView } from "../database/row-access.ts";
 import { QueryMeter } from "../plan/query-meter.ts";
@@ -114,8 +114,9 @@ export class PipelineRun implements Turns {
       expressionScope: () => this.scope,
       open: async () => this.#whileOpen(collection),
       byId: async (id) => {
-        const key = idKeyOf(id);
-        return key && this.#whileOpen(collection)?.documentAt(key);
+        const view = this.#whileOpen(collection);
+        const key = view && rowKeyOfId(view.space, id);
+        return key && view?.documentAt(key);
       },
     };
   }

@@ -6,7 +6,7 @@ import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type RowView } from "./row-access.ts";
-import { rowKey, rowRange, storedDocument } from "./rows.ts";
+import { rowRange, storedDocument } from "./rows.ts";
 
 /** Where a query finds its documents. */
 export interface DocumentSource {
@@ -43,9 +43,8 @@ export class CollectionView {
     return this.#catalogs.seenBy(this.rows, this.space);
   }
 
-  /** @param idKey As `encodeValueKey` gives it for the `_id`. */
-  documentAt(idKey: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined> {
-    const key = rowKey(this.space, idKey);
+  /** @param key That of its row. */
+  documentAt(key: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined> {
     const found = this.rows.read(key);
     if (!(found instanceof Promise)) return found && storedDocument(key, found.value);
     return found.then((row) => row && storedDocument(key, row.value));

@@ -55,6 +55,14 @@ export function rowKey(space: number, key: Uint8Array): Uint8Array {
   return row;
 }
 
+/** As `rowKey`, of the key that ends some bytes: without a view or a copy of that key. */
+export function rowKeyOfTail(space: number, bytes: Uint8Array, from: number): Uint8Array {
+  const row = new Uint8Array(SPACE_BYTES + bytes.length - from);
+  writeSpace(row, space);
+  for (let at = SPACE_BYTES; at < row.length; at++) row[at] = bytes[from + at - SPACE_BYTES]!;
+  return row;
+}
+
 /** The key in a row key of whatever space. */
 export function keyOfRow(row: Uint8Array): Uint8Array {
   return row.subarray(SPACE_BYTES);

@@ -8,7 +8,7 @@ import {
   writeValueKey,
 } from "@kvs/codec";
 import { collate } from "../collation/collation.ts";
-import { rowKey } from "../database/rows.ts";
+import { rowKey, rowKeyOfTail } from "../database/rows.ts";
 import { type Index } from "./index-definition.ts";
 
 /**
@@ -129,6 +129,12 @@ const SHORT_VALUES: readonly Uint8Array[] = Array.from(
 export function idKeyOfEntry({ key, value }: IndexEntry): Uint8Array {
   if ((value[0]! & FLAG_ID_IN_VALUE) !== 0) return value.slice(1);
   return key.slice(key.length - readVarint(value, 1));
+}
+
+/** The row key of an entry's document, in the space of its collection. */
+export function rowKeyOfEntry(space: number, { key, value }: IndexEntry): Uint8Array {
+  if ((value[0]! & FLAG_ID_IN_VALUE) !== 0) return rowKeyOfTail(space, value, 1);
+  return rowKeyOfTail(space, key, key.length - readVarint(value, 1));
 }
 
 /** Rule 4. */

@@ -2,7 +2,7 @@ import { valueKeyEnd } from "@kvs/codec";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import { type CollectionView } from "../database/collection-view.ts";
 import { SPACE_BYTES, documentStart, keyOfRow, storedDocument } from "../database/rows.ts";
-import { idKeyOfEntry } from "../indexes/index-rows.ts";
+import { idKeyOfEntry, rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { queryError } from "../query-error.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -212,15 +212,16 @@ export class PlanReader {
     }
     examined.keysExamined++;
     if (plan.testsKeys && !isWithin(entry.key, plan)) return undefined;
-    const idKey = idKeyOfEntry(entry);
-    if (!this.#isWanted(idKey)) return undefined;
-    const covered = plan.isCovered ? coveredDocument(plan, entry, idKey) : undefined;
+    if (!this.#isWanted(entry)) return undefined;
+    const covered = plan.isCovered ? coveredDocument(plan, entry, idKeyOfEntry(entry)) : undefined;
     if (covered !== undefined) return covered;
     examined.documentsExamined++;
-    return view.documentAt(idKey);
+    return view.documentAt(rowKeyOfEntry(view.space, entry));
   }
 
-  #isWanted(idKey: Uint8Array): boolean {
+  #isWanted(entry: Entry): boolean {
+    if (this.#sieve === undefined && this.#seen === undefined) return !this.#counts();
+    const idKey = idKeyOfEntry(entry);
     return (
       this.#sieve?.passes(idKey) !== false && this.#seen?.isNew(idKey) !== false && !this.#counts()
     );
