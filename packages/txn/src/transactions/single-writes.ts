@@ -339,6 +339,7 @@ async function setOf(names: readonly string[], turns: TurnBudget): Promise<Set<s
 }
 
 function isLong(mutations: readonly Mutation[]): boolean {
+  if (mutations.length > TURN_KEYS_MAX) return true;
   let bytes = 0;
   for (const mutation of mutations) if (mutation.type === "put") bytes += mutation.value.length;
   return bytes > TURN_BYTES_MAX;

@@ -128,6 +128,8 @@ export class Transactions {
   readonly #context: TransactionContext;
   readonly #singleWrites: SingleWrites;
   readonly #prepared: PreparedTransactions | undefined;
+  /** Where the calls of `watching` began. */
+  readonly #watches = new Set<{ readonly timestamp: Timestamp }>();
   readonly #epoch: string;
   #lastAge = 0;
   /** Up to here a crash may take back what is applied, though nobody waits for it any more. */
@@ -280,6 +282,29 @@ export class Transactions {
       clock.monotonicMs() < endMs
     ) {
       await sleep(clock, 1);
+    }
+  }
+
+  /**
+   * Runs work that reads without locks, and writes only if what it has read is unchanged. A transaction would do the
+   * same, but names and notes each key that it writes.
+   *
+   * @param body Gets a test of whether a range is certainly as it was at this call: no key of it was written since, is
+   *   being written, or is in a prepared transaction. The answer holds for the turn.
+   */
+  async watching<T>(body: (isUnwritten: (range: KeyRange) => boolean) => Promise<T>): Promise<T> {
+    const window = this.#window;
+    const watch = { timestamp: this.#options.source.publishedTs };
+    this.#watches.add(watch);
+    try {
+      return await body(
+        (range) =>
+          !this.#isInDoubt &&
+          watch.timestamp >= window.floor &&
+          window.writtenInRange(namesOf(range), watch.timestamp) === undefined,
+      );
+    } finally {
+      this.#watches.delete(watch);
     }
   }
 
@@ -448,6 +473,7 @@ export class Transactions {
     for (const { readTimestamp } of this.#open.values()) {
       if (readTimestamp !== undefined && readTimestamp < oldest) oldest = readTimestamp;
     }
+    for (const { timestamp } of this.#watches) oldest = Math.min(oldest, timestamp);
     if (oldest > this.#window.floor) this.#window.trim(oldest);
   }
 

@@ -1,4 +1,4 @@
-import { type Environment, sleep } from "@kvs/env";
+import { type Environment, KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { type Evaluated, type Store, type WriteBasis } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
@@ -286,4 +286,51 @@ test("a write that waited for another lets a favoured transaction go first", () 
     await Promise.all([favoured.commit(), first, waiting]);
 
     expect(text((await store.get(key))!)).toBe("waited");
+  }));
+
+function writeKey(transactions: Transactions, key: string, via?: object): Promise<unknown> {
+  return transactions.write([{ key: bytes(key) }], () => [put(key, "1")], via);
+}
+
+test.each(BOTH)(
+  "a watch notices writes in its range, also those under way, and no others; in order: %s",
+  (isOrdered) =>
+    withTransactions(isOrdered, async ({ transactions }) => {
+      await writeKey(transactions, "a1");
+
+      const answers = await transactions.watching(async (isUnwritten) => {
+        const others = () =>
+          Array.from({ length: 70 }, (_, at) => writeKey(transactions, `b${at}`));
+        await Promise.all(others());
+        const before = isUnwritten(RANGE);
+        const written = writeKey(transactions, "a2");
+        const underWay = isUnwritten(RANGE);
+        await Promise.all([written, ...others()]);
+        return [before, underWay, isUnwritten(RANGE)];
+      });
+
+      expect(answers).toEqual([true, false, false]);
+    }),
+);
+
+test("a watch vouches for no range once the window has forgotten writes", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const options = { source: store, pipe: store, windowKeysMax: 4 };
+    const transactions = await Transactions.open(environment, options);
+
+    const answer = await transactions.watching(async (isUnwritten) => {
+      for (const key of ["a1", "b1", "b2", "b3", "b4", "b5"]) await writeKey(transactions, key);
+      return isUnwritten(RANGE);
+    });
+
+    expect(answer).toBe(false);
+  }));
+
+test("a watch vouches for no range while a write may still take effect", () =>
+  withTransactions(true, async ({ transactions }) => {
+    const lost = new KvsError("TXN_POISONED", "nobody knows", { outcome: "unknown" });
+    const pipe = { propose: () => Promise.reject(lost) };
+    await expect(writeKey(transactions, "a1", pipe)).rejects.toBe(lost);
+
+    expect(await transactions.watching(async (isUnwritten) => isUnwritten(RANGE))).toBe(false);
   }));
