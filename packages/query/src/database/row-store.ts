@@ -151,7 +151,7 @@ export class RowStore implements RowAccess {
     return {
       read: (row) => this.#rows.read(row, options),
       walk: (range) => this.walk({ ...range, snapshot }),
-      scan: (range) => this.#scan({ ...range, snapshot }),
+      scan: (range) => this.scan({ ...range, snapshot }),
       readFirst: (range, limit) => this.#rows.readFirst?.(range, limit, options),
       estimate: (range) => this.estimate(range),
       hasWrites: false,
@@ -165,7 +165,8 @@ export class RowStore implements RowAccess {
     return this.#rows.estimateRows?.(range) ?? 0;
   }
 
-  async *#scan(options: ScanOptions): AsyncGenerator<EntryBatch, void, undefined> {
+  /** As `Store.scanBatches`: the caller lets others have their turns. */
+  async *scan(options: ScanOptions): AsyncGenerator<EntryBatch, void, undefined> {
     this.#openWalks++;
     try {
       yield* this.#rows.scanBatches(options);

@@ -1,17 +1,29 @@
 import { ByteWriter, DATE_MAX_MS, MemberNames, toDate } from "@kvs/codec";
-import { type TestHooks, isKvsError, withoutCode } from "@kvs/env";
-import { type Entry, type Evaluated, type Mutation, type ScanRange, UNORDERED } from "@kvs/txn";
+import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Entry,
+  type Evaluated,
+  type KeyInterval,
+  type Mutation,
+  type ScanRange,
+  UNORDERED,
+} from "@kvs/txn";
 import { mutationsFor } from "../database/mutations-for.ts";
 import { type RowStore } from "../database/row-store.ts";
 import { keyOfRow, rowKey, rowRange } from "../database/rows.ts";
-import { type BuildFailure, type Catalogs, withState } from "./catalog.ts";
+import { behindKey } from "../plan/range-reader.ts";
+import { type BuildFailure, type Catalog, type Catalogs, withState } from "./catalog.ts";
 import { type DocumentChange, IndexChanges } from "./index-changes.ts";
 import { type Index } from "./index-definition.ts";
-import { idKeyOfEntry, progressKey, writeFieldKey } from "./index-rows.ts";
+import { progressKey, rowKeyOfEntry, writeFieldKey } from "./index-rows.ts";
 
 /** The rows of one step. Their documents are locked for one commit: some 10 ms. */
 const SLICE_ROWS = 1000;
 const SLICE_BYTES: number = 1 << 20;
+/** A slice without locks has so many times the rows. With 4, sorting its entries makes turns longer than 10 ms. */
+const UNLOCKED_TIMES = 2;
+/** Slices that are locked after one without locks has failed. On a busy collection each try is wasted work. */
+const LOCKED_SLICES = 32;
 /** In simulations, so that a small collection takes many steps. */
 const SHORT_SLICE_ROWS = 5;
 /** How often expired documents are looked for. */
@@ -20,6 +32,8 @@ const EXPIRY_MS = 1000;
 const DOUBT_MS = 10;
 /** Failed builds that a catalog remembers. */
 const FAILURES_MAX = 8;
+/** The errors of a commit with too many entries, or too many bytes. */
+const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"] as const;
 
 /**
  * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
@@ -30,14 +44,18 @@ const FAILURES_MAX = 8;
  *       └───────────dropIndex, or a document does not fit─────▲
  *
  * 1. From `building` on, every write keeps the entries of the documents that it changes.
- * 2. The build began after that, so it finds every document that no such write has made. It locks each, and writes the
- *    entries of its newest state: a slice is in order with the writes of its documents.
+ * 2. The build began after that, so it finds every document that no such write has made. A slice has the entries of its
+ *    documents as they are when it is applied.
+ * 3. For that, a slice is proposed only if nobody has written in its range since it was read. Otherwise, and in a unique
+ *    index, it locks its documents and reads them again. So a build advances under any load.
  */
 export class CollectionUpkeep {
   readonly #rows: RowStore;
   readonly #catalogs: Catalogs;
   readonly #space: number;
   readonly #sliceRows: number;
+  /** Slices of builds that are to be locked before the next try without locks. */
+  #lockedSlices = 0;
   /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
   #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
   /** Whether the collection was dropped, and nothing is left of it. */
@@ -87,7 +105,7 @@ export class CollectionUpkeep {
       try {
         return await writeSlice(count);
       } catch (error) {
-        if (count === 1 || !isKvsError(error, "TXN_TOO_LARGE")) throw error;
+        if (count === 1 || !isKvsError(error, ...TOO_LARGE)) throw error;
       }
     }
   }
@@ -96,10 +114,7 @@ export class CollectionUpkeep {
     try {
       await this.#fitting((count) => this.#build(index, count));
     } catch (error) {
-      if (
-        !isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "TXN_TOO_LARGE", "MEMORY_LIMIT")
-      )
-        throw error;
+      if (!doesNotFit(error)) throw error;
       const { code, details } = error;
       const failure: BuildFailure = {
         space: index.space,
@@ -123,26 +138,70 @@ export class CollectionUpkeep {
   async #build(index: Index, count: number): Promise<void> {
     const done = await this.#rows.readForWrite(progressKey(index));
     const { gte, lt } = rowRange(this.#space, undefined, undefined);
-    const slice = await this.#slice(
-      done === undefined ? { gte, lt } : { gt: rowKey(this.#space, done.value), lt },
-      count,
-    );
-    const keys = slice.map(({ key }) => key);
-    if (keys.length > 0) await this.#writeEntries(index, keys);
+    const rest = { gte: done === undefined ? gte : behindKey(rowKey(this.#space, done.value)), lt };
+    const isLocked = index.isUnique || this.#lockedSlices-- > 0;
+    if (!isLocked) this.#lockedSlices = LOCKED_SLICES; // in whatever way the try fails
+    const limit = isLocked ? count : UNLOCKED_TIMES * count;
+    const slice = await (isLocked
+      ? this.#buildLocked(index, rest, limit)
+      : this.#tryUnlocked(index, rest, limit));
+    if (slice === undefined) return;
+    if (!isLocked) this.#lockedSlices = 0;
     // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
     const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
-    if (keys.length === count || bytes > SLICE_BYTES) return;
+    if (slice.length === limit || bytes > SLICE_BYTES) return;
     await this.#catalogs.change(this.#space, (entry) =>
       withState(entry, index.space, "building", "ready"),
     );
   }
 
-  async #writeEntries(index: Index, keys: readonly Uint8Array[]): Promise<void> {
+  /**
+   * Entries need no locks either: each belongs to one document, and no query reads the index yet.
+   *
+   * @returns The slice; `undefined` if nothing was written. A document that does not fit may be gone by now.
+   */
+  #tryUnlocked(index: Index, rest: KeyInterval, limit: number): Promise<Entry[] | undefined> {
     const rows = this.#rows;
-    const progress = progressKey(index);
+    const build = async (
+      isUnwritten: (range: KeyInterval) => boolean,
+    ): Promise<Entry[] | undefined> => {
+      const slice = await this.#slice(rest, limit);
+      if (slice.length === 0) return slice;
+      const entries = new IndexChanges(rows, [index], new MemberNames(index.members));
+      await entries.find(
+        slice.map(({ key, value }) => ({ type: "put", key, value, before: undefined })),
+      );
+      const last = slice.at(-1)!.key;
+      const mutations = [progressAt(index, last), ...(await entries.mutations())];
+      const catalog = await this.#catalogs.current(this.#space);
+      const read = { gte: rest.gte, lt: behindKey(last) };
+      const basis = {
+        key: catalog.key,
+        version: catalog.version,
+        get isCurrent() {
+          return catalog.isCurrent && isUnwritten(read);
+        },
+      };
+      const evaluate = (): Evaluated =>
+        maintains(catalog, index) && basis.isCurrent ? { basis, mutations } : [];
+      return (await rows.write([], evaluate, undefined, UNORDERED)) === undefined
+        ? undefined
+        : slice;
+    };
+    return rows.transactions.watching(build).catch((error: unknown) => {
+      if (!doesNotFit(error)) throw error;
+      return undefined;
+    });
+  }
+
+  async #buildLocked(index: Index, rest: KeyInterval, limit: number): Promise<Entry[]> {
+    const rows = this.#rows;
+    const slice = await this.#slice(rest, limit);
+    if (slice.length === 0) return slice;
+    const keys = slice.map(({ key }) => key);
     await rows.write(keys, async (): Promise<Evaluated> => {
       const basis = await this.#catalogs.current(this.#space);
-      if (!basis.maintained.some(({ space }) => space === index.space)) return [];
+      if (!maintains(basis, index)) return [];
       const documents: DocumentChange[] = [];
       for (const key of keys) {
         const reading = rows.readForWrite(key);
@@ -152,12 +211,9 @@ export class CollectionUpkeep {
       }
       const further = new IndexChanges(rows, [index], new MemberNames(index.members));
       await further.find(documents);
-      return {
-        basis,
-        mutations: [{ type: "put", key: progress, value: keyOfRow(keys.at(-1)!) }],
-        further,
-      };
+      return { basis, mutations: [progressAt(index, keys.at(-1)!)], further };
     });
+    return slice;
   }
 
   async #remove({ space }: Index): Promise<void> {
@@ -197,7 +253,7 @@ export class CollectionUpkeep {
     const latestMs = Math.floor(rows.nowMs() - 1000 * index.definition.expireAfterSeconds!);
     const entries = await this.#slice(datesUpTo(index, latestMs), count);
     if (entries.length === 0) return false;
-    const keys = entries.map((entry) => rowKey(this.#space, idKeyOfEntry(entry)));
+    const keys = entries.map((entry) => rowKeyOfEntry(this.#space, entry));
     await rows.write(keys, async (): Promise<Evaluated> => {
       const { maintained } = await this.#catalogs.current(this.#space);
       const now = maintained.find(({ space }) => space === index.space);
@@ -222,14 +278,30 @@ export class CollectionUpkeep {
   async #slice(range: ScanRange, limit = SLICE_ROWS): Promise<Entry[]> {
     const slice: Entry[] = [];
     let bytes = 0;
-    for await (const rows of this.#rows.walk({ ...range, limit })) {
-      for (const row of rows) {
-        slice.push(row);
-        if ((bytes += row.value.length) > SLICE_BYTES) return slice;
+    for await (const batch of this.#rows.scan({ ...range, limit })) {
+      for (let at = 0; at < batch.count; at++) {
+        const value = batch.value(at);
+        slice.push({ key: batch.key(at), value, version: batch.version(at) });
+        if ((bytes += value.length) > SLICE_BYTES) return slice;
       }
+      await this.#rows.budget.wait();
     }
     return slice;
   }
+}
+
+function maintains({ maintained }: Catalog, index: Index): boolean {
+  return maintained.some(({ space }) => space === index.space);
+}
+
+/** Notes that a build has done the documents up to this row. */
+function progressAt(index: Index, row: Uint8Array): Mutation {
+  return { type: "put", key: progressKey(index), value: keyOfRow(row) };
+}
+
+/** Whether an error says that documents cannot have their entries, at all or in one commit. */
+function doesNotFit(error: unknown): error is KvsError {
+  return isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "MEMORY_LIMIT", ...TOO_LARGE);
 }
 
 /** The entries of an index of one field that hold a date up to this time. */

@@ -63,7 +63,8 @@ export class IndexChanges implements FurtherRows {
 
   /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`. */
   async find(changes: readonly DocumentChange[]): Promise<void> {
-    for (const [at, change] of changes.entries()) {
+    for (let at = 0; at < changes.length; at++) {
+      const change = changes[at]!;
       const hasTime = at % 32 === 31 ? this.#rows.budget.wait() : undefined;
       if (hasTime !== undefined) await hasTime;
       const reading = this.#membersOf(change.key, change.before);
@@ -128,7 +129,8 @@ export class IndexChanges implements FurtherRows {
       after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#markers[place]!);
     if (!Array.isArray(old) || !Array.isArray(fresh))
       return this.#compareMany(index, change, old, fresh);
-    const [[was], [is]] = [old as KeyedEntry[], fresh as KeyedEntry[]];
+    const was = (old as KeyedEntry[])[0];
+    const is = (fresh as KeyedEntry[])[0];
     const isSameKey = was !== undefined && is !== undefined && compareBytes(was.key, is.key) === 0;
     if (was !== undefined && !isSameKey) this.#remove({ index, entry: was, change });
     if (is !== undefined && !(isSameKey && was.value[0] === is.value[0]))

@@ -280,7 +280,7 @@ function fieldsEnd(key: Uint8Array, { index }: IndexPlan, count: number): number
 }
 
 /** The next key. With ff: a key behind all whose fields begin with these, since no value key begins with ff. */
-function behindKey(key: Uint8Array, last = 0): Uint8Array {
+export function behindKey(key: Uint8Array, last = 0): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   next[key.length] = last;

@@ -107,7 +107,7 @@ test("writes under way land under the name that they gave, before a rename or af
     const failed = Promise.all(writers).catch(() => (run.isOver = true));
     for (let round = 0; round < 12; round++) {
       await a.createIndex("n");
-      await sleep(environment.clock, round / 3);
+      await sleep(environment.clock, round);
       await database.renameCollection("a", `b${round}`);
       counts.push(await database.collection(`b${round}`).count());
     }

@@ -1,7 +1,8 @@
 import { encodeValueKey } from "@kvs/codec";
 import { KvsError, type Random, createRandom, isKvsError, sleep } from "@kvs/env";
+import { type Store } from "@kvs/txn";
 import { expect, test, vi } from "vitest";
-import { FIRST_SPACE, rowKey, rowRange } from "../../src/database/rows.ts";
+import { FIRST_SPACE, rowKey, rowRange, spaceOfRow } from "../../src/database/rows.ts";
 import { progressKey } from "../../src/indexes/index-rows.ts";
 import { collect, newStorage } from "../database/fixture.ts";
 import { type Opened, type Things, catalogOf, expectIndexesWhole, withThings } from "./fixture.ts";
@@ -96,11 +97,16 @@ async function beginBuild(
 
 test("a build goes on after a crash, from where it was", async () => {
   const storage = newStorage();
-  await withThings(storage, async (opened) => {
-    await fill(opened.things, 3500);
-    await beginBuild(opened);
-    expect((await opened.things.indexes())[1]?.state).toBe("building");
-  });
+  await withThings(
+    storage,
+    async (opened) => {
+      await fill(opened.things, 200);
+      await beginBuild(opened);
+      expect((await opened.things.indexes())[1]?.state).toBe("building");
+    },
+    1,
+    true,
+  );
 
   await withThings(storage, async ({ things, store, environment }) => {
     while ((await things.indexes())[1]?.state !== "ready") await sleep(environment.clock, 1);
@@ -123,18 +129,23 @@ test("a build ends while documents with ever greater ids are inserted", () =>
   }));
 
 test("dropping an index cancels its build, and frees all its rows", () =>
-  withThings(newStorage(), async (opened) => {
-    const { things, store, environment } = opened;
-    await fill(things, 3500);
-    const { built } = await beginBuild(opened);
-    const { space } = (await catalogOf(store)).indexes[0]!;
+  withThings(
+    newStorage(),
+    async (opened) => {
+      const { things, store, environment } = opened;
+      await fill(things, 200);
+      const { built } = await beginBuild(opened);
+      const { space } = (await catalogOf(store)).indexes[0]!;
 
-    expect(await things.dropIndex("u_1")).toBe(true);
+      expect(await things.dropIndex("u_1")).toBe(true);
 
-    await expect(built).rejects.toMatchObject({ code: "INDEX_DROPPED" });
-    while ((await catalogOf(store)).indexes.length > 0) await sleep(environment.clock, 1);
-    expect(await collect(store.scan(rowRange(space, undefined, undefined)))).toEqual([]);
-  }));
+      await expect(built).rejects.toMatchObject({ code: "INDEX_DROPPED" });
+      while ((await catalogOf(store)).indexes.length > 0) await sleep(environment.clock, 1);
+      expect(await collect(store.scan(rowRange(space, undefined, undefined)))).toEqual([]);
+    },
+    1,
+    true,
+  ));
 
 test("a document that the build has not reached gives up no key of another", () =>
   withThings(newStorage(), async (opened) => {
@@ -201,7 +212,7 @@ test("a dropped index is freed while a build cannot go on", () =>
     await things.createIndex("a");
     await using holder = await database.begin();
     await holder.collection<object, number>("things").update(0, {});
-    things.createIndex("u").catch(() => undefined);
+    things.createIndex("u", { unique: true }).catch(() => undefined);
     while ((await things.indexes()).length < 3) await sleep(clock, 1);
 
     await things.dropIndex("a_1");
@@ -210,28 +221,34 @@ test("a dropped index is freed while a build cannot go on", () =>
     expect((await catalogOf(store)).indexes.map(({ state }) => state)).toEqual(["building"]);
   }));
 
-test("builds and expiry take fewer documents at a time where their entries exceed a commit", () =>
-  withThings(newStorage(), async ({ things, store, environment: { clock } }) => {
-    await things.insertMany(Array.from({ length: 40 }, (_, _id) => ({ _id, at: new Date(0) })));
-    const propose = store.propose.bind(store);
-    const refusal = new KvsError("TXN_TOO_LARGE", "a small store", { outcome: "none" });
-    vi.spyOn(store, "propose").mockImplementation((batch, ...rest) =>
-      batch.length > 400 ? Promise.reject(refusal) : propose(batch, ...rest),
-    );
+test.each(["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"])(
+  "builds and expiry take fewer documents at a time where their entries exceed a commit: %s",
+  (code) =>
+    withThings(newStorage(), async ({ things, store, environment: { clock } }) => {
+      await things.insertMany(Array.from({ length: 40 }, (_, _id) => ({ _id, at: new Date(0) })));
+      const propose = store.propose.bind(store);
+      const refusal = new KvsError(code, "a small store", { outcome: "none" });
+      vi.spyOn(store, "propose").mockImplementation((batch, ...rest) =>
+        batch.length > 400 ? Promise.reject(refusal) : propose(batch, ...rest),
+      );
 
-    await things.createIndex("at", { expireAfterSeconds: 0 });
-    await sleep(clock, 5000);
+      await things.createIndex("at", { expireAfterSeconds: 0 });
+      await sleep(clock, 5000);
 
-    expect(await things.count()).toBe(0);
-  }));
+      expect(await things.count()).toBe(0);
+    }),
+);
 
 test("a build has the documents that a full disk left in doubt when it began", () =>
   withThings(newStorage(), async ({ things, engine, store, log, environment: { clock } }) => {
-    await things.insertMany([{ _id: "a" }, { _id: "z" }]);
+    await things.insertMany([
+      { _id: "a", u: 1 },
+      { _id: "z", u: 2 },
+    ]);
     const [ofCatalog, ofDocument] = [engine.transactions.begin(), engine.transactions.begin()];
     await ofCatalog.lock((await catalogOf(store)).key);
     await ofDocument.lock(rowKey(FIRST_SPACE, encodeValueKey("a")));
-    const created = things.createIndex("u");
+    const created = things.createIndex("u", { unique: true });
     while (engine.transactionFigures().waits === 0) await sleep(clock, 1);
 
     log.isFull = true;
@@ -244,7 +261,7 @@ test("a build has the documents that a full disk left in doubt when it began", (
     log.isFull = false;
     await sleep(clock, 2000);
     await ofDocument.rollback();
-    await things.createIndex("u");
+    await things.createIndex("u", { unique: true });
 
     const inDoubt = { reason: { outcome: "unknown" } };
     expect(told.slice(0, 2)).toMatchObject([inDoubt, inDoubt]);
@@ -266,7 +283,7 @@ test("a build waits for a transaction that has changed a document of its slice",
   withThings(newStorage(), async (opened) => {
     const { things, database, store, environment } = opened;
     await fill(things, 2100);
-    const { built } = await beginBuild(opened);
+    const { built } = await beginBuild(opened, { unique: true });
     const tx = await database.begin("read-committed");
 
     await tx.collection<object, number>("things").update(2099, { u: "moved" });
@@ -289,4 +306,54 @@ test("a document stays whose date is moved while expiry waits for it", () =>
     await sleep(clock, 3000);
 
     expect(await things.count()).toBe(1);
+  }));
+
+/** Has something happen after the next scan of documents has read them, before its caller gets them. */
+function afterReading(store: Store, action: () => Promise<unknown>): void {
+  const scanBatches = store.scanBatches.bind(store);
+  const spy = vi.spyOn(store, "scanBatches").mockImplementation(async function* (options) {
+    const isOfDocuments = options?.gte !== undefined && spaceOfRow(options.gte) === FIRST_SPACE;
+    const batches = await collect(scanBatches(options));
+    if (isOfDocuments) {
+      spy.mockRestore();
+      await action();
+    }
+    yield* batches;
+  });
+}
+
+test.each([
+  ["changed", (things: Things) => things.update(9, { u: "moved" })],
+  ["removed", (things: Things) => things.delete(0)],
+])("a build has no old entry of a document that is %s after it was read", (_, write) =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await fill(things, 10);
+    afterReading(store, () => write(things));
+
+    await things.createIndex("u");
+
+    expect(await things.count({ a: { $gte: 0 } })).toBe(9);
+    await expectIndexesWhole(store);
+  }),
+);
+
+test("a build does not fail for a document that was mended after it was read", () =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await things.insert({ _id: 0, u: [1], a: [2] });
+    afterReading(store, () => things.update(0, { u: [1], a: 2 }));
+
+    await things.createIndex({ u: 1, a: 1 });
+
+    await expectIndexesWhole(store);
+  }));
+
+test("a build of an index that is not unique waits for no lock of an open transaction", () =>
+  withThings(newStorage(), async ({ things, database, store }) => {
+    await fill(things, 10);
+    await using holder = await database.begin();
+    await holder.collection<object, number>("things").update(0, {});
+
+    await things.createIndex("u");
+
+    await expectIndexesWhole(store);
   }));

@@ -38,17 +38,23 @@ function delayLog({ operation }: DiskCall, { isFull }: Opened["log"]): DiskVerdi
   return isFull ? { type: "error", code: "DISK_FULL" } : { type: "delay", micros: 2000 };
 }
 
-/** Runs a body with a store open, in virtual time; the process is killed when it is done. */
+/**
+ * Runs a body with a store open, in virtual time; the process is killed when it is done.
+ *
+ * @param hasShortSlices Whether builds take only a few documents at a time.
+ */
 export async function withThings<T>(
   storage: SimStorage,
   body: (opened: Opened) => Promise<T>,
   seed = 1,
+  hasShortSlices = false,
 ): Promise<T> {
   const log = { isFull: false };
   const world = new InstantWorld(storage, {
     random: createRandom(seed),
     answers: "in-turn",
     disk: { onCall: (call) => delayLog(call, log) },
+    hooks: { buggify: (site) => hasShortSlices && site === "query.short-slices" },
     limitMs: 10_000_000,
     turnsMax: 300_000,
   });

@@ -48,6 +48,14 @@ export const mutants = [
     seeds: { documents: 3 },
   },
   {
+    id: "indexes.build-from-old-slice",
+    breaks: "a build writes the entries of documents that have changed since it read them",
+    file: "packages/query/src/indexes/collection-upkeep.ts",
+    find: " && isUnwritten(read)",
+    replace: "",
+    tests: { [UPKEEP]: "a build has no old entry of a document that is" },
+  },
+  {
     id: "indexes.build-in-doubt",
     breaks: "a build begins before the documents that precede it can be seen",
     file: "packages/query/src/indexes/collection-upkeep.ts",
