@@ -1,4 +1,4 @@
-import { type Environment, KvsError, sleep } from "@kvs/env";
+import { type Environment, KvsError, Mutex, sleep } from "@kvs/env";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type WalLogStore } from "@kvs/raft/wal";
 import { type Store } from "@kvs/txn";
@@ -59,11 +59,10 @@ export class DiskSpace {
   /** Bytes of the writes in flight, and of all writes admitted since free space was last checked. */
   #pendingBytes = 0;
   #recentBytes = 0;
-  #waitingCount = 0;
+  readonly #waiting = new Mutex();
   #isFull = false;
   #clearing: Promise<void> | undefined;
   #clearUpMs = -Infinity;
-  #givingWay: Promise<boolean> | undefined;
   #gaveWayMs = -Infinity;
   #releases: (() => void)[] = [];
   #isClosed = false;
@@ -79,17 +78,27 @@ export class DiskSpace {
     return space;
   }
 
-  /**
-   * Takes space for a batch; call `release` when it has ended. `undefined`: there is space.
-   *
-   * @throws {KvsError} `DISK_FULL` (retryable, outcome none), as a rejection.
-   */
-  take(batch: Uint8Array): Promise<void> | undefined {
-    // A write must not overtake those that wait for the file system.
-    const hasSpace = this.#isPlenty(batch.length) || this.#missingFor(batch) === 0;
-    if (this.#waitingCount > 0 || !hasSpace) return this.#takeLater(batch);
+  /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
+  tryTake(batch: Uint8Array): boolean {
+    if (this.#waiting.isHeld || !this.#hasSpace(batch)) return false;
     this.#note(batch.length);
-    return undefined;
+    return true;
+  }
+
+  /**
+   * As `tryTake`, but waits for space and then calls `propose`. Batches wait one behind the other: what was validated
+   * against the writes before it must not be overtaken by a smaller one.
+   *
+   * @throws {KvsError} `DISK_FULL` (retryable, outcome none).
+   */
+  async takeLater<T>(batch: Uint8Array, propose: () => Promise<T>): Promise<T> {
+    const untilMs = this.#parts.environment.clock.monotonicMs() + PATIENCE_MS;
+    const { proposed } = await this.#waiting.run(async () => {
+      if (!this.#hasSpace(batch)) await this.#untilFits(batch, untilMs);
+      this.#note(batch.length);
+      return { proposed: propose() };
+    });
+    return proposed;
   }
 
   /** Releases the space of a write that has succeeded or failed. */
@@ -115,25 +124,23 @@ export class DiskSpace {
     this.#isClosed = true;
   }
 
+  #hasSpace(batch: Uint8Array): boolean {
+    return this.#isPlenty(batch.length) || this.#missingFor(batch) === 0;
+  }
+
   /** Writes in flight usually reserve more than they use, so this one waits for them before it is refused. */
-  async #takeLater(batch: Uint8Array): Promise<void> {
-    const { clock } = this.#parts.environment;
-    const untilMs = clock.monotonicMs() + PATIENCE_MS;
-    this.#waitingCount++;
-    try {
-      while (!(await this.#fits(batch))) {
-        const restMs = untilMs - clock.monotonicMs();
-        if (restMs <= 0) throw this.#refusal();
-        const pause = sleep(clock, restMs);
-        if (this.#pendingBytes > 0) await Promise.race([this.#released(), pause]);
-        else if (this.#mayClearUp) await Promise.race([this.#clearUp(), pause]);
-        else if (await this.#giveWay()) break; // the new leader is asked instead
-        else throw this.#refusal();
-      }
-    } finally {
-      this.#waitingCount--;
+  async #untilFits(batch: Uint8Array, untilMs: number): Promise<void> {
+    const { environment, node } = this.#parts;
+    const { clock } = environment;
+    // Once another node leads, the write is sent there.
+    while (node()?.role === "leader" && !(await this.#fits(batch))) {
+      const restMs = untilMs - clock.monotonicMs();
+      if (restMs <= 0) throw this.#refusal();
+      const pause = sleep(clock, restMs);
+      if (this.#pendingBytes > 0) await Promise.race([this.#released(), pause]);
+      else if (this.#mayClearUp) await Promise.race([this.#clearUp(), pause]);
+      else if (!(await this.#giveWay())) throw this.#refusal();
     }
-    this.#note(batch.length);
   }
 
   async #fits(batch: Uint8Array): Promise<boolean> {
@@ -235,18 +242,11 @@ export class DiskSpace {
     return this.#clearing;
   }
 
-  #giveWay(): Promise<boolean> | boolean {
-    const nowMs = this.#parts.environment.clock.monotonicMs();
-    if (this.#givingWay === undefined) {
-      if (this.#isClosed || nowMs - this.#gaveWayMs < GIVE_WAY_MS) return false;
-      this.#gaveWayMs = nowMs;
-      this.#givingWay = this.#transfer().finally(() => (this.#givingWay = undefined));
-    }
-    return this.#givingWay;
-  }
-
   /** Returns whether another node leads. */
-  async #transfer(): Promise<boolean> {
+  async #giveWay(): Promise<boolean> {
+    const nowMs = this.#parts.environment.clock.monotonicMs();
+    if (this.#isClosed || nowMs - this.#gaveWayMs < GIVE_WAY_MS) return false;
+    this.#gaveWayMs = nowMs;
     const node = this.#parts.node();
     const successor = this.#parts.successor();
     if (node === undefined || successor === undefined) return false;

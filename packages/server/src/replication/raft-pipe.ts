@@ -67,9 +67,9 @@ export class RaftPipe implements EnginePipe {
     batch: Uint8Array,
     write?: NumberedWrite,
   ): Promise<{ readonly version: Timestamp }> {
-    const wait = this.#parts.diskSpace.take(batch);
-    if (wait === undefined) return this.#propose(batch, write);
-    return wait.then(() => this.#propose(batch, write));
+    const { diskSpace } = this.#parts;
+    if (diskSpace.tryTake(batch)) return this.#propose(batch, write);
+    return diskSpace.takeLater(batch, () => this.#propose(batch, write));
   }
 
   #propose(batch: Uint8Array, write?: NumberedWrite): Promise<{ readonly version: Timestamp }> {
