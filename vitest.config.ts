@@ -22,6 +22,8 @@ export default {
     hookTimeout: 300_000,
     expect: { poll: { timeout: 300_000 } },
     pool: "forks",
+    // All cores are taken, so the collector's threads would only wait for each other.
+    execArgv: ["--single-threaded-gc"],
     // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.

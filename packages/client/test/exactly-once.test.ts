@@ -1,5 +1,6 @@
 import { isKvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { type ConnectedDatabase } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
@@ -161,11 +162,16 @@ const pauses: Disturbance = async ({ simulation, leader, sleep: pause }) => {
   }
 };
 
-test.each([
+const DISTURBANCES = [
   ["a rolling restart", 1, rollingRestart],
   ["nodes that are killed", 2, kills],
   ["connections that break", 1, resets],
   ["leaders that stand still", 4, pauses],
-])("%s: every write happens once, and no caller sees an error", async (_, seed, disturb) => {
-  expect(await run(seed, disturb)).toEqual([]);
-});
+] as const;
+
+test.each(DISTURBANCES.filter((_, at) => hasTurn(at, 2)))(
+  "%s: every write happens once, and no caller sees an error",
+  async (_, seed, disturb) => {
+    expect(await run(seed, disturb)).toEqual([]);
+  },
+);

@@ -1,5 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 
 import { chaos, hostsBut, powerCuts } from "./driver-chaos.ts";
 import { text } from "./counter.ts";
@@ -237,6 +238,7 @@ test(
   "power cuts of all hosts at once lose nothing that was acknowledged",
   async () => {
     for (let seed = 1; seed <= 4; seed++) {
+      if (!hasTurn(seed, 2)) continue;
       const world = await powerCuts({ seed });
       expect(world.violations, `seed ${seed}`).toEqual([]);
       expect(world.failures, `seed ${seed}`).toEqual([]);

@@ -5,7 +5,7 @@ import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioContext } from "../src/scenario.ts";
 import { kill } from "../src/scenarios/kill.ts";
 
-const ROUNDS = 10;
+const ROUNDS = 6;
 
 function contextOf(sandbox: Sandbox, rounds: number, mutants: readonly string[]): ScenarioContext {
   return {

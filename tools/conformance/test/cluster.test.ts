@@ -14,7 +14,7 @@ let cluster: ServerCluster;
 let isLeaderDead = false;
 
 testSubject({
-  turns: 2, // server.test.ts runs all
+  turns: 3, // server.test.ts runs all
   mayDoubt: true,
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));

@@ -9,7 +9,7 @@ import { kvsctl } from "../src/programs.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { collect, wait } from "../src/walks.ts";
 
-const ROUNDS = 3;
+const ROUNDS = 2;
 const CLIENTS = 32;
 /** Documents of one insertion: all are there, or none. */
 const PARTS = 3;

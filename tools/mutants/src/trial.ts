@@ -72,7 +72,12 @@ export function trialsOf({ tests = {}, seeds = {}, shows }: Mutant): Trial[] {
 
 /** Runs a trial on changed sources, in processes of its own. */
 export function tryChanges(changes: readonly Change[], trial: Trial): Promise<Verdict> {
-  const env = { NODE_COMPILE_CACHE: COMPILE_CACHE, ...changedEnvironment(changes) };
+  // The case that notices it may belong to any share.
+  const env = {
+    NODE_COMPILE_CACHE: COMPILE_CACHE,
+    ...changedEnvironment(changes),
+    TEST_TURN: "all",
+  };
   return trial.type === "tests" ? runTests(env, trial) : runSeeds(env, trial);
 }
 

@@ -21,6 +21,7 @@ import {
   test,
   vi,
 } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { ReleasedProgram, whyAbsent } from "../src/released-program.ts";
@@ -243,25 +244,28 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
     await nodes.stopAll();
   });
 
-  test("a node of each joins a cluster of the other, and gets all data", async () => {
-    for (const [at, founder] of [releasedServer, undefined].entries()) {
-      await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
-      const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
-      await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
+  test.runIf(hasTurn(2, 3))(
+    "a node of each joins a cluster of the other, and gets all data",
+    async () => {
+      for (const [at, founder] of [releasedServer, undefined].entries()) {
+        await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
+        const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
+        await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
 
-      await nodes.join("n2", founder === undefined ? releasedServer : undefined);
+        await nodes.join("n2", founder === undefined ? releasedServer : undefined);
 
-      await nodes.whenWhole();
-      await writer.until(writer.written + 10);
-      await writer.stop();
-      await using database = await connect(nodes.urlOf("n2"), {
-        timeoutMs: PATIENCE_MS,
-        spreadReads: true,
-      });
-      await writer.expectAll(database);
-      await nodes.stopAll();
-    }
-  });
+        await nodes.whenWhole();
+        await writer.until(writer.written + 10);
+        await writer.stop();
+        await using database = await connect(nodes.urlOf("n2"), {
+          timeoutMs: PATIENCE_MS,
+          spreadReads: true,
+        });
+        await writer.expectAll(database);
+        await nodes.stopAll();
+      }
+    },
+  );
 
   test("widths of numbers work beside the release; new types wait until it is gone", async () => {
     await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import {
   type CrashReport,
   type CrashSubject,
@@ -19,7 +20,11 @@ function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
   });
 }
 
-test("the store recovers from sampled power cuts", { timeout: 300_000 }, async () => {
-  expect((await crash(LONG_SCRIPT, 0.04)).violations).toEqual([]);
-  expect((await crash(SHORT_SCRIPT, 0.15)).violations).toEqual([]);
-});
+test.runIf(hasTurn(1, 3))(
+  "the store recovers from sampled power cuts",
+  { timeout: 300_000 },
+  async () => {
+    expect((await crash(LONG_SCRIPT, 0.04)).violations).toEqual([]);
+    expect((await crash(SHORT_SCRIPT, 0.15)).violations).toEqual([]);
+  },
+);

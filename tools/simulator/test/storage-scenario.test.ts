@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import {
   CRASH_IMAGES,
   CRASH_POINTS,
@@ -54,7 +55,7 @@ test(
   },
 );
 
-test("the same seed gives the same run", { timeout: TIMEOUT_MS }, async () => {
+test.runIf(hasTurn(2, 3))("the same seed gives the same run", { timeout: TIMEOUT_MS }, async () => {
   const [first, second] = [firstRuns[0]!, await run(FIRST_SEED)];
 
   expect(second.hash).toBe(first.hash);

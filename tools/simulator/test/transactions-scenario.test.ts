@@ -1,5 +1,6 @@
 import { parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { transactionsScenario } from "../src/scenarios/transactions.ts";
 
@@ -34,7 +35,7 @@ const HAS_TO_COME: readonly string[] = [
   "committed without an answer",
 ];
 
-test(
+test.runIf(hasTurn(1, 3))(
   "transactions at each level show what it allows and nothing else, through crashes and faults",
   { timeout: TIMEOUT_MS },
   async () => {

@@ -28,19 +28,27 @@ export async function checkFence(
   stop: AbortSignal,
 ): Promise<Finding[]> {
   const poison = tree.read(POISON_LIST).trimEnd().split("\n");
+  const pure = listProjects(tree).filter(
+    ({ kind, name }) => kind === "package" && LAYERS[name]?.isPure !== false,
+  );
   const findings: Finding[] = [];
-  for (const project of listProjects(tree)) {
-    if (project.kind !== "package" || LAYERS[project.name]?.isPure === false) continue;
-    findings.push(...(await probe(project, poison, { root, stop })));
+  for (const alike of Map.groupBy(pure, ({ folder }) =>
+    tree.read(`${folder}/tsconfig.json`),
+  ).values()) {
+    // What does not compile beside the sources of all does not beside those of one.
+    if ((await probe(alike, poison, { root, stop })).length === 0) continue;
+    for (const project of alike) findings.push(...(await probe([project], poison, { root, stop })));
   }
   return findings;
 }
 
+/** @param projects They have the same settings. */
 async function probe(
-  project: Project,
+  projects: readonly Project[],
   poison: readonly string[],
   { root, stop }: { readonly root: string; readonly stop: AbortSignal },
 ): Promise<Finding[]> {
+  const project = projects[0]!;
   const file = `${project.folder}/tsconfig.json`;
   const folder = join(root, CACHE_FOLDER, project.name);
   await rm(folder, { recursive: true, force: true });
@@ -50,7 +58,7 @@ async function probe(
     extends: `${packageFolder}/tsconfig.json`,
     compilerOptions: { noEmit: true, composite: false, incremental: false },
     files: [POISON_FILE],
-    include: [`${packageFolder}/src`],
+    include: projects.map((each) => relative(folder, join(root, each.folder, "src"))),
   };
   await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
   await writeFile(join(folder, POISON_FILE), [...poison, CONTROL, ""].join("\n"));

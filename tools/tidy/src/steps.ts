@@ -22,7 +22,7 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
   });
   const task = (name: string, turboTask: string): Step => ({
     name,
-    run: async () => asCheck(await runTurbo(turboTask, root, stop)),
+    run: async () => asCheck(await runTurbo([turboTask], root, stop)),
   });
   return [
     command("format", "oxfmt", "--check"),
@@ -53,7 +53,8 @@ async function runTests(root: string, stop: AbortSignal): Promise<StepResult> {
     .filter((project) => project.manifest.scripts?.["test"] !== undefined)
     .map(({ folder }) => folder);
   await removeTestReports(root, projects);
-  const { exitCode, output } = await runTurbo("test", root, stop, {
+  // Alone, the simulations would leave a core idle. Their own step finds the result in turbo's cache.
+  const { exitCode, output } = await runTurbo(["test", "simulate"], root, stop, {
     BUNDLE_DIR: join(root, "dist"),
   });
   const sum = await sumTestReports(root, projects);

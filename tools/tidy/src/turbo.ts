@@ -13,14 +13,14 @@ const OPTIONS = [
 const CHATTER =
   /^\s*•|: cache (?:miss|hit)|: \$ |\[ELIFECYCLE\]|^\s*(?:Tasks|Cached|Time):|^\S+#\S+:\s+(?:WARNING|ERROR)|^\s*ERROR\s+run failed/;
 
-/** Runs a turbo task in every project that has it, and keeps the output of failing ones. */
+/** Runs turbo's tasks in every project that has them, and keeps the output of failing ones. */
 export async function runTurbo(
-  task: string,
+  tasks: readonly string[],
   root: string,
   stop: AbortSignal,
   variables: Readonly<Record<string, string>> = {},
 ): Promise<CommandResult> {
-  const result = await runCommand("turbo", ["run", task, ...OPTIONS], {
+  const result = await runCommand("turbo", ["run", ...tasks, ...OPTIONS], {
     cwd: root,
     stop,
     variables,

@@ -7,7 +7,9 @@ import { endChild, startChild } from "./child-process.ts";
 import { type ProbeReading } from "./probe-reading.ts";
 
 const REPOSITORY = join(import.meta.dirname, "../../../..");
-const PROGRAM = join(REPOSITORY, "apps/server/src/main.ts");
+/** Tests name the folder of the bundle, which starts sooner. */
+const BUNDLE = process.env["BUNDLE_DIR"];
+const PROGRAM = BUNDLE ? join(BUNDLE, "main.js") : join(REPOSITORY, "apps/server/src/main.ts");
 const PROBE = join(import.meta.dirname, "server-probe.ts");
 /** What the server sets for itself, unless it is started with a channel for messages, as here. */
 const NODE_FLAGS = [
