@@ -33,6 +33,8 @@ export const COLLECTIONS: Feature = {
 export const USERS: Feature = { name: "users", format: 2 };
 /** An older program would never remove the rows of sessions. */
 export const RETRYABLE_WRITES: Feature = { name: "sessions of the MongoDB gateway", format: 2 };
+/** An older program would write without it, and its readers would miss that. */
+export const CHANGES: Feature = { name: "change feeds", format: 2 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -42,6 +44,7 @@ const FEATURES: readonly Feature[] = [
   COLLECTIONS,
   USERS,
   RETRYABLE_WRITES,
+  CHANGES,
 ];
 
 /** The newest format that this program knows. */

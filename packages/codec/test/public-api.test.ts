@@ -8,6 +8,7 @@ test("the package exports these names", () => {
       "ByteReader",
       "ByteSlabs",
       "ByteWriter",
+      "CHANGES",
       "COLLECTIONS",
       "DATE_MAX_MS",
       "DOCUMENT_DEPTH_MAX",

@@ -25,7 +25,7 @@ export type Authorize = (asked: AccessRequest) => boolean;
  * 2. A refused commit or prepare ends its transaction, as every failed one does.
  * 3. A long answer is authorized once, before its first batch.
  * 4. A pipeline is authorized once for each collection that it reads or writes, a rename for both names. Options of a new
- *    collection, and `bypassValidation`, are asked for as admin access besides.
+ *    collection, `bypassValidation`, and the changes of more than one collection, are asked for as admin access besides.
  * 5. A list of databases or collections has only those for which the same request would be allowed.
  */
 export function authorized(
@@ -73,11 +73,12 @@ function questionsFor(asked: AccessRequest): AccessRequest[] {
   if (request.type === "aggregate" || request.type === "aggregateInto")
     return pipelineTargets(request).map((target) => ({ ...asked, ...target }));
   if (request.type === "renameCollection") return [asked, { ...asked, collection: request.to }];
+  const isWide = request.type === "watchAll" || (request.type === "watch" && !request.collection);
   const isOfAdmin =
     request.type === "modify"
       ? request.bypassValidation === true
       : request.type === "createCollection" && request.options !== undefined;
-  return isOfAdmin ? [asked, { ...asked, access: "admin" }] : [asked];
+  return isWide || isOfAdmin ? [asked, { ...asked, access: "admin" }] : [asked];
 }
 
 async function allowedOf(

@@ -1,6 +1,7 @@
 import type { DocumentObject, DocumentValue } from "@kvs/codec";
 import type { AggregateCursor } from "./aggregate-cursor.ts";
 import type { Aggregation } from "./aggregate.ts";
+import type { ChangeFeed, DocumentChange, WatchOptions } from "./change-feed.ts";
 import type { Cursor, FindQuery } from "./cursor.ts";
 import type { IndexDescription, IndexFields, IndexOptions } from "./index-options.ts";
 import type { ReadOptions } from "./read-options.ts";
@@ -126,6 +127,13 @@ export interface Collection<T extends object, Id = string> {
     pipeline: readonly object[],
     options?: AggregateOptions,
   ): AggregateCursor<R>;
+  /**
+   * The commits that change the collection of this name: docs/changes.md. With a filter, a document that begins to match
+   * is told as inserted, and one that ceases to as deleted.
+   *
+   * @throws {KvsError} `BAD_OPTION`, also within a transaction.
+   */
+  watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>>;
   /**
    * Updates the first document that matches.
    *

@@ -9,6 +9,13 @@ import {
   encodeChanges,
   encodeCreateOptions,
 } from "./catalog-requests.ts";
+import {
+  type ChangeFeed,
+  type DatabaseChange,
+  ExecutorFeed,
+  type WatchOptions,
+} from "./change-feed.ts";
+import { type ChangeLogStatus, type ChangeRetention, checkedRetention } from "./change-requests.ts";
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
@@ -77,6 +84,12 @@ export interface Database extends AsyncDisposable, HasCollections {
   dropDatabase(): Promise<boolean>;
   /** Names of the databases of the store that have a collection or a key and that the caller may see, sorted. */
   databases(): Promise<string[]>;
+  /** The commits that change its keys and collections: docs/changes.md. @throws {KvsError} `BAD_OPTION`. */
+  watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
+  /** Of the store, and so of all its databases. */
+  changeRetention(): Promise<ChangeLogStatus>;
+  /** Sets it for the store. What is left out gets its default. @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`. */
+  setChangeRetention(retention: ChangeRetention): Promise<void>;
   /**
    * Begins a transaction; end it with `commit` or `rollback`, or leave its `await using` block.
    *
@@ -227,6 +240,19 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   async databases(): Promise<string[]> {
     return [...(await this.executor.execute({ type: "databases" }, PLAIN))];
+  }
+
+  watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {
+    return new ExecutorFeed(this.executor, options);
+  }
+
+  async changeRetention(): Promise<ChangeLogStatus> {
+    return this.executor.execute({ type: "changeRetention" }, PLAIN);
+  }
+
+  async setChangeRetention(given: ChangeRetention): Promise<void> {
+    const retention = checkedRetention(given);
+    await this.executor.execute({ type: "setChangeRetention", retention }, PLAIN);
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {

@@ -13,6 +13,12 @@ import {
   describeGiven,
   refuseCallback,
 } from "./arguments.ts";
+import {
+  type ChangeFeed,
+  type DocumentChange,
+  ExecutorFeed,
+  type WatchOptions,
+} from "./change-feed.ts";
 import type {
   AggregateOptions,
   Collection,
@@ -241,6 +247,12 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     const read = { exact: isExact, consistency, maxStalenessMs } as DocumentReadOptions;
     const context = reading(options && read);
     return new PipelineCursor(this.#reader(read), this.name, { pipeline, ...rest }, context);
+  }
+
+  watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>> {
+    this.#refuseTransaction("changes are not watched");
+    const find = (): Cursor<Stored<T, Id>> => this.find(filter === undefined ? {} : { filter });
+    return new ExecutorFeed(this.#executor, options, { name: this.name, filter, find });
   }
 
   async updateOne(

@@ -135,7 +135,9 @@ function executorOf(
       // A replaced `documents` may hide or change documents, so a request without a route must not go around it.
       const isOfDocuments = "collection" in request || request.type === "dropDatabase";
       const wouldBypass = method === undefined && isOfDocuments && replaced.has("find");
-      if (own === undefined || wouldBypass) throw unsupported(request.type);
+      const isWatch = request.type === "watch" || request.type === "watchAll";
+      const showsHidden = isWatch && (replaced.has("find") || replaced.has("scan"));
+      if (own === undefined || wouldBypass || showsHidden) throw unsupported(request.type);
       return own.execute(request, context);
     },
   };

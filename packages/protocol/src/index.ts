@@ -278,6 +278,27 @@ export {
   encodeChanges,
   encodeCreateOptions,
 } from "./catalog-requests.ts";
+export {
+  type ChangeFeed,
+  type Commit,
+  type DatabaseChange,
+  type DocumentChange,
+  type DocumentCommit,
+  type WatchOptions,
+  encodeWatch,
+} from "./change-feed.ts";
+export {
+  CHANGES_WAIT_MS,
+  type ChangeLogStatus,
+  type ChangeRetention,
+  type RawChange,
+  type RawChanges,
+  type StreamOptions,
+  type WatchQuery,
+  type WatchRequest,
+  checkedRetention,
+  readChanges,
+} from "./change-requests.ts";
 export { checkCollectionName, checkDatabaseName } from "./names.ts";
 export {
   type PrepareOptions,

@@ -67,6 +67,9 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *   cannot change it.
  * - `BULK_WRITE_FAILED`: operations of a list have failed, and the others are committed; the error has `result` and
  *   `writeErrors`.
+ * - `HISTORY_LOST`: the change log does not reach back to this token, or the token is from other data. Read the data
+ *   again and watch from there; `details.oldestToken` is the oldest token that works.
+ * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
  * - `BAD_OPTION`: an argument or an option of a call is wrong; the message says what to write.
  */
 export type ProtocolErrorCode =
@@ -109,6 +112,8 @@ export type ProtocolErrorCode =
   | "QUERY_BAD_NAME"
   | "QUERY_BAD_ID"
   | "BULK_WRITE_FAILED"
+  | "HISTORY_LOST"
+  | "CHANGES_OFF"
   | "BAD_OPTION";
 
 const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([

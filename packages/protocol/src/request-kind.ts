@@ -4,7 +4,7 @@
  *    0– 9  connection and database      10–15  keys             16–19  cursors
  *   20–29  collections                  30–39  transactions     40–49  the cluster
  *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
- *   70–79  accounts                     80–89  collections and databases as a whole
+ *   70–79  accounts                     80–89  collections and databases as a whole                              90–99  changes
  */
 export const RequestCode = {
   HELLO: 0,
@@ -66,6 +66,11 @@ export const RequestCode = {
   CHANGE_COLLECTION: 83,
   DROP_DATABASE: 84,
   DATABASES: 85,
+  WATCH: 90,
+  WATCH_ALL: 91,
+  START_CHANGES: 92,
+  CHANGE_RETENTION: 93,
+  SET_CHANGE_RETENTION: 94,
 } as const;
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode];

@@ -39,6 +39,7 @@ import {
   TOKEN,
 } from "./answer-formats.ts";
 import { CATALOG_FORMATS, type CatalogAnswers, type CatalogRequest } from "./catalog-requests.ts";
+import { CHANGE_FORMATS, type ChangeAnswers, type ChangeRequest } from "./change-requests.ts";
 import type { ClusterStatus } from "./cluster-status.ts";
 import type { FindQuery } from "./cursor.ts";
 import type { DatabaseStats } from "./database.ts";
@@ -141,6 +142,7 @@ export type DataRequest =
   | { readonly type: "joinCluster"; readonly node: JoinRequest }
   | { readonly type: "leaveCluster"; readonly name: string }
   | CatalogRequest
+  | ChangeRequest
   | AccountRequest;
 
 export interface QueryFields {
@@ -204,7 +206,7 @@ export type RequestType = DataRequest["type"];
 export type RequestOf<T extends RequestType> = Extract<DataRequest, { readonly type: T }>;
 
 /** What each request is answered with. */
-export interface Answers extends AccountAnswers, CatalogAnswers {
+export interface Answers extends AccountAnswers, CatalogAnswers, ChangeAnswers {
   readonly get: RawEntry | undefined;
   /** The version. */
   readonly put: number;
@@ -765,6 +767,7 @@ export const REQUEST_FORMATS: Formats = {
   ...AGGREGATE_FORMATS,
   ...ACCOUNT_FORMATS,
   ...CATALOG_FORMATS,
+  ...CHANGE_FORMATS,
 };
 
 const FORMATS = Object.values(REQUEST_FORMATS) as unknown as readonly RequestFormat[];

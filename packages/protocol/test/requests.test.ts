@@ -39,5 +39,6 @@ test("all that changes data is a write", () => {
     "rename-collection",
     "change-collection",
     "drop-database",
+    "set-change-retention",
   ]);
 });

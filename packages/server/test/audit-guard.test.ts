@@ -189,6 +189,20 @@ test("a rule for writes records what removes the documents of its collection", (
     expect((await requests()).map(brief)).toEqual(["renameCollection staff ok", "dropDatabase ok"]);
   }));
 
+test("a reader of changes is recorded when it gets some", () =>
+  audited({ rules: "read@app/pay" }, async ({ client, requests }) => {
+    const watch = (from: DocumentValue | undefined): Promise<Message> =>
+      client.fields(RequestCode.WATCH, null, true, from ?? null, 0, 10, null);
+    await client.ask(RequestCode.START_CHANGES, null);
+    const [token] = await watch(undefined);
+
+    await watch(token);
+    await client.ask(INSERT, "pay", [encodeDocument({})]);
+    await watch(token);
+
+    expect((await requests()).map(brief)).toEqual(["watch ok"]);
+  }));
+
 test("a transaction with a recorded request has one record of its end, however it ends", () =>
   audited({ rules: "write" }, async ({ client, requests, sleep }) => {
     const written = async (key: string, options = {}): Promise<[number, string]> => {

@@ -7,6 +7,7 @@ export {
   type Mutation,
   VALUE_BYTES_MAX,
   encodeBatch,
+  encodeDistinctInTurns,
   takeHeadroom,
 } from "./batch-format.ts";
 export { type StoreFinding } from "./check.ts";

@@ -37,6 +37,8 @@ export class Publisher {
   readonly #settlers: Settler[] = [];
   readonly #options: PublisherOptions;
   #head = 0;
+  /** Each is called when `publishedTs` has grown. */
+  readonly listeners: Set<() => void> = new Set();
   /** Of a replicated store: up to here batches share an entry. */
   #stepEnd = 0;
 
@@ -68,7 +70,7 @@ export class Publisher {
   add(timestamp: Timestamp, lsn: number): Published {
     if (this.#options.isReplicated === true) {
       this.#noteStep(timestamp, lsn);
-      this.#publishedTs = timestamp;
+      this.#publish(timestamp);
       return timestamp;
     }
     return new Promise((resolve, reject) => {
@@ -85,7 +87,7 @@ export class Publisher {
     if (head === this.#head) return;
     this.#durableTs = this.#timestamps[head - 1]!;
     // All become visible before any is answered.
-    if (this.#durableTs > this.#publishedTs) this.#publishedTs = this.#durableTs;
+    if (this.#durableTs > this.#publishedTs) this.#publish(this.#durableTs);
     for (let at = this.#head; at < head; at++) this.#settlers[at]!.resolve(this.#timestamps[at]!);
     this.#head = head;
     this.#forgetPublished();
@@ -104,6 +106,11 @@ export class Publisher {
     for (let at = this.#head; at < this.#settlers.length; at++) this.#settlers[at]!.reject(error);
     this.#head = this.#settlers.length;
     this.#forgetPublished();
+  }
+
+  #publish(timestamp: Timestamp): void {
+    this.#publishedTs = timestamp;
+    if (this.listeners.size > 0) for (const listener of this.listeners) listener();
   }
 
   /** Nobody waits: it is enough to know after every so many bytes what is durable. */

@@ -132,6 +132,13 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#parts.publisher.publishedTs;
   }
 
+  /** Calls `listener` whenever `publishedTs` grows, until the returned function is called. It must not use the store. */
+  onPublished(listener: () => void): () => void {
+    const { listeners } = this.#parts.publisher;
+    listeners.add(listener);
+    return () => void listeners.delete(listener);
+  }
+
   /**
    * Milliseconds since 1970 by which values expire: the wall clock's, but it goes on where that goes back.
    * Of a replicated store: the time of its log.

@@ -20,6 +20,7 @@ test("exported names change only on purpose", () => {
       "VALUE_BYTES_MAX",
       "dataKeysOf",
       "encodeBatch",
+      "encodeDistinctInTurns",
       "listKeys",
       "makeDirectory",
       "recordKindName",

@@ -1,5 +1,6 @@
 import { AGGREGATE_CASES } from "./cases/aggregate-cases.ts";
 import { CATALOG_CASES } from "./cases/catalog-cases.ts";
+import { CHANGE_CASES } from "./cases/change-cases.ts";
 import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
@@ -36,4 +37,5 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...TRANSACTION_END_CASES,
   ...PREPARED_CASES,
   ...HERMITAGE_CASES,
+  ...CHANGE_CASES,
 ];

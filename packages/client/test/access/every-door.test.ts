@@ -39,6 +39,7 @@ const collection = "c";
 const query = {};
 const rules = new Encoded(encodeDocument({}));
 const range = { from: undefined, to: undefined, isReverse: false, isKeysOnly: false, limit: 1 };
+const WATCH = { from: undefined, waitMs: 0, itemsMax: 1, selection: undefined };
 const node = { token: "t", name: "n9", address: "n9:1", attempt: "a", version: CLUSTER_VERSION };
 
 /** Written down apart from the server's table, so that each checks the other. */
@@ -88,6 +89,11 @@ const DOORS: { readonly [T in RequestType]: Door<T> } = {
     "read find",
   ],
   dropDatabase: [{}, "keys", "admin dropDatabase"],
+  watch: [{ collection, withKeys: false, ...WATCH }, "collection", "read watch", "read find"],
+  startChanges: [{ collection }, "collection", "read watch", "read find"],
+  watchAll: [WATCH, "server", "read watchAll"],
+  changeRetention: [{}, "part", "read stats"],
+  setChangeRetention: [{ retention: {} }, "server", "admin setChangeRetention"],
   collections: [{}, "part", "read stats"],
   databases: [{}, "nowhere"],
   stats: [{}, "part", "read stats"],

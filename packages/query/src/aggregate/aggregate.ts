@@ -209,7 +209,7 @@ async function begin(
 ): Promise<Begun> {
   const { collection, reads } = request;
   await run.open(collection === "" ? reads : [collection, ...reads]);
-  const aggregation = await decoded(request.pipeline.bytes, run);
+  const aggregation = await decodeAggregation(request.pipeline.bytes, run);
   const { hint, comment, maxTimeMS = 0 } = aggregation;
   run.maxTimeMS = toPlain(maxTimeMS) as number;
   checkInteger("maxTimeMS", run.maxTimeMS, 0);
@@ -232,7 +232,7 @@ async function begin(
   return { aggregation, writer, pipeline: await compilePipeline(stages, within, source) };
 }
 
-async function decoded(bytes: Uint8Array, run: PipelineRun): Promise<Aggregation> {
+export async function decodeAggregation(bytes: Uint8Array, run: PipelineRun): Promise<Aggregation> {
   const given = await decodeExactInTurns(
     bytes,
     { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX },
@@ -248,7 +248,7 @@ async function decoded(bytes: Uint8Array, run: PipelineRun): Promise<Aggregation
 }
 
 /** @param own The collation of the pipeline's collection. */
-function surroundingsOf(
+export function surroundingsOf(
   aggregation: Aggregation,
   run: PipelineRun,
   own: object | undefined,

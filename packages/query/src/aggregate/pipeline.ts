@@ -40,7 +40,8 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
   (
     [
-      ["$changeStream $changeStreamSplitLargeEvent", "there are no streams of changes"],
+      ["$changeStream", "use watch; the gateway for MongoDB takes it as the first stage"],
+      ["$changeStreamSplitLargeEvent", "leave out large members with $project"],
       ["$geoNear", "there are no geographic indexes"],
       [
         "$search $searchMeta $vectorSearch $rankFusion $scoreFusion $score $listSearchIndexes",

@@ -22,6 +22,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Mutation } from "@kvs/txn";
+import { droppedMark } from "../changes/log-rows.ts";
 import { parseCollation } from "../collation/collation.ts";
 import { type CatalogEntry, type StoredIndex, droppedEntry } from "../indexes/catalog.ts";
 import { type DocumentChange } from "../indexes/index-changes.ts";
@@ -169,7 +170,7 @@ export class CollectionService {
     return removing(number, (removal) => whileMoved(() => this.#dropOnce(names, removal)));
   }
 
-  async #dropOnce(names: readonly string[], removal: Removal): Promise<boolean> {
+  async #dropOnce(names: readonly string[], removal: Removal, isAll = false): Promise<boolean> {
     const spaces = await this.#spacesOf(names);
     const emptied = new Set<number>();
     const isDetached = await this.#mayDetach(spaces.filter((space) => space !== undefined));
@@ -185,7 +186,8 @@ export class CollectionService {
         ? detached(found)
         : { listed: { ...listed, isDropped: true } };
     };
-    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.number);
+    const marks = isAll && this.#rows.isLogging ? [droppedMark(this.#database)] : [];
+    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.number, marks);
   }
 
   /** The keys go first: the last commit has the number, which tells a repetition that all is done. */
@@ -194,7 +196,7 @@ export class CollectionService {
       const space = await this.#spaces.find(this.#database, "kv", "");
       const hadKeys = space !== undefined && (await this.#empty(space, undefined, removal));
       const names = await this.#spaces.collections(this.#database);
-      if (await whileMoved(() => this.#dropOnce(names, removal))) return true;
+      if (await whileMoved(() => this.#dropOnce(names, removal, true))) return true;
       if (!hadKeys) return false;
       // No commit has the number yet. This one leaves its row as it is.
       const [key, value] = [listKey(this.#database, "kv", ""), encodeDocument({ space })];
@@ -205,7 +207,7 @@ export class CollectionService {
 
   /** Rule 3. */
   async #mayDetach(spaces: readonly number[]): Promise<boolean> {
-    if (this.#rows.isEnabled(COLLECTIONS)) return true;
+    if (this.#rows.isEnabled(COLLECTIONS) || this.#rows.isLogging) return true;
     let rows = 0;
     for (const space of spaces) {
       const { version } = await this.#spaces.catalogs.current(space);
@@ -259,6 +261,7 @@ export class CollectionService {
     names: readonly string[],
     decide: (found: readonly Found[]) => readonly Outcome[],
     number: NumberedWrite | undefined,
+    marks: readonly Mutation[] = [],
   ): Promise<boolean> {
     const [database, list] = [this.#database, this.#spaces];
     const keys = names.map((name) => listKey(database, "collection", name));
@@ -282,6 +285,7 @@ export class CollectionService {
         rows.push({ type: "put", key: keys[at]!, value: encodeDocument(listed as DocumentObject) });
         renamed.push(names[at]!);
       }
+      if (rows.length > 0) rows.push(...marks);
       const proposing = (decided: Promise<void>): void => list.forget(database, renamed, decided);
       return { entries, rows, proposing };
     };

@@ -9,6 +9,9 @@ import {
 } from "@kvs/protocol";
 import { type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
 import { userCallSite } from "./call-site.ts";
+import { ChangeLog } from "../changes/change-log.ts";
+import { LogKeeper } from "../changes/log-keeper.ts";
+import { Watchers } from "../changes/watchers.ts";
 import { DecodingMemory } from "../decoding-memory.ts";
 import { IndexService } from "../indexes/index-service.ts";
 import { Expiry } from "./expiry.ts";
@@ -28,6 +31,8 @@ export interface EngineParts {
   readonly preparedTree?: number;
   /** Nothing is written, not even to remove what has expired. Default: false. */
   readonly isReadOnly?: boolean;
+  /** A database whose changes stay out of the change log. */
+  readonly unloggedDatabase?: string;
   /**
    * Resolves once everybody who keeps the data knows a feature, for good: call it before anything of that feature is
    * written, and before locks are taken. Absent: no feature can be turned on.
@@ -58,10 +63,17 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #expiry: Expiry;
   readonly #answers: StoredAnswers;
   readonly #indexes: IndexService;
+  readonly #keeper: LogKeeper;
+  readonly #watchers: Watchers;
 
-  private constructor(environment: Environment, parts: EngineParts, transactions: Transactions) {
+  private constructor(
+    environment: Environment,
+    parts: EngineParts,
+    transactions: Transactions,
+    log: ChangeLog,
+  ) {
     const { clock, random } = environment;
-    const { rows, pipe } = parts;
+    const [{ rows }, { pipe }] = [parts, log];
     this.#environment = environment;
     this.#parts = parts;
     this.#transactions = transactions;
@@ -88,25 +100,29 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
+    this.#keeper = new LogKeeper(this.#rows, log);
+    this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
   }
 
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
   static async open(environment: Environment, parts: EngineParts): Promise<DatabaseEngine> {
-    const { rows: source, pipe, preparedTree } = parts;
+    const { rows: source, pipe, preparedTree, unloggedDatabase } = parts;
+    const log = new ChangeLog({ clock: environment.clock, source, pipe, unloggedDatabase });
     const prepared = preparedTree === undefined ? {} : { preparedTree };
     let engine: DatabaseEngine | undefined = undefined;
     const transactions = await Transactions.open(environment, {
       source,
-      pipe,
+      pipe: log.pipe,
       callSite: userCallSite,
       readsNewest: true,
       describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
       ...prepared,
     });
-    engine = new DatabaseEngine(environment, parts, transactions);
+    engine = new DatabaseEngine(environment, parts, transactions, log);
     if (parts.isReadOnly === true) return engine;
     try {
-      for (const part of [engine.#expiry, engine.#answers, engine.#indexes]) await part.start();
+      for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
+        await part.start();
     } catch (error) {
       await engine.close();
       throw error;
@@ -138,6 +154,8 @@ export class DatabaseEngine implements DatabaseProvider {
       expiry: this.#expiry,
       answers: this.#answers,
       indexes: this.#indexes,
+      keeper: this.#keeper,
+      watchers: this.#watchers,
       closed,
     });
   }
@@ -179,8 +197,10 @@ export class DatabaseEngine implements DatabaseProvider {
   async close(reason?: KvsError): Promise<void> {
     this.#transactions.close(reason);
     this.#spaces.close(reason);
+    this.#watchers.close();
     await this.#transactions.underWay.idle();
-    await Promise.all([this.#expiry.stop(), this.#answers.stop(), this.#indexes.stop()]);
+    const chores = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
+    await Promise.all(chores.map((each) => each.stop()));
   }
 }
 

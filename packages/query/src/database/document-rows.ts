@@ -97,10 +97,12 @@ export class DocumentRows {
   }
 
   /** What `mutationsFor` takes, for the space that `space` gave. */
-  target(collection: string, space: number): CollectionRows {
+  target(collection: string, space: number, replaces = false): CollectionRows {
     const { rows, catalogs } = this;
     const requireNamed = (): void => this.#spaces.requireNamed(space, collection);
-    return { space, rows, catalogs, requireNamed, bypassesValidation: this.#bypassesValidation };
+    const bypassesValidation = this.#bypassesValidation;
+    const marksReplaced = replaces && this.#spaces.isLogging;
+    return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced };
   }
 
   /** The collation of the collection, for the space that `space` gave. */
@@ -370,7 +372,7 @@ export class DocumentRows {
       if (space === undefined) return evaluate(idKey, undefined).length > 0;
       const key = rowKey(space, idKey);
       const evaluateFound = (found: VersionedValue | undefined): Evaluated | Promise<Evaluated> =>
-        mutationsFor(this.target(collection, space), evaluate(key, found?.value));
+        mutationsFor(this.target(collection, space, true), evaluate(key, found?.value));
       const evaluateRow = (): Evaluated | Promise<Evaluated> => {
         const reading = rows.readForWrite(key);
         if (target.isLong === true) return this.#afterPause(reading).then(evaluateFound);

@@ -12,10 +12,13 @@ import {
   type RequestOf,
   type TransactionExecutor,
   type TransactionOptions,
+  type WatchRequest,
   checkGlobalId,
   protocolError,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
+import { type LogKeeper } from "../changes/log-keeper.ts";
+import { type Watchers } from "../changes/watchers.ts";
 import { type IndexService } from "../indexes/index-service.ts";
 import { setSchema } from "../schema/schema-requests.ts";
 import { CollectionService } from "./collection-service.ts";
@@ -38,6 +41,8 @@ export interface LocalDatabaseParts {
   readonly expiry: Expiry;
   readonly answers: StoredAnswers;
   readonly indexes: IndexService;
+  readonly keeper: LogKeeper;
+  readonly watchers: Watchers;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
 }
@@ -59,6 +64,9 @@ type OwnRequests =
   | "changeCollection"
   | "renameCollection"
   | "dropDatabase"
+  | "startChanges"
+  | "changeRetention"
+  | "setChangeRetention"
   | "commit"
   | "inDoubt"
   | "decidePrepared"
@@ -147,6 +155,26 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   dropDatabase(_request: RequestOf<"dropDatabase">, { write }: RequestContext): Promise<boolean> {
     return this.#collections.dropDatabase(write);
+  }
+
+  override watch(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
+    this.#parts.keeper.noteUse();
+    return this.#parts.watchers.watch(this.#name, request, context);
+  }
+
+  async startChanges(): Promise<undefined> {
+    await this.#parts.keeper.turnOn();
+  }
+
+  changeRetention(): Promise<Answers["changeRetention"]> {
+    return this.#parts.keeper.status();
+  }
+
+  setChangeRetention(
+    { retention }: RequestOf<"setChangeRetention">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    return this.#parts.keeper.set(retention, write);
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {

@@ -327,7 +327,8 @@ export class ModifyDocuments {
   #write(batch: Batch): Promise<ModifyAnswer> {
     const { documents, space, keys, isWithin = false, call } = batch;
     const { rows } = documents;
-    const target = documents.target(this.#request.collection, space);
+    const replaces = batch.operation.given.type === "replace";
+    const target = documents.target(this.#request.collection, space, replaces);
     const isCounted = isWithin && batch.operation.given.isMany === true;
     let answer: ModifyAnswer = {};
     let changedBytes = 0;

@@ -1,5 +1,6 @@
 import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
-import { type Evaluated } from "@kvs/txn";
+import { type Evaluated, type Mutation } from "@kvs/txn";
+import { replacedMark } from "../changes/log-rows.ts";
 import { type Catalog, type Catalogs } from "../indexes/catalog.ts";
 import { type DocumentChange, IndexChanges } from "../indexes/index-changes.ts";
 import { type RowAccess } from "./row-access.ts";
@@ -15,6 +16,8 @@ export interface CollectionRows {
   readonly bypassesValidation?: boolean;
   /** Whether the documents are known not to need `NEW_VALUES`. */
   readonly hasOnlyOldTypes?: boolean;
+  /** Whether the change log is to tell the new documents as replacements. */
+  readonly marksReplaced?: boolean;
 }
 
 /** More documents are looked through over several turns. */
@@ -50,8 +53,8 @@ function withCatalog(
   target.requireNamed?.();
   const derive = (): Evaluated | Promise<Evaluated> =>
     catalog.maintained.length === 0
-      ? { basis: catalog, mutations: changes }
-      : withIndexes(target.rows, catalog, changes);
+      ? { basis: catalog, mutations: marked(target, changes) }
+      : withIndexes(target, catalog, changes);
   if (catalog.rules.length === 0 || target.bypassesValidation === true) return derive();
   return enforce(target, catalog, changes).then(derive);
 }
@@ -65,17 +68,23 @@ async function enforce(
 }
 
 async function withIndexes(
-  rows: RowAccess,
+  target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<Evaluated> {
-  const further = new IndexChanges(rows, catalog.maintained, catalog.members);
+  const further = new IndexChanges(target.rows, catalog.maintained, catalog.members);
   await further.find(changes);
   return {
     basis: catalog,
-    mutations: changes,
+    mutations: marked(target, changes),
     further: further.keys.length === 0 ? undefined : further,
   };
+}
+
+function marked(target: CollectionRows, changes: readonly DocumentChange[]): readonly Mutation[] {
+  if (target.marksReplaced !== true) return changes;
+  const replaced = changes.filter(({ type, before }) => type === "put" && before !== undefined);
+  return [...changes, ...replaced.map(({ key }) => replacedMark(key))];
 }
 
 /** Turns `NEW_VALUES` on if a document needs it. */

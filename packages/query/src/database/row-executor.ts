@@ -20,6 +20,7 @@ import {
   type RequestMethods,
   type RequestOf,
   type RequestType,
+  type WatchRequest,
   batchTooLarge,
   checkCollectionName,
   keyBytes,
@@ -50,6 +51,8 @@ export type ContentRequestType =
   | "update"
   | "remove"
   | "drop"
+  | "watch"
+  | "watchAll"
   | "collections"
   | "databases"
   | "modify"
@@ -174,6 +177,18 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   async drop(_request: RequestOf<"drop">, _context: RequestContext): Promise<boolean> {
     const message = "a collection is not dropped within a transaction; drop it outside";
     throw protocolError("BAD_OPTION", message);
+  }
+
+  /** A database has its own. */
+  async watch(_request: WatchRequest, _context: RequestContext): Promise<Answers["watch"]> {
+    throw protocolError(
+      "BAD_OPTION",
+      "changes are not watched within a transaction; do it outside",
+    );
+  }
+
+  watchAll(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
+    return this.watch(request, context);
   }
 
   /** As they are now, also within a transaction. */

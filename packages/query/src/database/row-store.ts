@@ -24,7 +24,7 @@ import { type RowAccess, type RowView } from "./row-access.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
-  Partial<Pick<Store, "readFirst" | "estimateRows">>;
+  Partial<Pick<Store, "readFirst" | "estimateRows" | "onPublished">>;
 
 /** The way in for changes. */
 export interface EnginePipe extends CommitPipe {
@@ -32,6 +32,10 @@ export interface EnginePipe extends CommitPipe {
   numbered?(write: NumberedWrite): CommitPipe;
   /** Throws what `numbered` would refuse this write with because another copy of it came first. */
   requireNew?(write: NumberedWrite): void;
+  /** Whether a batch that was proposed may still be refused for a full disk. A pipe that tells places needs none. */
+  readonly waitsForSpace?: boolean;
+  /** Whether batches enter the change log. */
+  isLogging?(): boolean;
 }
 
 const NEWEST = { isNewest: true };
@@ -97,6 +101,10 @@ export class RowStore implements RowAccess {
   /** Walks that have begun and not ended. */
   get openWalks(): number {
     return this.#openWalks;
+  }
+
+  get isLogging(): boolean {
+    return this.#pipe.isLogging?.() === true;
   }
 
   nowMs(): number {

@@ -98,6 +98,10 @@ export class SpaceList {
     this.catalogs = new Catalogs(rows);
   }
 
+  get isLogging(): boolean {
+    return this.#rows.isLogging;
+  }
+
   /** From now on who asks in vain is told this, rather than what became of the store. */
   close(reason: KvsError | undefined): void {
     this.#closedFor = reason;

@@ -75,6 +75,12 @@ const RULES: Readonly<Record<Operation, Rule>> = {
   // It holds for both names. Under the new one, others may read the documents.
   renameCollection: { place: "target", shows: "find" },
   dropDatabase: TARGET,
+  // For the keys of a database it needs `scan` besides.
+  watch: { place: "target", shows: "find" },
+  startChanges: { place: "target", grantedAs: "watch", shows: "find" },
+  watchAll: SERVER,
+  changeRetention: { place: "part", grantedAs: "stats" },
+  setChangeRetention: SERVER,
   stats: { place: "part" },
   collections: { place: "part", grantedAs: "stats" },
   // It needs a grant that shows some database.
@@ -244,6 +250,7 @@ function furtherNeeds(request: DataRequest): readonly Need[] | undefined {
     const operations: Operation[] = request.dropTarget ? [request.type, "drop"] : [request.type];
     return operations.map((operation) => ({ operation, collection: request.to }));
   }
+  if (request.type === "watch" && request.withKeys) return [{ operation: "scan" }];
   const isOfAdmin =
     (request.type === "modify" && request.bypassValidation === true) ||
     (request.type === "createCollection" && request.options !== undefined);

@@ -17,6 +17,7 @@ import {
   type Executor,
   OpenBatches,
   REQUEST_FORMATS,
+  type RawChanges,
   type RequestContext,
   type RequestOf,
   type RequestType,
@@ -78,6 +79,13 @@ const SECOND_CATEGORY: { readonly [K in Kind]?: AuditCategory } = {
 };
 /** Clients ask these by themselves, again and again. They show no data, and are recorded only if denied. */
 const ROUTINE: ReadonlySet<RequestType> = new Set(["clusterStatus", "awaitIndex"]);
+const WATCHES: ReadonlySet<RequestType> = new Set(["watch", "watchAll"]);
+const OF_SERVER: ReadonlySet<RequestType> = new Set([
+  "copy",
+  "checkpoint",
+  "watchAll",
+  "setChangeRetention",
+]);
 const ENDS: ReadonlySet<RequestType> = new Set(["commit", "prepare", "rollback"]);
 const MARKS: ReadonlySet<RequestType> = new Set(["savepoint", "rollbackTo"]);
 /** From this many transactions on, those that have expired unnoticed are looked for. */
@@ -193,7 +201,15 @@ class AuditedConnection implements DatabaseExecutor {
     if (REQUEST_FORMATS[subject.type].answer.type === "batches") {
       return this.#cursor(new OpenBatches(answer as Batches<unknown>), subject, recorder);
     }
+    if (WATCHES.has(subject.type))
+      return this.#observeChanges(Promise.resolve(answer as RawChanges), subject, recorder);
     return this.#observe(answer, subject, recorder);
+  }
+
+  /** A reader of changes asks every second. An answer without changes is not recorded. */
+  #observeChanges(answer: Promise<RawChanges>, subject: Subject, recorder: Recorder): unknown {
+    const observe = (): unknown => this.#observe(answer, subject, recorder);
+    return answer.then((found) => (found.changes.length === 0 ? found : observe()), observe);
   }
 
   /** Records the outcome, and returns the answer that the caller is to get. */
@@ -328,11 +344,13 @@ class AuditedConnection implements DatabaseExecutor {
     const type = kind === "findAndModify" ? "modify" : kind;
     const { rules } = this.#log;
     const { access, scope } = REQUEST_FORMATS[type];
-    const isOfServer = scope === "cluster" || type === "copy" || type === "checkpoint";
+    const isOfServer = scope === "cluster" || OF_SERVER.has(type);
+    const isOfAll =
+      type === "copy" || type === "dropDatabase" || (WATCHES.has(type) && !collection);
     const target: AuditTarget = {
       user: this.#caller.principal.name,
       database: isOfServer ? undefined : this.#caller.database,
-      collection: type === "copy" || type === "dropDatabase" || collection,
+      collection: isOfAll || collection,
     };
     const categories = [access, SECOND_CATEGORY[kind] ?? access];
     const isByRule = !ROUTINE.has(type) && !ENDS.has(type) && !MARKS.has(type);

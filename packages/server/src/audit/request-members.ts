@@ -54,6 +54,8 @@ const FACTS: Table<Requests, string> = {
     member("bypassValidation", request.bypassValidation || undefined),
   dropIndex: ({ name }) => member("index", name),
   setSchema: ({ rules }) => member("removes", rules === undefined || undefined),
+  setChangeRetention: ({ retention: { mode, maxAgeMs, maxBytes } }) =>
+    member("mode", mode) + member("maxAgeMs", maxAgeMs) + member("maxBytes", maxBytes),
   rollbackTo: ({ mark }) => member("savepoint", mark),
   prepare: ({ globalId }) => member("globalId", globalId),
   decidePrepared: ({ globalId, isCommit }) =>

@@ -78,6 +78,11 @@ export class DiskSpace {
     return space;
   }
 
+  /** Whether a batch waits for space. */
+  get isAwaited(): boolean {
+    return this.#waiting.isHeld;
+  }
+
   /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
   tryTake(batch: Uint8Array): boolean {
     if (this.#waiting.isHeld || !this.#hasSpace(batch)) return false;

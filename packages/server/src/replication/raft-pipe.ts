@@ -45,6 +45,10 @@ export class RaftPipe implements EnginePipe {
     this.claims = new WriteClaims(machine.sessions);
   }
 
+  get waitsForSpace(): boolean {
+    return this.#parts.diskSpace.isAwaited;
+  }
+
   nowMs(): number {
     return this.#time.nowMs();
   }

@@ -6,6 +6,7 @@ import { type Timestamp } from "@kvs/txn";
 import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
 import { Leadership } from "./leadership.ts";
+import { CLUSTER_DATABASE } from "./member-book.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
 import { type WriteAnswers, repeatWrite } from "./repeat-write.ts";
@@ -66,6 +67,7 @@ export class ReplicaAccess {
       engineParts: async () => ({
         ...(await partsOf(parts)),
         enable: (feature) => this.enable!(feature),
+        unloggedDatabase: CLUSTER_DATABASE,
       }),
       leader: () => this.#hint,
     });

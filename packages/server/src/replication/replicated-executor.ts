@@ -203,6 +203,7 @@ const ANSWERS: {
   changeCollection: () => CHANGED,
   dropDatabase: () => CHANGED,
   aggregateInto: () => CHANGED,
+  setChangeRetention: () => CHANGED,
 };
 
 /** Whatever it answers was committed. */

@@ -135,6 +135,9 @@ export class MemoryDatabase implements HostedDatabase {
   readonly changeCollection = (): never => refuse("changeCollection");
   readonly renameCollection = (): never => refuse("renameCollection");
   readonly dropDatabase = (): never => refuse("dropDatabase");
+  readonly watch = (): never => refuse("watch");
+  readonly changeRetention = (): never => refuse("changeRetention");
+  readonly setChangeRetention = (): never => refuse("setChangeRetention");
   readonly databases = (): never => refuse("databases");
 
   backup(): Backups {

@@ -86,6 +86,33 @@ for (const segmentBytes of [64 << 10, 1 << 20, 4 << 20]) {
   });
 }
 
+test("a feed misses no write near a full disk, and a delete that has no room for its change ends it", async () => {
+  const knobs = { storage: { totalBytes: 8 << 20 } };
+  await withNodes({ names: ["n1"], knobs, store: { segmentBytes: 64 << 10 } }, async (world) => {
+    await world.leader();
+    const app = await world.app("n1");
+    const feed = app.watch();
+    await feed.token();
+    const told: unknown[] = [];
+    const reading = (async () => {
+      for await (const { changes } of feed) told.push((changes[0] as { key: unknown }).key);
+    })().catch((error: unknown) => error);
+
+    const stored = await fill(world, app, "first");
+    await world.until(async () => told.length >= stored.length);
+    expect(told).toEqual(stored);
+    fillUp(world, "n1");
+    for (const key of stored.slice(0, 10)) await app.kv.delete(key);
+    giveBack(world, "n1");
+
+    expect(isKvsError(await reading, "HISTORY_LOST", "DISK_FULL")).toBe(true);
+    await untilWritten(world, app);
+    await expect(feed[Symbol.asyncIterator]().next()).rejects.toMatchObject({
+      code: "HISTORY_LOST",
+    });
+  });
+});
+
 /** Takes what is left of a node's disk, but for some bytes. */
 function fillUp(world: ClusterWorld, name: string): void {
   const storage = storageOf(world, name);

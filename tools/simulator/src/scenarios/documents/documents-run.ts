@@ -21,6 +21,7 @@ import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { drawWorkload } from "../cluster/worker.ts";
 import { isDiskFailure } from "../transactions/transactions-life.ts";
 import { auditIndexes } from "./audit-indexes.ts";
+import { FeedReplica } from "./feed-replica.ts";
 import { createIndexedWorkloads } from "./workloads/indexed-workloads.ts";
 
 /** The fault of a log that has no room for a while: commits are left in doubt. */
@@ -34,6 +35,7 @@ const LIVES_MAX = 30;
 const STEP_MS_MAX = 120_000;
 const AUDIT_MS = 120_000;
 const SUPERVISOR_MS = 50;
+const WATCHED_SHARE = 0.3;
 
 export class DocumentsRun {
   readonly #options: SeedOptions;
@@ -44,6 +46,8 @@ export class DocumentsRun {
   readonly #history: ClusterHistory;
   readonly #knobs: DocumentKnobs;
   readonly #workloads = createIndexedWorkloads();
+  /** Absent in the runs that nobody watches. */
+  readonly #replica: FeedReplica | undefined;
   readonly #trace: string[] = [];
   #steps = 0;
   #callsToCrash = 0;
@@ -64,6 +68,10 @@ export class DocumentsRun {
     this.#simulation = simulation;
     this.#notes = new ClusterNotes(simulation, isDiskFailure);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
+    const hasBeenFull = (): boolean =>
+      Object.keys(simulation.result().faults).some((kind) => kind.includes("full"));
+    if (this.#random.split("feed").chance(WATCHED_SHARE))
+      this.#replica = new FeedReplica(this.#notes, hasBeenFull);
     this.#host = simulation.addHost("n1", {
       onDiskCall: ({ operation }) => {
         if (this.#isHealed) return undefined;
@@ -118,6 +126,8 @@ export class DocumentsRun {
     const { engine, store } = await openEngine(environment, options);
     await auditIndexes(store, this.#notes, true);
     const database = engine.database("default");
+    await this.#replica?.begin(database);
+    void this.#replica?.follow(database);
     const work = (_: unknown, at: number): Promise<void> =>
       this.#work(this.#client(environment, database, `client-${at}`));
     await Promise.all(Array.from({ length: clients }, work));
@@ -147,6 +157,7 @@ export class DocumentsRun {
       for (const problem of await workload.audit(client))
         this.#notes.broke("all is there", problem);
     }
+    await this.#replica?.audit(client.database);
     await auditIndexes(store, this.#notes);
     await opened.close();
     this.#isDone = true;

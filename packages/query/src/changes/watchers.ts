@@ -1,0 +1,197 @@
+/**
+ * Answers the requests `watch` and `watchAll`.
+ *
+ *   locate the token ─▶ read a step of the log ─▶ tell what the reader wants ─▶ answer
+ *                          ▲                            │ nothing
+ *                          └────── wait for a commit ◀──┘
+ *
+ * A step reads published rows at one snapshot, which it closes before it tells anything or waits.
+ */
+import { type CancelSignal, KvsError } from "@kvs/env";
+import {
+  CHANGES_WAIT_MS,
+  CURSOR_BATCH_BYTES,
+  CURSOR_BATCH_MAX,
+  type RawChange,
+  type RawChanges,
+  type RequestContext,
+  type WatchRequest,
+} from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { PipelineRun } from "../aggregate/pipeline-run.ts";
+import { DocumentRows } from "../database/document-rows.ts";
+import { type RowSource, type RowStore } from "../database/row-store.ts";
+import { type SpaceList } from "../database/space-list.ts";
+import { type Place, changesAfter, locate } from "./log-reader.ts";
+import { type LoggedChange, type Position, positionOf, tokenOf } from "./log-rows.ts";
+import { type Teller, tellerOf } from "./tellers.ts";
+
+/** What a step passes of the log, and what it keeps while memory is short. */
+const PASSED_BYTES_MAX: number = 4 << 20;
+const SHORT_STEP_BYTES: number = 16 << 10;
+/** About what a change takes beside its values. */
+const CHANGE_BYTES = 200;
+
+interface Step {
+  readonly changes: readonly RawChange[];
+  readonly place: Place;
+  /** Whether the log had no more. */
+  readonly isAll: boolean;
+  /** Whether it began within a commit. */
+  readonly beganWithin: boolean;
+}
+
+export class Watchers {
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+  readonly #source: RowSource;
+  readonly #waiting = new Set<() => void>();
+  #isClosed = false;
+
+  constructor(rows: RowStore, spaces: SpaceList, source: RowSource) {
+    this.#rows = rows;
+    this.#spaces = spaces;
+    this.#source = source;
+  }
+
+  /** Those who wait get an empty answer. Their next request goes to another engine, or fails. */
+  close(): void {
+    this.#isClosed = true;
+    for (const wake of this.#waiting) wake();
+  }
+
+  async watch(
+    database: string,
+    request: WatchRequest,
+    context: RequestContext,
+  ): Promise<RawChanges> {
+    if (this.#isClosed)
+      throw new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
+    const documentsOf = (name: string): DocumentRows =>
+      new DocumentRows({ database: name, rows: this.#rows, spaces: this.#spaces });
+    const run = new PipelineRun(documentsOf(database), context.memoryBytes);
+    try {
+      const teller = await tellerOf(request, run, documentsOf);
+      const { changes, place } = await this.#untilChanges(request, context, teller);
+      const { version, ordinal, count, phase } = place;
+      return {
+        changes,
+        token: tokenOf(place),
+        version,
+        isPartial: ordinal < count,
+        isEnd: phase === 2,
+      };
+    } finally {
+      await run.close();
+    }
+  }
+
+  async #untilChanges(
+    request: WatchRequest,
+    context: RequestContext,
+    teller: Teller,
+  ): Promise<Step> {
+    const { clock, budget } = this.#rows;
+    const { signal, deadlineMs = Infinity } = context;
+    const startMs = clock.monotonicMs();
+    let endMs = startMs + Math.min(request.waitMs, CHANGES_WAIT_MS, (deadlineMs - startMs) / 2);
+    let from = request.from === undefined ? undefined : teller.resume(positionOf(request.from));
+    const itemsMax = from === undefined ? 0 : Math.min(request.itemsMax, CURSOR_BATCH_MAX);
+    const isOver = (): boolean => this.#isClosed || signal?.aborted === true;
+    for (;;) {
+      const seenTs = this.#rows.publishedTs;
+      const step = await this.#step(from, itemsMax, teller);
+      const { place, isAll } = step;
+      if (itemsMax === 0 || step.changes.length > 0 || place.phase === 2) return step;
+      // A reader that has a part of a commit learns at once that this was all of it.
+      if (step.beganWithin) endMs = startMs;
+      if (clock.monotonicMs() >= endMs) return step;
+      if (isAll) await this.#untilCommit(seenTs, endMs, signal);
+      await budget.wait();
+      if (isOver()) return step;
+      from = place;
+    }
+  }
+
+  async #step(from: Position | undefined, itemsMax: number, teller: Teller): Promise<Step> {
+    const { memory } = this.#rows.sortSpace;
+    const bytesMax =
+      memory.usedBytes > memory.limitBytes / 2 ? SHORT_STEP_BYTES : CURSOR_BATCH_BYTES;
+    const found: (readonly [Place, LoggedChange])[] = [];
+    let [heldBytes, passedBytes] = [0, 0];
+    const view = this.#rows.view();
+    try {
+      const start = await locate(view, from, teller.fromVersion);
+      const beganWithin = start.ordinal < start.count;
+      let [place, isAll] = [start, true];
+      if (itemsMax === 0) return { changes: [], place, isAll, beganWithin };
+      if (start.phase === 1) {
+        place = { ...start, phase: 2 };
+        return { changes: await teller.invalidate(place), place, isAll, beganWithin };
+      }
+      for await (const [after, change] of changesAfter(view, start)) {
+        const bytes = bytesOf(change);
+        place = after;
+        if (change !== undefined && teller.wants(change, after)) {
+          found.push([after, change]);
+          heldBytes += bytes;
+          memory.charge(bytes);
+        }
+        passedBytes += bytes;
+        isAll = found.length < itemsMax && heldBytes < bytesMax && passedBytes < PASSED_BYTES_MAX;
+        if (!isAll) break;
+      }
+      view.close();
+      return { place, isAll, beganWithin, ...(await tellAll(start, found, teller)) };
+    } finally {
+      view.close();
+      memory.give(heldBytes);
+    }
+  }
+
+  #untilCommit(seenTs: Timestamp, endMs: number, signal: CancelSignal | undefined): Promise<void> {
+    const { clock, publishedTs } = this.#rows;
+    if (publishedTs > seenTs || this.#isClosed || signal?.aborted === true)
+      return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        timer.cancel();
+        ignore?.();
+        signal?.removeEventListener("abort", wake);
+        this.#waiting.delete(wake);
+        resolve();
+      };
+      const timer = clock.schedule(Math.max(1, Math.ceil(endMs - clock.monotonicMs())), wake);
+      const ignore = this.#source.onPublished?.(wake);
+      signal?.addEventListener("abort", wake);
+      this.#waiting.add(wake);
+    });
+  }
+}
+
+/** @returns The changes, and their place if it has stopped before the last. */
+async function tellAll(
+  start: Place,
+  found: readonly (readonly [Place, LoggedChange])[],
+  teller: Teller,
+): Promise<Pick<Step, "changes"> & Partial<Step>> {
+  const changes: RawChange[] = [];
+  let [before, bytes] = [start, 0];
+  for (const [after, change] of found) {
+    const place = teller.isLast(change) ? { ...after, phase: 1 } : after;
+    const told = await teller.tell(change, place);
+    if (told !== undefined) {
+      bytes += bytesOf(told);
+      if (changes.length > 0 && bytes > CURSOR_BATCH_BYTES)
+        return { changes, place: before, isAll: false };
+      changes.push(told);
+    }
+    if (place.phase !== 0) return { changes, place, isAll: false };
+    before = place;
+  }
+  return { changes };
+}
+
+function bytesOf(change: LoggedChange | RawChange | undefined): number {
+  return CHANGE_BYTES + (change?.value?.length ?? 0) + (change?.previous?.length ?? 0);
+}
