@@ -85,6 +85,24 @@ test("a fork has the data and indexes of its moment, and reset brings them back"
   await expect(copy.insertOne({ name: "Ada" })).rejects.toMatchObject({ code: 11_000 });
 });
 
+test("a fork has change streams, and after a reset they have lost their history", async () => {
+  await using fork = await empty.fork();
+  const people = await peopleAt(fork);
+  const insertWatched = async (name: string) => {
+    const stream = people.watch([], { maxAwaitTimeMS: 1 });
+    await stream.tryNext();
+    await people.insertOne({ name });
+    expect(await stream.next()).toMatchObject({ fullDocument: { name } });
+    return stream;
+  };
+  const before = await insertWatched("Ada");
+
+  await fork.reset();
+
+  await expect(before.next()).rejects.toMatchObject({ codeName: "ChangeStreamHistoryLost" });
+  await (await insertWatched("Grace")).close();
+});
+
 test("reset ends the transactions and cursors that are open", async () => {
   await using server = await empty.fork();
   const client = await connect(server.getUri("shop"));

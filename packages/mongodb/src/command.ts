@@ -49,6 +49,8 @@ export interface Scope {
   readonly isInTransaction: boolean;
   /** Of a transaction: the same signal for all its commands, set when it ends. Its cursors end with it. */
   readonly transactionEnd?: CancelSignal | undefined;
+  /** Whether the server shuts down. Absent in a transaction. */
+  readonly isClosing?: () => boolean;
   /** Keeps `executor` usable after the command, until the returned function is called. */
   keep(): () => void;
 }

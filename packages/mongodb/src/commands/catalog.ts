@@ -35,7 +35,6 @@ export async function create(command: Command, { executor, context }: Scope): Pr
   try {
     members.refuse("capped", "timeseries", "viewOn", "pipeline", "clusteredIndex");
     members.refuse("expireAfterSeconds", "encryptedFields");
-    refuseImages(members);
   } catch (error) {
     const found = await executor.execute({ type: "collections", name: collection }, context);
     throw found.length > 0 ? exists() : error;
@@ -52,7 +51,6 @@ export async function collMod(command: Command, scope: Scope): Promise<Reply> {
   const collection = collectionOf(command);
   members.refuse("viewOn", "pipeline", "timeseries", "expireAfterSeconds", "dryRun");
   members.refuse("cappedSize", "cappedMax");
-  refuseImages(members);
   const given = members.document("index");
   const index = given && Members.within(given, "collMod.index").only(EXPIRY_MEMBERS);
   const old = index && (await namedIndex(command, scope, index.value("name") ?? keyOf(index)));
@@ -85,12 +83,6 @@ function validatorOf(members: Members): object {
 
 function present(options: DocumentObject): object {
   return Object.fromEntries(entriesOf(options));
-}
-
-function refuseImages(members: Members): void {
-  const name = "changeStreamPreAndPostImages";
-  const images = members.document(name);
-  if (images && Members.within(images, name).flag("enabled")) throw unsupported(name);
 }
 
 export async function drop(command: Command, { executor, context }: Scope): Promise<Reply> {

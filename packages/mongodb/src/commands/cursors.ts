@@ -48,6 +48,16 @@ export interface CursorOptions {
   readonly batchSize?: number | undefined;
   readonly isSingleBatch?: boolean | undefined;
   readonly isLongLived?: boolean | undefined;
+  /** Its batches, if it is a change stream. */
+  readonly stream?: Stream;
+}
+
+/** Batches that are given out as they come, empty ones too. */
+export interface Stream extends Batches<FoundDocument> {
+  /** Says how long the next step waits for an event. */
+  waitFor(waitMs: number | undefined): void;
+  /** The place after the last step. */
+  readonly resumeToken: Reply;
 }
 
 /** The cursors of one gateway. */
@@ -98,7 +108,10 @@ export class Cursors {
     }
     if (this.#holdsTooMuch(cursor)) await refuseMemory(cursor);
     if (!cursor.isEnded) cursor.release = scope.keep();
-    return { cursor: { firstBatch, id: isLast ? 0n : id, ns: options.namespace } };
+    const postBatchResumeToken = options.stream?.resumeToken;
+    return {
+      cursor: { firstBatch, postBatchResumeToken, id: isLast ? 0n : id, ns: options.namespace },
+    };
   }
 
   async getMore(command: Command, scope: Scope): Promise<Reply> {
@@ -108,7 +121,7 @@ export class Cursors {
     const batchSize = members.integer("batchSize") ?? 0;
     const cursor = this.#owned(id, command);
     if (cursor === undefined) throw mongoError("CursorNotFound", `cursor id ${id} not found`);
-    const { namespace, transactionEnd } = cursor.facts;
+    const { namespace, transactionEnd, stream } = cursor.facts;
     if (namespace !== ns)
       throw mongoError("Unauthorized", `cursor ${id} belongs to ${namespace}, not to ${ns}`);
     if (transactionEnd !== scope.transactionEnd) {
@@ -116,9 +129,17 @@ export class Cursors {
       throw mongoError("IllegalOperation", message);
     }
     if (cursor.isBusy) throw mongoError("CursorInUse", `cursor id ${id} is already in use`);
+    stream?.waitFor(members.integer("maxTimeMS"));
     const nextBatch = await cursor.next(batchSize === 0 ? Infinity : batchSize, command.signal);
     if (this.#holdsTooMuch(cursor)) await refuseMemory(cursor);
-    return { cursor: { nextBatch, id: cursor.isComplete ? 0n : id, ns } };
+    const postBatchResumeToken = stream?.resumeToken;
+    return { cursor: { nextBatch, postBatchResumeToken, id: cursor.isComplete ? 0n : id, ns } };
+  }
+
+  /** Whether the cursor of a `getMore` is a change stream. */
+  isStream(command: Command): boolean {
+    const id = cursorId(membersOf(command).value(command.name));
+    return this.#owned(id, command)?.facts.stream !== undefined;
   }
 
   async kill(command: Command): Promise<Reply> {
@@ -173,6 +194,10 @@ async function refuseMemory(cursor: Cursor): Promise<never> {
   throw mongoError("ExceededMemoryLimit", message);
 }
 
+function killed(): Error {
+  return mongoError("CursorKilled", "the cursor was ended while it was read; begin again");
+}
+
 function cursorId(value: unknown): bigint {
   if (typeof value === "bigint") return value;
   throw mongoError("TypeMismatch", "the id of a cursor must be a long");
@@ -220,7 +245,7 @@ class Cursor {
     lost.addEventListener("abort", this.#stop);
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
     try {
-      const batch = await this.#fill(count);
+      const batch = await (this.facts.stream ? this.#takeStep(count) : this.#fill(count));
       const items = this.#step.items.slice(this.#used);
       [this.#step, this.#used] = [{ ...this.#step, items }, 0];
       this.aheadBytes = items.reduce((bytes, { data }) => bytes + data.length, 0);
@@ -280,7 +305,21 @@ class Cursor {
       await turns.wait();
       pauseAt = this.#batchBytes + SLICE_BYTES;
     }
-    throw mongoError("CursorKilled", "the cursor was ended while it was read; begin again");
+    throw killed();
+  }
+
+  /** Nothing is read ahead or left over: the resume token would be past it. */
+  async #takeStep(count: number): Promise<BsonDocument[]> {
+    const turns = TurnBudget.of(this.#environment.clock);
+    const batch: BsonDocument[] = [];
+    this.#step = await this.#batches.next(count, CURSOR_BATCH_BYTES);
+    this.#used = this.#step.items.length;
+    for (const event of this.#step.items) {
+      batch.push(await foundInTurns(event, turns));
+      await turns.wait();
+    }
+    if (this.isEnded) throw killed();
+    return batch;
   }
 
   /** A single batch is never cut: its rest would be lost. */

@@ -195,10 +195,13 @@ const CODES = {
   NoSuchTransaction: 251,
   TransactionCommitted: 256,
   TransactionTooLarge: 257,
+  InvalidResumeToken: 260,
   TooManyLogicalSessions: 261,
   ExceededTimeLimit: 262,
   OperationNotSupportedInTransaction: 263,
   IndexBuildAborted: 276,
+  ChangeStreamFatalError: 280,
+  ChangeStreamHistoryLost: 286,
   APIVersionError: 322,
   MechanismUnavailable: 334,
   UnsupportedOpQueryCommand: 352,
@@ -215,6 +218,7 @@ const CODES = {
   OutOfDiskSpace: 14_031,
   IDLFailedToParse: 40_414,
   IDLUnknownField: 40_415,
+  Location40674: 40_674,
   NotARetryableWriteCommand: 50_768,
 } as const;
 
@@ -254,7 +258,7 @@ const TOLD_AS: Partial<Record<CodeName, readonly string[]>> = {
   NamespaceNotFound: ["COLLECTION_NOT_FOUND"],
   NamespaceExists: ["COLLECTION_EXISTS"],
   OutOfDiskSpace: ["DISK_FULL", "WAL_DISK_FULL"],
-  IllegalOperation: ["TXN_READ_ONLY", "CLUSTER_VERSION"],
+  IllegalOperation: ["TXN_READ_ONLY", "CLUSTER_VERSION", "CHANGES_OFF"],
   BadValue: ["PROTOCOL_BAD_REQUEST", "CODEC_UNSUPPORTED", "CODEC_DUPLICATE_NAME"],
   InternalError: ["QUERY_DAMAGED_ROW"],
 };

@@ -1,10 +1,11 @@
 import { type Environment, TurnBudget } from "@kvs/env";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import * as catalog from "./catalog.ts";
+import { changeStream } from "./change-streams.ts";
 import { Cursors } from "./cursors.ts";
 import { explain, explainPipeline } from "./explain.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
-import { membersOf } from "./members.ts";
+import { firstStage, membersOf } from "./members.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { buildInfo, getLog, getParameter, serverStatus } from "./server-facts.ts";
 import { collStats, dbStats } from "./statistics.ts";
@@ -90,10 +91,13 @@ export class Handlers {
     this.#add(READ, {
       find: (command, scope) => find(command, scope, cursors),
       distinct,
-      aggregate: (command, scope) =>
-        membersOf(command).flag("explain") === true
-          ? explainPipeline(command, scope, turns)
-          : aggregate(command, scope, cursors, turns),
+      aggregate: (command, scope) => {
+        if (membersOf(command).flag("explain") === true)
+          return explainPipeline(command, scope, turns);
+        const stage = firstStage(command, "$changeStream");
+        if (stage === undefined) return aggregate(command, scope, cursors, turns);
+        return changeStream(command, scope, stage, { cursors, clock });
+      },
       getMore: (command, scope) => cursors.getMore(command, scope),
       killCursors: (command) => cursors.kill(command),
     });
@@ -124,6 +128,11 @@ export class Handlers {
 
   find(name: string): HandlerEntry | undefined {
     return this.#entries.get(name);
+  }
+
+  /** Whether `maxTimeMS` says how long the command waits for changes, and is no limit. */
+  awaitsChanges(command: Command): boolean {
+    return command.name === "getMore" && this.#cursors.isStream(command);
   }
 
   /** Ends all cursors. */

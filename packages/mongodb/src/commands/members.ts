@@ -169,6 +169,13 @@ export function firstName(document: Uint8Array): string | undefined {
   return walk.find() === "found" ? walk.name() : undefined;
 }
 
+/** The first stage of the pipeline of an `aggregate`, encoded, if it has this name. */
+export function firstStage(command: Command, name: string): Uint8Array | undefined {
+  const stages = membersOf(command).array("pipeline");
+  const first = stages?.subarray(new MemberWalk(stages).to);
+  return first && isEncodedObject(first) && firstName(first) === name ? first : undefined;
+}
+
 function isEmpty(bytes: Uint8Array): boolean {
   return (isEncodedObject(bytes) || isEncodedArray(bytes)) && new MemberWalk(bytes).count === 0;
 }

@@ -108,6 +108,20 @@ export async function pipelineRequest(
   explain?: true,
 ): Promise<AggregateRequest | AggregateIntoRequest> {
   const members = membersOf(command);
+  const given = await aggregationOf(command, turns);
+  const hasCollection = typeof members.value(command.name) === "string";
+  return aggregateRequest(hasCollection ? collectionOf(command) : "", {
+    ...given,
+    maxTimeMS: members.integer("maxTimeMS") ?? 0,
+    bypassValidation: members.flag("bypassDocumentValidation") === true,
+    makesObjectIds: true,
+    explain: explain === true,
+  });
+}
+
+/** The pipeline of an `aggregate`, with the members that it reads. */
+export async function aggregationOf(command: Command, turns: Turns): Promise<Aggregation> {
+  const members = membersOf(command);
   const encoded = documentFrom({
     pipeline: members.array("pipeline") ?? members.missing("pipeline"),
     let: members.filled("let"),
@@ -122,13 +136,7 @@ export async function pipelineRequest(
   const hasCollection = typeof members.value(command.name) === "string";
   if (!hasCollection && members.integer(command.name) !== 1)
     throw mongoError("FailedToParse", "aggregate takes the name of a collection, or 1");
-  return aggregateRequest(hasCollection ? collectionOf(command) : "", {
-    ...given,
-    maxTimeMS: members.integer("maxTimeMS") ?? 0,
-    bypassValidation: members.flag("bypassDocumentValidation") === true,
-    makesObjectIds: true,
-    explain: explain === true,
-  });
+  return given;
 }
 
 /** The `cursor.batchSize` of a command. */

@@ -1,9 +1,8 @@
 /** Counts of documents and indexes. Sizes are left out: all collections share the files of one store. */
-import { MemberWalk, isEncodedObject } from "@kvs/codec";
 import { type RequestOf, aggregateRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError } from "./errors.ts";
-import { Members, collectionOf, firstName, membersOf } from "./members.ts";
+import { Members, collectionOf, firstStage, membersOf } from "./members.ts";
 
 const STAGE_MEMBERS: ReadonlySet<string> = new Set(["count", "storageStats"]);
 
@@ -36,9 +35,7 @@ async function figuresOf(
 
 /** Whether the pipeline of an `aggregate` begins with `$collStats`, as that of the shell's `stats()` does. */
 export function asksForStats(command: Command): boolean {
-  const stages = membersOf(command).array("pipeline");
-  const first = stages?.subarray(new MemberWalk(stages).to);
-  return first !== undefined && isEncodedObject(first) && firstName(first) === "$collStats";
+  return firstStage(command, "$collStats") !== undefined;
 }
 
 /** The request for such a pipeline, with the figures in the place of its first stage. */

@@ -24,6 +24,9 @@ const OF_READ_CONCERN: ReadonlySet<string> = new Set([
 const OF_WRITE_CONCERN: ReadonlySet<string> = new Set(["w", "j", "fsync", "wtimeout"]);
 /** As in MongoDB. */
 const W_MAX = 50;
+/** Versions count from 2025 on: docs/formats/changes.md. */
+const FIRST_VERSION_SECONDS = 1_735_689_600;
+const VERSIONS_PER_MS = 4096;
 const LOCAL: ReadConsistency = { consistency: "local" };
 
 export interface ReadConcern {
@@ -120,9 +123,15 @@ export class ClusterTimes {
 
   now(): Reply {
     const ms = (this.#latestMs = Math.max(this.#latestMs, this.#clock.wallMs()));
-    const time = new Timestamp(Math.floor(ms / 1000) >>> 0, 1 + (ms % 1000));
+    const time = new Timestamp(Math.floor(ms / 1000) >>> 0, 1 + (ms % 1000) * VERSIONS_PER_MS);
     return { $clusterTime: { clusterTime: time, signature: this.#signature }, operationTime: time };
   }
+}
+
+/** The version of a commit at a time, as `ClusterTimes` and the events of change streams give it. */
+export function versionOf({ t, i }: Timestamp): number {
+  const ticks = Math.min(Math.max(i - 1, 0), 1000 * VERSIONS_PER_MS);
+  return Math.max(0, (t - FIRST_VERSION_SECONDS) * 1000 * VERSIONS_PER_MS + ticks);
 }
 
 function hasData({ role }: GatewayCluster["members"][number]): boolean {

@@ -51,11 +51,13 @@ export const STATE_CHANGES: ReadonlySet<unknown> = new Set([
 ]);
 /** `WriteConflict`, `SnapshotTooOld`, `NoSuchTransaction`: the transaction has had no effect, and will have none. */
 const ROLLED_BACK: ReadonlySet<unknown> = new Set([112, 239, 251]);
+/** `ChangeStreamFatalError`, `ChangeStreamHistoryLost`. */
+const HISTORY_ERRORS: ReadonlySet<unknown> = new Set([280, 286]);
 
 /** The answer to a command that failed, with its labels. */
 export function failure({ name, body }: Pick<Command, "name" | "body">, error: KvsError): Reply {
   const reply = errorReply(error);
-  if (!body.names.includes("txnNumber")) return reply;
+  if (!body.names.includes("txnNumber")) return withStreamLabel(name, reply);
   const labels = [...((reply["errorLabels"] as readonly string[] | undefined) ?? [])];
   const isCommit = name === "commitTransaction";
   const isInTransaction = body.names.includes("autocommit");
@@ -67,4 +69,12 @@ export function failure({ name, body }: Pick<Command, "name" | "body">, error: K
   else if (isInTransaction && ROLLED_BACK.has(reply["code"]))
     labels.push("TransientTransactionError");
   return labels.length === 0 ? reply : { ...reply, errorLabels: labels };
+}
+
+/** Only a change stream reads these labels, so the cursor need not be known. Errors with a label already are of overload. */
+function withStreamLabel(name: string, reply: Reply): Reply {
+  const { code, errorLabels = [] } = reply as { code: number; errorLabels?: readonly string[] };
+  if (HISTORY_ERRORS.has(code)) return { ...reply, errorLabels: ["NonResumableChangeStreamError"] };
+  if (name !== "getMore" || (!STATE_CHANGES.has(code) && errorLabels.length === 0)) return reply;
+  return { ...reply, errorLabels: [...errorLabels, "ResumableChangeStreamError"] };
 }

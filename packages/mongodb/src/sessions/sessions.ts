@@ -42,6 +42,7 @@ export class Sessions {
   readonly #cluster: () => GatewayCluster;
   readonly #transactions: Transactions;
   readonly #times: ClusterTimes;
+  readonly #isClosing = (): boolean => this.#cluster().isClosing;
 
   /** @param cluster Is asked for each command. It is at least as new as the last answer to `hello`. */
   constructor(environment: Environment, handlers: Handlers, cluster: () => GatewayCluster) {
@@ -84,7 +85,8 @@ export class Sessions {
       numbering === undefined || numbering.type === "write"
         ? this.#runAlone(limited, entry, numbering)
         : this.#runInTransaction(limited, entry, numbering);
-    return limitMs === 0 ? run(command) : this.#withinTime(command, limitMs, run);
+    const isUnlimited = limitMs === 0 || this.#handlers.awaitsChanges(command);
+    return isUnlimited ? run(command) : this.#withinTime(command, limitMs, run);
   }
 
   async #runAlone(
@@ -110,6 +112,7 @@ export class Sessions {
       executor: access === "write" ? patient(use.executor) : use.executor,
       context: { signal: command.signal, consistency, retryable },
       isInTransaction: false,
+      isClosing: this.#isClosing,
       keep: () => {
         holders++;
         return release;

@@ -54,9 +54,9 @@ test.each<[BSON.Document, string, string]>([
     "uniq",
   ],
   [
-    { aggregate: "c", pipeline: [{ $changeStream: {} }], cursor: {} },
-    "NotImplemented",
-    "$changeStream",
+    { aggregate: "c", pipeline: [{ $changeStream: { showExpandedEvents: true } }], cursor: {} },
+    "CommandNotSupported",
+    "showExpandedEvents",
   ],
   [{ aggregate: "c", pipeline: [] }, "FailedToParse", "cursor"],
   [{ insert: "c", documents: [] }, "InvalidLength", "documents"],

@@ -1,0 +1,157 @@
+/**
+ * `$changeStream`. The database makes the events and runs the pipeline; a cursor here is little more than a token.
+ *
+ * Source: change-streams.md of mongodb/specifications.
+ */
+import { Timestamp, type Turns, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { CancelSource, type Clock, TurnBudget, quote } from "@kvs/env";
+import {
+  type Batch,
+  CHANGES_WAIT_MS,
+  CURSOR_BATCH_DEFAULT,
+  type FoundDocument,
+  type StreamOptions,
+  type WatchRequest,
+  encodeWatch,
+  protocolError,
+  readChanges,
+} from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { versionOf } from "../sessions/concerns.ts";
+import type { Cursors, Stream } from "./cursors.ts";
+import { mongoError } from "./errors.ts";
+import { Members, collectionOf, membersOf } from "./members.ts";
+import { aggregationOf, batchSizeOf } from "./reads.ts";
+
+/** As in MongoDB. */
+const AWAIT_MS = 1000;
+const STARTS = ["resumeAfter", "startAfter", "startAtOperationTime"];
+const MEMBERS: ReadonlySet<string> = new Set([
+  ...STARTS,
+  "fullDocument",
+  "fullDocumentBeforeChange",
+  "allChangesForCluster",
+  "showExpandedEvents",
+]);
+
+/** @param stage The first of the pipeline, encoded. */
+export async function changeStream(
+  command: Command,
+  scope: Scope,
+  stage: Uint8Array,
+  { cursors, clock }: { readonly cursors: Cursors; readonly clock: Clock },
+): Promise<Reply> {
+  if (scope.isInTransaction) {
+    const message = "$changeStream cannot be used in a transaction";
+    throw mongoError("OperationNotSupportedInTransaction", message);
+  }
+  const outer = Members.within(stage, "pipeline").only(new Set(["$changeStream"]));
+  const given = outer.document("$changeStream") ?? outer.missing("$changeStream");
+  const options = Members.within(given, "$changeStream").only(MEMBERS);
+  options.refuse("showExpandedEvents");
+  const request = await requestOf(command, options, TurnBudget.of(clock));
+  const collection = request.type === "watch" ? request.collection : undefined;
+  const stream = new ChangeStream(clock, scope, request);
+  const namespace = `${command.database}.${collection ?? "$cmd.aggregate"}`;
+  const batchSize = batchSizeOf(membersOf(command));
+  return cursors.start(command, scope, { namespace, batchSize, stream }, () => stream);
+}
+
+async function requestOf(command: Command, options: Members, turns: Turns): Promise<WatchRequest> {
+  const { pipeline, ...rest } = await aggregationOf(command, turns);
+  const { from, fromVersion } = startOf(options);
+  const images = ["whenAvailable", "required"];
+  const stream: StreamOptions = {
+    fullDocument: choice(options, "fullDocument", ["default", "updateLookup", ...images]),
+    fullDocumentBeforeChange: choice(options, "fullDocumentBeforeChange", ["off", ...images]),
+    fromVersion,
+    startsAfter: options.stored("startAfter") !== undefined,
+  };
+  const selection = encodeWatch({ ...rest, pipeline: pipeline.slice(1), stream });
+  const fields = { from, waitMs: 0, itemsMax: 0, selection };
+  const hasCollection = typeof membersOf(command).value(command.name) === "string";
+  const isOfAdmin = command.database === "admin";
+  if (options.flag("allChangesForCluster") === true) {
+    if (isOfAdmin && !hasCollection) return { type: "watchAll", ...fields };
+    throw mongoError(
+      "InvalidOptions",
+      "allChangesForCluster needs the database admin, and aggregate: 1",
+    );
+  }
+  if (isOfAdmin) throw mongoError("InvalidNamespace", "the database admin has no change stream");
+  const collection = hasCollection ? collectionOf(command) : undefined;
+  return { type: "watch", collection, withKeys: false, ...fields };
+}
+
+function startOf(options: Members): { readonly from?: string; readonly fromVersion?: number } {
+  const [start, second] = STARTS.filter((name) => options.stored(name) !== undefined);
+  if (second !== undefined)
+    throw mongoError("Location40674", `a change stream has ${start} or ${second}, not both`);
+  if (start === undefined) return {};
+  if (start !== "startAtOperationTime") return { from: tokenIn(options, start) };
+  const time = options.value(start);
+  if (time instanceof Timestamp) return { fromVersion: versionOf(time) };
+  throw mongoError("TypeMismatch", "startAtOperationTime must be a timestamp");
+}
+
+/** @param allowed The default first. */
+function choice(options: Members, name: string, allowed: readonly string[]): string {
+  const text = options.text(name) ?? allowed[0]!;
+  if (allowed.includes(text)) return text;
+  throw mongoError("BadValue", `${name} is one of ${allowed.join(", ")}, not ${quote(text)}`);
+}
+
+function tokenIn(options: Members, name: string): string {
+  const token = options.document(name) && options.value(name);
+  const data = isDocument(token) && entriesOf(token).length === 1 && memberOf(token, "_data");
+  if (typeof data === "string") return data;
+  throw mongoError("BadValue", `${name} is no resume token; give the _id of an event`);
+}
+
+class ChangeStream implements Stream {
+  readonly #clock: Clock;
+  readonly #scope: Scope;
+  readonly #request: WatchRequest;
+  readonly #closing = new CancelSource();
+  #token: string | undefined;
+  /** The first batch does not wait. */
+  #waitMs = 0;
+
+  constructor(clock: Clock, scope: Scope, request: WatchRequest) {
+    this.#clock = clock;
+    this.#scope = scope;
+    this.#request = request;
+    this.#token = request.from;
+  }
+
+  waitFor(waitMs: number = AWAIT_MS): void {
+    this.#waitMs = waitMs;
+  }
+
+  get resumeToken(): Reply {
+    return { _data: this.#token };
+  }
+
+  async next(count: number): Promise<Batch<FoundDocument>> {
+    const { executor, isClosing } = this.#scope;
+    const { signal } = this.#closing;
+    const endMs = this.#clock.monotonicMs() + this.#waitMs;
+    const itemsMax = Math.min(count, CURSOR_BATCH_DEFAULT);
+    for (let leftMs = this.#waitMs; ;) {
+      // A server that closes waits for the cursors that are being read, and this one has no end.
+      if (isClosing?.() === true)
+        throw protocolError("SHUTTING_DOWN", "the server is shutting down");
+      const [from, waitMs] = [this.#token, Math.ceil(Math.min(leftMs, CHANGES_WAIT_MS))];
+      const request = { ...this.#request, from, waitMs, itemsMax };
+      const { changes, token, isEnd } = await readChanges(executor, request, signal);
+      this.#token = token;
+      leftMs = endMs - this.#clock.monotonicMs();
+      if (changes.length > 0 || isEnd || leftMs <= 0 || signal.aborted)
+        return { items: changes.map(({ value }) => ({ data: value! })), isEnd };
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#closing.cancel();
+  }
+}
