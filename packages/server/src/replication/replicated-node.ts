@@ -460,6 +460,8 @@ function groupOptions({
   return {
     group: DATA_GROUP,
     settings: { proposalMaxBytes: BATCH_BYTES_MAX + COMMAND_HEAD_BYTES_MAX, ...timing },
+    // A write keeps its locks until it is decided or the term ends: the next one would be evaluated without it.
+    proposalTimeoutTicks: Infinity,
     ...(onFailure !== undefined && {
       onFailure: (error) =>
         onFailure(isKvsError(error, "RAFT_LOG_DIFFERS") ? dataDiffer(store.path, error) : error),

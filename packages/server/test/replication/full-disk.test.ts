@@ -1,7 +1,8 @@
-import { isKvsError } from "@kvs/env";
+import { isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { type SimStorage } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { DiskSpace } from "../../src/replication/disk-space.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 const BALLAST = "ballast";
@@ -163,3 +164,22 @@ for (const who of ["leader", "follower"] as const) {
     });
   });
 }
+
+test("a write that waits long for the full disks of all followers is not overwritten by the next", () =>
+  withNodes({}, async (world) => {
+    const { clock } = world.environment;
+    const things = (await world.app(await world.leader())).collection<{ n: number }>("things");
+    const id = await things.insert({ n: 0 });
+    const add = (): Promise<unknown> => things.update(id, { $inc: { n: 1 } });
+    const full = vi.spyOn(DiskSpace.prototype, "hasSpaceForEntries").mockReturnValue(false);
+    onTestFinished(() => full.mockRestore());
+
+    const first = Promise.allSettled([add()]);
+    await sleep(clock, 10_500); // longer than Raft waits for a proposal by default
+    const second = add();
+    await sleep(clock, 100);
+    full.mockRestore();
+    await Promise.all([first, second]);
+
+    expect((await things.get(id))?.n).toBe(2);
+  }));
