@@ -95,8 +95,13 @@ export class ChangeLog {
       requireNew: (write) => pipe.requireNew?.(write),
       ...(pipe.numbered && { numbered: (write) => through(pipe.numbered!(write)) }),
       ...(pipe.nowMs && { nowMs: () => pipe.nowMs!() }),
-      ...(pipe.sync && { sync: () => this.#queue.run(() => undefined).then(() => pipe.sync!()) }),
+      ...(pipe.sync && { sync: () => this.idle()?.then(() => pipe.sync!()) ?? pipe.sync!() }),
     };
+  }
+
+  /** Waits until the batches in the queue are proposed or refused. `undefined` if there are none. */
+  idle(): Promise<void> | undefined {
+    return this.#queue.isHeld ? this.#queue.run(() => undefined) : undefined;
   }
 
   /** Goes on where the last writer stopped. Call it before the first write. */

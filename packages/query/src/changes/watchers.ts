@@ -5,9 +5,10 @@
  *                          ▲                            │ nothing
  *                          └────── wait for a commit ◀──┘
  *
- * A step reads published rows at one snapshot, which it closes before it tells anything or waits.
+ * A step reads published rows at one snapshot, which it closes before it tells anything or waits. Readers read
+ * one at a time: a commit wakes them all, and together they would hold up the event loop, each with a copy of it.
  */
-import { type CancelSignal, KvsError } from "@kvs/env";
+import { type CancelSignal, KvsError, Mutex } from "@kvs/env";
 import {
   CHANGES_WAIT_MS,
   CURSOR_BATCH_BYTES,
@@ -41,11 +42,22 @@ interface Step {
   readonly beganWithin: boolean;
 }
 
+/** A change with the place after it. */
+type Found = readonly [Place, LoggedChange];
+
+/** What a step has read: the changes from `start` to `place` that the reader wants, and their bytes. */
+interface Read extends Pick<Step, "place" | "isAll"> {
+  readonly start: Place;
+  readonly found: readonly Found[];
+  readonly heldBytes: number;
+}
+
 export class Watchers {
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
   readonly #source: RowSource;
   readonly #waiting = new Set<() => void>();
+  readonly #reading = new Mutex();
   #isClosed = false;
 
   constructor(rows: RowStore, spaces: SpaceList, source: RowSource) {
@@ -91,7 +103,7 @@ export class Watchers {
     context: RequestContext,
     teller: Teller,
   ): Promise<Step> {
-    const { clock, budget } = this.#rows;
+    const { clock } = this.#rows;
     const { signal, deadlineMs = Infinity } = context;
     const startMs = clock.monotonicMs();
     let endMs = startMs + Math.min(request.waitMs, CHANGES_WAIT_MS, (deadlineMs - startMs) / 2);
@@ -107,45 +119,53 @@ export class Watchers {
       if (step.beganWithin) endMs = startMs;
       if (clock.monotonicMs() >= endMs) return step;
       if (isAll) await this.#untilCommit(seenTs, endMs, signal);
-      await budget.wait();
       if (isOver()) return step;
       from = place;
     }
   }
 
   async #step(from: Position | undefined, itemsMax: number, teller: Teller): Promise<Step> {
+    const read = await this.#reading.run(() => this.#read(from, itemsMax, teller));
+    const { start, found, place, isAll, heldBytes } = read;
+    const step = { changes: [], place, isAll, beganWithin: start.ordinal < start.count };
+    const { memory } = this.#rows.sortSpace;
+    memory.charge(heldBytes);
+    try {
+      if (itemsMax === 0 || start.phase !== 1)
+        return { ...step, ...(await tellAll(start, found, teller)) };
+      const end = { ...start, phase: 2 };
+      return { ...step, changes: await teller.invalidate(end), place: end };
+    } finally {
+      memory.give(heldBytes);
+    }
+  }
+
+  async #read(from: Position | undefined, itemsMax: number, teller: Teller): Promise<Read> {
+    await this.#rows.budget.wait();
     const { memory } = this.#rows.sortSpace;
     const bytesMax =
       memory.usedBytes > memory.limitBytes / 2 ? SHORT_STEP_BYTES : CURSOR_BATCH_BYTES;
-    const found: (readonly [Place, LoggedChange])[] = [];
+    const found: Found[] = [];
     let [heldBytes, passedBytes] = [0, 0];
     const view = this.#rows.view();
     try {
       const start = await locate(view, from, teller.fromVersion);
-      const beganWithin = start.ordinal < start.count;
       let [place, isAll] = [start, true];
-      if (itemsMax === 0) return { changes: [], place, isAll, beganWithin };
-      if (start.phase === 1) {
-        place = { ...start, phase: 2 };
-        return { changes: await teller.invalidate(place), place, isAll, beganWithin };
-      }
+      if (itemsMax === 0 || start.phase === 1) return { start, found, place, isAll, heldBytes };
       for await (const [after, change] of changesAfter(view, start)) {
         const bytes = bytesOf(change);
         place = after;
         if (change !== undefined && teller.wants(change, after)) {
           found.push([after, change]);
           heldBytes += bytes;
-          memory.charge(bytes);
         }
         passedBytes += bytes;
         isAll = found.length < itemsMax && heldBytes < bytesMax && passedBytes < PASSED_BYTES_MAX;
         if (!isAll) break;
       }
-      view.close();
-      return { place, isAll, beganWithin, ...(await tellAll(start, found, teller)) };
+      return { start, found, place, isAll, heldBytes };
     } finally {
       view.close();
-      memory.give(heldBytes);
     }
   }
 
@@ -172,7 +192,7 @@ export class Watchers {
 /** @returns The changes, and their place if it has stopped before the last. */
 async function tellAll(
   start: Place,
-  found: readonly (readonly [Place, LoggedChange])[],
+  found: readonly Found[],
   teller: Teller,
 ): Promise<Pick<Step, "changes"> & Partial<Step>> {
   const changes: RawChange[] = [];

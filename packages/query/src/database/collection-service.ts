@@ -186,8 +186,12 @@ export class CollectionService {
         ? detached(found)
         : { listed: { ...listed, isDropped: true } };
     };
-    const marks = isAll && this.#rows.isLogging ? [droppedMark(this.#database)] : [];
+    const marks = isAll ? this.#droppedMarks() : [];
     return this.#rewrite(names, (all) => all.map(outcomeOf), removal.number, marks);
+  }
+
+  #droppedMarks(): Mutation[] {
+    return this.#rows.isLogging ? [droppedMark(this.#database)] : [];
   }
 
   /** The keys go first: the last commit has the number, which tells a repetition that all is done. */
@@ -200,7 +204,8 @@ export class CollectionService {
       if (!hadKeys) return false;
       // No commit has the number yet. This one leaves its row as it is.
       const [key, value] = [listKey(this.#database, "kv", ""), encodeDocument({ space })];
-      await this.#rows.write([key], () => [{ type: "put", key, value }], number);
+      const mutations: Mutation[] = [{ type: "put", key, value }, ...this.#droppedMarks()];
+      await this.#rows.write([key], () => mutations, number);
       return true;
     });
   }

@@ -63,6 +63,7 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #expiry: Expiry;
   readonly #answers: StoredAnswers;
   readonly #indexes: IndexService;
+  readonly #log: ChangeLog;
   readonly #keeper: LogKeeper;
   readonly #watchers: Watchers;
 
@@ -100,6 +101,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
+    this.#log = log;
     this.#keeper = new LogKeeper(this.#rows, log);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
   }
@@ -199,6 +201,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#spaces.close(reason);
     this.#watchers.close();
     await this.#transactions.underWay.idle();
+    await this.#log.idle(); // a transaction is under way only until it is in that queue
     const chores = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
     await Promise.all(chores.map((each) => each.stop()));
   }

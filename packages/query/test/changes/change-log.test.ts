@@ -3,7 +3,7 @@ import { type Environment, CancelSource, createRandom, sleep } from "@kvs/env";
 import { type ChangeFeed, type Commit, type Database } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { type Store } from "@kvs/txn";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { SPACE_CHANGES, rowRange } from "../../src/database/rows.ts";
 import { openEngine } from "../../src/index.ts";
 import { SMALL, collect, newStorage, withDatabase } from "../database/fixture.ts";
@@ -335,4 +335,45 @@ test("a loop ends with close, with its signal, and with its database", () =>
     expect([await closed, await canceled]).toEqual([[], "enough"]);
     await database.close();
     expect(await orphaned).toEqual([]);
+  }));
+
+test("closing waits for a commit that is on its way through the log", () =>
+  withStore(async (database) => {
+    await database.kv.put("k", 0);
+    await database.watch().token();
+    const transaction = await database.begin();
+    await transaction.put("k", "x".repeat(1 << 20)); // long enough for a part
+
+    const ended = await Promise.allSettled([transaction.commit(), database.close()]);
+
+    expect(ended).toMatchObject([{ status: "fulfilled" }, { status: "fulfilled" }]);
+  }));
+
+test("the drop of a database that has only keys is told", () =>
+  withStore(async (database) => {
+    await database.kv.put("k", 0);
+    const feed = await started(database.watch());
+
+    await database.dropDatabase();
+    await database.kv.put("later", 0);
+
+    expect(await told(feed, 2)).toEqual(["delete k", "dropDatabase"]);
+  }));
+
+test("readers that a commit wakes read the log one after the other", () =>
+  withStore(async (database, store, { clock }) => {
+    const from = await database.watch().token();
+    const readers = Array.from({ length: 20 }, () => told(database.watch({ from }), 1));
+    await sleep(clock, 100);
+    const open = store.snapshot.bind(store);
+    let others = 0;
+    vi.spyOn(store, "snapshot").mockImplementation(() => {
+      others = Math.max(others, store.stats().openSnapshots);
+      return open();
+    });
+
+    await database.kv.put("a", 1);
+
+    expect((await Promise.all(readers)).flat()).toEqual(readers.map(() => "put a"));
+    expect(others).toBeLessThan(2);
   }));
