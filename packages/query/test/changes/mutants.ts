@@ -9,7 +9,7 @@ export const mutants = [
     find: "this.isOn = (await readState(rows)) !== undefined;",
     replace: "",
     tests: { [TESTS]: "a token outlives a crash" },
-    seeds: { documents: 2 },
+    seeds: { documents: 21 },
   },
   {
     id: "changes.old-names",
@@ -18,7 +18,7 @@ export const mutants = [
     find: "changes.follow(batch.names);",
     replace: "",
     tests: { [TESTS]: "renames and drops are told" },
-    seeds: { documents: 2 },
+    seeds: { documents: 21 },
   },
   {
     id: "changes.trust-offset",
