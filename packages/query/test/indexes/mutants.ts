@@ -70,7 +70,7 @@ export const mutants = [
     find: "entry?.version === entries[at]!.version",
     replace: "true",
     tests: { [UPKEEP]: "a document stays whose date is moved while expiry waits for it" },
-    seeds: { documents: 3 },
+    seeds: { documents: 4 },
   },
   {
     id: "indexes.keep-old-catalog",
