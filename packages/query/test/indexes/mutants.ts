@@ -45,7 +45,7 @@ export const mutants = [
     find: "await rows.write(keys, async (): Promise<Evaluated> => {\n      const basis",
     replace: "await rows.write([], async (): Promise<Evaluated> => {\n      const basis",
     tests: { [UPKEEP]: "a build waits for a transaction that has changed a document of its slice" },
-    seeds: { documents: 3 },
+    seeds: { documents: 5 },
   },
   {
     id: "indexes.build-from-old-slice",
