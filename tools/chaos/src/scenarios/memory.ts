@@ -171,6 +171,38 @@ const LOADS: readonly Load[] = [
     },
   },
   {
+    name: "memory-watched",
+    isLight: true,
+    description:
+      "batches of 30 MB, and documents of 15 MB that are changed and deleted, while four clients watch",
+    run: async (server) => {
+      const client = await server.client();
+      const large = client.collection("watched");
+      const readers = await Promise.all(Array.from({ length: 4 }, () => server.client()));
+      const feeds = readers.map((reader) => reader.collection("watched").watch());
+      for (const feed of feeds) await feed.token();
+      const reading = feeds.map(async (feed) => {
+        for await (const { changes } of feed) if (changes[0]?.type === "delete") return;
+      });
+      const length = server.size({ full: 30, least: 2 });
+      const puts = Array.from(
+        { length },
+        (_, key) => ({ type: "put", key, value: text(MIB) }) as const,
+      );
+      for (let round = 0; round < 2; round++) await server.all([client.kv.batch(puts)]);
+      const ids = Array.from({ length: server.size({ full: 4, least: 1 }) }, (_, at) => `${at}`);
+      await server.all(ids.map((_id) => large.insert({ _id, text: text((length / 2) * MIB) })));
+      await server.all(ids.map((_id) => large.updateOne({ _id }, SET_ONE)));
+      await large.deleteMany({});
+      // On a slow machine the log may be cut before a reader has it all.
+      for (const read of await Promise.allSettled(reading)) {
+        if (read.status === "rejected" && !isKvsError(read.reason, "HISTORY_LOST", ...REFUSALS))
+          throw read.reason;
+      }
+      await client.setChangeRetention({ mode: "off" }); // for the loads that share this server
+    },
+  },
+  {
     name: "memory-sort-many",
     description: "a sort of 700,000 documents of 120 bytes",
     run: (server) =>
