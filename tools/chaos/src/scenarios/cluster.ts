@@ -1,4 +1,4 @@
-import { shuffle } from "@kvs/env";
+import { isKvsError, shuffle } from "@kvs/env";
 import { FAULTS, type Fault } from "../cluster/faults.ts";
 import { Fleet } from "../cluster/fleet.ts";
 import { HistoryFile } from "../cluster/history-file.ts";
@@ -60,7 +60,11 @@ async function playRounds(
     );
     note(tally, fault.name);
     context.progress(`${fault.name}: ${done} answers, served again after ${recoveryMs} ms`);
-    if (tally.violations.length === 0) await kept.remember(database);
+    if (tally.violations.length > 0) return;
+    await kept.remember(database).catch((error: unknown) => {
+      if (!isKvsError(error) || error.retryable) throw error;
+      tally.violations.push(`${fault.name}: ${database} cannot be read: ${error.message}`);
+    });
   }
   if (tally.violations.length > 0) return;
   tally.violations.push(...(await kept.findLost()), ...(await compareReplicas(fleet)));
