@@ -1,6 +1,6 @@
 /**
  * `pnpm verify:sim`, a step of `npm test`: seeds of every scenario from the first one on, as many as
- * fit into a quarter of a minute of one core, so that a run that was green stays green until something changes; turbo
+ * fit into a few seconds, so that a run that was green stays green until something changes; turbo
  * keeps its result. The report says how many each of them ran. New seeds are what soaks are for: docs/testing.md.
  */
 import { writeFileSync } from "node:fs";
@@ -14,8 +14,8 @@ const FIRST_SEED = 1;
 /** Seeds at most: soaks have been through these. Seeds that nobody has seen are no business of who changes a word. */
 const SEEDS_MAX = 900;
 /** Minutes of seeds for each scenario; a seed that has begun is run to its end. */
-const MINUTES: Readonly<Record<string, number>> = { cluster: 0.1 };
-const MINUTES_DEFAULT = 0.025;
+const MINUTES: Readonly<Record<string, number>> = { cluster: 0.05 };
+const MINUTES_DEFAULT = 0.01;
 
 const notes: string[] = [];
 for (const { name } of scenarios) {

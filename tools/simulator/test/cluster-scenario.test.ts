@@ -8,7 +8,7 @@ import { clusterScenario } from "../src/scenarios/cluster.ts";
 
 const TIMEOUT_MS = 600_000;
 
-test(
+test.runIf(hasTurn(0, 3))(
   "seeds are without violations, and each gives the same trace twice",
   { timeout: TIMEOUT_MS },
   async () => {

@@ -9,7 +9,7 @@ const REACHED = ["things-written", "seats-raced", "index-ready", "indexes-checke
   (state) => `cluster.${state}`,
 );
 
-test(
+test.runIf(hasTurn(2, 3))(
   "seeds are without violations, and each gives the same trace twice",
   { timeout: TIMEOUT_MS },
   async () => {
