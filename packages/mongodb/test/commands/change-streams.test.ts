@@ -79,7 +79,7 @@ test.for<[update: Document, updatedFields: Document, removedFields?: string[]]>(
 
   await things.updateOne({ _id: 1 }, update);
 
-  const { updateDescription } = await stream.next();
+  const { updateDescription }: Document = await stream.next();
   expect(updateDescription).toEqual({ updatedFields, removedFields, truncatedArrays: [] });
 });
 
