@@ -15,6 +15,7 @@ if (!/^(?:all|\d+)$/.test(TURN)) throw new Error(`TEST_TURN is "${TURN}": give a
 export default {
   test: {
     include: ["test/**/*.test.ts"],
+    setupFiles: [join(import.meta.dirname, "vitest.setup.ts")],
     reporters: ["default", "json"],
     outputFile: { json: "test-report.json" },
     // Tests assert no times; this only ends what hangs, on a machine that may be busy.

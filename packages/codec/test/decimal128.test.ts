@@ -19,8 +19,9 @@ test("a decimal prints as bson prints its bytes, and its text gives the same byt
 });
 
 test("a text gives the bytes that bson gives it, or both refuse it", () => {
+  // Nearer to the least exponent, bson refuses some exact texts, such as 10.0E-6177.
   const text = fc.stringMatching(
-    /^[-+]?[1-9]\d{0,20}0{0,20}(\.\d{1,20}0{0,20})?([eE][-+]?(\d{1,2}|61\d\d))?$/,
+    /^[-+]?[1-9]\d{0,20}0{0,20}(\.\d{1,20}0{0,20})?([eE]([-+]?\d{1,2}|\+?61\d\d|-61[0-2]\d))?$/,
   );
   const outcome = (read: () => { readonly bytes: Uint8Array }): string => {
     try {
@@ -42,6 +43,7 @@ test("a text gives the bytes that bson gives it, or both refuse it", () => {
 
 test.each([
   ["nan", "NaN"],
+  ["10.0E-6177", "1E-6176"],
   ["-inf", "-Infinity"],
   ["+Infinity", "Infinity"],
   ["-0.00", "-0.00"],
