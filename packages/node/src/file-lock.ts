@@ -138,11 +138,16 @@ function lockWhileOpening(path: string): number | undefined {
 /**
  * Sets both locks on the descriptor 3, flock(2) only if told so. Ends with 0 if it has them, 1 if another
  * has one, and 2 if the system does not know F_OFD_SETLK (37). The structure is that of fcntl(2).
+ * It waits up to 2 s for the byte: a contender's SQLite holds that for a moment before it is refused.
  */
 const PERL = `open(F, "+<&=3") or exit 3;
 if ($ARGV[0]) { flock(F, 6) or exit 1 }
 $lock = pack("s!s!x![l!]l!l!ix![l!]", 1, 0, 0x40000000, 1, 0);
-fcntl(F, 37, $lock) or exit($! == 11 || $! == 13 ? 1 : 2);`;
+until (fcntl(F, 37, $lock)) {
+  exit 2 unless $! == 11 || $! == 13;
+  exit 1 if ++$tries > 200;
+  select(undef, undef, undef, 0.01);
+}`;
 
 /** @returns `undefined` if another process has such a lock. */
 async function lockDescriptor(descriptor: number, local: boolean): Promise<Reach | undefined> {

@@ -128,6 +128,25 @@ test("another process is refused and told the owner; a killed owner's lock is fr
   }
 });
 
+/** Holds the byte with which SQLite begins, for a moment, as a contender does that is about to be refused. */
+const CONTENDER = `open(F, "+>>", $ARGV[0]) or die; $| = 1;
+$lock = pack("s!s!x![l!]l!l!ix![l!]", 0, 0, 0x40000000, 1, 0);
+fcntl(F, 6, $lock) or die; print "there"; select(undef, undef, undef, 0.3);`;
+const hasPerl = isLinux && spawnSync("perl", ["-e", ""]).status === 0;
+
+test.skipIf(!hasPerl)(
+  "with perl: a contender that comes too late does not cost the first one its lock",
+  async () => {
+    const { disk, path } = await lockPath();
+    await once(spawn("perl", ["-e", CONTENDER, path]).stdout, "data");
+
+    const lock = await disk.lock(path);
+
+    await expect(disk.lock(path)).rejects.toMatchObject({ code: "DISK_LOCKED" });
+    await lock.release();
+  },
+);
+
 test("a lock held here is refused to another process, until it is released", async () => {
   const { disk, path } = await lockPath();
   const lock = await disk.lock(path);
