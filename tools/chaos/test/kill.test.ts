@@ -5,7 +5,7 @@ import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioContext } from "../src/scenario.ts";
 import { kill } from "../src/scenarios/kill.ts";
 
-const ROUNDS = 6;
+const ROUNDS = 10;
 
 function contextOf(sandbox: Sandbox, rounds: number, mutants: readonly string[]): ScenarioContext {
   return {
@@ -18,15 +18,22 @@ function contextOf(sandbox: Sandbox, rounds: number, mutants: readonly string[])
 }
 
 test(`a store keeps what it answered, whole and in order, through ${ROUNDS} kills of its process`, async () => {
-  const sandbox = Sandbox.create();
-  try {
-    const result = await kill.run(contextOf(sandbox, ROUNDS, []));
+  // On a slow machine all of them may come before the first answer.
+  for (let acknowledged = 0, tries = 0; acknowledged === 0; tries++) {
+    expect(tries, "no batch is ever answered").toBeLessThan(10);
+    const sandbox = Sandbox.create();
+    try {
+      const result = await kill.run({
+        ...contextOf(sandbox, ROUNDS, []),
+        random: createRandom(7 + tries),
+      });
 
-    expect(result.violations).toEqual([]);
-    expect(result.rounds).toBe(ROUNDS);
-    expect(result.acknowledged).toBeGreaterThan(0);
-  } finally {
-    sandbox.clean();
+      expect(result.violations).toEqual([]);
+      expect(result.rounds).toBe(ROUNDS);
+      ({ acknowledged } = result);
+    } finally {
+      sandbox.clean();
+    }
   }
 });
 
