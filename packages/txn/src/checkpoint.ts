@@ -36,7 +36,8 @@ export interface CheckpointerParts {
  *
  * 1. BEGIN goes to the log, with the batches that are not decided. From here on, the first change of
  *    each page is logged as an image.
- * 2. Every page that was changed before is written, in slices, then synced.
+ * 2. Every page that was changed before is written, in slices, then synced. One that is freed meanwhile
+ *    is not written, so the record that frees it is made durable in its place.
  * 3. Both copies of the header say where redo begins: at BEGIN. One may be damaged later.
  * 4. END goes to the log, and the log before BEGIN, or before the first record of the oldest batch
  *    named in it, is dropped.
@@ -128,12 +129,14 @@ export class Checkpointer {
   }
 
   async #make(isClean: boolean): Promise<void> {
-    const { environment, pager, wal, guard, publisher, forest } = this.#parts;
+    const { environment, pager, wal, guard, mini, publisher, forest } = this.#parts;
     guard.requireSound();
     await ensureLastLog(wal, LOG_BYTES);
     const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin();
+    const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
     await wal.sync(beginLsn);
     await pager.flushBefore(toPageLsn(beginLsn));
+    await wal.sync(mini.freedLsn);
     await pager.datasync();
     guard.requireSound();
     environment.hooks.probe("txn.checkpoint-flushed");
@@ -143,7 +146,7 @@ export class Checkpointer {
       checkpointLsn: toPageLsn(beginLsn),
       redoLsn: toPageLsn(beginStart),
       regionCount,
-      publishedTimestamp: publisher.durableTs,
+      publishedTimestamp: Math.max(publishedTs, publisher.durableTs),
       nextTreeId: forest.nextTreeId,
       isClean,
     };

@@ -73,6 +73,8 @@ export class MiniTransaction implements PageWriter {
   readonly owner: MiniOwner = noOwner();
   /** LSN of the latest checkpoint that has begun. */
   checkpointLsn = 0;
+  /** LSN of the latest record that freed pages: what they held is not written any more. */
+  freedLsn = 0;
   readonly #pager: Pager;
   readonly #wal: Wal;
   readonly #guard: MutationGuard;
@@ -283,7 +285,7 @@ export class MiniTransaction implements PageWriter {
     for (const frame of this.#changed) this.#pager.dirtied(frame, lsn);
     this.#images.length = 0;
     this.#changed.length = 0;
-    if (this.#freed.length > 0) this.#giveBack();
+    if (this.#freed.length > 0) this.#giveBack(lsn);
     this.#guard.leave();
   }
 
@@ -343,7 +345,8 @@ export class MiniTransaction implements PageWriter {
     return pageLsn(view) <= this.checkpointLsn;
   }
 
-  #giveBack(): void {
+  #giveBack(lsn: number): void {
+    this.freedLsn = lsn;
     for (const extent of this.#freed) {
       for (let page = 0; page < extent.count; page++)
         this.#pager.drop((extent.first + page) as PageId);

@@ -1,8 +1,9 @@
-import { type SimStorage } from "@kvs/sim";
+import { sleep } from "@kvs/env";
+import { type SimStorage, Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { type Mutation, type Store } from "../src/index.ts";
-import { contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
+import { type Mutation, Store } from "../src/index.ts";
+import { SMALL, contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
 /** Rows in an order that jumps about, so that a small cache misses again and again. */
 function longBatch(): Mutation[] {
@@ -73,4 +74,52 @@ async function expectAllOrNothing(): Promise<number> {
 
 test("a crash between the begin and the end of checkpoints, a batch under way: the log is never cut too early", async () => {
   expect(await expectAllOrNothing()).toBeGreaterThan(10);
+});
+
+const ROOMY = { ...SMALL, memoryBytes: 4 << 20, segmentBytes: 4 << 20 };
+const ROWS = Array.from({ length: 40 }, (_, at) => `row ${String(at).padStart(2, "0")}`);
+
+/**
+ * Cuts the power right after a slow checkpoint that follows the batches. The janitor's turn comes while it is under way,
+ * and frees what they have changed, by a record that nobody waits for.
+ */
+async function expectKeptAcrossCheckpoint(
+  slowFile: string,
+  batches: readonly Mutation[][],
+): Promise<void> {
+  const simulation = new Simulation({ seed: 1 });
+  let isSlow = false;
+  const host = simulation.addHost("host", {
+    onDiskCall: ({ path }) =>
+      isSlow && path.includes(slowFile) ? { type: "delay", micros: 100_000 } : undefined,
+  });
+  let left: { image: SimStorage; content: Record<string, string> } | undefined;
+  host.start(async (environment) => {
+    const store = await Store.open(environment, ROOMY);
+    await store.batch(ROWS.map((key) => put(key, "o".repeat(400))));
+    await store.batch(ROWS.filter((_, at) => at % 2 === 1).map((key) => del(key)));
+    await sleep(environment.clock, 1000);
+    await store.checkpoint();
+    for (const batch of batches) await store.batch(batch);
+    isSlow = true;
+    await store.checkpoint();
+    left = { image: host.storage.worstCase(), content: await contentOf(store) };
+  });
+  await simulation.run({ untilMs: 10_000 });
+
+  const look = async (store: Store): Promise<void> => {
+    expect(await contentOf(store)).toEqual(left!.content);
+  };
+  await withStore(left!.image, look, { store: ROOMY });
+}
+
+test("a leaf that is merged away during a checkpoint keeps its answered changes after a power cut", async () => {
+  for (let from = 24; from < 36; from += 2) {
+    const batch = [del(ROWS[from]!), del(ROWS[from + 2]!), del(ROWS[from + 4]!)];
+    await expectKeptAcrossCheckpoint("log", [batch]);
+  }
+});
+
+test("a long value that is freed during a checkpoint leaves no damaged page after a power cut", async () => {
+  await expectKeptAcrossCheckpoint("pages", [[put("long", "l".repeat(900_000))], [del("long")]]);
 });

@@ -34,6 +34,22 @@ export const mutants = [
     seeds: { storage: 1 },
   },
   {
+    id: "txn.checkpoint-forgets-freed",
+    breaks: "a checkpoint leaves out a page that was freed by a record that is not durable",
+    file: "packages/txn/src/checkpoint.ts",
+    find: "await wal.sync(mini.freedLsn);",
+    replace: "",
+    tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "a leaf that is merged away" },
+  },
+  {
+    id: "txn.checkpoint-timestamp-lags",
+    breaks: "the header of a replicated store names an older batch than its pages hold",
+    file: "packages/txn/src/checkpoint.ts",
+    find: "Math.max(publishedTs, publisher.durableTs)",
+    replace: "publisher.durableTs",
+    tests: { "packages/txn/test/replicated-writes.test.ts": "a checkpoint names the last batch" },
+  },
+  {
     id: "txn.skip-page-images",
     breaks: "the first change of a page after a checkpoint is logged without its image",
     file: "packages/txn/src/mini-transaction.ts",

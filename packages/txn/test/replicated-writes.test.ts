@@ -4,7 +4,7 @@ import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { encodeBatch, type Mutation, type Store, type Timestamp } from "../src/index.ts";
-import { contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
+import { contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
 interface Command {
   readonly timestamp: Timestamp;
@@ -110,6 +110,42 @@ test("after any crash a replicated store has a prefix of its log, each batch onc
       { store: REPLICATED },
     );
   }
+});
+
+test("a checkpoint names the last batch before it, also if the next one is applied meanwhile and lost", async () => {
+  const rows = Array.from({ length: 40 }, (_, at) => put(`row ${at + 10}`, "o".repeat(400)));
+  const log = [rows, [put("row 10", "a")], [put("row 10", "b")], [put("row 49", "c")]].map(
+    (mutations, at) => ({ timestamp: 1000 + at, mutations, batch: encodedAsIs(mutations) }),
+  );
+  const storage = newStorage();
+  const options = { isReplicated: true, memoryBytes: 1 << 20, segmentBytes: 1 << 20 };
+  let onLogCall: (() => void) | undefined;
+  const onCall = ({ path }: DiskCall): undefined => {
+    if (!path.includes("log") || onLogCall === undefined) return;
+    queueMicrotask(onLogCall);
+    onLogCall = undefined;
+  };
+  const image = await withStore(
+    storage,
+    async (store) => {
+      const apply = async (at: number) => store.replicated.apply(log[at]!.batch, 1000 + at);
+      await apply(0);
+      await store.checkpoint();
+      await apply(1);
+      await apply(2);
+      onLogCall = () => void apply(3);
+      await store.checkpoint();
+      expect(store.publishedTs).toBe(1003);
+      return storage.worstCase();
+    },
+    { store: options, world: { answers: "in-turn", disk: { onCall } } },
+  );
+
+  const look = async (store: Store): Promise<void> => {
+    expect(await contentOf(store)).toEqual(contentAt(log, store.publishedTs));
+    expect(store.publishedTs).toBe(1002);
+  };
+  await withStore(image, look, { store: options });
 });
 
 test("a batch that failed half way may be applied again with its timestamp, also after a crash", async () => {
