@@ -100,6 +100,17 @@ export const mutants = [
     seeds: { cluster: 1 },
   },
   {
+    id: "server.give-up-proposals",
+    breaks: "a write that is not committed for long loses its locks, although its node still leads",
+    file: "packages/server/src/replication/replicated-node.ts",
+    find: "proposalTimeoutTicks: Infinity,",
+    replace: "",
+    tests: {
+      "packages/server/test/replication/full-disk.test.ts": "the full disks of all followers",
+    },
+    seeds: { cluster: 178 },
+  },
+  {
     id: "server.read-without-index",
     breaks: "a node answers reads without asking how new its data are",
     file: "packages/server/src/replication/replica-access.ts",

@@ -2,6 +2,7 @@ import { allowedKinds } from "@kvs/sim";
 import { type Scenario } from "../scenario.ts";
 import { CLIENT_FAULT, SILENT_CLIENT_FAULT } from "./cluster/client-trouble.ts";
 import { ClusterRun } from "./cluster/cluster-run.ts";
+import { FULL_FOLLOWERS_FAULT } from "./cluster/full-followers.ts";
 import { MISSING_DISK_FAULT } from "./cluster/missing-disk.ts";
 import { ADDRESS_FAULT } from "./cluster/new-addresses.ts";
 import { ROLLING_FAULT } from "./cluster/rolling-restart.ts";
@@ -37,6 +38,7 @@ export const clusterScenario: Scenario = {
     MISSING_DISK_FAULT,
     ADDRESS_FAULT,
     FLOOD_FAULT,
+    FULL_FOLLOWERS_FAULT,
   ],
   run: (seed, options) => new ClusterRun(seed, options).run(),
 };

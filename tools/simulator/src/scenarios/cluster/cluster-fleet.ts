@@ -15,6 +15,8 @@ import { type Workload } from "./workload.ts";
 /** A process that died of an error is started again after this long. */
 const SUPERVISOR_MS = 300;
 const FIRST_PORT = 5000;
+const TAKE_SPACE: ReadonlySet<string> = new Set(["writeAt", "writeDurableAt", "allocate"]);
+const NO_SPACE = { type: "error", code: "DISK_FULL" } as const;
 
 export interface FleetParts {
   readonly knobs: ClusterKnobs;
@@ -40,6 +42,8 @@ export class ClusterFleet {
   readonly budgets: Map<string, MemoryBudget> = new Map();
   /** Disks of nodes that run without them, by mistake. */
   readonly unmounted: Map<string, SimStorage> = new Map();
+  /** Nodes whose disks refuse each write, as full ones do that copy on write. */
+  readonly full: Set<string> = new Set();
   /** Where nodes listen from their next start on, if they have moved. */
   readonly #ports = new Map<string, number>();
   /** Asks the process of a node to end in good order. */
@@ -80,7 +84,11 @@ export class ClusterFleet {
   addHosts(): void {
     const { simulation, knobs } = this.parts;
     for (const name of knobs.nodes) {
-      simulation.addHost(name, { main: (environment) => runNode(this, name, environment) });
+      simulation.addHost(name, {
+        main: (environment) => runNode(this, name, environment),
+        onDiskCall: ({ operation }) =>
+          this.full.has(name) && TAKE_SPACE.has(operation) ? NO_SPACE : undefined,
+      });
     }
     for (const name of knobs.clientHosts) {
       simulation.addHost(name, { main: (environment) => runClientHost(this, environment) });

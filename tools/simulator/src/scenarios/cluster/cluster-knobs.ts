@@ -1,6 +1,7 @@
 import { pick, type Random } from "@kvs/env";
 import { type ReplicatedNodeOptions } from "@kvs/server";
 import { drawFaultPlan, type FaultPlan, NO_FAULTS } from "@kvs/sim";
+import { FULL_FOLLOWERS_MS } from "./full-followers.ts";
 
 /** All that one seed decides before anything happens. */
 export interface ClusterKnobs {
@@ -36,6 +37,8 @@ export interface ClusterKnobs {
   readonly canMove: boolean;
   /** Space on the disk of each node; `undefined`: more than enough. */
   readonly diskBytes: number | undefined;
+  /** The disks of all followers are full at once, for long. Nothing else breaks then, so that the leader stays. */
+  readonly fillsFollowers: boolean;
   /** What the requests of each server may hold of its memory; `undefined`: what they need. Then nothing long is written. */
   readonly requestBytes: number | undefined;
   /** Whether clients also write to collections with indexes, which is then most of what they do. */
@@ -50,6 +53,14 @@ const SIZES = [1, 3, 3, 3, 3, 5];
 
 /** Draws what kind of cluster a seed has, and what may happen to it. */
 export function drawClusterKnobs(random: Random): ClusterKnobs {
+  const knobs = drawUsualKnobs(random);
+  if (knobs.nodes.length === 1 || !random.split("followers").chance(0.04)) return knobs;
+  const calm = { canTransfer: false, canRoll: false, losesMounts: false, canMove: false };
+  const safetyMs = FULL_FOLLOWERS_MS + 1000;
+  return { ...knobs, ...calm, plan: NO_FAULTS, safetyMs, fillsFollowers: true };
+}
+
+function drawUsualKnobs(random: Random): ClusterKnobs {
   const plan = drawPlan(random.split("plan"));
   const names = (prefix: string, count: number): string[] =>
     Array.from({ length: count }, (_, at) => `${prefix}${at + 1}`);
@@ -94,6 +105,7 @@ export function drawClusterKnobs(random: Random): ClusterKnobs {
     canMove: random.split("addresses").chance(0.25),
     hasIndexes,
     diskBytes,
+    fillsFollowers: false,
     requestBytes:
       diskBytes === undefined && memory.chance(0.2)
         ? pick(memory, [800_000, 2_000_000])

@@ -22,6 +22,7 @@ import { ClusterHistory } from "./cluster-history.ts";
 import { type ClusterOverrides, drawClusterKnobs } from "./cluster-knobs.ts";
 import { ClusterNotes } from "./cluster-notes.ts";
 import { DurableAnswers } from "./durable-answers.ts";
+import { fillFollowers } from "./full-followers.ts";
 import { MissingDisk } from "./missing-disk.ts";
 import { NewAddresses } from "./new-addresses.ts";
 import { auditReplicas } from "./replica-audit.ts";
@@ -115,9 +116,10 @@ export class ClusterRun {
   }
 
   async #safety(): Promise<void> {
-    const { plan, safetyMs } = this.fleet.parts.knobs;
+    const { plan, safetyMs, fillsFollowers } = this.fleet.parts.knobs;
     const nemesis = startNemesis(this.simulation, plan);
     const troubles = this.#startTroubles();
+    if (fillsFollowers) fillFollowers(this.fleet);
     await this.#forMs(safetyMs);
     for (const trouble of troubles) trouble.stop();
     this.#healCore(nemesis);

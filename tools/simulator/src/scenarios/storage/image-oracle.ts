@@ -8,6 +8,8 @@ import { type Allowance, type StoreModel } from "./store-model.ts";
 
 /** Power cuts whose images are recovered in one run. */
 const IMAGES_MAX = 24;
+/** And those right after a checkpoint. */
+const CHECKPOINTS_MAX = 12;
 /** At one change of the disk in so many an image is taken. */
 const IMAGE_EVERY = 40;
 
@@ -31,6 +33,7 @@ export class ImageOracle {
   readonly #options: ImageOracleOptions;
   readonly #images: Image[] = [];
   #imagesLeft = IMAGES_MAX;
+  #checkpointsLeft = CHECKPOINTS_MAX;
   #points = 0;
   #inRecovery = 0;
   #recovered = 0;
@@ -67,6 +70,13 @@ export class ImageOracle {
     this.#imagesLeft--;
     const allowed = this.#options.model.allowance();
     this.#images.push({ storage: storage.sampleCrashImage(random), allowed });
+  }
+
+  /** Called when a checkpoint is in force: the log before it counts no more, and what follows may all be lost. */
+  noteCheckpoint(storage: SimStorage): void {
+    if (this.#checkpointsLeft === 0) return;
+    this.#checkpointsLeft--;
+    this.#images.push({ storage: storage.worstCase(), allowed: this.#options.model.allowance() });
   }
 
   /** Recovers the images taken since the last call; returns what is wrong. */

@@ -37,6 +37,8 @@ import { Workload } from "./workload.ts";
 
 const HOST = "n1";
 const PAGES_PATH = "store/pages.kvs";
+/** The two copies of its header. */
+const HEADERS_BYTES = 2 * 4096;
 
 /** Faults end after this long; most seeds have used up their batches before. */
 const SAFETY_MS = 60_000;
@@ -81,6 +83,8 @@ export class StorageRun {
   /** Disk calls until the power fails; 0 if it does not. */
   #callsToCrash = 0;
   #answersLeft = ANSWERS_MAX;
+  #wroteHeader = false;
+  #isInUse = false;
 
   constructor(seed: number, options: SeedOptions) {
     this.#options = options;
@@ -163,6 +167,7 @@ export class StorageRun {
 
   /** One process: opens the store, uses it, closes it, and again, until all batches are used up. */
   async #live(environment: Environment): Promise<void> {
+    this.#isInUse = false;
     this.#armCrash();
     this.#readErrors = this.#countReadErrors();
     const random = this.#random.split(`life-${this.#host.generation}`);
@@ -176,6 +181,7 @@ export class StorageRun {
       this.#model.settle(await auditStore(open.store, this.#model, { random }));
       const isLast = this.#workLeft <= 0 || (this.#isHealed && life > 0);
       if (!isLast) await this.#use(environment, open, random.split(`use-${life}`));
+      this.#isInUse = false;
       await auditStructure(open.store);
       await open.store.close();
       this.#isDone = isLast;
@@ -186,6 +192,7 @@ export class StorageRun {
   async #use(environment: Environment, open: ModelledStore, random: Random): Promise<void> {
     const knobs = this.#knobs;
     if (this.#model.submitted < knobs.prefillPages) await prefill(open, knobs);
+    this.#isInUse = true;
     await new Workload({
       environment,
       open,
@@ -237,7 +244,16 @@ export class StorageRun {
     }
     const isChange = call.operation !== "readAt" && call.operation !== "readAtSync";
     if (isChange) this.#images.note(this.#host.storage, this.#calls);
+    if (isChange && this.#isSecondHeader(call)) this.#images.noteCheckpoint(this.#host.storage);
     return undefined;
+  }
+
+  /** Whether the call writes a checkpoint's header once more, while clients are at work. */
+  #isSecondHeader({ operation, path, position = Infinity }: DiskCall): boolean {
+    if (path !== PAGES_PATH || operation === "datasync") return false;
+    const wasHeader = this.#wroteHeader;
+    this.#wroteHeader = position < HEADERS_BYTES && !wasHeader;
+    return position < HEADERS_BYTES && wasHeader && this.#isInUse;
   }
 
   /** Some lives end in the midst of a disk call, some of them during recovery. */
