@@ -69,6 +69,11 @@ export class ByteReader {
     return high * 0x1_0000 + ((bytes[at + 2]! << 8) | bytes[at + 3]!);
   }
 
+  /** What `ByteWriter.u64be` wrote. */
+  u64be(): number {
+    return this.u32be() * 0x1_0000_0000 + this.u32be();
+  }
+
   /** An integer of six bytes. */
   u48(): number {
     const at = this.#take(6);

@@ -161,6 +161,13 @@ export class ByteWriter {
     this.#u32At(at + 4, Math.floor(value / 0x1_0000_0000));
   }
 
+  /** As `u64`, big-endian: such bytes sort as their numbers do. */
+  u64be(value: number): void {
+    assert(Number.isSafeInteger(value) && value >= 0, "a u64 is an integer in [0, 2^53)");
+    this.u32be(Math.floor(value / 0x1_0000_0000));
+    this.u32be(value >>> 0);
+  }
+
   /** A double. Every NaN gets the same bytes. */
   f64(value: number): void {
     const at = this.claim(8);

@@ -2,7 +2,7 @@ import { assert } from "@kvs/env";
 import { ByteWriter } from "./byte-writer.ts";
 import { malformed, truncated } from "./codec-error.ts";
 import { CheckedDecoder, SlicedDecoder, decodeExactAt } from "./document-decode.ts";
-import { encodeDocumentInto, tryWriteShortAscii } from "./document-encode.ts";
+import { encodeDocument, encodeDocumentInto, tryWriteShortAscii } from "./document-encode.ts";
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
 import { type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readName } from "./member-name.ts";
@@ -419,6 +419,14 @@ export function appendMembers(
   writeObjectHeader(writer, readLength(object, 0) + count);
   for (const part of parts) writer.bytes(part);
   return writer.view();
+}
+
+/** An encoded object of values that are encoded already. Those that are `undefined` are left out. */
+export function joinMembers(
+  members: readonly (readonly [name: string, value?: Uint8Array | undefined])[],
+): Uint8Array {
+  const parts = members.flatMap(([name, value]) => (value ? [encodeDocument(name), value] : []));
+  return appendMembers(Uint8Array.of(Token.MAP), parts.length / 2, parts);
 }
 
 function membersOf(object: Uint8Array): Uint8Array {

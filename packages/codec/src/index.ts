@@ -36,6 +36,7 @@ export {
 export { encodeDocument, encodeDocumentInto } from "./document-encode.ts";
 export {
   appendMembers,
+  joinMembers,
   MemberNames,
   MemberWalk,
   SHORT_DOCUMENT_BYTES,

@@ -13,6 +13,7 @@ interface Fields {
   readonly u16be: number;
   readonly u32: number;
   readonly u32be: number;
+  readonly u64be: number;
   readonly u48: number;
   readonly u64: number;
   readonly varint: number;
@@ -27,6 +28,7 @@ const field: fc.Arbitrary<Field> = fc.oneof(
   ...(["u32", "u32be"] as const).map((type) =>
     fc.tuple(fc.constant(type), fc.integer({ min: 0, max: 0xffff_ffff })),
   ),
+  fc.tuple(fc.constant("u64be" as const), fc.maxSafeNat()),
   fc.tuple(fc.constant("u48" as const), fc.integer({ min: 0, max: 2 ** 48 - 1 })),
   ...(["u64", "varint"] as const).map((type) => fc.tuple(fc.constant(type), fc.maxSafeNat())),
   fc.tuple(fc.constant("f64" as const), fc.double()),
@@ -59,6 +61,7 @@ test.each([
   ["u48", 0x8102_0304_0506, "06 05 04 03 02 81"],
   ["u64", 0x01_0203_0405_0607, "07 06 05 04 03 02 01 00"],
   ["u64", Number.MAX_SAFE_INTEGER, "ff ff ff ff ff ff 1f 00"],
+  ["u64be", 0x01_0203_0405_0607, "00 01 02 03 04 05 06 07"],
   ["f64", 1, "00 00 00 00 00 00 f0 3f"],
   ["f64", Number.NaN, "00 00 00 00 00 00 f8 7f"],
 ] as const)("%s writes %d as %s", (type, value, hex) => {

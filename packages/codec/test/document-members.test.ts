@@ -8,6 +8,7 @@ import { encodeDocument } from "../src/document-encode.ts";
 import {
   MemberNames,
   appendMembers,
+  joinMembers,
   decodeMembers,
   decodeMembersInTurns,
   prependMember,
@@ -51,6 +52,12 @@ test("members that are asked for are decoded as in the whole document", async ()
       deepStrictEqual(await decodeMembersInTurns(bytes, new MemberNames(asked), budget), expected);
     }),
   );
+});
+
+test("encoded values are joined to an object, without those that are absent", () => {
+  const bytes = joinMembers([["a", encodeDocument(1)], ["b"], ["c", encodeDocument([])]]);
+
+  deepStrictEqual(bytes, encodeDocument({ a: 1, c: [] }));
 });
 
 test("an object is taken apart and joined again", async () => {

@@ -95,6 +95,7 @@ test("the package exports these names", () => {
       "isEncodedObject",
       "isReadableKey",
       "isUtf8",
+      "joinMembers",
       "keyPrefixRange",
       "memberOf",
       "newestFormat",

@@ -187,7 +187,7 @@ test.skipIf(!canUnshare)(
 
     // The killed wrapper is gone before its container is: the kernel needs a moment.
     const third = await expect
-      .poll(() => startHolder([path], CONTAINER).line(), { timeout: 300_000 })
+      .poll(() => startHolder([path], CONTAINER).line())
       .toBe("locked")
       .then(() => true);
     expect(third).toBe(true);
@@ -237,7 +237,7 @@ test("an earlier program's lock is respected", async () => {
 /** Waits until a process is stopped. */
 async function stopped({ child }: Holder): Promise<void> {
   const state = (): Promise<string> => readFile(`/proc/${child.pid}/stat`, "utf8");
-  await expect.poll(state, { timeout: 300_000 }).toMatch(/^\d+ \(.*\) T/);
+  await expect.poll(state).toMatch(/^\d+ \(.*\) T/);
 }
 
 test.skipIf(!isLinux)("without a helper, who lost the lock by a copy takes it back", async () => {
@@ -252,7 +252,7 @@ test.skipIf(!isLinux)("without a helper, who lost the lock by a copy takes it ba
 
   holder.child.kill("SIGCONT");
 
-  await expect.poll(owner, { timeout: 300_000 }).toBe(holder.child.pid);
+  await expect.poll(owner).toBe(holder.child.pid);
   await expect(disk.lock(path)).rejects.toMatchObject({ code: "DISK_LOCKED" });
   expect(await holder.line()).toBe("read");
   holder.child.stdin.write(`make ${path}-made\n`);
@@ -282,7 +282,7 @@ test.skipIf(!isLinux)("without a helper, who lost the lock to another stops", as
       holder.child.stdin.write(`make ${path}-made\n`);
       return holder.line();
     };
-    await expect.poll(answer, { timeout: 300_000 }).toMatch("another process had it");
+    await expect.poll(answer).toMatch("another process had it");
   }
 });
 
@@ -303,9 +303,7 @@ test("once a lock's file is gone or replaced, what it guards is neither read nor
 
     const lost = { code: "DISK_LOCK_LOST", retryable: false, outcome: "none" };
     const write = (): Promise<unknown> => file.writeAt(new Uint8Array(8), 0);
-    await expect
-      .poll(() => write().catch((error: unknown) => error), { timeout: 300_000 })
-      .toMatchObject(lost);
+    await expect.poll(() => write().catch((error: unknown) => error)).toMatchObject(lost);
     await expect(file.writeDurableAt(new Uint8Array(8), 0)).rejects.toMatchObject(lost);
     await expect(file.readAt(new Uint8Array(8), 0)).rejects.toMatchObject(lost);
     await expect(disk.rename("data", "other")).rejects.toMatchObject(lost);
@@ -330,9 +328,7 @@ test("a file is guarded by the lock next to it, whichever was taken first", asyn
 
     const write = (): Promise<unknown> => inner.writeAt(new Uint8Array(8), 0);
     const lost = { code: "DISK_LOCK_LOST" };
-    await expect
-      .poll(() => write().catch((error: unknown) => error), { timeout: 300_000 })
-      .toMatchObject(lost);
+    await expect.poll(() => write().catch((error: unknown) => error)).toMatchObject(lost);
     expect(await outer.writeAt(new Uint8Array(8), 0)).toBe(8);
     for (const open of [inner, outer]) await open.close();
     for (const lock of locks) await lock.release();

@@ -2,7 +2,6 @@
  * The requests of the change log. A reader asks again and again for what follows its token, and the database keeps
  * nothing in between. So any node can answer the next request, and rights are checked for each.
  */
-import { type DocumentValue, decodeDocument } from "@kvs/codec";
 import { type CancelSignal, isKvsError } from "@kvs/env";
 import type { Aggregation } from "./aggregate.ts";
 import { type AnswerFormat, FLAG, NOTHING } from "./answer-formats.ts";
@@ -194,6 +193,17 @@ function readWatch(reader: FrameReader): WatchFields {
   return { ...fields, selection: bytes && new Encoded(bytes) };
 }
 
+function writeRetention(frame: FrameWriter, retention: Required<ChangeRetention>): void {
+  frame.text(retention.mode);
+  frame.uint(retention.maxAgeMs);
+  frame.uint(retention.maxBytes);
+}
+
+/** Its executor checks the mode, as that of a program's own call. */
+function readRetention(reader: FrameReader): Required<ChangeRetention> {
+  return { mode: reader.text() as "on", maxAgeMs: reader.uint(), maxBytes: reader.uint() };
+}
+
 export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFormat<T> } = {
   watch: {
     kind: kind(RequestCode.WATCH, "watch"),
@@ -242,9 +252,13 @@ export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFor
     read: () => ({ type: "changeRetention" }),
     answer: {
       type: "value",
-      fields: 1,
-      write: (frame, status) => frame.document(status as unknown as DocumentValue),
-      read: (reader) => decodeDocument(reader.bytes()) as unknown as ChangeLogStatus,
+      fields: 5,
+      write(frame, { isOn, bytes, ...retention }) {
+        writeRetention(frame, retention);
+        frame.bool(isOn);
+        frame.uint(bytes);
+      },
+      read: (reader) => ({ ...readRetention(reader), isOn: reader.bool(), bytes: reader.uint() }),
     },
   },
   setChangeRetention: {
@@ -252,16 +266,8 @@ export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFor
     access: "admin",
     scope: "database",
     fields: 3,
-    write(frame, { retention }) {
-      const { mode, maxAgeMs, maxBytes } = checkedRetention(retention);
-      frame.text(mode);
-      frame.uint(maxAgeMs);
-      frame.uint(maxBytes);
-    },
-    read: (reader) => ({
-      type: "setChangeRetention",
-      retention: { mode: reader.text() as "on", maxAgeMs: reader.uint(), maxBytes: reader.uint() },
-    }),
+    write: (frame, { retention }) => writeRetention(frame, checkedRetention(retention)),
+    read: (reader) => ({ type: "setChangeRetention", retention: readRetention(reader) }),
     answer: FLAG,
   },
 };

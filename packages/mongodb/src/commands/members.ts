@@ -3,12 +3,12 @@ import {
   type DocumentValue,
   Double,
   MemberWalk,
-  appendMembers,
   bsonTypeOf,
   decodeExactAt,
   encodeDocument,
   isEncodedArray,
   isEncodedObject,
+  joinMembers,
 } from "@kvs/codec";
 import { type KvsError, quote } from "@kvs/env";
 import type { Command, CommandBody } from "../command.ts";
@@ -18,7 +18,6 @@ import { mongoError, unsupported } from "./errors.ts";
 const MEMBERS_MAX = 256;
 /** A longer number, text or list of names is a mistake, and decoding it could take more than a turn. */
 const VALUE_BYTES_MAX: number = 1 << 20;
-const EMPTY = encodeDocument({});
 const NULL = encodeDocument(null)[0];
 
 /**
@@ -156,11 +155,7 @@ export function numberIn(value: DocumentValue): number | undefined {
 export function documentFrom(
   members: Readonly<Record<string, Uint8Array | undefined>>,
 ): Uint8Array {
-  const parts: Uint8Array[] = [];
-  for (const [name, value] of Object.entries(members)) {
-    if (value !== undefined) parts.push(encodeDocument(name), value);
-  }
-  return appendMembers(EMPTY, parts.length / 2, parts);
+  return joinMembers(Object.entries(members));
 }
 
 /** The first name of an encoded document. */

@@ -174,7 +174,7 @@ export class ChangeLog {
     const batch = await readBatch(bytes, this.#turns);
     let head: Mutation | "none" | "too-long" | undefined;
     try {
-      head = await this.#record(batch).catch(withoutEffect);
+      head = await this.#record(batch).catch(notProposed);
       if (head === "none" && batch.names.length === 0) return { decided: send(bytes, writer) };
       if (head !== "too-long")
         return await this.#send(send, batch, head === "none" ? [] : [head], writer);
@@ -262,7 +262,7 @@ function onlyDeletes({ mutations }: ReadBatch): boolean {
 }
 
 /** Whatever has become of its parts, the batch itself was not proposed. */
-function withoutEffect(cause: unknown): never {
+function notProposed(cause: unknown): never {
   if (!isKvsError(cause) || cause.outcome === "none") throw cause;
   throw new KvsError(cause.code, withoutCode(cause), {
     outcome: "none",

@@ -19,7 +19,6 @@ import { SPACE_BYTES, SPACE_CHANGES, rowKey } from "../database/rows.ts";
 export const Tag = { STATE: 0, RETENTION: 1, HEAD: 2, PART: 3, REPLACED: 4, DROPPED: 5 } as const;
 export const STATE_KEY: Uint8Array = logKey(Tag.STATE);
 export const RETENTION_KEY: Uint8Array = logKey(Tag.RETENTION);
-const HALF = 0x1_0000_0000;
 
 const TYPES = [
   "insert",
@@ -78,21 +77,18 @@ export function logKey(tag: number, rest: Iterable<number> = []): Uint8Array {
 
 /** The key of a head; with an ordinal, of a part. */
 export function offsetKey(offset: number, ordinal?: number, piece = 0): Uint8Array {
-  const key = new Uint8Array(SPACE_BYTES + (ordinal === undefined ? 9 : 14));
-  const view = new DataView(key.buffer);
-  view.setUint32(0, SPACE_CHANGES);
-  view.setUint8(4, ordinal === undefined ? Tag.HEAD : Tag.PART);
-  view.setUint32(5, Math.floor(offset / HALF));
-  view.setUint32(9, offset % HALF);
-  if (ordinal === undefined) return key;
-  view.setUint32(13, ordinal);
-  view.setUint8(17, piece);
-  return key;
+  const writer = new ByteWriter({ initialBytes: SPACE_BYTES + 14 });
+  writer.u32be(SPACE_CHANGES);
+  writer.u8(ordinal === undefined ? Tag.HEAD : Tag.PART);
+  writer.u64be(offset);
+  if (ordinal === undefined) return writer.view();
+  writer.u32be(ordinal);
+  writer.u8(piece);
+  return writer.view();
 }
 
 export function offsetOf(key: Uint8Array): number {
-  const reader = new ByteReader(key, SPACE_BYTES + 1);
-  return reader.u32be() * HALF + reader.u32be();
+  return new ByteReader(key, SPACE_BYTES + 1).u64be();
 }
 
 /** The heads from an offset on. */

@@ -9,6 +9,7 @@ import {
   encodeDocument,
   toDate,
   toPlain,
+  joinMembers,
 } from "@kvs/codec";
 import {
   type RawChange,
@@ -29,7 +30,7 @@ import { wholeBytes } from "../database/write-operation.ts";
 import { errorAt } from "../expression/operator.ts";
 import { type Place } from "./log-reader.ts";
 import { type LoggedChange, type Position, tokenOf } from "./log-rows.ts";
-import { describeUpdate, objectFrom } from "./update-description.ts";
+import { describeUpdate } from "./update-description.ts";
 
 /** The stages that make at most one document of each, as MongoDB allows them after `$changeStream`. */
 const STAGES: ReadonlySet<string> = new Set(
@@ -202,7 +203,7 @@ class EventTeller extends Teller {
     return this.#event(type, place, {
       fullDocument: full,
       ns,
-      documentKey: objectFrom([["_id", id]]),
+      documentKey: joinMembers([["_id", id]]),
       updateDescription: isUpdate ? await describeUpdate(before!, after!, budget) : undefined,
       fullDocumentBeforeChange: fullDocumentBeforeChange === "off" ? undefined : before,
     });
@@ -228,7 +229,7 @@ class EventTeller extends Teller {
       wallTime: encodeDocument(toDate(ms)),
       ...members,
     };
-    const value = await this.pass(objectFrom(Object.entries(event)));
+    const value = await this.pass(joinMembers(Object.entries(event)));
     if (value === undefined) return undefined;
     if (value.length > DOCUMENT_MAX_BYTES) throw resultTooLarge("$changeStream");
     if (hasId(value, id)) return { token, version, type, value };

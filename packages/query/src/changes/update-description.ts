@@ -7,11 +7,11 @@ import {
   DOCUMENT_MAX_BYTES,
   MemberWalk,
   type Turns,
-  appendMembers,
   compareBytes,
   encodeDocument,
   isEncodedArray,
   isEncodedObject,
+  joinMembers,
 } from "@kvs/codec";
 
 /** A value with more differences is told whole. */
@@ -28,8 +28,8 @@ export async function describeUpdate(
   const found = await differences(before, after, turns, Infinity);
   const removed = found.filter(([, value]) => value === undefined).map(([path]) => path);
   const updated = new Set(found.filter(([, value]) => value).map(([path]) => path));
-  return objectFrom([
-    ["updatedFields", objectFrom(found)],
+  return joinMembers([
+    ["updatedFields", joinMembers(found)],
     ["removedFields", encodeDocument(removed.filter((path) => !updated.has(path)))],
     ["truncatedArrays", encodeDocument([])],
   ]);
@@ -87,10 +87,4 @@ async function within(
   const isRewritten = removals > 0 && removals < found.length;
   const isLong = found.length > PATHS_MAX || found.length * name.length > DOCUMENT_MAX_BYTES;
   return isRewritten || isLong ? whole : found.map(([path, value]) => [`${name}.${path}`, value]);
-}
-
-/** An encoded object of encoded values. Those that are `undefined` are left out. */
-export function objectFrom(members: readonly Difference[]): Uint8Array {
-  const parts = members.flatMap(([name, value]) => (value ? [encodeDocument(name), value] : []));
-  return appendMembers(encodeDocument({}), parts.length / 2, parts);
 }

@@ -104,15 +104,11 @@ export class StoredAnswers {
   }
 }
 
-const HALF = 0x1_0000_0000;
-
 function answerKey({ session, sequence }: NumberedWrite, part: number): Uint8Array {
   const writer = new ByteWriter({ initialBytes: SPACE_BYTES + 17 });
   writer.u32be(SPACE_ANSWERS);
-  for (const number of [session, sequence]) {
-    writer.u32be(Math.floor(number / HALF));
-    writer.u32be(number % HALF);
-  }
+  writer.u64be(session);
+  writer.u64be(sequence);
   writer.u8(part);
   return writer.view();
 }
@@ -124,8 +120,8 @@ function readRow({ key, value }: Entry): {
   part: Uint8Array;
 } {
   const numbers = new ByteReader(key, SPACE_BYTES);
-  const session = numbers.u32be() * HALF + numbers.u32be();
-  const sequence = numbers.u32be() * HALF + numbers.u32be();
+  const session = numbers.u64be();
+  const sequence = numbers.u64be();
   const reader = new ByteReader(value);
   return { session, sequence, floor: reader.varint(), part: value.subarray(reader.position) };
 }
