@@ -829,6 +829,9 @@ importers:
       '@kvs/raft':
         specifier: workspace:*
         version: link:../../packages/raft
+      '@kvs/server-app':
+        specifier: workspace:*
+        version: link:../../apps/server
       '@kvs/sim':
         specifier: workspace:*
         version: link:../../packages/sim

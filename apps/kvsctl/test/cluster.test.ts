@@ -154,7 +154,7 @@ async function* killLeaderHalfway({ url, leader, nodes }: Demonstration): AsyncG
   );
   yield `${lines.slice(0, 10_000).join("\n")}\n`;
   await using db = await connect(url);
-  await expect.poll(() => db.collection("many").count(), { timeout: 60_000 }).toBeGreaterThan(0);
+  await expect.poll(() => db.collection("many").count()).toBeGreaterThan(0);
   process.kill(nodes.find(({ name }) => name === leader)!.pid, "SIGKILL");
   yield lines.slice(10_000).join("\n");
 }

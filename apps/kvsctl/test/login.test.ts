@@ -25,7 +25,7 @@ test("the command in a new server's log creates the administrator, who then logs
   const { server, run } = await serve("code", "--login", "required");
   const told = (): string | undefined =>
     /kvsctl (setup --code [\w-]+)/.exec(JSON.stringify(server.log))?.[1];
-  await expect.poll(told, { timeout: 120_000 }).toBeDefined();
+  await expect.poll(told).toBeDefined();
   const password = { KVS_PASSWORD: "caf\u00E9 horse" };
 
   const before = await run("get key");

@@ -70,9 +70,7 @@ test("a server grows to three nodes, loses one, and is recovered from the last",
   expect(await run("n3", "get", "key")).toBe("value");
 
   expect(await run("n1", "cluster", "remove", "n2")).toContain("n2 is no member any more");
-  await expect
-    .poll(async () => [...(await roles("n1")).keys()], { timeout: 120_000 })
-    .toEqual(["n1", "n3"]);
+  await expect.poll(async () => [...(await roles("n1")).keys()]).toEqual(["n1", "n3"]);
   await stop("n2");
   await run("n1", "put", "key", "newer");
   await stop("n3");

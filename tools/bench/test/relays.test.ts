@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { type AddressInfo, type Socket, createConnection, createServer } from "node:net";
 import { spawn } from "node:child_process";
+import { freePorts } from "@kvs/server-app/testing";
 import { expect, test } from "vitest";
-import { freePorts } from "../src/servers/kept-ports.ts";
 import { Relays } from "../src/servers/relays.ts";
 
 /** Connects to a port, says a word, and tells what it hears, until its standard input ends. */

@@ -3,13 +3,10 @@ import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { SERVER_MAIN } from "@kvs/server-app/testing";
 import { endChild, startChild } from "./child-process.ts";
 import { type ProbeReading } from "./probe-reading.ts";
 
-const REPOSITORY = join(import.meta.dirname, "../../../..");
-/** Tests name the folder of the bundle, which starts sooner. */
-const BUNDLE = process.env["BUNDLE_DIR"];
-const PROGRAM = BUNDLE ? join(BUNDLE, "main.js") : join(REPOSITORY, "apps/server/src/main.ts");
 const PROBE = join(import.meta.dirname, "server-probe.ts");
 /** What the server sets for itself, unless it is started with a channel for messages, as here. */
 const NODE_FLAGS = [
@@ -38,7 +35,7 @@ export class KvsServer {
   static async start(dataFolder: string, ...more: readonly string[]): Promise<KvsServer> {
     const parameters = ["--port", "0", "--data-dir", dataFolder, "--log-format", "json"];
     const flags = [...NODE_FLAGS, "--import", PROBE];
-    const server = startChild(process.execPath, [...flags, PROGRAM, ...parameters, ...more], {
+    const server = startChild(process.execPath, [...flags, SERVER_MAIN, ...parameters, ...more], {
       stdio: ["ignore", "pipe", "inherit", "ipc"],
     });
     try {

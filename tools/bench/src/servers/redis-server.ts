@@ -1,8 +1,8 @@
 import { type ChildProcess } from "node:child_process";
 import { Redis } from "ioredis";
 import { ensureProgram } from "../debian.ts";
+import { freePorts } from "@kvs/server-app/testing";
 import { endChild, startChild } from "./child-process.ts";
-import { freePorts } from "./kept-ports.ts";
 
 /** Redis with every write synced before it is answered, and one client that gathers requests. */
 export class RedisServer {

@@ -18,10 +18,10 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { createServer } from "node:net";
 import { dirname, join, relative, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { freePorts } from "@kvs/server-app/testing";
 import { isRoot, lackOfProgram } from "../requirements.ts";
 import { type Sandbox, run } from "../sandbox.ts";
 import { type Scenario, type ScenarioContext, skippedBecause } from "../scenario.ts";
@@ -236,7 +236,7 @@ async function tryImage(
 ): Promise<{ violations: string[]; counts: Record<string, number> }> {
   const violations: string[] = [];
   const volume = sandbox.makeFolder("volume");
-  const container = new Container(built, volume, await freePort());
+  const container = new Container(built, volume, (await freePorts(1))[0]!);
 
   const refused = container.start();
   const [code] = (await once(refused, "exit")) as [number | null];
@@ -309,12 +309,4 @@ class Container {
     const user = `--userspec=${USER}:${USER}`;
     return `chroot ${user} "${this.#stage.root}" env -i ${this.#variables.join(" ")} ${command}`;
   }
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as { port: number };
-  server.close();
-  return port;
 }
