@@ -67,11 +67,8 @@ export async function openEngine(
   const lock = await disk.lock(paths.lock);
   const closers: (() => Promise<void>)[] = [() => lock.release()];
   try {
-    const found = await Pager.readHeader(environment, paths.pages);
+    const found = await findHeader(environment, options.path);
     const isNew = found === undefined || found.catalogRoot === NO_PAGE;
-    if (found === undefined && (await isRestoring(environment, options.path))) {
-      throw restoreIncomplete(options.path);
-    }
     const header = isNew ? await createFiles(environment, options, found) : found;
     const keys = await openKeys(environment, options, header.storeId, isNew);
     const wal = await Wal.open(environment, {
@@ -90,6 +87,18 @@ export async function openEngine(
     for (const close of closers.toReversed()) await close().catch(() => undefined);
     throw error;
   }
+}
+
+/** The page file's header, if there is one. Its name is durable then, and so is that of the keys. */
+async function findHeader(
+  environment: Environment,
+  path: string,
+): Promise<PageFileHeader | undefined> {
+  const found = await Pager.readHeader(environment, storePaths(path).pages);
+  // A process may have been killed between a rename and this sync.
+  if (found !== undefined) await environment.disk.syncDirectory(path);
+  else if (await isRestoring(environment, path)) throw restoreIncomplete(path);
+  return found;
 }
 
 /**
