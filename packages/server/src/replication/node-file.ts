@@ -69,6 +69,8 @@ export class NodeFile {
   readonly #directory: string;
   readonly #saving = new Mutex();
   #content: Content;
+  /** Whether the last save failed, so that the file may say something else than `#content`. */
+  #isInDoubt = false;
 
   private constructor(environment: Environment, directory: string, content: Content) {
     this.#environment = environment;
@@ -83,7 +85,11 @@ export class NodeFile {
    */
   static async open(environment: Environment, directory: string): Promise<NodeFile> {
     const found = await read(environment, pathOf(directory));
-    if (found !== undefined) return new NodeFile(environment, directory, found);
+    if (found !== undefined) {
+      // A process that was killed may have replaced the file without this sync.
+      await environment.disk.syncDirectory(directory);
+      return new NodeFile(environment, directory, found);
+    }
     await makeDirectory(environment, directory);
     const { random } = environment;
     return new NodeFile(environment, directory, {
@@ -259,6 +265,11 @@ export class NodeFile {
     await this.#save({ state });
   }
 
+  /** Takes back what a save that failed may have left in the file. Call it before a store is removed. */
+  async settle(): Promise<void> {
+    if (this.#isInDoubt) await this.#save({});
+  }
+
   /** The directories of unused stores, left by a crash while a snapshot was installed. */
   async otherStates(): Promise<string[]> {
     const names = await this.#environment.disk.list(this.#directory);
@@ -272,7 +283,9 @@ export class NodeFile {
       const content = { ...this.#content, ...change };
       const text = JSON.stringify(content);
       const bytes = encodeUtf8(`${checksumOf(text)} ${text}\n`);
+      this.#isInDoubt = true;
       await replaceFile(this.#environment, this.#directory, pathOf(this.#directory), bytes);
+      this.#isInDoubt = false;
       this.#content = content;
     });
   }

@@ -82,6 +82,7 @@ export class ReplicaState {
     const { environment, file } = this.#parts;
     const [oldStore, oldPath] = [this.#store, file.statePath];
     const name = file.nextStateName();
+    await file.settle();
     await removeStore(environment, file.pathOf(name)); // what a failure left
     await restoreCopy(environment, snapshot, file.pathOf(name));
     const { store, useCopy } = await openStore(this.#parts, file.pathOf(name)).catch(
@@ -93,7 +94,12 @@ export class ReplicaState {
       await oldStore.checkpoint();
       return;
     }
-    await file.setState(name);
+    try {
+      await file.setState(name);
+    } catch (error) {
+      await store.close().catch(() => undefined); // the next try needs its lock
+      throw error;
+    }
     useCopy?.();
     this.#store = store;
     await this.#onReplaced();
