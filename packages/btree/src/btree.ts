@@ -281,7 +281,10 @@ export class BTree {
   /** Runs a change, after the header says that the file is not whole. */
   #change<Result>(body: () => Promise<Result>): Promise<Result> {
     return this.#mutex.run(async () => {
-      if (this.#isClean) await this.#writeHeader(false);
+      if (this.#isClean) {
+        await this.#writeHeader(false);
+        await this.#writeHeader(false); // both copies: one may be damaged later
+      }
       return body();
     });
   }

@@ -257,6 +257,18 @@ test("a file that a process left in the middle of changes is refused", async () 
   await expect(openTree(world)).rejects.toEqual(code("BTREE_NOT_CLEAN"));
 });
 
+test.each([0, 1])("it is refused also if copy %i of its header is damaged", async (copy) => {
+  const world = makeWorld();
+  const tree = await createTree(world);
+  await tree.flush();
+  await tree.put(utf8("a"), utf8("1"));
+  const bytes = world.storage.readFile(PATH);
+  bytes[4096 * copy + 100]! ^= 1;
+  world.storage.writeFile(PATH, bytes);
+
+  await expect(openTree(world)).rejects.toEqual(code("BTREE_NOT_CLEAN"));
+});
+
 test("a file without a tree is told from one with a tree", async () => {
   const world = makeWorld();
   await BTree.createFile(world.environment, PATH);
