@@ -1,5 +1,5 @@
 import { FIRST_FORMAT, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
-import { type Environment, Mutex, assert, isKvsError, readFullyAt } from "@kvs/env";
+import { type Environment, KvsError, Mutex, assert, isKvsError, readFullyAt } from "@kvs/env";
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
@@ -270,11 +270,22 @@ export class NodeFile {
     if (this.#isInDoubt) await this.#save({});
   }
 
-  /** The directories of unused stores, left by a crash while a snapshot was installed. */
+  /**
+   * The directories of unused stores, left by a crash while a snapshot was installed; "" is the data directory itself.
+   * Call it with the store open.
+   *
+   * @throws {KvsError} `DISK_LOCKED` if another process has named another store meanwhile.
+   */
   async otherStates(): Promise<string[]> {
-    const names = await this.#environment.disk.list(this.#directory);
     const { state } = this.#content;
-    return names.filter((name) => name.startsWith(STATE_PREFIX) && name !== state);
+    const stored = await read(this.#environment, pathOf(this.#directory));
+    if (stored !== undefined && stored.state !== state) {
+      const message = `${this.#directory} is in use by another process; stop that one first`;
+      throw new KvsError("DISK_LOCKED", message, { outcome: "none" });
+    }
+    const names = await this.#environment.disk.list(this.#directory);
+    const others = names.filter((name) => name.startsWith(STATE_PREFIX) && name !== state);
+    return this.isStateAtRoot ? others : [...others, ""];
   }
 
   /** Saves are serialized, because the members and the store's directory may change at the same time. */

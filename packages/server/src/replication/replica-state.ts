@@ -41,9 +41,15 @@ export class ReplicaState {
   /** @throws {KvsError} as `Store.open`. */
   static async open(parts: ReplicaStateParts): Promise<ReplicaState> {
     const { environment, file } = parts;
-    for (const name of await file.otherStates()) await removeStore(environment, file.pathOf(name));
-    if (!file.isStateAtRoot) await removeStore(environment, file.pathOf(""));
+    // First its lock: what looks left over may be the snapshot that a running node installs.
     const { store, useCopy } = await openStore(parts, file.statePath);
+    try {
+      for (const name of await file.otherStates())
+        await removeStore(environment, file.pathOf(name));
+    } catch (error) {
+      await store.close().catch(() => undefined);
+      throw error;
+    }
     useCopy?.();
     return new ReplicaState(parts, store);
   }

@@ -6,6 +6,8 @@ import { expect, test } from "vitest";
 import { NodeFile } from "../../src/replication/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
 
+const OPTIONS = { memoryBytes: 1 << 20, segmentBytes: 1 << 16 };
+
 /** Runs a body as a process of its own, which is killed when the body is done. */
 async function inProcess<T>(
   storage: SimStorage,
@@ -21,8 +23,7 @@ async function inProcess<T>(
 
 async function open(environment: Environment, path: string): Promise<ReplicaState> {
   const file = await NodeFile.open(environment, path);
-  const options = { memoryBytes: 1 << 20, segmentBytes: 1 << 16 };
-  return ReplicaState.open({ environment, options, file });
+  return ReplicaState.open({ environment, options: OPTIONS, file });
 }
 
 async function apply({ store }: ReplicaState, timestamp: number): Promise<void> {
@@ -110,6 +111,35 @@ test("a snapshot that is installed again does not remove a store that node.json 
   await inProcess(storage, install, onCall);
 
   await inProcess(killed!, async (environment) => {
+    expect((await open(environment, "data")).store.publishedTs).toBe(10_000);
+  });
+});
+
+test("a second process in the directory removes nothing of a snapshot that is being installed", async () => {
+  const storage = new SimStorage({ random: createRandom(1) });
+  await inProcess(storage, async (environment) => {
+    const [source, state] = [await open(environment, "source"), await open(environment, "data")];
+    await apply(source, 10_000);
+    async function* interrupted(): AsyncIterable<Uint8Array> {
+      yield* source.snapshot();
+      await expect(open(environment, "data")).rejects.toMatchObject({ code: "DISK_LOCKED" });
+    }
+    await state.replace(interrupted());
+    expect(state.store.publishedTs).toBe(10_000);
+  });
+});
+
+test("nor a store that was installed since it read node.json", async () => {
+  const storage = new SimStorage({ random: createRandom(1) });
+  await inProcess(storage, async (environment) => {
+    const [source, state] = [await open(environment, "source"), await open(environment, "data")];
+    const file = await NodeFile.open(environment, "data");
+    await apply(source, 10_000);
+    await state.replace(source.snapshot());
+    const second = ReplicaState.open({ environment, options: OPTIONS, file });
+    await expect(second).rejects.toMatchObject({ code: "DISK_LOCKED" });
+  });
+  await inProcess(storage, async (environment) => {
     expect((await open(environment, "data")).store.publishedTs).toBe(10_000);
   });
 });
