@@ -187,6 +187,7 @@ export class Server implements AsyncDisposable {
       audit: this.#audit,
       rules: options.networks,
       connections: options.addressLimits?.connections,
+      floods: this.#logins.log.floods,
     });
   }
 
@@ -295,7 +296,7 @@ export class Server implements AsyncDisposable {
       maxFirstFrameBytes: Math.min(FIRST_FRAME_BYTES_MAX, limits.frameBytesMax),
       connectionsMax: limits.connectionsMax,
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
-      ...(this.#gate.isNeeded && { admitSocket: (from) => this.#gate.admit(from) }),
+      admitSocket: (from) => this.#gate.admit(from),
       acceptsHeaders: (headers) => {
         const isAccepted = this.#origins.mayConnect(headers);
         if (!isAccepted) this.#tellOfPage(headers);

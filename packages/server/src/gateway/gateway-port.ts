@@ -57,7 +57,7 @@ export class OpenPort implements GatewayPort {
       ...(tlsDoor && { tls: tlsDoor.serverTls }),
       connectionsMax: limits.connectionsMax + 1, // the last one makes room, or is refused
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
-      ...(gate.isNeeded && { admitSocket: (from) => gate.admit(from) }),
+      admitSocket: (from) => gate.admit(from),
       stream: (stream) => this.#accept(stream),
     });
     this.#unsubscribes.push(

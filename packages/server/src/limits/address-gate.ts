@@ -25,6 +25,8 @@ export interface AddressGateParts {
   readonly rules?: NetworkRules | undefined;
   /** The connections that one address may have; 0 or absent is no limit. */
   readonly connections?: number | undefined;
+  /** Addresses whose logins keep failing. */
+  readonly floods?: { has(address: string): boolean };
 }
 
 /** Sockets of an address beyond its connections: for HTTP, and to tell a client why it is refused. */
@@ -37,6 +39,7 @@ const REASONS = {
   denied: "the list network.deny has its address",
   unlisted: "the list network.allow does not have its address",
   connections: "its address has all the connections that it may",
+  logins: "its address goes on with failed logins although it is told to wait",
 } as const;
 
 type Reason = keyof typeof REASONS;
@@ -75,18 +78,14 @@ export class AddressGate {
       denied: counter("denied"),
       unlisted: counter("unlisted"),
       connections: counter("connections"),
+      logins: counter("logins"),
     };
     metrics.gauge(
       "kvs_nodes_refused",
       "Other nodes of the cluster with an address that the lists of networks refuse.",
       () => new Set(this.#cutOff().map(({ name }) => name)).size,
     );
-    if (this.isNeeded) this.#requireNodes();
-  }
-
-  /** Whether there is a list or a limit. If not, sockets need not pass the gate. */
-  get isNeeded(): boolean {
-    return !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
+    this.#requireNodes();
   }
 
   /** As `ListenOptions.admitSocket`. The sockets of other nodes are not counted. */
@@ -94,7 +93,9 @@ export class AddressGate {
     const listed = this.#listedAs(host);
     if (listed !== undefined) return this.#refuse(host, listed);
     const address = plainAddress(host) ?? host;
-    if (this.#nodes.some((node) => node.address === address)) return () => undefined;
+    if (this.#nodes.some((node) => node.address === address)) return uncounted;
+    if (this.#parts.floods?.has(address) === true) return this.#refuse(host, "logins");
+    if (this.#socketsMax === Infinity) return uncounted;
     const name = countedAddress(host);
     const count = this.#sockets.get(name) ?? 0;
     if (count >= this.#socketsMax) return this.#refuse(host, "connections");
@@ -108,7 +109,6 @@ export class AddressGate {
 
   /** Follows the members of the cluster. Called a few times a second. */
   sweep(nowMs: number): void {
-    if (!this.isNeeded) return;
     const isDue = nowMs >= this.#periodEndsMs;
     if (isDue) {
       this.#periodEndsMs = nowMs + PERIOD_MS;
@@ -138,7 +138,7 @@ export class AddressGate {
       category: "login",
       action: "connect",
       principal: { type: "anonymous", name: "", method: "none", connection: 0, address },
-      outcome: reason === "connections" ? "RATE_LIMITED" : "FORBIDDEN",
+      outcome: reason === "denied" || reason === "unlisted" ? "FORBIDDEN" : "RATE_LIMITED",
       details: { reason },
     });
   }
@@ -192,3 +192,5 @@ export class AddressGate {
     }
   }
 }
+
+function uncounted(): void {}

@@ -2,6 +2,7 @@ import { type Environment, type KvsError, type PeerIdentity } from "@kvs/env";
 import { type Principal } from "@kvs/protocol";
 import { type AuditSink } from "../audit/audit-sink.ts";
 import { type Metrics } from "../observe/metrics.ts";
+import { Floods } from "./login-throttle.ts";
 
 /** Where an attempt to log in comes from. */
 export interface Origin extends Pick<Principal, "connection" | "address"> {
@@ -32,6 +33,7 @@ const NAME_SHOWN_MAX = 128;
 
 /** Counts logins and refusals, and tells the server's log and the audit log of them. */
 export class LoginLog {
+  readonly floods: Floods;
   readonly #environment: Environment;
   readonly #audit: AuditSink | undefined;
   #acceptedCount = 0;
@@ -42,6 +44,7 @@ export class LoginLog {
   #omittedCount = 0;
 
   constructor(environment: Environment, audit: AuditSink | undefined) {
+    this.floods = new Floods(environment.clock);
     this.#environment = environment;
     this.#audit = audit;
   }
@@ -56,6 +59,7 @@ export class LoginLog {
   /** @param outcome `ok`, or the code with which the caller was turned away although it is known. */
   accepted({ action, details }: Origin, principal: Principal, outcome: string = "ok"): void {
     if (principal.type !== "anonymous") this.#acceptedCount++;
+    if (!["none", "join"].includes(principal.method)) this.floods.succeeded(principal.address);
     // Anybody can say that it is a node that joins.
     const omitted = principal.method === "join" ? this.#takeLine() : {};
     if (omitted === undefined) return;
@@ -82,8 +86,10 @@ export class LoginLog {
   /** Returns the error, for the caller to throw. */
   refused(origin: Origin, claim: Claim, error: KvsError): KvsError {
     const { trace } = this.#environment;
-    if (error.code === "RATE_LIMITED") this.#throttledCount++;
-    else this.#refusedCount++;
+    if (error.code === "RATE_LIMITED") {
+      this.#throttledCount++;
+      this.floods.throttled(origin.address);
+    } else this.#refusedCount++;
     const omitted = this.#takeLine();
     if (omitted === undefined) return error;
     const name = claim.name.slice(0, NAME_SHOWN_MAX).toWellFormed();

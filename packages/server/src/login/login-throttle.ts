@@ -78,6 +78,34 @@ export class LoginThrottle {
   }
 }
 
+/**
+ * Addresses that go on trying although they are told to wait. Even a refusal costs a handshake, so their sockets are
+ * closed unread, except for ten a second. An address from which somebody has logged in is exempt: it may be a proxy's.
+ */
+export class Floods {
+  readonly #clock: Clock;
+  readonly #debts = new Debts(ADDRESS);
+  readonly #known = new Map<string, true>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** A caller was told to wait. */
+  throttled(address: string): void {
+    this.#debts.add(networkOf(address), this.#clock.monotonicMs());
+  }
+
+  succeeded(address: string): void {
+    setNewest(this.#known, networkOf(address), true);
+  }
+
+  has(address: string): boolean {
+    const network = networkOf(address);
+    return this.#debts.waitMs(network, this.#clock.monotonicMs()) > 0 && !this.#known.has(network);
+  }
+}
+
 /** The generic cell rate algorithm: one number for each debtor, the time at which it owes nothing. */
 class Debts {
   readonly #terms: typeof PAIR;

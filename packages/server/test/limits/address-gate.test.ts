@@ -1,4 +1,4 @@
-import { type Environment, type Trace, noTrace } from "@kvs/env";
+import { type Environment, type KvsError, type Trace, noTrace, sleep } from "@kvs/env";
 import { type ClusterStatus } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { type AuditEvent } from "../../src/audit/audit-sink.ts";
@@ -133,5 +133,25 @@ test("a server refuses connections and HTTP of an address that it does not allow
     ).rejects.toMatchObject(refused);
 
     expect(world.metric('kvs_sockets_refused_total{reason="unlisted"}')).toBe(2);
+  });
+});
+
+test("an address that goes on with wrong keys has its sockets closed unread, until it pauses", async () => {
+  await withServer({ server: { login: { mode: "required" } } }, async (world) => {
+    const { network, clock } = world.environment;
+    const headers = new Map([["authorization", "Bearer kvs_wrong"]]);
+    const ask = (): Promise<unknown> =>
+      network.request("http://server:5000/metrics", { headers }).then(
+        ({ status }) => status,
+        ({ code }: KvsError) => code,
+      );
+
+    const answers = new Set<unknown>();
+    for (let at = 0; at < 1000 && !answers.has("NET_REFUSED"); at++) answers.add(await ask());
+    await sleep(clock, 1000);
+
+    expect([...answers]).toEqual([401, 429, "NET_REFUSED"]);
+    expect(world.metric('kvs_sockets_refused_total{reason="logins"}')).toBe(1);
+    expect(await ask()).toBe(401);
   });
 });

@@ -1,6 +1,7 @@
+import { protocolError } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type AuditEvent } from "../../src/audit/audit-sink.ts";
-import { LoginLog, type Origin, principalOf } from "../../src/login/login-log.ts";
+import { LoginLog, NOBODY, type Origin, principalOf } from "../../src/login/login-log.ts";
 import { ANN, withHost } from "../audit-world.ts";
 
 test("callers that only say they are nodes are written down no faster than refusals", () =>
@@ -17,4 +18,39 @@ test("callers that only say they are nodes are written down no faster than refus
 
     expect(events).toHaveLength(52);
     expect(events.slice(-2)).toMatchObject([{ principal: ANN }, { details: { omitted: 20 } }]);
+  }));
+
+test("an address is a flood after a hundred logins that had to wait, unless somebody has logged in there", () =>
+  withHost(({ environment }) => {
+    const log = new LoginLog(environment, undefined);
+    const from = (address: string): Origin => ({
+      ...ANN,
+      address,
+      identity: undefined,
+      action: "login",
+      details: {},
+    });
+    const refuse = (
+      address: string,
+      count: number,
+      code: "RATE_LIMITED" | "UNAUTHENTICATED",
+    ): void => {
+      for (let at = 0; at < count; at++)
+        log.refused(from(address), NOBODY, protocolError(code, ""));
+    };
+    log.accepted(from("proxy"), principalOf(from("proxy"), ANN));
+    for (const claim of [NOBODY, { type: "node", name: "", method: "join" } as const])
+      log.accepted(from("stranger"), principalOf(from("stranger"), claim));
+
+    for (const address of ["proxy", "stranger", "2001:db8::1"])
+      refuse(address, 100, "RATE_LIMITED");
+    refuse("patient", 99, "RATE_LIMITED");
+    refuse("patient", 100, "UNAUTHENTICATED");
+
+    const addresses = ["proxy", "stranger", "2001:db8::2", "patient"];
+    expect(addresses.filter((address) => log.floods.has(address))).toEqual([
+      "stranger",
+      "2001:db8::2",
+    ]);
+    return Promise.resolve();
   }));

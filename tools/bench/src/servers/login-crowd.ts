@@ -1,7 +1,9 @@
 /**
  * A program that logs in at a rate, each time as a new client without a token. It is a process of its own, so that the
- * caller whose latency is measured does not wait for it in its own event loop.
+ * caller whose latency is measured does not wait for it in its own event loop. Its argument, if any, is the address
+ * from which it connects.
  */
+import net from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connectWith } from "@kvs/client";
 import { type Environment, assert, hashesOf, isKvsError } from "@kvs/env";
@@ -17,6 +19,8 @@ export interface CrowdOrder {
 }
 
 const environment = withOneSlowHash();
+const [, , source] = process.argv;
+if (source !== undefined) connectFrom(source);
 
 process.on("message", (order: CrowdOrder) => void run(order).then(() => process.send!("done")));
 process.on("disconnect", () => process.exit());
@@ -35,7 +39,10 @@ async function logIn({ url, credentials }: CrowdOrder, index: number): Promise<v
   if (credentials !== undefined) return (await connectWith(environment, url, credentials)).close();
   const wrong = connectWith(environment, url, { user: `user${index}`, password: "wrong" });
   const failure = await wrong.catch((error: unknown) => error);
-  assert(isKvsError(failure, "UNAUTHENTICATED", "RATE_LIMITED"), "a wrong login is refused");
+  assert(
+    isKvsError(failure, "UNAUTHENTICATED", "RATE_LIMITED", "CONNECTION_FAILED"),
+    "a wrong login is refused",
+  );
 }
 
 /** Clients derive their keys on machines of their own. Here that would take the server's processors. */
@@ -46,4 +53,10 @@ function withOneSlowHash(): Environment {
   const pbkdf2Sha256: typeof hashes.pbkdf2Sha256 = (...given) =>
     (salted ??= hashes.pbkdf2Sha256(...given));
   return { ...real, hashes: { ...hashes, pbkdf2Sha256 } };
+}
+
+/** A client has no option for its own address. All of 127.0.0.0/8 is this machine's on Linux. */
+function connectFrom(localAddress: string): void {
+  const { connect } = net;
+  net.connect = (options) => connect({ ...(options as net.TcpNetConnectOpts), localAddress });
 }

@@ -14,6 +14,8 @@ const CROWD = join(import.meta.dirname, "../servers/login-crowd.ts");
 const ADMIN = { user: "admin", password: "bench" };
 const RIGHT = { credentials: ADMIN, perS: 100 };
 const WRONG = { perS: 1000 };
+/** Not that of the users, which a server never shuts out. */
+const STRANGERS_ADDRESS = "127.0.0.2";
 
 /** What logins by password cost a server, and its other callers. */
 export const loginSuite: Suite = {
@@ -33,15 +35,18 @@ export const loginSuite: Suite = {
       measure(`login.p99-ratio-beside-logins.${callers}`, "1", 5, (subject, context) =>
         p99Ratio(subject, callers, { ...RIGHT, count: context.operations(200) }),
       ),
-      control(callers),
+      control(`login.p99-ratio-beside-logins-elsewhere.${callers}`, 5, (subject, context) =>
+        p99Ratio(subject, callers, { ...RIGHT, count: context.operations(200) }),
+      ),
     ]),
-    measure("login.p99-ratio-beside-wrong.64", "1", 1, (subject, context) =>
-      p99Ratio(subject, 64, { ...WRONG, count: context.operations(10_000) }),
-    ),
+    measure("login.p99-ratio-beside-wrong.64", "1", 3, besideWrong),
+    control("login.p99-ratio-beside-wrong-elsewhere.64", 3, besideWrong),
   ],
 };
 
 type Logins = Omit<CrowdOrder, "url">;
+
+type Run = (subject: Subject, context: RunContext) => Promise<Sample>;
 
 interface Subject {
   readonly server: KvsServer;
@@ -52,12 +57,7 @@ interface Subject {
   readonly stop: () => Promise<void>;
 }
 
-function measure(
-  id: string,
-  unit: string,
-  samples: number,
-  run: (subject: Subject, context: RunContext) => Promise<Sample>,
-): Measure {
+function measure(id: string, unit: string, samples: number, run: Run): Measure {
   let subject: Subject;
   return {
     id,
@@ -73,14 +73,13 @@ function measure(
 }
 
 /** The crowd logs in to another server. What the callers notice of that comes from the cores that all share. */
-function control(callers: number): Measure {
-  const id = `login.p99-ratio-beside-logins-elsewhere.${callers}`;
+function control(id: string, samples: number, run: Run): Measure {
   let subject: Subject;
   return {
     id,
     unit: "1",
     better: "less",
-    samples: 5,
+    samples,
     prepare: async ({ folder }) => {
       const here = await startSubject(join(folder, id));
       const elsewhere = await startSubject(join(folder, `${id}-other`));
@@ -90,7 +89,7 @@ function control(callers: number): Measure {
       };
       return { type: "ready", dispose };
     },
-    run: (context) => p99Ratio(subject, callers, { ...RIGHT, count: context.operations(200) }),
+    run: (context) => run(subject, context),
   };
 }
 
@@ -98,7 +97,22 @@ async function startSubject(dataFolder: string): Promise<Subject> {
   const server = await KvsServer.start(dataFolder);
   const url = server.url("default");
   const other = await connect(url, { ...ADMIN, setupCode: "" });
-  const crowd = startChild(process.execPath, [CROWD], {
+  const [users, strangers] = [startCrowd(url), startCrowd(url, STRANGERS_ADDRESS)];
+  const logIn = (logins: Logins): Promise<void> =>
+    (logins.credentials === undefined ? strangers : users).logIn(logins);
+  await other.kv.put("key", 1);
+  await logIn({ ...RIGHT, count: 1 });
+  await logIn({ ...WRONG, count: 1 });
+  const stop = async (): Promise<void> => {
+    await Promise.all([users.stop(), strangers.stop()]);
+    await other.close();
+    await server.stop();
+  };
+  return { server, other, logIn, stop };
+}
+
+function startCrowd(url: string, ...source: string[]): Pick<Subject, "logIn" | "stop"> {
+  const crowd = startChild(process.execPath, [CROWD, ...source], {
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
   const ended = once(crowd, "exit");
@@ -107,14 +121,11 @@ async function startSubject(dataFolder: string): Promise<Subject> {
     const [answer] = await Promise.race([once(crowd, "message"), ended]);
     if (answer !== "done") throw new Error("the process that logs in has ended");
   };
-  await other.kv.put("key", 1);
-  await logIn({ ...RIGHT, count: 1 });
-  const stop = async (): Promise<void> => {
-    await endChild(crowd);
-    await other.close();
-    await server.stop();
-  };
-  return { server, other, logIn, stop };
+  return { logIn, stop: () => endChild(crowd) };
+}
+
+function besideWrong(subject: Subject, context: RunContext): Promise<Sample> {
+  return p99Ratio(subject, 64, { ...WRONG, count: context.operations(10_000) });
 }
 
 /** The 99th percentile of gets beside logins, over that without them. */
