@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /** Clock ticks per second in /proc: a constant of the kernel's interface on every Linux platform. */
 const TICKS_PER_SECOND = 100;
@@ -23,6 +24,15 @@ export function cpuMicrosOf(pid?: number): number {
 /** As `cpuMicrosOf`, of the thread that runs a process's event loop. */
 export function mainThreadMicrosOf(pid: number): number {
   return parseCpuMicros(readFileSync(`/proc/${pid}/task/${pid}/stat`, "utf8"));
+}
+
+/** Waits until a process uses less than a fifth of a core, for a minute at most. */
+export async function untilIdle(pid?: number): Promise<void> {
+  for (let looks = 0; looks < 300; looks++) {
+    const before = cpuMicrosOf(pid);
+    await sleep(200);
+    if (cpuMicrosOf(pid) - before < 40_000) return;
+  }
 }
 
 /** Reads user and system time out of a line of /proc/PID/stat. */

@@ -1,5 +1,6 @@
 /** What the rows of the suite `documents` do. Each checks its results, the same way for every database. */
 import { assert } from "@kvs/env";
+import { untilIdle } from "../cpu.ts";
 import { runCallers } from "../load.ts";
 import { type Sample } from "../sample.ts";
 import { type RunContext } from "../suite.ts";
@@ -197,6 +198,7 @@ export const indexBuilds: Workload = async (store, places) => {
       "the new index has the last place",
     );
     await collection.dropIndex(name);
+    await untilIdle(store.pid); // freeing it would slow down the next sample, whichever database that is of
     return sample;
   };
 };
