@@ -34,7 +34,7 @@ test(
       safetyMs: 2000,
     };
 
-    const { violations, probes } = await new ClusterRun(19, {}, overrides).run();
+    const { violations, probes } = await new ClusterRun(21, {}, overrides).run();
 
     expect(violations).toEqual([]);
     expect([...probes.keys()]).toEqual(expect.arrayContaining(REACHED));
