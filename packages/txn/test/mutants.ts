@@ -124,7 +124,7 @@ export const mutants = [
     file: "packages/txn/src/checkpoint.ts",
     find: "await pager.flushBefore(toPageLsn(beginLsn));",
     replace: "",
-    tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "the log is never cut too early" },
+    tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "a leaf that is merged away" },
     seeds: { storage: 1 },
   },
   {
