@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { MemoryGroup } from "../src/memory-group.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { memoryScenarios } from "../src/scenarios/memory.ts";
@@ -8,9 +7,7 @@ import { runOneRound } from "./one-round.ts";
 const lack = whatIsLacking();
 
 describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
-  const scenarios = memoryScenarios("least").filter((_, at) => hasTurn(at, 3));
-
-  test.each(scenarios)("a server lives through $name", async (scenario) => {
+  test.each(memoryScenarios("least"))("a server lives through $name", async (scenario) => {
     expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
   });
 });
