@@ -343,9 +343,15 @@ export class DocumentRows {
   }
 
   async #open(collection: string): Promise<CollectionView | undefined> {
-    let space = await this.space(collection);
+    const finding = this.space(collection);
+    let space = finding instanceof Promise ? await finding : finding;
     while (space !== undefined) {
-      const view = new CollectionView(space, await this.rows.view(), this.catalogs);
+      const viewing = this.rows.view();
+      const view = new CollectionView(
+        space,
+        viewing instanceof Promise ? await viewing : viewing,
+        this.catalogs,
+      );
       try {
         space = this.#spaces.isNamed(space, collection) ? space : await this.space(collection);
       } catch (error) {

@@ -1,3 +1,5 @@
+import { EqualityPlans } from "./equality-plans.ts";
+
 /** The index that won for a shape of query, and what was known of it then. */
 export interface CachedChoice {
   readonly index: string;
@@ -25,6 +27,7 @@ export class ChoiceCache {
   /** By the space of an index: its markers, as last read outside of a transaction. */
   readonly markers: Map<number, { readonly timestamp: number; readonly markers: IndexMarkers }> =
     new Map();
+  readonly equalities: EqualityPlans = new EqualityPlans();
   readonly #choices = new Map<string, CachedChoice>();
 
   /** Counts as a use. */

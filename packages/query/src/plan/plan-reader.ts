@@ -76,10 +76,8 @@ export class PlanReader {
       plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(parts.sortSpace) : undefined;
     this.#isAlone = plans.length === 1;
     this.#sieve = sieve && new IdSieve(parts.view.rows, sieve.plan, sieve.rows);
-    this.#beginNext();
-    if (entries === undefined) return;
-    this.#entries = entries;
-    this.#reader = NO_ROWS;
+    this.#beginNext(entries && NO_ROWS);
+    if (entries !== undefined) this.#entries = entries;
   }
 
   /** Whether `next` is known to have nothing to do. */
@@ -136,7 +134,8 @@ export class PlanReader {
     return [];
   }
 
-  #beginNext(): boolean {
+  /** @param reader In place of one of its own. */
+  #beginNext(reader?: RowReader): boolean {
     const plan = this.#left[0];
     if (plan === undefined) return false;
     const { view, query } = this.#parts;
@@ -147,7 +146,7 @@ export class PlanReader {
       : compileByteFilter(query.filter, query.collation !== undefined);
     const isLimited = plan.isSorted && query.wanted < Infinity;
     const firstRows = isLimited ? Math.min(query.wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
-    this.#reader = readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
+    this.#reader = reader ?? readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
     return true;
   }
 

@@ -4,6 +4,7 @@ import { type CollectionView } from "../database/collection-view.ts";
 import { type Index } from "../indexes/index-definition.ts";
 import { arrayMarker, cutMarker } from "../indexes/index-rows.ts";
 import { type ChoiceCache, type IndexMarkers, NO_MARKERS } from "./choice-cache.ts";
+import { type Equality, equalityOf } from "./equality-plans.ts";
 import { type Hint, hintedIndex } from "./hint.ts";
 import {
   type IndexPlan,
@@ -102,14 +103,38 @@ export class Planner {
     this.#cache = catalog.choices;
     this.#indexes = [this.#id, ...catalog.ready];
     if (hint !== undefined) return { plans: [await this.#hinted(hint)], isCached: false };
-    for (let learning = this.#find(); learning !== undefined; learning = this.#find())
-      await learning;
+    const searching = this.#findLikeLast();
+    if (searching !== undefined) await searching;
     const plans = this.#plans;
     const evident = this.#evident();
     if (evident !== undefined) return { plans: [evident], isCached: false };
     return plans.length > 1 || this.#branches !== undefined
       ? this.#among()
       : this.#orScan(plans[0]!);
+  }
+
+  /** Finds the plans. An equality takes that of the one before, with its own value. */
+  #findLikeLast(): Promise<void> | undefined {
+    const equality = equalityOf(this.#query);
+    const known = equality && this.#cache.equalities.planFor(equality, this.#search.values);
+    if (known === undefined) return this.#findAnew(this.#find(), equality);
+    this.#plans = [known];
+    const marking = this.#learn(this.#plans);
+    return marking && this.#findAnew(marking, equality);
+  }
+
+  #findAnew(
+    learning: Promise<unknown> | undefined,
+    equality?: Equality,
+  ): Promise<void> | undefined {
+    if (learning !== undefined) return learning.then(() => this.#findAnew(this.#find(), equality));
+    if (equality === undefined) return undefined;
+    const [plan, other] = this.#plans;
+    const isAlone = plan !== undefined && other === undefined;
+    if (isAlone && this.#search.markers.get(plan.index) === NO_MARKERS)
+      this.#cache.equalities.note(equality, plan);
+    else this.#cache.equalities.delete(equality);
+    return undefined;
   }
 
   /** The only plan, unless a scan is better. Reading a short range costs as little as estimating it. */

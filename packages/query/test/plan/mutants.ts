@@ -50,4 +50,12 @@ export const mutants = [
     replace: "rows >= 0",
     tests: { "packages/query/test/plan/planner.test.ts": "the narrower index wins, or two" },
   },
+  {
+    id: "query.equality-ignores-markers",
+    breaks: "an equality takes the plan of the one before although its index has met arrays since",
+    file: "packages/query/src/plan/planner.ts",
+    find: "const marking = this.#learn(this.#plans);",
+    replace: "const marking = undefined;",
+    tests: { "packages/query/test/plan/planner.test.ts": "an equality that takes the plan" },
+  },
 ];

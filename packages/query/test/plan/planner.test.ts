@@ -261,3 +261,25 @@ test("a slow query is logged without its values, and ends at its time limit", ()
     });
     expect((await database.stats()).openCursors).toBe(0);
   }));
+
+test("an equality that takes the plan of the one before finds its own value, also once arrays have come", () =>
+  withThings(0, async ({ things }) => {
+    const long = "x".repeat(900);
+    await things.createIndex({ a: 1, b: 1 });
+    await things.insertMany([{ _id: 1, a: 1 }, { _id: 2, a: "two" }, { _id: 3 }]);
+    const idsOf = async (a: unknown): Promise<unknown[]> => {
+      await things.find({ filter: { a: -1 } }).toArray();
+      const found = await things.find({ filter: { a } }).toArray();
+      return found.map(({ _id }) => _id);
+    };
+
+    expect([await idsOf(1), await idsOf("two"), await idsOf(null)]).toEqual([[1], [2], [3]]);
+    expect(await idsOf([1])).toEqual([]);
+    await things.insert({ _id: 4, a: 4, b: [1, 2] });
+    expect(await things.find({ filter: { a: 4 } }).toArray()).toHaveLength(1);
+    await things.insertMany([
+      { _id: 5, a: `${long}5` },
+      { _id: 6, a: `${long}6` },
+    ]);
+    expect(await idsOf(`${long}6`)).toEqual([6]);
+  }));
