@@ -187,7 +187,7 @@ export class Server implements AsyncDisposable {
       audit: this.#audit,
       rules: options.networks,
       connections: options.addressLimits?.connections,
-      floods: this.#logins.log.floods,
+      logins: this.#logins,
     });
   }
 

@@ -2,6 +2,7 @@ import { type Environment } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type AuditSink } from "../audit/audit-sink.ts";
 import { type ClusterControl } from "../cluster-control.ts";
+import { type Logins } from "../login/logins.ts";
 import { type Counter, type Metrics } from "../observe/metrics.ts";
 import { NetworkList, countedAddress, plainAddress } from "./networks.ts";
 
@@ -25,8 +26,8 @@ export interface AddressGateParts {
   readonly rules?: NetworkRules | undefined;
   /** The connections that one address may have; 0 or absent is no limit. */
   readonly connections?: number | undefined;
-  /** Addresses whose logins keep failing. */
-  readonly floods?: { has(address: string): boolean };
+  /** Where a login is needed, addresses whose logins keep failing get few sockets. */
+  readonly logins?: Pick<Logins, "isNeeded" | "log">;
 }
 
 /** Sockets of an address beyond its connections: for HTTP, and to tell a client why it is refused. */
@@ -94,7 +95,9 @@ export class AddressGate {
     if (listed !== undefined) return this.#refuse(host, listed);
     const address = plainAddress(host) ?? host;
     if (this.#nodes.some((node) => node.address === address)) return uncounted;
-    if (this.#parts.floods?.has(address) === true) return this.#refuse(host, "logins");
+    const { logins } = this.#parts;
+    if (logins?.isNeeded === true && !logins.log.floods.admits(address))
+      return this.#refuse(host, "logins");
     if (this.#socketsMax === Infinity) return uncounted;
     const name = countedAddress(host);
     const count = this.#sockets.get(name) ?? 0;
@@ -109,6 +112,8 @@ export class AddressGate {
 
   /** Follows the members of the cluster. Called a few times a second. */
   sweep(nowMs: number): void {
+    const hasRules = !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
+    if (!hasRules && this.#parts.logins?.isNeeded !== true) return;
     const isDue = nowMs >= this.#periodEndsMs;
     if (isDue) {
       this.#periodEndsMs = nowMs + PERIOD_MS;

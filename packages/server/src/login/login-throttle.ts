@@ -84,7 +84,8 @@ export class LoginThrottle {
  */
 export class Floods {
   readonly #clock: Clock;
-  readonly #debts = new Debts(ADDRESS);
+  readonly #refusals = new Debts(ADDRESS);
+  readonly #sockets = new Debts(ADDRESS);
   readonly #known = new Map<string, true>();
 
   constructor(clock: Clock) {
@@ -93,16 +94,18 @@ export class Floods {
 
   /** A caller was told to wait. */
   throttled(address: string): void {
-    this.#debts.add(networkOf(address), this.#clock.monotonicMs());
+    this.#refusals.tryAdd(networkOf(address), this.#clock.monotonicMs());
   }
 
   succeeded(address: string): void {
     setNewest(this.#known, networkOf(address), true);
   }
 
-  has(address: string): boolean {
-    const network = networkOf(address);
-    return this.#debts.waitMs(network, this.#clock.monotonicMs()) > 0 && !this.#known.has(network);
+  /** Whether a new socket is read. Refusals on open ones thus cannot keep everybody at the address out. */
+  admits(address: string): boolean {
+    const [network, nowMs] = [networkOf(address), this.#clock.monotonicMs()];
+    if (this.#refusals.waitMs(network, nowMs) === 0 || this.#known.has(network)) return true;
+    return this.#sockets.tryAdd(network, nowMs);
   }
 }
 
@@ -118,6 +121,13 @@ class Debts {
   waitMs(debtor: string, nowMs: number): number {
     const owedMs = (this.#paidAtMs.get(debtor) ?? nowMs) - nowMs;
     return Math.max(0, Math.ceil(owedMs + this.#terms.costMs - this.#terms.creditMs));
+  }
+
+  /** Adds to a debt unless the debtor has to wait, so that it ends soon after its cause. */
+  tryAdd(debtor: string, nowMs: number): boolean {
+    const hasCredit = this.waitMs(debtor, nowMs) === 0;
+    if (hasCredit) this.add(debtor, nowMs);
+    return hasCredit;
   }
 
   add(debtor: string, nowMs: number, costMs: number = this.#terms.costMs): void {

@@ -185,7 +185,7 @@ export class Logins {
   }
 
   /**
-   * A right key is never throttled, for nobody can guess one.
+   * A right key that has arrived is never throttled, for nobody can guess one.
    *
    * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`.
    */

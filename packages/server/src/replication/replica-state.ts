@@ -38,7 +38,7 @@ export class ReplicaState {
     this.#store = store;
   }
 
-  /** @throws {KvsError} as `Store.open`. */
+  /** @throws {KvsError} as `Store.open` and `NodeFile.otherStates`. */
   static async open(parts: ReplicaStateParts): Promise<ReplicaState> {
     const { environment, file } = parts;
     // First its lock: what looks left over may be the snapshot that a running node installs.
@@ -104,6 +104,7 @@ export class ReplicaState {
       await file.setState(name);
     } catch (error) {
       await store.close().catch(() => undefined); // the next try needs its lock
+      await file.settle().catch(() => undefined); // or the next try does
       throw error;
     }
     useCopy?.();

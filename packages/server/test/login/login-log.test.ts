@@ -20,8 +20,8 @@ test("callers that only say they are nodes are written down no faster than refus
     expect(events.slice(-2)).toMatchObject([{ principal: ANN }, { details: { omitted: 20 } }]);
   }));
 
-test("an address is a flood after a hundred logins that had to wait, unless somebody has logged in there", () =>
-  withHost(({ environment }) => {
+test("after a hundred logins that had to wait an address gets few sockets for a moment, unless somebody has logged in there", () =>
+  withHost(async ({ environment }, wait) => {
     const log = new LoginLog(environment, undefined);
     const from = (address: string): Origin => ({
       ...ANN,
@@ -43,14 +43,14 @@ test("an address is a flood after a hundred logins that had to wait, unless some
       log.accepted(from("stranger"), principalOf(from("stranger"), claim));
 
     for (const address of ["proxy", "stranger", "2001:db8::1"])
-      refuse(address, 100, "RATE_LIMITED");
+      refuse(address, 5000, "RATE_LIMITED");
     refuse("patient", 99, "RATE_LIMITED");
     refuse("patient", 100, "UNAUTHENTICATED");
 
     const addresses = ["proxy", "stranger", "2001:db8::2", "patient"];
-    expect(addresses.filter((address) => log.floods.has(address))).toEqual([
-      "stranger",
-      "2001:db8::2",
-    ]);
-    return Promise.resolve();
+    const admitted = (address: string): number =>
+      Array.from({ length: 300 }).filter(() => log.floods.admits(address)).length;
+    expect(addresses.map(admitted)).toEqual([300, 100, 100, 300]);
+    await wait(200);
+    expect(admitted("stranger")).toBe(300);
   }));
