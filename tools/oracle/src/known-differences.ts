@@ -414,6 +414,27 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       hasCode(theirs, [PARALLEL_ARRAYS, 16_746, 16_766]),
   },
   {
+    name: "null-at-position",
+    reason:
+      "MongoDB also gives the key null to a document in which only some elements lack the position",
+    documented: ["indexes.md", "only if the position is reached nowhere"],
+    explains: ({ indexes, theirs }) =>
+      indexes.some(({ operand }) => hasPosition(operand)) &&
+      (theirs.errors ?? []).some(({ message }) => /dup key: .*\.\d[^:]*: null/.test(message)),
+  },
+  {
+    name: "decimal-as-zero",
+    reason: "MongoDB's decimal library gives zero for these results, which are not",
+    documented: ["expressions.md", "MongoDB gives 0 for"],
+    explains: ({ call, ours, theirs }) =>
+      (show(call).includes("$pow:") &&
+        /: 0E-6176m/.test(show(theirs.value)) &&
+        /: 1m/.test(show(ours.value))) ||
+      (show(call).includes("$asinh:") &&
+        /: -?0m/.test(show(theirs.value)) &&
+        /: -?1E-6176m/.test(show(ours.value))),
+  },
+  {
     name: "hashed-beside-array",
     reason:
       "only the hashed field of a compound index must not meet an array; in MongoDB no field may",
