@@ -148,7 +148,9 @@ export function parseDate(
   if (fields === undefined) return undefined;
   const localMs = dayOf(fields) + timeOf(fields);
   if (Number.isNaN(localMs)) return undefined;
-  if (fields["z"] === undefined && fields["Z"] === undefined) return fromLocal(localMs, zone);
+  // Of a time that the clocks show twice, the second.
+  if (fields["z"] === undefined && fields["Z"] === undefined)
+    return fromLocal(localMs, zone, localMs + DAY_MS);
   const offsetMs = offsetOf(fields);
   return zone.isUtc && offsetMs !== undefined ? localMs - offsetMs : undefined;
 }

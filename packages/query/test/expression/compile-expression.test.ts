@@ -8,6 +8,7 @@ import {
   toExact,
 } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
 import { describe, expect, test } from "vitest";
 import { parseCollation } from "../../src/collation/collation.ts";
 import {
@@ -238,3 +239,20 @@ test("the manual names every operator, and lists those that are refused", () => 
     [...UNSUPPORTED_OPERATORS.keys()].filter((name) => !differences.includes(`\`${name}\``)),
   ).toEqual([]);
 });
+
+test.each([
+  ["2021-11-07T01:30:00", "America/New_York", "2021-11-07T06:30:00Z"],
+  ["2021-03-14T02:30:00", "America/New_York", "2021-03-14T07:30:00Z"],
+  ["2021-10-31T02:30:00", "Europe/Berlin", "2021-10-31T01:30:00Z"],
+  ["2021-03-28T02:30:00", "Europe/Berlin", "2021-03-28T01:30:00Z"],
+  ["2021-04-04T02:30:00", "Australia/Sydney", "2021-04-03T16:30:00Z"],
+])(
+  "%s in %s, which clocks show twice or never, is read as MongoDB 8.3 does",
+  (dateString, timezone, moment) => {
+    const { timeZones } = createNodeEnvironment();
+
+    const date = evaluate({ $dateFromString: { dateString, timezone } }, {}, { timeZones });
+
+    expect(date).toEqual(new Date(moment));
+  },
+);
