@@ -128,7 +128,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     ],
     explains: (comparison) =>
       comparison.call.method === "aggregate" &&
-      /\$(?:set|unset|project|unwind):.*(?:\$set|\$unwind|\$lookup|includeArrayIndex):/.test(
+      /\$(?:set|unset|project|unwind|replaceWith):.*(?:\$set|\$unwind|\$lookup|includeArrayIndex):/.test(
         show(comparison.call),
       ) &&
       isSameAs(comparison, withSortedNames),
@@ -283,12 +283,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     name: "extremes-of-equals",
-    reason: "which of equal numbers `$minN` and `$maxN` keep follows from MongoDB's heap",
+    reason: "which of equal values `$minN` and `$maxN` keep follows from MongoDB's heap",
     documented: ["expressions.md", "`$minN` and `$maxN` may keep another one"],
     explains: ({ call, ours, theirs }, kind) =>
       kind === "result" &&
       /\$(minN|maxN):/.test(show(call)) &&
-      compareValues(ours.value, theirs.value) === 0,
+      areEqual(ours.value!, theirs.value!, call.options?.["collation"]),
   },
   {
     name: "round-overflow",
