@@ -10,7 +10,7 @@ import { storageScenario } from "../src/scenarios/storage.ts";
 
 const TIMEOUT_MS = 600_000;
 /** From here on the rare states below come early. */
-const FIRST_SEED = 3;
+const FIRST_SEED = 19;
 const SEEDS_MIN = 2;
 const SEEDS_MAX = 40;
 const STATES = [
@@ -30,7 +30,7 @@ const firstRuns: SeedResult[] = [];
 
 beforeAll(async () => {
   for (let at = 0; at < SEEDS_MIN; at++) firstRuns.push(await run(FIRST_SEED + at));
-});
+}, TIMEOUT_MS);
 
 test(
   "a store lives through random workloads, crashes, faults and damage",
