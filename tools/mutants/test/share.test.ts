@@ -6,8 +6,11 @@ import { ROOT } from "../src/change.ts";
 import { trialsOf } from "../src/trial.ts";
 import { tryOne } from "../src/try-all.ts";
 
-/** Trials of each type, of some 250; `pnpm mutants` runs all. One by seeds costs as much as several by tests. */
-const SHARES = { tests: 2, seeds: 1 };
+/**
+ * Trials by tests, of some 250; `pnpm mutants` runs all. Those by seeds are left to it: after a change of the sources a
+ * seed runs differently, and the search for another one can take many minutes.
+ */
+const SHARE = 3;
 
 /** Another share with each commit: a number that follows from its id. */
 function seedOfCommit(): number {
@@ -19,10 +22,8 @@ const attempts = [...listMutants().values()].flatMap((change) =>
   trialsOf(change).map((trial) => ({ change, trials: [trial], id: change.id })),
 );
 
-const shuffled = shuffle(createRandom(seedOfCommit()), attempts);
-const share = Object.entries(SHARES).flatMap(([type, count]) =>
-  shuffled.filter(({ trials }) => trials[0]!.type === type).slice(0, count),
-);
+const byTests = attempts.filter(({ trials }) => trials[0]!.type === "tests");
+const share = shuffle(createRandom(seedOfCommit()), byTests).slice(0, SHARE);
 
 test.each(share)("$id is noticed", async (attempt) => {
   expect(await tryOne(attempt)).toMatchObject({ type: "noticed" });
