@@ -89,8 +89,15 @@ export class AddressGate {
     this.#requireNodes();
   }
 
+  /** Whether there is a list, a limit or a login. The last can come while the server runs. */
+  get #isNeeded(): boolean {
+    const hasRules = !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
+    return hasRules || this.#parts.logins?.isNeeded === true;
+  }
+
   /** As `ListenOptions.admitSocket`. The sockets of other nodes are not counted. */
   admit(host: string): (() => void) | undefined {
+    if (!this.#isNeeded) return uncounted;
     const listed = this.#listedAs(host);
     if (listed !== undefined) return this.#refuse(host, listed);
     const address = plainAddress(host) ?? host;
@@ -112,8 +119,7 @@ export class AddressGate {
 
   /** Follows the members of the cluster. Called a few times a second. */
   sweep(nowMs: number): void {
-    const hasRules = !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
-    if (!hasRules && this.#parts.logins?.isNeeded !== true) return;
+    if (!this.#isNeeded) return;
     const isDue = nowMs >= this.#periodEndsMs;
     if (isDue) {
       this.#periodEndsMs = nowMs + PERIOD_MS;

@@ -12,7 +12,7 @@
  * 3. Names that exist and names that do not are treated alike.
  */
 import { type Clock } from "@kvs/env";
-import ipaddr from "ipaddr.js";
+import { countedAddress } from "../limits/networks.ts";
 
 const PAIR = { costMs: 3000, creditMs: 30_000 };
 const ADDRESS = { costMs: 100, creditMs: 10_000 };
@@ -39,7 +39,7 @@ export class LoginThrottle {
 
   /** Runs the checks of one name at one address one after the other, so that each sees the failures before it. */
   async inTurn<T>(address: string, name: string, check: () => Promise<T>): Promise<T> {
-    const pair = pairOf(networkOf(address), name);
+    const pair = pairOf(countedAddress(address), name);
     const checked = this.#lastChecks.get(pair)?.then(check, check) ?? check();
     this.#lastChecks.set(pair, checked);
     try {
@@ -52,7 +52,7 @@ export class LoginThrottle {
   /** How long the caller must wait before its credentials are looked at; 0 if not at all. */
   waitMs(address: string, name?: string): number {
     const nowMs = this.#clock.monotonicMs();
-    const network = networkOf(address);
+    const network = countedAddress(address);
     const addressMs = this.#addresses.waitMs(network, nowMs);
     if (name === undefined) return addressMs;
     const pair = pairOf(network, name);
@@ -62,7 +62,7 @@ export class LoginThrottle {
   /** @param name Absent for credentials that nobody can guess, such as keys. */
   failed(address: string, name?: string): void {
     const nowMs = this.#clock.monotonicMs();
-    const network = networkOf(address);
+    const network = countedAddress(address);
     this.#addresses.add(network, nowMs);
     if (name === undefined) return;
     const kept = pairOf("", name);
@@ -74,7 +74,7 @@ export class LoginThrottle {
 
   /** A success pays off nothing, or a user who logs in often would clear the way for a guesser at its address. */
   succeeded(address: string, name: string): void {
-    setNewest(this.#known, pairOf(networkOf(address), name), true);
+    setNewest(this.#known, pairOf(countedAddress(address), name), true);
   }
 }
 
@@ -94,16 +94,16 @@ export class Floods {
 
   /** A caller was told to wait. */
   throttled(address: string): void {
-    this.#refusals.tryAdd(networkOf(address), this.#clock.monotonicMs());
+    this.#refusals.tryAdd(countedAddress(address), this.#clock.monotonicMs());
   }
 
   succeeded(address: string): void {
-    setNewest(this.#known, networkOf(address), true);
+    setNewest(this.#known, countedAddress(address), true);
   }
 
   /** Whether a new socket is read. Refusals on open ones thus cannot keep everybody at the address out. */
   admits(address: string): boolean {
-    const [network, nowMs] = [networkOf(address), this.#clock.monotonicMs()];
+    const [network, nowMs] = [countedAddress(address), this.#clock.monotonicMs()];
     if (this.#refusals.waitMs(network, nowMs) === 0 || this.#known.has(network)) return true;
     return this.#sockets.tryAdd(network, nowMs);
   }
@@ -145,10 +145,4 @@ function setNewest<T>(table: Map<string, T>, key: string, value: T): void {
 /** Accounts are found by any Unicode form of their name, so each form must not get a credit of its own. */
 function pairOf(network: string, name: string): string {
   return `${network} ${name.normalize("NFC").slice(0, NAME_KEPT_MAX)}`;
-}
-
-/** One machine has all the addresses of a /64 of IPv6. */
-function networkOf(address: string): string {
-  if (!address.includes(":") || !ipaddr.IPv6.isValid(address)) return address;
-  return ipaddr.IPv6.parse(address).parts.slice(0, 4).join(":");
 }
