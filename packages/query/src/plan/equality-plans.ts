@@ -1,4 +1,5 @@
-import { type FilterNode, type ValueTest } from "../filter/filter-node.ts";
+import { type ValueTest } from "../filter/filter-node.ts";
+import { conditionsOf } from "./field-bounds.ts";
 import { type IndexPlan, isIdIndex } from "./index-plan.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type FieldKeys, type ValueBounds } from "./value-bounds.ts";
@@ -14,13 +15,10 @@ const PLAIN_KEYS: FieldKeys = { collation: undefined, isHashed: false, hasArrays
 /** The condition of a query that is an equality and nothing else. */
 export function equalityOf({ filter, sort, collation, paths }: PlannedQuery): Equality | undefined {
   if (sort.length > 0 || collation !== undefined || paths !== undefined) return undefined;
-  const node = onlyCondition(filter);
-  if (node.type !== "field" || node.test.type !== "compare") return undefined;
+  const [node, other] = conditionsOf(filter);
+  if (other !== undefined || node?.type !== "field" || node.test.type !== "compare")
+    return undefined;
   return node.test.operator === "$eq" ? node : undefined;
-}
-
-function onlyCondition(filter: FilterNode): FilterNode {
-  return filter.type === "and" && filter.filters.length === 1 ? filter.filters[0]! : filter;
 }
 
 /**
