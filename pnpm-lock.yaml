@@ -814,6 +814,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../../packages/env
+      '@kvs/memory-server-app':
+        specifier: workspace:*
+        version: link:../../apps/memory-server
       '@kvs/node':
         specifier: workspace:*
         version: link:../../packages/node

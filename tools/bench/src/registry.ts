@@ -4,6 +4,7 @@ import { documentsSuite } from "./suites/documents.ts";
 import { embeddedSuite } from "./suites/embedded.ts";
 import { failoverSuite } from "./suites/failover.ts";
 import { loginSuite } from "./suites/login.ts";
+import { mongodbSuite } from "./suites/mongodb.ts";
 import { nodeSuite } from "./suites/node.ts";
 import { raftSuite } from "./suites/raft.ts";
 import { recoverySuite } from "./suites/recovery.ts";
@@ -20,6 +21,7 @@ export const suites: readonly Suite[] = [
   serverSuite,
   loginSuite,
   documentsSuite,
+  mongodbSuite,
   clusterSuite,
   failoverSuite,
 ];

@@ -124,6 +124,7 @@ const GROUPS = [
   ["recovery", "login"],
   ["server"],
   ["documents"],
+  ["mongodb"],
   ["cluster", "failover"],
 ];
 const leftOut = GROUPS.filter((_, at) => !hasTurn(at, GROUPS.length)).flat();

@@ -31,6 +31,7 @@ const WRONG: readonly (readonly [keyof typeof workloads, Partial<Places>])[] = [
   ["imports", { insertMany: async () => undefined }],
   ["rangeSorts", { northOf: async () => places.slice(0, 100) }],
   ["counts", { count: async () => places.length }],
+  ["groups", { countries: async () => [] }],
   ["indexBuilds", { equalTo: async () => [] }],
 ];
 

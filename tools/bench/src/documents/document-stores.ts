@@ -2,10 +2,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@kvs/client";
 import { Mongod } from "@kvs/oracle-tool/mongod";
 import { type Database } from "@kvs/protocol";
 import { open } from "@kvs/query";
+import type { Db, MongoClient, MongoClientOptions } from "mongodb";
 import { KvsServer } from "../servers/kvs-server.ts";
 import { CACHE_BYTES } from "../stores/embedded-store.ts";
 import { type Subject } from "../subjects.ts";
@@ -23,6 +25,10 @@ export interface DocumentStore extends Subject {
 
 export type Field = keyof Place;
 
+export type Group = { readonly _id: string; readonly count: number };
+
+const BY_COUNTRY = [{ $group: { _id: "$country", count: { $sum: 1 } } }];
+
 export interface Places {
   insert(place: Place): Promise<unknown>;
   insertMany(places: readonly Place[]): Promise<unknown>;
@@ -35,6 +41,8 @@ export interface Places {
   northOf(zone: number, lat: number, limit: number): Promise<Place[]>;
   /** Of one zone, or of all. */
   count(zone?: number): Promise<number>;
+  /** How many places each country has. */
+  countries(): Promise<Group[]>;
   /** Returns its name when it is built. */
   createIndex(fields: readonly Field[]): Promise<string>;
   dropIndex(name: string): Promise<unknown>;
@@ -92,42 +100,71 @@ function kvsPlaces(database: Database, name: string): Places {
     northOf: (zone, lat, limit) =>
       places.find({ filter: { zone, lat: { $gte: lat } }, sort: { lat: 1 }, limit }).toArray(),
     count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
+    countries: () => places.aggregate<Group>(BY_COUNTRY).toArray(),
     createIndex: (fields) => places.createIndex(ascending(fields)),
     dropIndex: (index) => places.dropIndex(index),
   };
 }
 
-/** One server, and the official driver with its pool of up to 100 connections. */
-export const openMongodb: OpenDocuments = inNewFolder(async (folder) => {
-  const server = await Mongod.start(folder);
-  if (typeof server === "string") return server;
-  // The driver takes long to load, and the other suites do without it.
-  const { MongoClient } = await import("mongodb");
-  const client = await MongoClient.connect(server.url, { writeConcern: { w: 1, j: true } });
-  const create = (name: string): Places => {
-    const places = client.db("app").collection<Place & { visits?: number }>(name);
+/** The gateway of a server. With `retryWrites`, the driver numbers its writes, and each takes a row of its session. */
+export function openKvsGateway(retryWrites: boolean): OpenDocuments {
+  return inNewFolder(async (folder) => {
+    const server = await KvsServer.start(folder, "--mongodb-port", "0");
+    const client = await connectDriver(server.mongodbUrl, { retryWrites });
     return {
-      insert: (place) => places.insertOne(place),
-      insertMany: (batch) => places.insertMany(batch),
-      get: (_id) => places.findOne({ _id }),
-      visit: async (_id) =>
-        (await places.updateOne({ _id }, { $inc: { visits: 1 } })).modifiedCount,
-      all: () => places.find().toArray(),
-      equalTo: (field, value) => places.find({ [field]: value }).toArray(),
-      northOf: (zone, lat, limit) =>
-        places.find({ zone, lat: { $gte: lat } }, { sort: { lat: 1 }, limit }).toArray(),
-      count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
-      createIndex: (fields) => places.createIndex(ascending(fields)),
-      dropIndex: (index) => places.dropIndex(index),
+      pid: server.pid,
+      create: withNewNames((name) => driverPlaces(client.db("app"), name)),
+      close: () => client.close().then(() => server.stop()),
     };
-  };
+  });
+}
+
+/** Only a replica set takes retryable writes, so for them the server is a set of one. */
+export function openMongodb(retryWrites: boolean): OpenDocuments {
+  return inNewFolder(async (folder) => {
+    const server = await Mongod.start(folder, ...(retryWrites ? ["--replSet", "bench"] : []));
+    if (typeof server === "string") return server;
+    const client = await connectDriver(server.url, { retryWrites, directConnection: true });
+    if (retryWrites) {
+      const admin = client.db("admin");
+      await admin.command({ replSetInitiate: {} });
+      while ((await admin.command({ hello: 1 }))["isWritablePrimary"] !== true) await sleep(50);
+    }
+    return {
+      pid: server.pid,
+      note: `MongoDB ${server.version}${retryWrites ? " as a replica set of one" : ""}, j: true`,
+      create: withNewNames((name) => driverPlaces(client.db("app"), name)),
+      close: () => client.close().then(() => server.stop("SIGKILL")),
+    };
+  });
+}
+
+/** The official driver, with its pool of up to 100 connections. It takes long to load, and most suites do without it. */
+export async function connectDriver(
+  url: string,
+  options?: MongoClientOptions,
+): Promise<MongoClient> {
+  const driver = await import("mongodb");
+  return driver.MongoClient.connect(url, { writeConcern: { w: 1, j: true }, ...options });
+}
+
+function driverPlaces(database: Db, name: string): Places {
+  const places = database.collection<Place & { visits?: number }>(name);
   return {
-    pid: server.pid,
-    note: `MongoDB ${server.version}, j: true`,
-    create: withNewNames(create),
-    close: () => client.close().then(() => server.stop()),
+    insert: (place) => places.insertOne(place),
+    insertMany: (batch) => places.insertMany(batch),
+    get: (_id) => places.findOne({ _id }),
+    visit: async (_id) => (await places.updateOne({ _id }, { $inc: { visits: 1 } })).modifiedCount,
+    all: () => places.find().toArray(),
+    equalTo: (field, value) => places.find({ [field]: value }).toArray(),
+    northOf: (zone, lat, limit) =>
+      places.find({ zone, lat: { $gte: lat } }, { sort: { lat: 1 }, limit }).toArray(),
+    count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
+    countries: () => places.aggregate<Group>(BY_COUNTRY).toArray(),
+    createIndex: (fields) => places.createIndex(ascending(fields)),
+    dropIndex: (index) => places.dropIndex(index),
   };
-});
+}
 
 /** Documents as JSON text in a column, indexes on expressions, prepared statements, a write-ahead log. */
 export const openSqliteDocuments: OpenDocuments = inNewFolder(async (folder) => {
@@ -158,6 +195,9 @@ function sqlitePlaces(database: DatabaseSync, table: string): Places {
   const countZone = database.prepare(
     `select count(*) as n from ${table} where ${member("zone")} = ?`,
   );
+  const countries = database.prepare(
+    `select ${member("country")} as _id, count(*) as count from ${table} group by 1`,
+  );
   const byId = finder("where id = ?");
   const byField: Partial<Record<Field, typeof byId>> = {};
   return {
@@ -176,6 +216,7 @@ function sqlitePlaces(database: DatabaseSync, table: string): Places {
     ),
     count: async (zone) =>
       Number((zone === undefined ? countAll.get() : countZone.get(zone))!["n"]),
+    countries: async () => countries.all() as Group[],
     createIndex: async (fields) => {
       const name = [table, ...fields].join("_");
       database.exec(`create index ${name} on ${table} (${fields.map(member).join(", ")})`);

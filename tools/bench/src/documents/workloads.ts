@@ -1,4 +1,4 @@
-/** What the rows of the suite `documents` do. Each checks its results, the same way for every database. */
+/** What the rows of the suites `documents` and `mongodb` do. Each checks its results, the same way for every database. */
 import { assert } from "@kvs/env";
 import { untilIdle } from "../cpu.ts";
 import { runCallers } from "../load.ts";
@@ -181,6 +181,21 @@ export const counts: Workload = async (store, places) => {
     );
   };
   return (context) => runCallers(1, context.operations(300), count, store.pid);
+};
+
+export const groups: Workload = async (store, places) => {
+  const collection = await loaded(store, places);
+  const expected = Map.groupBy(places, ({ country }) => country);
+  const group = async (): Promise<void> => {
+    const found = await collection.countries();
+    assert(
+      found.length === expected.size &&
+        found.every(({ _id, count }) => count === expected.get(_id)?.length),
+      "each country has the number of its places",
+    );
+  };
+  return (context) =>
+    perDocument(store, { documents: places.length, times: context.operations(8) }, group);
 };
 
 export const indexBuilds: Workload = async (store, places) => {

@@ -16,14 +16,22 @@ const NODE_FLAGS = [
 /** A server that is not ready by then never will be: recovery of the largest suite takes seconds. */
 const READY_TIMEOUT_MS = 60_000;
 
+interface Ports {
+  readonly port: number;
+  readonly mongodb_port?: number;
+}
+
 /** The server as users run it, as a process of its own. */
 export class KvsServer {
   readonly port: number;
+  /** Usable if it was started with `--mongodb-port`. */
+  readonly mongodbUrl: string;
   readonly #process: ChildProcess;
 
-  private constructor(process: ChildProcess, port: number) {
+  private constructor(process: ChildProcess, { port, mongodb_port }: Ports) {
     this.#process = process;
     this.port = port;
+    this.mongodbUrl = `mongodb://127.0.0.1:${mongodb_port}`;
   }
 
   /**
@@ -39,7 +47,7 @@ export class KvsServer {
       stdio: ["ignore", "pipe", "inherit", "ipc"],
     });
     try {
-      return new KvsServer(server, await readyPort(server));
+      return new KvsServer(server, await readyPorts(server));
     } catch (error) {
       server.kill("SIGKILL");
       throw error;
@@ -90,16 +98,16 @@ export class KvsServer {
   }
 }
 
-/** Reads its log until it tells its port; after that the log is only emptied. */
-function readyPort(server: ChildProcess): Promise<number> {
-  const { promise, resolve, reject } = Promise.withResolvers<number>();
+/** Reads its log until it tells its ports; after that the log is only emptied. */
+function readyPorts(server: ChildProcess): Promise<Ports> {
+  const { promise, resolve, reject } = Promise.withResolvers<Ports>();
   const timeout = setTimeout(() => {
     reject(new Error(`the server was not ready after ${READY_TIMEOUT_MS} ms`));
   }, READY_TIMEOUT_MS);
   server.once("exit", (code) => reject(new Error(`the server ended with code ${code}`)));
   createInterface({ input: server.stdout! }).on("line", (text) => {
-    const line = JSON.parse(text) as { message: string; context?: { port?: number } };
-    if (line.message === "ready") resolve(line.context!.port!);
+    const line = JSON.parse(text) as { message: string; context?: Ports };
+    if (line.message === "ready") resolve(line.context!);
   });
   return promise.finally(() => clearTimeout(timeout));
 }

@@ -1,14 +1,13 @@
+import { contender } from "../documents/contender.ts";
 import {
-  type OpenDocuments,
   openKvsEmbedded,
   openKvsServer,
   openMongodb,
   openSqliteDocuments,
 } from "../documents/document-stores.ts";
-import { readPlaces } from "../documents/places.ts";
 import * as workloads from "../documents/workloads.ts";
 import { type Workload } from "../documents/workloads.ts";
-import { type Contender, type Measure, type Suite } from "../suite.ts";
+import { type Measure, type Suite } from "../suite.ts";
 
 /** The rows that both the server and the embedded database have. Those with 64 in their name have as many callers, the others one. */
 const ROWS: readonly (readonly [name: string, unit: string, Workload])[] = [
@@ -24,6 +23,8 @@ const ROWS: readonly (readonly [name: string, unit: string, Workload])[] = [
   ["index-build", "docs/s", workloads.indexBuilds],
 ];
 
+const openStandalone = openMongodb(false);
+
 /** The cities as a collection: a server beside MongoDB, and the embedded database beside SQLite. */
 export const documentsSuite: Suite = {
   name: "documents",
@@ -33,7 +34,7 @@ export const documentsSuite: Suite = {
       id: `documents.${name}`,
       unit,
       ...contender(openKvsServer, workload),
-      peers: [{ name: "mongodb", ...contender(openMongodb, workload) }],
+      peers: [{ name: "mongodb", ...contender(openStandalone, workload) }],
     })),
     {
       id: "documents.import-indexed",
@@ -55,22 +56,3 @@ export const documentsSuite: Suite = {
     })),
   ],
 };
-
-function contender(open: OpenDocuments, workload: Workload): Contender {
-  let sample: Awaited<ReturnType<Workload>>;
-  return {
-    prepare: async (context) => {
-      const store = await context.subjects.open(open, context);
-      if (typeof store === "string") return { type: "unavailable", reason: store };
-      const dispose = (): Promise<void> => context.subjects.release(store);
-      try {
-        sample = await workload(store, readPlaces(context.isQuick));
-      } catch (error) {
-        await dispose();
-        throw error;
-      }
-      return { type: "ready", dispose, ...(store.note !== undefined && { note: store.note }) };
-    },
-    run: (context) => sample(context),
-  };
-}
