@@ -1,9 +1,9 @@
 import type { Environment } from "@kvs/env";
 import type { GatewayDoor, GatewayPort } from "@kvs/protocol";
 import { Handlers } from "./commands/handlers.ts";
-import { Connection, type GatewayParts } from "./connection.ts";
+import { Connection, type GatewayParts, OWN } from "./connection.ts";
 import { Topology } from "./hello.ts";
-import { Sessions } from "./sessions/sessions.ts";
+import { SESSION_COMMANDS, Sessions } from "./sessions/sessions.ts";
 
 export interface GatewayOptions {
   /** `Server.door`. The gateway listens on that server's host, with its TLS, logins and limits. */
@@ -38,7 +38,7 @@ export class Gateway implements AsyncDisposable {
 
   /** @throws {KvsError} as `GatewayDoor.open`. Nothing is left open. */
   static async start(environment: Environment, options: GatewayOptions): Promise<Gateway> {
-    const handlers = new Handlers(environment);
+    const handlers = new Handlers(environment, () => topology(), [...OWN, ...SESSION_COMMANDS]);
     const known = new Topology(environment, options);
     const sessions = new Sessions(environment, handlers, () => known.cluster);
     let port: GatewayPort | undefined;

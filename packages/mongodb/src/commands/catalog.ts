@@ -3,9 +3,11 @@ import {
   type DocumentObject,
   type DocumentValue,
   SHORT_DOCUMENT_BYTES,
+  type Turns,
   decodeExact,
   encodeDocument,
   entriesOf,
+  isDocument,
 } from "@kvs/codec";
 import { type KvsError, quote } from "@kvs/env";
 import {
@@ -23,6 +25,7 @@ import { mongoError, unsupported } from "./errors.ts";
 import { namedIndex, withDefaults } from "./indexes.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { batchSizeOf } from "./reads.ts";
+import { estimateSize } from "./statistics.ts";
 
 const EXPIRY_MEMBERS: ReadonlySet<string> = new Set(["name", "keyPattern", "expireAfterSeconds"]);
 
@@ -74,11 +77,40 @@ function keyOf(index: Members): DocumentValue {
 }
 
 function validatorOf(members: Members): object {
+  const validator = members.document("validator") && members.value("validator");
+  refuseIntegers(validator);
   return present({
-    validator: members.document("validator") && members.value("validator"),
+    validator,
     validationLevel: members.text("validationLevel"),
     validationAction: members.text("validationAction"),
   });
+}
+
+/** The keywords whose value is a schema or a list of schemas, and those whose members are schemas. */
+const OF_SCHEMAS = "items additionalItems additionalProperties not allOf anyOf oneOf".split(" ");
+const OF_NAMED_SCHEMAS = ["properties", "patternProperties", "dependencies"];
+
+/** KVS's schemas take `type: "integer"`. MongoDB would refuse a validator that a test or a dump has from here. */
+function refuseIntegers(filter: DocumentValue | undefined): void {
+  for (const [name, member] of membersIn(filter)) {
+    if (name === "$jsonSchema") refuseIntegerType(member);
+    else if (/^\$(?:and|or|nor)$/u.test(name)) refuseIntegers(member);
+  }
+}
+
+function refuseIntegerType(schema: DocumentValue): void {
+  for (const [name, member] of membersIn(schema)) {
+    if (name === "type" && [member].flat().includes("integer"))
+      throw mongoError("FailedToParse", '$jsonSchema has no type "integer"; use bsonType: "int"');
+    if (OF_SCHEMAS.includes(name)) refuseIntegerType(member);
+    if (OF_NAMED_SCHEMAS.includes(name))
+      for (const [, each] of membersIn(member)) refuseIntegerType(each);
+  }
+}
+
+/** Of a document, or of the documents in a list. */
+function membersIn(value: DocumentValue | undefined): [string, DocumentValue][] {
+  return [value].flat().flatMap((each) => (isDocument(each) ? entriesOf(each) : []));
 }
 
 function present(options: DocumentObject): object {
@@ -157,13 +189,25 @@ function describeCollection({ name, options }: CollectionDescription): DocumentO
   };
 }
 
-/** The size of a database is not known: all share the files of one store. */
-export async function listDatabases(command: Command, scope: Scope): Promise<Reply> {
+/** All databases share the files of one store, so `sizeOnDisk` is the size of the documents. */
+export async function listDatabases(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   requireAdmin(command);
   const isShort = membersOf(command).flag("nameOnly") === true;
   const names = await scope.executor.execute({ type: "databases" }, scope.context);
-  const all = names.map((name) => (isShort ? { name } : { name, empty: false }));
-  return { databases: await matching(command, scope, all) };
+  const only = soleText(membersOf(command).filled("filter"), "name");
+  const all: DocumentObject[] = [];
+  for (const name of only === undefined ? names : names.filter((each) => each === only)) {
+    const bytes = isShort ? undefined : await estimateSize(command, name, scope, turns);
+    const size = bytes === undefined ? {} : { sizeOnDisk: BigInt(bytes) };
+    all.push(isShort ? { name } : { name, ...size, empty: false });
+  }
+  const databases = await matching(command, scope, all);
+  if (isShort) return { databases };
+  const totalSize = databases.reduce(
+    (sum, each) => sum + ((each["sizeOnDisk"] ?? 0n) as bigint),
+    0n,
+  );
+  return { databases, totalSize, totalSizeMb: totalSize >> 20n };
 }
 
 /** The entries that match the `filter` of a command. The database evaluates all but the plainest. */

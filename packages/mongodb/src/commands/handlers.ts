@@ -1,13 +1,16 @@
 import { type Environment, TurnBudget } from "@kvs/env";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
+import { Topology } from "../hello.ts";
 import * as catalog from "./catalog.ts";
 import { changeStream } from "./change-streams.ts";
 import { Cursors } from "./cursors.ts";
 import { explain, explainPipeline } from "./explain.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
 import { firstStage, membersOf } from "./members.ts";
+import { Operations } from "./operations.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
-import { buildInfo, getLog, getParameter, serverStatus } from "./server-facts.ts";
+import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
+import { buildInfo, getLog, getParameter, listCommands, serverStatus } from "./server-facts.ts";
 import { collStats, dbStats } from "./statistics.ts";
 import { Writes } from "./writes.ts";
 
@@ -64,6 +67,8 @@ const MEMBERS: Readonly<Record<string, string>> = {
   createIndexes: "indexes commitQuorum ignoreUnknownIndexOptions",
   listIndexes: "cursor",
   dropIndexes: "index",
+  dbStats: "scale",
+  collStats: "scale verbose",
 };
 
 /** Commands that MongoDB also takes in lower case. */
@@ -75,9 +80,16 @@ const ALSO_LOWER: ReadonlySet<string> = new Set(
 export class Handlers {
   readonly #entries = new Map<string, HandlerEntry>();
   readonly #cursors: Cursors;
+  readonly #operations: Operations;
 
-  constructor(environment: Environment) {
+  /** @param otherNames The commands that the gateway answers without a handler. */
+  constructor(
+    environment: Environment,
+    topology: () => Topology = () => new Topology(environment, {}),
+    otherNames: readonly string[] = [],
+  ) {
     const { clock } = environment;
+    const operations = (this.#operations = new Operations(clock));
     const cursors = (this.#cursors = new Cursors(environment));
     const writes = new Writes(environment);
     const turns = TurnBudget.of(clock);
@@ -95,7 +107,7 @@ export class Handlers {
         if (membersOf(command).flag("explain") === true)
           return explainPipeline(command, scope, turns);
         const stage = firstStage(command, "$changeStream");
-        if (stage === undefined) return aggregate(command, scope, cursors, turns);
+        if (stage === undefined) return aggregate(command, scope, { cursors, turns, operations });
         return changeStream(command, scope, stage, { cursors, clock });
       },
       getMore: (command, scope) => cursors.getMore(command, scope),
@@ -105,10 +117,10 @@ export class Handlers {
       count,
       explain: (command, scope) => explain(command, scope, turns),
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
-      listDatabases: catalog.listDatabases,
+      listDatabases: (command, scope) => catalog.listDatabases(command, scope, turns),
       listIndexes: (command, scope) => listIndexes(command, scope, cursors),
-      dbStats,
-      collStats,
+      dbStats: (command, scope) => dbStats(command, scope, turns),
+      collStats: (command, scope) => collStats(command, scope, turns),
     });
     const { create, collMod, drop, dropDatabase, renameCollection } = catalog;
     this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
@@ -118,6 +130,10 @@ export class Handlers {
       buildInfo,
       getParameter,
       getLog,
+      listCommands: () => listCommands([...this.names, ...otherNames]),
+      currentOp: (command, scope) => operations.currentOp(command, scope, GENERAL.split(" ")),
+      replSetGetStatus: (command, scope) => replSetGetStatus(command, scope, topology()),
+      replSetGetConfig: (command, scope) => replSetGetConfig(command, scope, topology()),
       serverStatus: () => serverStatus(clock, startedMs, cursors.count),
     });
   }
@@ -147,7 +163,7 @@ export class Handlers {
       const known = new Set([...spellings, ...`${GENERAL} ${own}`.trim().split(" ")]);
       const checked = (command: Command, scope: Scope): Reply | Promise<Reply> => {
         membersOf(command).only(known);
-        return run(command, scope);
+        return this.#operations.track(command, run(command, scope));
       };
       const entry = { ...kind, handler: own === undefined ? run : checked };
       for (const spelling of spellings) this.#entries.set(spelling, entry);

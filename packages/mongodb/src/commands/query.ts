@@ -1,6 +1,9 @@
-import { MemberWalk, encodeDocument } from "@kvs/codec";
-import { Encoded } from "@kvs/protocol";
-import { type Members, documentFrom, firstName } from "./members.ts";
+/** Queries and pipelines, put together from the members of a command. */
+import { type DocumentObject, MemberWalk, encodeDocument } from "@kvs/codec";
+import { Encoded, type RequestOf, aggregateRequest } from "@kvs/protocol";
+import type { Command } from "../command.ts";
+import { mongoError } from "./errors.ts";
+import { Members, documentFrom, firstName, firstStage, membersOf } from "./members.ts";
 
 /** What a command says of its query under names of its own. */
 interface QueryParts {
@@ -38,6 +41,28 @@ export function queryOf(command: Members, statement: Members, parts: QueryParts)
     comment: command.stored("comment"),
   });
   return new Encoded(query);
+}
+
+/** The options of the stage that a pipeline is known to begin with. */
+export function optionsOfStage(command: Command, name: string): Members {
+  const stage = Members.within(firstStage(command, name)!, "pipeline").only(new Set([name]));
+  return Members.within(stage.document(name) ?? stage.missing(name), name);
+}
+
+/** The request for a pipeline whose first stage the gateway has answered with these documents. */
+export function requestOver(
+  command: Command,
+  documents: readonly DocumentObject[],
+): RequestOf<"aggregate"> {
+  const members = membersOf(command);
+  const rest = (members.value("pipeline") as object[]).slice(1);
+  const given = ["let", "collation"].filter((name) => members.filled(name) !== undefined);
+  const request = aggregateRequest("", {
+    ...Object.fromEntries(given.map((name) => [name, members.value(name)])),
+    pipeline: [{ $documents: { $literal: documents } }, ...rest],
+  });
+  if (request.type === "aggregate") return request;
+  throw mongoError("CommandNotSupported", "statistics cannot be written by $out or $merge");
 }
 
 function unlessZero(number: number): Uint8Array | undefined {

@@ -12,9 +12,17 @@ import {
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { inNamespace, mongoError } from "./errors.ts";
-import { Members, collectionOf, documentFrom, membersOf } from "./members.ts";
+import { Members, collectionOf, documentFrom, firstStage, membersOf } from "./members.ts";
+import type { Operations } from "./operations.ts";
 import { queryOf } from "./query.ts";
-import { asksForStats, statsRequest } from "./statistics.ts";
+import { statsRequest } from "./statistics.ts";
+
+/** What reads take of their gateway. */
+export interface ReadParts {
+  readonly cursors: Cursors;
+  readonly turns: Turns;
+  readonly operations: Operations;
+}
 
 export function find(command: Command, scope: Scope, cursors: Cursors): Promise<Reply> {
   const members = membersOf(command);
@@ -71,17 +79,19 @@ export async function distinct(command: Command, { executor, context }: Scope): 
 export async function aggregate(
   command: Command,
   scope: Scope,
-  cursors: Cursors,
-  turns: Turns,
+  { cursors, turns, operations }: ReadParts,
 ): Promise<Reply> {
   const members = membersOf(command);
   if (members.document("cursor") === undefined)
     throw mongoError("FailedToParse", "aggregate needs the member cursor; write cursor: {}");
   const batchSize = batchSizeOf(members);
-  const isOfStats = asksForStats(command);
+  const isOfStats = firstStage(command, "$collStats") !== undefined;
+  const isOfOperations = firstStage(command, "$currentOp") !== undefined;
   const request = await (isOfStats
-    ? statsRequest(command, scope)
-    : pipelineRequest(command, turns));
+    ? statsRequest(command, scope, turns)
+    : isOfOperations
+      ? operations.request(command, scope)
+      : pipelineRequest(command, turns));
   const collection = isOfStats ? collectionOf(command) : request.collection;
   const namespace = `${command.database}.${collection || "$cmd.aggregate"}`;
   if (request.type === "aggregate") {

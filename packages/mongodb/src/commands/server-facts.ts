@@ -38,6 +38,13 @@ export function getLog(command: Command): Reply {
   throw mongoError("OperationFailed", `there is no log named ${quote(name)}`);
 }
 
+/** @param names Of all commands. Other spellings are left out. */
+export function listCommands(names: readonly string[]): Reply {
+  const others = new Set(names.flatMap((name) => (/[A-Z]/u.test(name) ? name.toLowerCase() : [])));
+  const listed = names.filter((name) => !others.has(name)).toSorted();
+  return { commands: new Map(listed.map((name) => [name, { help: "see docs/mongodb.md" }])) };
+}
+
 /** @param startedMs When the gateway started, by `Clock.monotonicMs`. */
 export function serverStatus(clock: Clock, startedMs: number, openCursors: number): Reply {
   const uptimeMs = Math.floor(clock.monotonicMs() - startedMs);

@@ -1,65 +1,168 @@
-/** Counts of documents and indexes. Sizes are left out: all collections share the files of one store. */
-import { type RequestOf, aggregateRequest } from "@kvs/protocol";
+/**
+ * Counts and sizes of collections. A size is that of the documents as BSON: exact for a small collection, else
+ * extrapolated from its first documents. Bytes on disk are left out: all collections share the files of one store.
+ */
+import type { DocumentObject, Turns } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import type { RequestOf } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { foundInTurns } from "../wire/bson.ts";
 import { mongoError } from "./errors.ts";
-import { Members, collectionOf, firstStage, membersOf } from "./members.ts";
+import { Members, collectionOf, membersOf } from "./members.ts";
+import { optionsOfStage, requestOver } from "./query.ts";
 
 const STAGE_MEMBERS: ReadonlySet<string> = new Set(["count", "storageStats"]);
+const STORAGE_MEMBERS: ReadonlySet<string> = new Set(["scale"]);
+/** What is read of a collection to learn the size of its documents: a few milliseconds of work. */
+const SAMPLE_DOCUMENTS = 1000;
+const SAMPLE_BYTES: number = 1 << 20;
 
-export async function dbStats(command: Command, scope: Scope): Promise<Reply> {
+type Reader = Pick<Scope, "executor" | "context">;
+
+interface Figures {
+  readonly count: number;
+  readonly bytes: number;
+  readonly indexes: number;
+}
+
+export async function dbStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
+  const scaleFactor = scaleOf(membersOf(command));
   const collections = await scope.executor.execute({ type: "collections" }, scope.context);
-  let [objects, indexes] = [0, 0];
+  let [objects, bytes, indexes] = [0, 0, 0];
   for (const { name } of collections) {
-    const { count, nindexes } = await figuresOf(name, scope);
-    objects += count;
-    indexes += nindexes;
+    const figures = await figuresOf(name, scope, turns);
+    objects += figures.count;
+    bytes += figures.bytes;
+    indexes += figures.indexes;
   }
-  return { db: command.database, collections: collections.length, views: 0, objects, indexes };
+  return {
+    db: command.database,
+    collections: collections.length,
+    views: 0,
+    objects,
+    avgObjSize: objects === 0 ? 0 : bytes / objects,
+    dataSize: bytes / scaleFactor,
+    indexes,
+    scaleFactor,
+  };
 }
 
-export async function collStats(command: Command, scope: Scope): Promise<Reply> {
-  const name = collectionOf(command);
-  const found = await scope.executor.execute({ type: "collections", name }, scope.context);
-  const figures = found.length === 0 ? { count: 0, nindexes: 0 } : await figuresOf(name, scope);
-  return { ns: `${command.database}.${name}`, ...figures, capped: false };
+export async function collStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
+  const scale = scaleOf(membersOf(command));
+  const figures = (await figuresIfAny(command, scope, turns)) ?? { count: 0, bytes: 0, indexes: 0 };
+  return { ns: `${command.database}.${collectionOf(command)}`, ...storageStats(figures, scale) };
 }
 
-async function figuresOf(
-  collection: string,
-  { executor, context }: Scope,
-): Promise<{ readonly count: number; readonly nindexes: number }> {
-  const count = await executor.execute({ type: "count", collection, query: {} }, context);
-  const indexes = await executor.execute({ type: "indexes", collection }, context);
-  return { count, nindexes: indexes.length };
-}
-
-/** Whether the pipeline of an `aggregate` begins with `$collStats`, as that of the shell's `stats()` does. */
-export function asksForStats(command: Command): boolean {
-  return firstStage(command, "$collStats") !== undefined;
-}
-
-/** The request for such a pipeline, with the figures in the place of its first stage. */
+/** The request for a pipeline that begins with `$collStats`, as that of the shell's `stats()` does. */
 export async function statsRequest(
   command: Command,
   scope: Scope,
+  turns: Turns,
 ): Promise<RequestOf<"aggregate">> {
-  const stage = Members.within(command.body.list("pipeline")![0]!, "pipeline");
-  const asked = Members.within(
-    stage.document("$collStats") ?? stage.missing("$collStats"),
-    "$collStats",
-  );
-  asked.only(STAGE_MEMBERS);
-  const { ns, ...figures } = await collStats(command, scope);
-  if (figures["nindexes"] === 0) throw mongoError("NamespaceNotFound", `${ns as string} not found`);
+  const asked = optionsOfStage(command, "$collStats").only(STAGE_MEMBERS);
+  const storage = asked.document("storageStats");
+  const scale = storage && scaleOf(Members.within(storage, "storageStats").only(STORAGE_MEMBERS));
+  const ns = `${command.database}.${collectionOf(command)}`;
+  const figures = await figuresIfAny(command, scope, turns);
+  if (figures === undefined) throw mongoError("NamespaceNotFound", `${ns} not found`);
   const stats = {
     ns,
-    ...(asked.document("storageStats") && { storageStats: figures }),
-    ...(asked.document("count") && { count: figures["count"] }),
+    ...(scale !== undefined && { storageStats: storageStats(figures, scale) }),
+    ...(asked.document("count") && { count: figures.count }),
   };
-  const rest = (membersOf(command).value("pipeline") as object[]).slice(1);
-  const request = aggregateRequest("", {
-    pipeline: [{ $documents: { $literal: [stats] } }, ...rest],
-  });
-  if (request.type === "aggregate") return request;
-  throw mongoError("CommandNotSupported", "the results of $collStats cannot be written");
+  return requestOver(command, [stats]);
+}
+
+/**
+ * About how many bytes the documents of a database take, without a scan; `undefined` if the caller may not read them all.
+ * The number of documents in a large collection is the planner's estimate.
+ */
+export async function estimateSize(
+  command: Command,
+  database: string,
+  { context }: Scope,
+  turns: Turns,
+): Promise<number | undefined> {
+  let release: (() => void) | undefined;
+  try {
+    const use = await command.open(database);
+    release = () => use.release();
+    const { executor } = use;
+    let bytes = 0;
+    for (const { name } of await executor.execute({ type: "collections" }, context)) {
+      const sample = await sampleOf(name, { executor, context }, turns);
+      const request = { type: "explain", collection: name, query: { limit: 1 } } as const;
+      const rows = sample.isAll ? 0 : (await executor.execute(request, context)).plan.estimatedRows;
+      bytes += extrapolate(sample, Math.max(rows, sample.count));
+    }
+    return bytes;
+  } catch (error) {
+    if (!isKvsError(error, "FORBIDDEN")) throw error;
+    return undefined;
+  } finally {
+    release?.();
+  }
+}
+
+function scaleOf(members: Members): number {
+  return members.integer("scale", 1) ?? 1;
+}
+
+function storageStats({ count, bytes, indexes }: Figures, scaleFactor: number): DocumentObject {
+  return {
+    size: Math.floor(bytes / scaleFactor),
+    count,
+    ...(count > 0 && { avgObjSize: Math.floor(bytes / count) }),
+    capped: false,
+    nindexes: indexes,
+    scaleFactor,
+  };
+}
+
+async function figuresIfAny(
+  command: Command,
+  scope: Scope,
+  turns: Turns,
+): Promise<Figures | undefined> {
+  const name = collectionOf(command);
+  const found = await scope.executor.execute({ type: "collections", name }, scope.context);
+  return found.length === 0 ? undefined : figuresOf(name, scope, turns);
+}
+
+async function figuresOf(collection: string, reader: Reader, turns: Turns): Promise<Figures> {
+  const { executor, context } = reader;
+  const sample = await sampleOf(collection, reader, turns);
+  const count = sample.isAll
+    ? sample.count
+    : await executor.execute({ type: "count", collection, query: {} }, context);
+  const indexes = await executor.execute({ type: "indexes", collection }, context);
+  return { count, bytes: extrapolate(sample, count), indexes: indexes.length };
+}
+
+interface Sample {
+  readonly count: number;
+  readonly bytes: number;
+  readonly isAll: boolean;
+}
+
+async function sampleOf(
+  collection: string,
+  { executor, context }: Reader,
+  turns: Turns,
+): Promise<Sample> {
+  if (context.signal?.aborted === true) throw mongoError("Interrupted", "nobody waits any more");
+  const batches = await executor.execute({ type: "find", collection, query: {} }, context);
+  try {
+    const { items, isEnd } = await batches.next(SAMPLE_DOCUMENTS, SAMPLE_BYTES);
+    let bytes = 0;
+    for (const document of items) bytes += (await foundInTurns(document, turns)).bson.length;
+    await turns.wait();
+    return { count: items.length, bytes, isAll: isEnd };
+  } finally {
+    await batches.close();
+  }
+}
+
+function extrapolate(sample: Sample, count: number): number {
+  return sample.count === 0 ? 0 : Math.round((sample.bytes * count) / sample.count);
 }

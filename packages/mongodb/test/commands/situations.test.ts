@@ -22,7 +22,12 @@ interface Situation {
   readonly anyMemberOrder?: boolean;
 }
 
-const CASES = new URL("../../../../tools/conformance/src/mongodb/cases.jsonl", import.meta.url);
+const FOLDER = new URL("../../../../tools/conformance/src/mongodb/", import.meta.url);
+const read = (name: string): string => readFileSync(new URL(name, FOLDER), "utf8").trim();
+const SHARED = read("cases.jsonl").split("\n");
+/** KVS's own interface cannot run these, so no other test does. */
+const OF_GATEWAY = read("gateway-cases.jsonl").split("\n");
+const LINES = [...SHARED, ...OF_GATEWAY];
 /** A full reader of Extended JSON would also take the query operator `$regex` for a value. */
 const TYPED =
   /^\$(?:number(?:Long|Double|Decimal)|oid|date|binary|timestamp|regularExpression|m..Key|undefined)$/;
@@ -37,10 +42,21 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-for (const [at, line] of readFileSync(CASES, "utf8").trim().split("\n").entries()) {
+for (const [at, line] of LINES.entries()) {
   const { name } = JSON.parse(line) as Situation;
-  if (hasTurn(at, 8)) test(name, () => run(line, client.db(`case${at}`)));
+  if (at >= SHARED.length || hasTurn(at, 8)) test(name, () => run(line, client.db(`case${at}`)));
 }
+
+test("only the situations with text or geographic indexes are left out", () => {
+  const leftOut = JSON.parse(read("left-out.json")) as Record<string, string[]>;
+  const names = new Set(OF_GATEWAY.map((line) => (JSON.parse(line) as Situation).name));
+
+  const reasons = Object.keys(leftOut).filter((key) =>
+    leftOut[key]!.some((name) => !names.has(name)),
+  );
+
+  expect(reasons).toEqual(["it needs a text index", "it needs geography"]);
+});
 
 test("a situation fails if it expects another type", async () => {
   const steps = [{ on: "things", do: "find" }];
@@ -61,9 +77,11 @@ async function run(line: string, db: Db): Promise<void> {
   await setUp(situation, db);
   for (const [at, step] of situation.steps.entries()) {
     const [, name] = step.on.split("session:");
-    const other = step.on === "db" ? db : name === undefined ? undefined : session(name);
+    const databases: Record<string, Db> = { db, admin: client.db("admin") };
+    const target =
+      name === undefined ? (databases[step.on] ?? db.collection(step.on)) : session(name);
     const wanted = situation.expect[at]!;
-    const answer = await call(other ?? db.collection(step.on), step).then(
+    const answer = await (step.do === "watch" ? watch(db, step) : call(target, step)).then(
       (result) => (DESCRIBING.test(step.do) ? picked(result, wanted) : result),
       (error: BSON.Document) => ({ error: failure(error, wanted?.["error"]) }),
     );
@@ -105,6 +123,32 @@ async function call(target: object, step: Step): Promise<unknown> {
   return result === undefined || result?.collectionName !== undefined ? "done" : result;
 }
 
+/** Opens a stream, takes some steps, and reads so many events. What differs between runs is left out of them. */
+async function watch(db: Db, step: Step): Promise<unknown> {
+  const [pipeline, options, steps, count] = step.with as [[], object, Step[], number];
+  await using stream = db.collection(step.on).watch(pipeline, options);
+  await stream.tryNext();
+  for (const each of steps) await call(db.collection(each.on), each);
+  const events = [];
+  while (events.length < count) {
+    const {
+      _id,
+      clusterTime: _at,
+      wallTime: _ms,
+      ...event
+    } = (await stream.next()) as BSON.Document;
+    const { ns, updateDescription: changes } = event;
+    events.push(
+      sorted({ ...event, ns: sorted(ns), ...(changes && { updateDescription: sorted(changes) }) }),
+    );
+  }
+  return events;
+}
+
+function sorted(document: object): object {
+  return Object.fromEntries(Object.entries(document).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
 /** The members that `wanted` has, in its order. */
 function picked(value: unknown, wanted: BSON.Document | undefined): unknown {
   if (Array.isArray(value)) {
@@ -114,7 +158,10 @@ function picked(value: unknown, wanted: BSON.Document | undefined): unknown {
   }
   const members = Object.entries(wanted ?? {}).map(([name, member]) => {
     const own = (value as BSON.Document)[name];
-    return [name, name === "cursor" ? picked({ ...own, id: Number(own.id) }, member) : own];
+    if (name === "cursor") return [name, picked({ ...own, id: Number(own.id) }, member)];
+    // Ids of cursors and times to live are longs, which the situations have as bare numbers.
+    const isBare = /^(?:cursors|expireAfterSeconds_)/.test(name);
+    return [name, isBare ? JSON.parse(BSON.EJSON.stringify(own)) : own];
   });
   return wanted === undefined ? value : Object.fromEntries(members);
 }
@@ -149,10 +196,7 @@ function shown(
     if (each["$oid"] !== undefined && !line.includes(each["$oid"])) return "<objectId>";
     if (isRecent(Number(each["$date"]?.$numberLong))) return "<date>";
     if (isRecent(each["$timestamp"]?.t * 1000)) return "<timestamp>";
-    const members = Object.entries(each);
-    return isAnyMemberOrder
-      ? Object.fromEntries(members.toSorted(([a], [b]) => (a < b ? -1 : 1)))
-      : each;
+    return isAnyMemberOrder ? sorted(each) : each;
   };
   const text = (each: unknown): string =>
     JSON.stringify(BSON.EJSON.serialize({ each }, { relaxed: false })["each"], replace);

@@ -162,10 +162,11 @@ export class SchemaReader {
     this.node.quick.push({ ...this.keyword(name, demand), holds });
   }
 
-  wrong(name: string, expected: string): Error {
+  wrong(name: string, expected: string, mongoCode?: number): Error {
     return badSchema(
       `${this.at}.${name}`,
       `it takes ${expected}, not ${showValue(this.peek(name))}`,
+      mongoCode,
     );
   }
 
@@ -177,8 +178,8 @@ export class SchemaReader {
   }
 }
 
-export function badSchema(at: string, problem: string): Error {
+export function badSchema(at: string, problem: string, mongoCode: number = 9): Error {
   return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; see docs/schemas.md`, {
-    mongoCode: 9,
+    mongoCode,
   });
 }

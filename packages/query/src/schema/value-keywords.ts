@@ -44,7 +44,7 @@ export function readType(schema: SchemaReader): void {
   const wanted = schema.names(name, typeof given === "string" ? [given] : given);
   const known = TYPES[name];
   if (!wanted.every((type) => known.has(type)))
-    throw schema.wrong(name, `some of ${[...known.keys()].join(", ")}`);
+    throw schema.wrong(name, `some of ${[...known.keys()].join(", ")}`, 2);
   const types = new Set(wanted.flatMap((type) => known.get(type)!));
   const takesWhole = wanted.includes("integer");
   schema.demand(
