@@ -44,6 +44,7 @@ catalog:
   classic-level: 3.0.0
   commander: 15.1.0
   decimal.js: 10.6.0
+  express: 5.3.0
   fast-check: 4.10.2
   hdr-histogram-js: 3.0.1
   ioredis: 6.0.0
@@ -53,6 +54,7 @@ catalog:
   lmdb: 3.5.6
   mingo: 7.2.7
   mongodb: 7.10.1
+  mongoose: 9.13.6
   msgpackr: 2.1.4
   node: 24.21.0
   oxfmt: 0.79.0

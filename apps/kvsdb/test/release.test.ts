@@ -168,16 +168,32 @@ test("pnpm, which gives a package only what it names, installs it", async () => 
   expect([stdout, version.stdout]).toEqual(["function\n", "0.1.0\n"]);
 });
 
+let installed: Promise<string> | undefined;
+
+/** The application of `shop` in a folder of its own, with our tarball under the name of the package that it replaces. */
+async function installShop(): Promise<string> {
+  const own = join(folder, "shop");
+  await cp(join(import.meta.dirname, "shop"), own, { recursive: true });
+  const packages = [
+    "mongodb-memory-server@file:../release/kvsdb-memory-server-0.1.0.tgz",
+    join(root, "apps/kvsdb/node_modules/express"),
+    join(root, "apps/kvsdb/node_modules/mongoose"),
+    join(root, "apps/memory-server/node_modules/mongodb"),
+  ];
+  await run("npm", ["install", "--offline", "--ignore-scripts", ...packages], { cwd: own });
+  return own;
+}
+
+test("an application of Express and mongoose passes its tests unchanged", async () => {
+  const cwd = await (installed ??= installShop());
+
+  const { stdout } = await run("node", ["--test-reporter=tap", "shop.test.js"], { cwd });
+
+  expect(stdout).toContain("# pass 7\n# fail 0\n");
+});
+
 test("kvsdb-memory-server serves the official driver under the name of the package it replaces", async () => {
-  const own = join(folder, "alias-user");
-  await mkdir(own);
-  const tarball = "file:../release/kvsdb-memory-server-0.1.0.tgz";
-  const dependencies = {
-    mongodb: `file:${join(root, "apps/memory-server/node_modules/mongodb")}`,
-    "mongodb-memory-server": tarball,
-  };
-  await writeFile(join(own, "package.json"), JSON.stringify({ dependencies }));
-  await run("npm", ["install", "--offline", "--ignore-scripts"], { cwd: own });
+  const own = await (installed ??= installShop());
   const readme = await readFile(join(own, "node_modules/mongodb-memory-server/README.md"), "utf8");
   const [, example] = /^```js\n(.*?)^```$/ms.exec(readme)!;
   const end = `console.log(await client.db("shop").collection("people").distinct("name"));
