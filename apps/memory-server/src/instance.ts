@@ -1,18 +1,15 @@
-import { type Environment, MemoryDisk, hashesOf, isKvsError } from "@kvs/env";
+import { MemoryDisk } from "@kvs/env";
 import { Gateway } from "@kvs/mongodb";
 import { createNodeEnvironment } from "@kvs/node";
-import { scramVerifier } from "@kvs/protocol";
-import { ReplicatedNode, Server } from "@kvs/server";
+import { type ReplicatedNode, Server } from "@kvs/server";
 import { GatewayNetwork } from "./gateway-network.ts";
 import { MemoryDatabases } from "./memory-databases.ts";
-import { type Settings, type User, badOption } from "./settings.ts";
+import { type SeededValues } from "./seeded-values.ts";
+import { type Settings, badOption } from "./settings.ts";
+import { addUser, openNode } from "./single-node.ts";
 
 /** Suites make a database for each test, and do not wait long for a command when they end. */
 const LIMITS = { databasesMax: 10_000, closeGraceMs: 1000 };
-/** The defaults would fill 64 MiB for each log at the first start. */
-const NODE_STORE = { memoryBytes: 32 << 20, segmentBytes: 1 << 20, checkpointLogBytes: 8 << 20 };
-/** The least that drivers accept. The passwords of tests are no secrets. */
-const SCRAM_ITERATIONS = 4096;
 
 interface Running {
   readonly databases: MemoryDatabases | ReplicatedNode;
@@ -28,11 +25,13 @@ interface Running {
 export class Instance {
   /** The data that it began with. Never written. */
   readonly #origin: MemoryDisk;
+  readonly #values: SeededValues | undefined;
   #disk: MemoryDisk;
   #running: Running | undefined;
 
-  constructor(origin: MemoryDisk = new MemoryDisk()) {
+  constructor(values: SeededValues | undefined, origin: MemoryDisk = new MemoryDisk()) {
     this.#origin = origin;
+    this.#values = values;
     this.#disk = origin.fork();
   }
 
@@ -45,7 +44,8 @@ export class Instance {
     const { folder, users, setName } = settings;
     const real = createNodeEnvironment();
     const network = new GatewayNetwork(real, settings.host, isPortFixed);
-    const environment = { ...real, network, ...(folder === undefined && { disk: this.#disk }) };
+    const disk = folder === undefined ? this.#disk : real.disk;
+    const environment = { ...real, network, disk, valueSource: this.#values };
     const isBare = folder === undefined && users.length === 0;
     const node = isBare ? undefined : await openNode(environment, folder);
     const databases = node ?? (await MemoryDatabases.open(environment));
@@ -75,15 +75,17 @@ export class Instance {
     await running?.databases.close();
   }
 
-  /** A disk with all writes that were answered. */
-  async snapshot(): Promise<MemoryDisk> {
+  /** One that does not run yet, with all writes that were answered. */
+  async fork(): Promise<Instance> {
     await this.#bare("fork").checkpoint();
-    return this.#disk.fork();
+    return new Instance(this.#values?.fork(), this.#disk.fork());
   }
 
   async reset(): Promise<void> {
+    const databases = this.#bare("reset");
     const disk = this.#origin.fork();
-    await this.#bare("reset").replace(disk);
+    this.#values?.reset();
+    await databases.replace(disk);
     this.#disk = disk;
   }
 
@@ -91,27 +93,5 @@ export class Instance {
     const databases = this.#running?.databases;
     if (databases instanceof MemoryDatabases) return databases;
     throw badOption(`${call} needs a running server without dbPath and without auth`);
-  }
-}
-
-function openNode(environment: Environment, folder: string | undefined): Promise<ReplicatedNode> {
-  return ReplicatedNode.open(environment, {
-    cluster: { nodeName: "node-1", nodes: [{ name: "node-1", host: "127.0.0.1", port: 5000 }] },
-    store: { path: folder ?? "data", ...NODE_STORE },
-    onFailure: (error) =>
-      environment.clock.defer(() => {
-        throw error;
-      }),
-  });
-}
-
-async function addUser(environment: Environment, node: ReplicatedNode, user: User): Promise<void> {
-  const { name, password, roles: grant } = user;
-  const hashes = hashesOf(environment);
-  const verifier = await scramVerifier(hashes, environment.random, password, SCRAM_ITERATIONS);
-  try {
-    await node.accounts.change({ action: "createUser", name, grant, verifier }, {});
-  } catch (error) {
-    if (!isKvsError(error, "ACCOUNT_EXISTS")) throw error;
   }
 }

@@ -1,6 +1,12 @@
 import { EventEmitter, once } from "node:events";
 import { MongoMemoryServer } from "./mongo-memory-server.ts";
-import type { Cleanup, InstanceOpts, MongoMemoryReplSetOpts, ReplSetOpts } from "./options.ts";
+import type {
+  Cleanup,
+  InstanceOpts,
+  MongoMemoryReplSetOpts,
+  OwnOpts,
+  ReplSetOpts,
+} from "./options.ts";
 import { badOption, requireState } from "./settings.ts";
 
 export type ReplSetState = "stopped" | "init" | "running";
@@ -12,6 +18,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   instanceOpts: InstanceOpts[];
   replSetOpts: ReplSetOpts;
   binaryOpts: object;
+  readonly #own: OwnOpts;
   #state: ReplSetState = "stopped";
 
   constructor(opts: MongoMemoryReplSetOpts = {}) {
@@ -19,6 +26,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     this.instanceOpts = opts.instanceOpts ?? [];
     this.replSetOpts = { name: "testset", count: 1, dbName: "", ip: "127.0.0.1", ...opts.replSet };
     this.binaryOpts = { ...opts.binary };
+    this.#own = { seed: opts.seed, ownProcess: opts.ownProcess };
     if (this.replSetOpts.count! < 1) throw badOption("replSet.count must be at least 1");
   }
 
@@ -62,6 +70,22 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     return `mongodb://${otherIp || "127.0.0.1"}:${port}/${otherDb ?? ""}?replicaSet=${replSet}`;
   }
 
+  /** As `MongoMemoryServer.fork`. */
+  async fork(): Promise<MongoMemoryReplSet> {
+    requireState("fork", this.#state, "running");
+    const { replSetOpts: replSet, instanceOpts } = this;
+    const fork = new MongoMemoryReplSet({ ...this.#own, replSet, instanceOpts });
+    fork.servers = [await this.servers[0]!.fork()];
+    fork.#enter("running");
+    return fork;
+  }
+
+  /** As `MongoMemoryServer.reset`. */
+  async reset(): Promise<void> {
+    requireState("reset", this.#state, "running");
+    await this.servers[0]!.reset();
+  }
+
   /** @returns false if there was nothing to stop. */
   async stop(cleanup?: Cleanup): Promise<boolean> {
     if (this.#state === "init") await once(this, "stateChange");
@@ -86,7 +110,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     const [own = {}] = this.instanceOpts;
     const joined = { replSet: name, args: [...args, ...(own.args ?? [])] };
     const instance = { dbName, ip, storageEngine, ...own, ...joined };
-    return new MongoMemoryServer({ auth, instance });
+    return new MongoMemoryServer({ ...this.#own, auth, instance });
   }
 
   #enter(state: ReplSetState): void {

@@ -5,10 +5,10 @@
  * `stop` includes `cleanup` unless it is told otherwise. Each change is emitted as `stateChange`.
  */
 import { EventEmitter } from "node:events";
-import { rm } from "node:fs/promises";
+import { rmSync } from "node:fs";
+import { Host } from "./host.ts";
 import type { AutomaticAuth, Cleanup, MongoMemoryServerOpts } from "./options.ts";
 import { requireState, settingsOf } from "./settings.ts";
-import { Thread } from "./thread.ts";
 
 export type ServerState = "new" | "starting" | "running" | "stopped";
 
@@ -31,7 +31,7 @@ const DEFAULT_AUTH: Required<AutomaticAuth> = {
   keyfileContent: "",
 };
 
-/** A server for MongoDB's drivers, in a thread of this process. */
+/** A server for MongoDB's drivers, in a thread of this process or in a process of its own. */
 export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState] }> {
   opts: MongoMemoryServerOpts;
   /** With the defaults filled in; `undefined` unless logins are enabled. */
@@ -39,7 +39,7 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
   #state: ServerState = "new";
   #info: InstanceInfo | undefined;
   /** Where its data are, until `cleanup`. */
-  #place: { readonly thread: Thread; readonly key: number } | undefined;
+  #place: { readonly host: Host; readonly key: number } | undefined;
   #folder: string | undefined;
   #starting: Promise<void> | undefined;
   #stopping: Promise<unknown> | undefined;
@@ -96,12 +96,12 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
    */
   async fork(): Promise<MongoMemoryServer> {
     requireState("fork", this.#state, "running");
-    const { thread, key } = this.#place!;
+    const { host, key } = this.#place!;
     const fork = new MongoMemoryServer({
       ...this.opts,
       instance: { ...this.opts.instance, port: 0 },
     });
-    fork.#place = { thread, key: thread.add() };
+    fork.#place = { host, key: host.add() };
     await fork.#start(false, key);
     return fork;
   }
@@ -113,7 +113,7 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
    */
   async reset(): Promise<void> {
     requireState("reset", this.#state, "running");
-    await this.#place!.thread.call({ type: "reset", key: this.#place!.key });
+    await this.#place!.host.call({ type: "reset", key: this.#place!.key });
   }
 
   /** @returns false if there was nothing to stop. */
@@ -121,8 +121,8 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     if (this.#state === "starting") await this.#starting?.catch(() => undefined);
     if (this.#place === undefined) return false;
     if (this.#state === "running") {
-      const { thread, key } = this.#place;
-      this.#stopping ??= thread.call({ type: "stop", key }).finally(() => {
+      const { host, key } = this.#place;
+      this.#stopping ??= host.call({ type: "stop", key }).finally(() => {
         this.#stopping = undefined;
         this.#enter("stopped");
       });
@@ -142,7 +142,7 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     const removed = this.#remove();
     this.#enter("new");
     await removed;
-    if (force === true && folder !== undefined) await rm(folder, { recursive: true, force: true });
+    if (force === true && folder !== undefined) rmSync(folder, { recursive: true, force: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -154,9 +154,9 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     try {
       const settings = settingsOf(this.opts, this.auth);
       const { instance = {} } = this.opts;
-      const { thread, key } = (this.#place ??= newPlace());
+      const { host, key } = (this.#place ??= newPlace(this.opts));
       const wanted = { port: this.#info?.port ?? instance.port ?? 0, isPortFixed };
-      const port = await thread.call({ type: "start", key, settings, forkOf, ...wanted });
+      const port = await host.call({ type: "start", key, settings, forkOf, ...wanted });
       const { host: ip, folder, setName: replSet } = settings;
       const { dbName = "", storageEngine = "wiredTiger" } = instance;
       this.#info = { port, ip, dbName, dbPath: folder ?? ":memory:", storageEngine, replSet };
@@ -172,7 +172,7 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
   async #remove(): Promise<void> {
     const place = this.#place;
     this.#place = this.#info = this.#folder = undefined;
-    await place?.thread.remove(place.key);
+    await place?.host.remove(place.key);
   }
 
   #enter(state: ServerState): void {
@@ -181,7 +181,10 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
   }
 }
 
-function newPlace(): { readonly thread: Thread; readonly key: number } {
-  const thread = new Thread();
-  return { thread, key: thread.add() };
+function newPlace({ ownProcess }: MongoMemoryServerOpts): {
+  readonly host: Host;
+  readonly key: number;
+} {
+  const host = new Host(ownProcess === true);
+  return { host, key: host.add() };
 }

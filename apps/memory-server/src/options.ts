@@ -1,12 +1,23 @@
 /** The options of `mongodb-memory-server`, versions 9 to 12. Those that only concern the program `mongod` have no effect. */
 
-export interface MongoMemoryServerOpts {
+/** Options that only this package has. */
+export interface OwnOpts {
+  /**
+   * An integer from 0. The same commands in the same order then give the same ids, times and random numbers in each run,
+   * as far as the server makes them. Not with `dbPath`.
+   */
+  seed?: number | undefined;
+  /** Whether the server and its forks run in a child process. Default: in a thread of this one. */
+  ownProcess?: boolean | undefined;
+}
+
+export interface MongoMemoryServerOpts extends OwnOpts {
   instance?: InstanceOpts | undefined;
   auth?: AutomaticAuth | undefined;
   dispose?: DisposeOptions | undefined;
   /** No effect: nothing is downloaded. */
   binary?: object | undefined;
-  /** No effect: no process is started. */
+  /** No effect: no `mongod` is started. */
   spawn?: object | undefined;
 }
 
@@ -31,7 +42,7 @@ export interface InstanceOpts {
   replicaMemberConfig?: object | undefined;
 }
 
-export interface MongoMemoryReplSetOpts {
+export interface MongoMemoryReplSetOpts extends OwnOpts {
   replSet?: ReplSetOpts | undefined;
   /** The first is that of the set's one member. */
   instanceOpts?: InstanceOpts[] | undefined;

@@ -9,6 +9,7 @@ export interface Settings {
   /** Absolute; `undefined` for data in memory. */
   readonly folder: string | undefined;
   readonly setName: string | undefined;
+  readonly seed: number | undefined;
   /** The administrator first. Without any, nobody needs to log in. */
   readonly users: readonly User[];
 }
@@ -39,7 +40,7 @@ const ROLES: ReadonlyMap<string, string> = new Map([
 
 /** @throws {KvsError} `BAD_OPTION`. */
 export function settingsOf(
-  { instance = {} }: MongoMemoryServerOpts,
+  { instance = {}, seed }: MongoMemoryServerOpts,
   auth: Required<AutomaticAuth> | undefined,
 ): Settings {
   const flag = instance.args?.find((each) => REFUSED_FLAG.test(each));
@@ -51,9 +52,17 @@ export function settingsOf(
     const advice = "name another folder, and move the data with mongodump and mongorestore";
     throw badOption(`${folder} has the files of MongoDB, which KVS cannot read; ${advice}`);
   }
+  if (seed !== undefined) checkSeed(seed, folder);
   const root = auth && { name: auth.customRootName, password: auth.customRootPwd };
   const users = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
-  return { host: hostOf(instance.ip ?? "127.0.0.1"), folder, setName: instance.replSet, users };
+  const host = hostOf(instance.ip ?? "127.0.0.1");
+  return { host, folder, setName: instance.replSet, seed, users };
+}
+
+function checkSeed(seed: number, folder: string | undefined): void {
+  if (!Number.isSafeInteger(seed) || seed < 0) throw badOption("seed must be an integer from 0");
+  if (folder === undefined) return;
+  throw badOption("a seed would repeat the ids that dbPath keeps; leave one of the two out");
 }
 
 /** `mongod` takes a list. One socket can serve it if it has an address that stands for all. */

@@ -1,8 +1,8 @@
-/** What runs in a `Thread`: its servers, and the calls to them, one after the other. */
+/** What runs in a `Host`: its servers, and the calls to them, one after the other. */
 import { isKvsError, unreachable } from "@kvs/env";
-import { flushCompileCache } from "node:module";
 import { parentPort } from "node:worker_threads";
 import { Instance } from "./instance.ts";
+import { SeededValues } from "./seeded-values.ts";
 import type { Settings } from "./settings.ts";
 
 export type Call = { readonly key: number } & (
@@ -24,10 +24,17 @@ export type Answer =
 const instances = new Map<number, Instance>();
 let last = Promise.resolve();
 
-parentPort!.on("message", (call: Call) => {
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- A worker has no origin.
-  last = last.then(async () => parentPort!.postMessage(await answer(call)));
+(parentPort ?? process).on("message", (call: Call) => {
+  last = last.then(async () => send(await answer(call)));
 });
+// A child process must not outlive its parent, even one that was killed.
+if (parentPort === null) process.on("disconnect", () => process.exit());
+
+function send(message: Answer): void {
+  if (parentPort === null) process.send!(message);
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- A worker has no origin.
+  else parentPort.postMessage(message);
+}
 
 async function answer(call: Call): Promise<Answer> {
   try {
@@ -42,13 +49,15 @@ async function answer(call: Call): Promise<Answer> {
 async function execute(call: Call): Promise<void> {
   switch (call.type) {
     case "start": {
-      const { key, forkOf } = call;
-      const origin = forkOf === undefined ? undefined : await instances.get(forkOf)!.snapshot();
-      if (!instances.has(key)) instances.set(key, new Instance(origin));
-      return instances.get(key)!.start(call.settings, call.port, call.isPortFixed);
+      const { key, forkOf, settings } = call;
+      if (forkOf !== undefined) instances.set(key, await instances.get(forkOf)!.fork());
+      else if (!instances.has(key)) {
+        const { seed } = settings;
+        instances.set(key, new Instance(seed === undefined ? undefined : new SeededValues(seed)));
+      }
+      return instances.get(key)!.start(settings, call.port, call.isPortFixed);
     }
     case "stop":
-      flushCompileCache(); // a thread that is terminated would not write it
       return instances.get(call.key)!.stop();
     case "reset":
       return instances.get(call.key)!.reset();

@@ -1,4 +1,4 @@
-import { type Collection, MongoClient, type MongoClientOptions } from "mongodb";
+import { type Collection, type Document, MongoClient, type MongoClientOptions } from "mongodb";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -121,6 +121,40 @@ test("reset ends the transactions and cursors that are open", async () => {
   expect(await namesOf(people)).toEqual([]);
 });
 
+/** Has the server make every kind of value, in and outside a transaction. */
+async function madeValues(people: Collection): Promise<Document[]> {
+  const drawn = { number: { $rand: {} }, at: "$$NOW" };
+  await people.insertMany([{ name: "Ada" }, { name: "Alan" }], { forceServerObjectId: true });
+  await people.updateOne({ name: "Grace" }, { $currentDate: { seen: true } }, { upsert: true });
+  await people.db.client.withSession((session) =>
+    session.withTransaction(() => people.updateMany({}, [{ $set: drawn }], { session })),
+  );
+  await people.aggregate([{ $unset: "_id" }, { $merge: "people" }]).toArray();
+  const sampled = await people.aggregate([{ $sample: { size: 4 } }, { $set: drawn }]).toArray();
+  return [...(await people.find({}, { projection: { drawn, seen: 1 } }).toArray()), ...sampled];
+}
+
+test("a seed gives the same ids, times and numbers in a thread, in a process, and after a reset", async () => {
+  await using set = await MongoMemoryReplSet.create({ seed: 7, ownProcess: true });
+  await using server = await MongoMemoryServer.create({ seed: 7 });
+  const people = await peopleAt(server);
+  await people.countDocuments(); // a read that draws nothing changes nothing
+
+  const first = await madeValues(await peopleAt(set));
+  const second = await madeValues(people);
+  await server.reset();
+  const third = await madeValues(people);
+  await using fork = await set.fork();
+  const copy = await peopleAt(fork);
+  const continued = await madeValues(copy);
+  await fork.reset();
+
+  expect([second, third]).toEqual([first, first]);
+  expect(await madeValues(copy)).toEqual(continued);
+  expect(first.find(({ seen }) => seen)!["seen"]).toEqual(new Date("2025-01-01T00:00:00.001Z"));
+  expect(await copy.distinct("at")).toEqual([new Date("2025-01-01T00:00:00.004Z")]);
+});
+
 test("a set with a folder and users keeps both, and avoids a port that is taken", async () => {
   const dbPath = await temporaryFolder();
   const extraUsers = [{ createUser: "ada", pwd: "x", database: "shop", roles: ["read"] }];
@@ -159,6 +193,8 @@ test("what cannot be served is refused by name", async () => {
   for (const [options, named] of [
     [{ instance: { args: ["--quiet", "--tlsMode"] } }, "--tlsMode"],
     [{ instance: { dbPath } }, "files of MongoDB"],
+    [{ seed: 0.5 }, "seed must be"],
+    [{ seed: 1, instance: { dbPath: join(dbPath, "new") } }, "repeat the ids"],
     [{ auth: { enable: true, extraUsers } }, "hostManager"],
   ] satisfies [object, string][]) {
     await expect(MongoMemoryServer.create(options)).rejects.toThrow(named);

@@ -9,6 +9,7 @@ import { type Random } from "./random.ts";
 import { type TestHooks } from "./test-hooks.ts";
 import { type TimeZones } from "./time-zones.ts";
 import { type Trace } from "./trace.ts";
+import { type ValueSource } from "./value-source.ts";
 
 /**
  * Everything a component may know of the world outside its arguments. `@kvs/node` gives the real
@@ -31,6 +32,8 @@ export interface Environment {
   readonly hashes?: Hashes;
   /** Absent: expressions take offsets from UTC, and refuse names of zones. */
   readonly timeZones?: TimeZones;
+  /** Absent: queries and updates take their times, numbers and ids from `clock` and `random`. */
+  readonly valueSource?: ValueSource | undefined;
   /** The memory that all requests in this process share. Absent: they take what they need. */
   readonly memory?: MemoryBudget;
   /** What sorts may hold together where requests share no memory. Absent: each engine has a budget of its own. */

@@ -90,3 +90,4 @@ export { type TestHooks, noTestHooks } from "./test-hooks.ts";
 export { type TimeZones } from "./time-zones.ts";
 export { TURN_BUDGET_MS, TurnBudget } from "./turn-budget.ts";
 export { type Trace, type TraceFields, type TraceLevel, noTrace } from "./trace.ts";
+export { type ValueSource } from "./value-source.ts";

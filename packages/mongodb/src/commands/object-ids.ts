@@ -18,6 +18,8 @@ export class ObjectIds {
   }
 
   next(): ObjectId {
+    const { valueSource } = this.#environment;
+    if (valueSource !== undefined) return new ObjectId(valueSource.nextObjectId());
     this.#counter = (this.#counter + 1) % COUNTER_VALUES;
     this.#view.setUint32(0, Math.floor(this.#environment.clock.wallMs() / 1000));
     this.#view.setUint8(9, this.#counter >> 16);

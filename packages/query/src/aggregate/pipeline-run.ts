@@ -71,7 +71,8 @@ export class PipelineRun implements Turns {
     this.#space = limitedSpace(rows.sortSpace, memoryBytes);
     this.memory = new PipelineMemory(this.#space);
     this.meter = new QueryMeter(rows.clock);
-    this.scope = { nowMs: Math.floor(rows.nowMs()), random, timeZones, turns: this };
+    const nowMs = Math.floor((rows.valueSource ?? rows).nowMs());
+    this.scope = { nowMs, random, timeZones, turns: this };
   }
 
   get database(): string {

@@ -89,6 +89,7 @@ export class DatabaseEngine implements DatabaseProvider {
       clock,
       random,
       timeZones: environment.timeZones,
+      valueSource: environment.valueSource,
       rows,
       transactions,
       sortSpace,

@@ -316,7 +316,7 @@ export class DocumentRows {
       turns,
       sortSpace: limitedSpace(sortSpace, memoryBytes),
       expressionScope: () => ({
-        nowMs: this.rows.nowMs(),
+        nowMs: (this.rows.valueSource ?? this.rows).nowMs(),
         random: this.rows.random,
         timeZones: this.rows.timeZones,
       }),

@@ -527,7 +527,7 @@ export class ModifyDocuments {
   #updateContext(): UpdateContext {
     const { rows } = this.#documents;
     return {
-      nowMs: (this.#nowMs ??= Math.floor(rows.nowMs())),
+      nowMs: (this.#nowMs ??= rows.valueSource?.nextMs() ?? Math.floor(rows.nowMs())),
       turns: rows.budget,
       random: rows.random,
       timeZones: rows.timeZones,

@@ -1,5 +1,11 @@
 import { type Feature } from "@kvs/codec";
-import { type Clock, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
+import {
+  type Clock,
+  type Random,
+  type TimeZones,
+  type TurnBudget,
+  type ValueSource,
+} from "@kvs/env";
 import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
   type Entry,
@@ -24,6 +30,7 @@ export interface RowAccess {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones?: TimeZones | undefined;
+  readonly valueSource?: ValueSource | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;

@@ -1,5 +1,13 @@
 import { ByteSlabs, FIRST_FORMAT, type Feature } from "@kvs/codec";
-import { type Clock, type Random, type TimeZones, type Trace, TurnBudget, noTrace } from "@kvs/env";
+import {
+  type Clock,
+  type Random,
+  type TimeZones,
+  type Trace,
+  TurnBudget,
+  type ValueSource,
+  noTrace,
+} from "@kvs/env";
 import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
 import {
   type CommitPipe,
@@ -44,6 +52,7 @@ export interface RowStoreParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones?: TimeZones | undefined;
+  readonly valueSource?: ValueSource | undefined;
   readonly rows: RowSource;
   readonly transactions: Transactions;
   readonly sortSpace: SortSpace;
@@ -62,6 +71,7 @@ export class RowStore implements RowAccess {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;
+  readonly valueSource: ValueSource | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;
@@ -80,7 +90,8 @@ export class RowStore implements RowAccess {
 
   constructor(parts: RowStoreParts) {
     this.clock = parts.clock;
-    this.random = parts.random;
+    this.random = parts.valueSource?.random ?? parts.random;
+    this.valueSource = parts.valueSource;
     this.timeZones = parts.timeZones;
     this.budget = TurnBudget.of(parts.clock);
     this.sortSpace = parts.sortSpace;

@@ -28,6 +28,7 @@ export class TransactionRows implements RowAccess {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;
+  readonly valueSource: RowAccess["valueSource"];
   readonly uuids: UuidSource;
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
@@ -46,6 +47,7 @@ export class TransactionRows implements RowAccess {
     this.clock = rows.clock;
     this.random = rows.random;
     this.timeZones = rows.timeZones;
+    this.valueSource = rows.valueSource;
     this.uuids = rows.uuids;
     this.budget = rows.budget;
     this.sortSpace = rows.sortSpace;
@@ -223,6 +225,7 @@ export class TransactionRows implements RowAccess {
       clock,
       random,
       timeZones: this.timeZones,
+      valueSource: this.valueSource,
       uuids,
       budget,
       sortSpace,

@@ -250,7 +250,8 @@ export class CollectionUpkeep {
   /** Removes a slice of the documents that have expired. Returns whether there were any. */
   async #expire(index: Index, count: number): Promise<boolean> {
     const rows = this.#rows;
-    const latestMs = Math.floor(rows.nowMs() - 1000 * index.definition.expireAfterSeconds!);
+    const nowMs = (rows.valueSource ?? rows).nowMs();
+    const latestMs = Math.floor(nowMs - 1000 * index.definition.expireAfterSeconds!);
     const entries = await this.#slice(datesUpTo(index, latestMs), count);
     if (entries.length === 0) return false;
     const keys = entries.map((entry) => rowKeyOfEntry(this.#space, entry));

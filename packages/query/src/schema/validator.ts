@@ -9,7 +9,7 @@ import { type CompiledSchema, type SchemaViolation, compileSchema } from "./comp
 
 /** What a validator's expressions know beside the document. */
 export type ValidatorMeans = { readonly budget: Turns } & Partial<
-  Pick<RowAccess, "nowMs" | "random" | "timeZones">
+  Pick<RowAccess, "nowMs" | "random" | "timeZones" | "valueSource">
 >;
 
 /** A filter that the documents of a collection must match. Its conditions are tried one by one, to name the one that fails. */
@@ -37,7 +37,8 @@ export class Validator {
     means: ValidatorMeans,
   ): Promise<SchemaViolation | undefined> {
     const { budget, random, timeZones } = means;
-    Object.assign(this.#scope, { nowMs: Math.floor(means.nowMs?.() ?? 0), random, timeZones });
+    const nowMs = Math.floor((means.valueSource ?? means).nowMs?.() ?? 0);
+    Object.assign(this.#scope, { nowMs, random, timeZones });
     this.#filter ??= new SlicedFilter(budget, this.#collation, this.#scope);
     for (const { node, schema } of this.#conditions) {
       const violation = await schema?.inTurns(document, budget);
