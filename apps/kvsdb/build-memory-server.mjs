@@ -2,11 +2,14 @@
  * `node build-memory-server.mjs FOLDER` builds the package `kvsdb-memory-server` into a new folder, ready for `npm pack`:
  *
  *     index.js     what a test loads: a few kB, which start a thread
- *     worker.js    that thread: the database and the gateway
+ *     worker.js    that thread, which loads:
+ *     server.js    the database and the gateway, as one function in ASCII
+ *     re2js.js …   libraries that it rarely needs
  *
  * It is CommonJS, as the package that it replaces: Jest loads no other modules by default, and `import` takes it, too.
  */
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { bundleOptions, licencesOf, root, sources } from "./bundling.mjs";
@@ -16,30 +19,41 @@ const into = resolve(process.argv[2]);
 const app = join(root, "apps", "memory-server");
 const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
+/** Libraries that a start does not need. Each becomes a file, which `load-server.cjs` loads at its first use. */
+const LAZY = new Map([
+  ["re2js", "packages/query"],
+  ["ws", "packages/node"],
+]);
 const bundled = [];
+mkdirSync(into, { recursive: true });
+
 // Each by itself: from a shared chunk, a test would load what only the thread needs.
-for (const name of ["index", "worker"]) {
-  const build = await rolldown({ input: join(app, "src", `${name}.ts`), ...bundleOptions });
-  const { output } = await build.write({
-    dir: into,
-    format: "cjs",
-    exports: "named",
-    strict: true,
-    entryFileNames: `${name}.js`,
-    chunkFileNames: `${name}-[hash].js`,
-    hashCharacters: "hex",
-    comments: { legal: true, annotation: false, jsdoc: false },
-    banner: name === "index" ? '"use strict";\nrequire("./check-node.cjs");' : "",
-  });
-  bundled.push(...output.flatMap((chunk) => Object.keys(chunk.modules ?? {})));
-}
+const banner = '"use strict";\nrequire("./check-node.cjs");';
+write("index.js", await bundle({ input: join(app, "src", "index.ts") }, { banner }));
+for (const [name, user] of LAZY)
+  write(`${name}.js`, await bundle({ input: name, cwd: join(root, user) }, {}));
+const server = await bundle(
+  { input: join(app, "src", "worker.ts"), external: [...LAZY.keys()] },
+  {
+    minify: {
+      compress: false,
+      mangle: false,
+      codegen: { asciiOnly: true, removeWhitespace: false },
+    },
+  },
+);
+if (Buffer.byteLength(server) !== server.length) throw new Error("the server is not all ASCII");
+write("server.js", `(function (require, exports, __filename, __dirname) {${server}\n})\n`);
+const loader = readFileSync(join(import.meta.dirname, "load-server.cjs"), "utf8");
+write("worker.js", loader.replace("HASH", hash("sha256", server).slice(0, 16)));
+
 writeDeclarations({
   root,
   sources,
   entries: [join(app, "src", "index.ts")],
   into: join(into, "types"),
 });
-writeFileSync(join(into, "THIRD-PARTY-LICENSES.txt"), licencesOf(bundled));
+write("THIRD-PARTY-LICENSES.txt", licencesOf(bundled));
 copyFileSync(join(root, "apps/kvsdb/programs/check-node.cjs"), join(into, "check-node.cjs"));
 copyFileSync(join(root, "LICENSE"), join(into, "LICENSE"));
 copyFileSync(join(app, "README.md"), join(into, "README.md"));
@@ -57,4 +71,23 @@ const manifest = {
   exports: { ".": { types, default: "./index.js" }, "./package.json": "./package.json" },
   engines,
 };
-writeFileSync(join(into, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
+write("package.json", `${JSON.stringify(manifest, undefined, 2)}\n`);
+
+async function bundle(input, output) {
+  const build = await rolldown({ ...bundleOptions, ...input });
+  const comments = { legal: true, annotation: false, jsdoc: false };
+  const format = {
+    format: "cjs",
+    exports: "named",
+    strict: true,
+    codeSplitting: false,
+    dynamicImportInCjs: false,
+  };
+  const [chunk] = (await build.generate({ ...format, comments, ...output })).output;
+  bundled.push(...chunk.moduleIds);
+  return chunk.code;
+}
+
+function write(name, text) {
+  writeFileSync(join(into, name), text);
+}

@@ -196,13 +196,13 @@ test("kvsdb-memory-server serves the official driver under the name of the packa
   const own = await (installed ??= installShop());
   const readme = await readFile(join(own, "node_modules/mongodb-memory-server/README.md"), "utf8");
   const [, example] = /^```js\n(.*?)^```$/ms.exec(readme)!;
-  const end = `console.log(await client.db("shop").collection("people").distinct("name"));
+  const end = `console.log(await client.db("shop").collection("people").distinct("name", { name: /^(?:a|d)+$/i }));
     await client.close();
     await server.stop();`;
   await writeFile(join(own, "example.mjs"), example + end);
   // Jest loads neither ES modules nor `import()` by default.
   const required = `const { MongoMemoryReplSet } = require("mongodb-memory-server");
-    MongoMemoryReplSet.create({ replSet: { auth: { enable: true } } }).then(async (set) => {
+    MongoMemoryReplSet.create({ ownProcess: true, replSet: { auth: { enable: true } } }).then(async (set) => {
       const auth = { username: "mongodb-memory-server-root", password: "rootuser" };
       const client = await require("mongodb").MongoClient.connect(set.getUri(), { auth });
       console.log((await client.db().command({ hello: 1 })).setName);
@@ -214,6 +214,8 @@ test("kvsdb-memory-server serves the official driver under the name of the packa
   const flags = ["--no-experimental-require-module", "-e", required];
   const { stdout } = await run("node", flags, { cwd: own });
 
+  const files = await readdir(join(own, "node_modules/mongodb-memory-server"));
+  expect(files.filter((file) => file.endsWith(".cache"))).toHaveLength(1);
   expect([imported.stdout, imported.stderr, stdout]).toEqual(["[ 'Ada' ]\n", "", "testset\n"]);
 });
 
