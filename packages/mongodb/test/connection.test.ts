@@ -223,7 +223,7 @@ test("a driver compresses with a method that both sides have", async () => {
   const text = "x".repeat(100_000);
 
   await orders.insertOne({ text });
-  const hello = await raw.ask({ hello: 1, compression: ["snappy", "zlib"] });
+  const hello = await raw.ask({ hello: 1, compression: ["brotli", "zlib"] });
 
   expect(await orders.findOne()).toMatchObject({ text });
   expect(hello["compression"]).toEqual(["zlib"]);

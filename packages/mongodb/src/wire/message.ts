@@ -35,6 +35,7 @@ import {
 import { BsonWriter } from "./bson-writer.ts";
 import { crc32c } from "./crc32c.ts";
 import { MessageBody, messageError } from "./message-body.ts";
+import { snappy } from "./snappy.ts";
 
 export interface Request {
   readonly id: number;
@@ -67,8 +68,8 @@ const COMPRESSED_HEADER_BYTES = HEADER_BYTES + 9;
 /** A compressed message states its plain length within so many bytes. */
 export const HEAD_BYTES: number = HEADER_BYTES + 8;
 const NOOP_COMPRESSOR = 0;
-/** Snappy, which has the number 1, is not offered. */
-const COMPRESSORS: ReadonlyMap<number, "zlib" | "zstd"> = new Map([
+const COMPRESSORS: ReadonlyMap<number, "snappy" | "zlib" | "zstd"> = new Map([
+  [1, "snappy"],
   [2, "zlib"],
   [3, "zstd"],
 ]);
@@ -189,7 +190,7 @@ async function readInTurns(
 
 /** The message as it was before it was compressed, with the header that its checksum covers. */
 async function expand(
-  { compressors }: WireEnvironment,
+  { clock, compressors }: WireEnvironment,
   sent: Uint8Array,
   maxBytes: number,
 ): Promise<{ readonly bytes: Uint8Array; readonly compressor: Request["compressor"] }> {
@@ -198,7 +199,8 @@ async function expand(
   checkLength(HEADER_BYTES + plainBytes, maxBytes);
   const id = sent[HEADER_BYTES + 8]!;
   const name = COMPRESSORS.get(id);
-  const method = name === undefined ? undefined : compressors.standard?.[name];
+  const method =
+    name === "snappy" ? snappy(TurnBudget.of(clock)) : name && compressors.standard?.[name];
   let plain = sent.subarray(COMPRESSED_HEADER_BYTES);
   if (method !== undefined) {
     plain = await method.decompress(plain, plainBytes).catch((error: unknown) => {
@@ -307,7 +309,7 @@ function checkLength(length: number, maxBytes: number): void {
 
 /**
  * The message that answers a request. It has `ok: 1` unless the reply has `ok: 0`. A long reply to a compressed request
- * is compressed outside the event loop, and gives a promise.
+ * is compressed outside the event loop or in several turns, and gives a promise.
  *
  * @param options `moreToCome`: another reply follows unasked; only if the request `allowsExhaust`.
  * @throws {KvsError} as `BsonWriter`, and never through the promise. Answer with that error instead.

@@ -128,7 +128,7 @@ test.each([
   ],
   ["operation 2002", framed(2002, ints(0))],
   ["operation 2012", compressed(2, compressed(2, message(0, PING)))],
-  ["compressor 1", compressed(1, message(0, PING))],
+  ["compressor 4", compressed(4, message(0, PING))],
   ["48000001 bytes", compressed(2, message(0, PING), 48_000_001 - 16)],
   ["damaged", compressed(2, message(0, PING), 10)],
   ["damaged", compressed(3, message(0, PING), 1000)],
@@ -262,7 +262,7 @@ test.each([
 test("a client gets those of its compressors that the environment has", async () => {
   const offered = ["zstd", "snappy", 1, "noop", "zlib"];
 
-  expect(commonCompressors(environment, offered)).toEqual(["zstd", "noop", "zlib"]);
+  expect(commonCompressors(environment, offered)).toEqual(["zstd", "snappy", "noop", "zlib"]);
   expect(commonCompressors({ ...environment, compressors: toyCompressors }, offered)).toEqual([]);
   expect((await read(compressed(0, message(0, PING)))).database).toBe("admin");
 });
