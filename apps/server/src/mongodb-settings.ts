@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type GatewayDoor } from "@kvs/protocol";
-import { portOrOff, text } from "./setting-schemas.ts";
+import { flagValue, portOrOff, text } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
 export interface MongodbConfig {
@@ -9,6 +9,7 @@ export interface MongodbConfig {
   readonly mongodbAddress?: string;
   /** "" for `kvs` in a cluster, and for no replica set on a single server. */
   readonly mongodbReplicaSet?: string;
+  readonly mongodbTestCommands?: boolean;
 }
 
 export const MONGODB_SETTINGS: {
@@ -38,6 +39,14 @@ export const MONGODB_SETTINGS: {
     schema: text(0, 255),
     fallback: "",
   },
+  mongodbTestCommands: {
+    path: "mongodb.test_commands",
+    variable: "KVS_MONGODB_TEST_COMMANDS",
+    flag: "--mongodb-test-commands",
+    description: "let administrators make commands of those drivers fail; for tests only",
+    schema: flagValue,
+    fallback: false,
+  },
 };
 
 /** Starts the gateway on a server's door, and gives its port. The server closes it. */
@@ -53,5 +62,6 @@ export async function loadGateway(
   const { Gateway } = await import("@kvs/mongodb");
   const address = mongodbAddress === "" ? undefined : mongodbAddress;
   const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
-  return async (door) => (await Gateway.start(environment, { door, port, address, setName })).port;
+  const options = { port, address, setName, testCommands: config.mongodbTestCommands };
+  return async (door) => (await Gateway.start(environment, { door, ...options })).port;
 }

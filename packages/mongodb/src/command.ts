@@ -51,6 +51,8 @@ export interface Scope {
   readonly transactionEnd?: CancelSignal | undefined;
   /** Whether the server shuts down. Absent in a transaction. */
   readonly isClosing?: () => boolean;
+  /** Works on another database in the same way: alone, or within the same transaction. */
+  readonly within?: <T>(database: string, work: (executor: Executor) => Promise<T>) => Promise<T>;
   /** Keeps `executor` usable after the command, until the returned function is called. */
   keep(): () => void;
 }

@@ -18,6 +18,7 @@ import {
 import type { Command, CommandBody, Reply } from "./command.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
+import type { FailPoints, Sender } from "./fail-points.ts";
 import { type Topology, memberOf } from "./hello.ts";
 import { Login, SCRAM } from "./login.ts";
 import { STATE_CHANGES, failure } from "./sessions/numbering.ts";
@@ -39,6 +40,8 @@ export interface GatewayParts {
   readonly environment: Environment;
   readonly handlers: Handlers;
   readonly sessions: Sessions;
+  /** Absent unless the gateway takes commands for tests. */
+  readonly failPoints: FailPoints | undefined;
   /** As the cluster is now. */
   readonly topology: () => Topology;
 }
@@ -80,6 +83,7 @@ export class Connection {
   readonly #login: Login;
   readonly #reader = new MessageReader();
   #hasSpoken = false;
+  #appName: unknown;
 
   constructor(parts: GatewayParts, client: GatewayClient) {
     this.#parts = parts;
@@ -137,8 +141,7 @@ export class Connection {
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
     const reply = await this.#execute(request, name, isOwn);
     if (request.wantsAnswer) {
-      const isStale = STATE_CHANGES.has(reply["code"]);
-      await this.#send(request, isStale ? await this.#withVersion(reply) : reply);
+      await this.#send(request, isStale(reply) ? await this.#withVersion(reply) : reply);
     }
     const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
@@ -149,16 +152,20 @@ export class Connection {
       const waiting = this.#client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
       if (waiting !== undefined) await waiting;
       checkRequest(request, name);
-      return await (isOwn ? this.#answer(request, name) : this.#run(request, name));
+      const { failPoints, sessions } = this.#parts;
+      const command = this.#commandOf(request, name);
+      const run = (): Reply | Promise<Reply> =>
+        isOwn ? this.#answer(request, name) : sessions.run(command);
+      return await (failPoints?.run(command, this.#sender(command), async () => run()) ?? run());
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       return this.#refusal(error, name, request.body);
     }
   }
 
-  #run({ database, body, wantsAnswer }: Request, name: string): Promise<Reply> {
+  #commandOf({ database, body, wantsAnswer }: Request, name: string): Command {
     const client = this.#client;
-    const command: Command = {
+    return {
       name,
       database,
       body,
@@ -166,7 +173,13 @@ export class Connection {
       signal: wantsAnswer ? client.signal : new CancelSource().signal,
       open: (named) => client.open(named),
     };
-    return this.#parts.sessions.run(command);
+  }
+
+  #sender({ name, body }: Command): Sender {
+    if (HELLOS.has(name))
+      this.#appName ??= memberOf(memberOf(body.value("client"), "application"), "name");
+    const topologyVersion = this.#parts.topology().version;
+    return { client: this.#client, appName: this.#appName, topologyVersion };
   }
 
   #refusal(error: unknown, name: string, body: CommandBody): Reply {
@@ -252,6 +265,11 @@ export class Connection {
       ...(speculative !== undefined && (await this.#login.speculate(speculative))),
     };
   }
+}
+
+/** Whether it tells of a change of the node's state, and lacks its version. A fail point decides on that itself. */
+function isStale(reply: Reply): boolean {
+  return STATE_CHANGES.has(reply["code"]) && !("topologyVersion" in reply);
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */

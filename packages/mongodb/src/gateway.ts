@@ -2,6 +2,7 @@ import type { Environment } from "@kvs/env";
 import type { GatewayDoor, GatewayPort } from "@kvs/protocol";
 import { Handlers } from "./commands/handlers.ts";
 import { Connection, type GatewayParts, OWN } from "./connection.ts";
+import { FailPoints } from "./fail-points.ts";
 import { Topology } from "./hello.ts";
 import { SESSION_COMMANDS, Sessions } from "./sessions/sessions.ts";
 
@@ -17,6 +18,8 @@ export interface GatewayOptions {
    * `address` answers as a router, so that drivers keep the address at which they have reached it.
    */
   readonly setName?: string | undefined;
+  /** Whether administrators may make commands fail, by `configureFailPoint`. For tests only. Default: false. */
+  readonly testCommands?: boolean | undefined;
 }
 
 /**
@@ -46,7 +49,9 @@ export class Gateway implements AsyncDisposable {
       if (port !== undefined) known.update(port.cluster());
       return known;
     };
-    const parts: GatewayParts = { environment, handlers, sessions, topology };
+    const failPoints =
+      options.testCommands === true ? new FailPoints(environment, handlers) : undefined;
+    const parts: GatewayParts = { environment, handlers, sessions, failPoints, topology };
     const closed = async (): Promise<void> => {
       await sessions.close();
       await handlers.close();

@@ -194,6 +194,7 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   findAndModify: ["write", { findAndModify: "orders", update: { n: 3 }, ...SHOP }],
   findandmodify: ["write", { findandmodify: "orders", update: { n: 4 }, ...SHOP }],
   delete: ["write", { delete: "orders", deletes: [{ q: {}, limit: 1 }], ...SHOP }],
+  bulkWrite: ["write", { ops: [{ insert: 0, document: {} }], nsInfo: [{ ns: "shop.orders" }] }],
   create: ["write", { create: "made", ...SHOP }],
   collMod: ["admin", { collMod: "orders", validator: { n: 1 }, ...SHOP }],
   createIndexes: [

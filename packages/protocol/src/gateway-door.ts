@@ -89,6 +89,8 @@ export interface GatewayClient {
   /** `undefined` before a login, or before the first command that needs none. */
   readonly principal: Principal | undefined;
   readonly roles: readonly string[];
+  /** Whether it may change the accounts, and so give itself every right. Without logins, everybody may. */
+  readonly isAdministrator: boolean;
   /** Stands for the account, on every node. It stays when the password changes, and not when the name is used anew. */
   readonly owner: string;
 

@@ -32,13 +32,19 @@ const PART_BYTES: number = 4 << 20;
 /** Errors that keep their message and key: 100,000 of these would not fit an answer. */
 const MESSAGES_MAX = 1000;
 
-export function commit(scope: Scope, request: ModifyRequest, turns: Turns): Promise<ModifyAnswer> {
+/** @param offset Where the request begins in the list of its command. */
+export function commit(
+  scope: Scope,
+  request: ModifyRequest,
+  turns: Turns,
+  offset = 0,
+): Promise<ModifyAnswer> {
   if (scope.isInTransaction) return modify(scope, request);
   const { retryable } = scope.context;
   const write = (part: ModifyRequest, from: number): Promise<ModifyAnswer> => {
     if (retryable === undefined) return modifyOrCut(scope, part, turns);
-    if (from === 0) return modify(scope, part);
-    const session = concatBytes([retryable.session, encodeUtf8(`/${from}`)]);
+    if (offset + from === 0) return modify(scope, part);
+    const session = concatBytes([retryable.session, encodeUtf8(`/${offset + from}`)]);
     const context = { ...scope.context, retryable: { ...retryable, session } };
     return modify({ ...scope, context }, part);
   };
@@ -94,13 +100,14 @@ function add(total: Total, part: ModifyAnswer, from: number): void {
   for (const name of ["matched", "modified", "deleted"] as const) total[name] += part[name] ?? 0;
   for (const name of ["inserted", "upserted"] as const)
     for (const [index, id] of part[name] ?? []) total[name].push([from + index, id]);
-  for (const error of part.errors ?? []) {
-    const told = total.errors.length < MESSAGES_MAX ? error : brief(error);
-    total.errors.push({ ...told, index: from + error.index });
-  }
+  for (const error of part.errors ?? [])
+    total.errors.push({ ...toldError(error, total.errors.length), index: from + error.index });
 }
 
-function brief({ index, code, details }: OperationError): OperationError {
+/** An error as its command's answer has it. @param place Among the errors of that answer. */
+export function toldError(error: OperationError, place: number): OperationError {
+  if (place < MESSAGES_MAX) return error;
+  const { index, code, details } = error;
   const kept = Object.entries(details).filter(([name]) => name === "mongoCode" || name === "index");
   return { index, code, message: code, details: Object.fromEntries(kept) };
 }

@@ -137,9 +137,16 @@ export class Cursors {
   }
 
   /** Whether the cursor of a `getMore` is a change stream. */
-  isStream(command: Command): boolean {
-    const id = cursorId(membersOf(command).value(command.name));
-    return this.#owned(id, command)?.facts.stream !== undefined;
+  isStream(getMore: Command): boolean {
+    return this.#named(getMore)?.facts.stream !== undefined;
+  }
+
+  has(getMore: Command): boolean {
+    return this.#named(getMore) !== undefined;
+  }
+
+  async end(getMore: Command): Promise<void> {
+    await this.#named(getMore)?.end();
   }
 
   async kill(command: Command): Promise<Reply> {
@@ -158,6 +165,10 @@ export class Cursors {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(Array.from(this.#open.values(), (cursor) => cursor.end()));
+  }
+
+  #named(getMore: Command): Cursor | undefined {
+    return this.#owned(cursorId(membersOf(getMore).value(getMore.name)), getMore);
   }
 
   #owned(id: bigint, { owner }: Command): Cursor | undefined {

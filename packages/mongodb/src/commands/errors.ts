@@ -22,6 +22,11 @@ export function mongoError(codeName: CodeName, message: string, more: Reply = {}
   return new MongoError(CODES[codeName], message, more);
 }
 
+/** As `mongoError`, for any number. */
+export function numberedError(mongoCode: number, message: string): KvsError {
+  return new MongoError(mongoCode, message, {});
+}
+
 /** The error of an option or a command that changes results in MongoDB, and that KVS lacks. */
 export function unsupported(what: string, advice?: string): KvsError {
   const message = `KVS does not support ${what}${advice === undefined ? "" : `; ${advice}`}`;
@@ -141,6 +146,8 @@ const INTERRUPTED: Partial<Record<CodeName, CodeName>> = {
 const CODES = {
   InternalError: 1,
   BadValue: 2,
+  HostUnreachable: 6,
+  HostNotFound: 7,
   UnknownError: 8,
   FailedToParse: 9,
   Unauthorized: 13,
@@ -172,6 +179,7 @@ const CODES = {
   UnknownReplWriteConcern: 79,
   IndexOptionsConflict: 85,
   IndexKeySpecsConflict: 86,
+  NetworkTimeout: 89,
   ShutdownInProgress: 91,
   OperationFailed: 96,
   UnsatisfiableWriteConcern: 100,
@@ -179,11 +187,14 @@ const CODES = {
   CommandNotSupported: 115,
   ConflictingOperationInProgress: 117,
   DocumentValidationFailure: 121,
+  ReadConcernMajorityNotAvailableYet: 134,
   CursorInUse: 143,
   ExceededMemoryLimit: 146,
   InvalidPipelineOperator: 168,
   CannotIndexParallelArrays: 171,
   AmbiguousIndexKeyPattern: 181,
+  PrimarySteppedDown: 189,
+  FailPointSetFailed: 192,
   InvalidIndexSpecificationOption: 197,
   NoSuchSession: 206,
   IncompleteTransactionHistory: 217,
@@ -207,6 +218,7 @@ const CODES = {
   UnsupportedOpQueryCommand: 352,
   TemporarilyUnavailable: 365,
   IngressRequestRateLimitExceeded: 462,
+  SocketException: 9001,
   NotWritablePrimary: 10_107,
   BSONObjectTooLarge: 10_334,
   DuplicateKey: 11_000,

@@ -1,6 +1,7 @@
 import { type Environment, TurnBudget } from "@kvs/env";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
+import { bulkWrite } from "./bulk-write.ts";
 import * as catalog from "./catalog.ts";
 import { changeStream } from "./change-streams.ts";
 import { Cursors } from "./cursors.ts";
@@ -44,6 +45,7 @@ const MEMBERS: Readonly<Record<string, string>> = {
   insert: `documents ${LIST_OF_WRITES}`,
   update: `updates let ${LIST_OF_WRITES}`,
   delete: `deletes let ${LIST_OF_WRITES}`,
+  bulkWrite: `ops nsInfo errorsOnly cursor let ${LIST_OF_WRITES}`,
   findAndModify:
     "query sort fields update remove new upsert arrayFilters collation hint let bypassDocumentValidation",
   find:
@@ -78,8 +80,8 @@ const ALSO_LOWER: ReadonlySet<string> = new Set(
 
 /** The commands that reach data or describe the server, and the cursors that they leave open. */
 export class Handlers {
+  readonly cursors: Cursors;
   readonly #entries = new Map<string, HandlerEntry>();
-  readonly #cursors: Cursors;
   readonly #operations: Operations;
 
   /** @param otherNames The commands that the gateway answers without a handler. */
@@ -90,7 +92,7 @@ export class Handlers {
   ) {
     const { clock } = environment;
     const operations = (this.#operations = new Operations(clock));
-    const cursors = (this.#cursors = new Cursors(environment));
+    const cursors = (this.cursors = new Cursors(environment));
     const writes = new Writes(environment);
     const turns = TurnBudget.of(clock);
     const startedMs = clock.monotonicMs();
@@ -99,6 +101,7 @@ export class Handlers {
       update: (command, scope) => writes.update(command, scope),
       delete: (command, scope) => writes.delete(command, scope),
       findAndModify: (command, scope) => writes.findAndModify(command, scope),
+      bulkWrite: (command, scope) => bulkWrite(command, scope, { writes, cursors, turns }),
     });
     this.#add(READ, {
       find: (command, scope) => find(command, scope, cursors),
@@ -148,12 +151,12 @@ export class Handlers {
 
   /** Whether `maxTimeMS` says how long the command waits for changes, and is no limit. */
   awaitsChanges(command: Command): boolean {
-    return command.name === "getMore" && this.#cursors.isStream(command);
+    return command.name === "getMore" && this.cursors.isStream(command);
   }
 
   /** Ends all cursors. */
   close(): Promise<void> {
-    return this.#cursors.close();
+    return this.cursors.close();
   }
 
   #add(kind: Kind, handlers: Readonly<Record<string, Handler>>): void {

@@ -24,6 +24,8 @@ const UPDATE_MEMBERS: ReadonlySet<string> = new Set(
 const DELETE_MEMBERS: ReadonlySet<string> = new Set(["q", "limit", "collation", "hint"]);
 /** Statements that are read between two looks at the clock. */
 const SLICE_STATEMENTS = 64;
+/** Of the copies of `let` and `comment`, which the query of each statement has. */
+const SHARED_BYTES_MAX: number = 64 << 20;
 
 export class Writes {
   readonly #ids: ObjectIds;
@@ -35,10 +37,9 @@ export class Writes {
   }
 
   async insert(command: Command, scope: Scope): Promise<Reply> {
-    const answer = await this.#writeList(command, scope, "documents", (document) => ({
-      type: "insert",
-      content: this.#withId(document),
-    }));
+    const answer = await this.#writeList(command, scope, "documents", (document) =>
+      this.insertion(document),
+    );
     return { n: answer.inserted?.length ?? 0, writeErrors: writeErrors(command, answer) };
   }
 
@@ -46,12 +47,7 @@ export class Writes {
     const members = membersOf(command);
     const answer = await this.#writeList(command, scope, "updates", (bytes) => {
       const statement = Members.within(bytes, "update.updates").only(UPDATE_MEMBERS);
-      const filter = statement.document("q") ?? statement.missing("q");
-      const change = this.#change(statement, statement.stored("u") ?? statement.missing("u"));
-      const isMany = statement.flag("multi") === true;
-      if (isMany && (change.type === "replace" || statement.filled("sort") !== undefined))
-        throw mongoError("FailedToParse", "multi goes with neither a replacement nor a sort");
-      return { ...change, query: queryOf(members, statement, { filter }), isMany };
+      return this.updating(members, statement, "q", "u");
     });
     const { matched = 0, modified = 0, upserted = [] } = answer;
     return {
@@ -66,11 +62,10 @@ export class Writes {
     const members = membersOf(command);
     const answer = await this.#writeList(command, scope, "deletes", (bytes) => {
       const statement = Members.within(bytes, "delete.deletes").only(DELETE_MEMBERS);
-      const filter = statement.document("q") ?? statement.missing("q");
       const limit = statement.integer("limit", -Infinity) ?? statement.missing("limit");
       if (limit !== 0 && limit !== 1)
         throw mongoError("FailedToParse", `the limit of a delete is 0 or 1, not ${limit}`);
-      return { type: "delete", query: queryOf(members, statement, { filter }), isMany: !limit };
+      return this.deletion(members, statement, "q", limit === 0);
     });
     return { n: answer.deleted ?? 0, writeErrors: writeErrors(command, answer) };
   }
@@ -102,24 +97,51 @@ export class Writes {
     }
   }
 
+  insertion(document: Uint8Array): Modification {
+    return { type: "insert", content: this.#withId(document) };
+  }
+
+  /** `bulkWrite` has other names for the filter and the change than `update`. */
+  updating(command: Members, statement: Members, q: string, u: string): Modification {
+    const filter = statement.document(q) ?? statement.missing(q);
+    const change = this.#change(statement, statement.stored(u) ?? statement.missing(u));
+    const isMany = statement.flag("multi") === true;
+    if (isMany && (change.type === "replace" || statement.filled("sort") !== undefined))
+      throw mongoError("FailedToParse", "multi goes with neither a replacement nor a sort");
+    return { ...change, query: queryOf(command, statement, { filter }), isMany };
+  }
+
+  deletion(command: Members, statement: Members, q: string, isMany: boolean): Modification {
+    const filter = statement.document(q) ?? statement.missing(q);
+    return { type: "delete", query: queryOf(command, statement, { filter }), isMany };
+  }
+
+  /** Reads the entries of a command's list, over as many turns as it takes. */
+  async readList<T>(
+    command: Command,
+    name: string,
+    read: (entry: Uint8Array, at: number) => T,
+  ): Promise<T[]> {
+    const members = membersOf(command);
+    const entries = command.body.list(name) ?? members.array(name) ?? members.missing(name);
+    if (entries.length === 0)
+      throw mongoError("InvalidLength", `${command.name}.${name} needs at least one entry`);
+    if (name !== "documents") checkShared(members, entries.length);
+    const list: T[] = [];
+    for (const entry of entries as readonly Uint8Array[]) {
+      if (list.push(read(entry, list.length)) % SLICE_STATEMENTS === 0) await this.#turns.wait();
+    }
+    return list;
+  }
+
   async #writeList(
     command: Command,
     scope: Scope,
     name: string,
     operationOf: (statement: Uint8Array) => Modification,
   ): Promise<ModifyAnswer> {
-    const members = membersOf(command);
-    const statements = command.body.list(name) ?? members.array(name) ?? members.missing(name);
-    if (statements.length === 0)
-      throw mongoError("InvalidLength", `${command.name}.${name} needs at least one entry`);
-    const operations: Modification[] = [];
-    for (const statement of statements as readonly Uint8Array[]) {
-      if (operations.push(operationOf(statement)) % SLICE_STATEMENTS === 0)
-        await this.#turns.wait();
-    }
-    // An error ends a transaction, so what follows it is not tried.
-    const stops = members.flag("ordered") !== false || scope.isInTransaction;
-    const request = requestOf(command, operations, stops ? "stop" : "continue");
+    const operations = await this.readList(command, name, operationOf);
+    const request = requestOf(command, operations, onErrorOf(membersOf(command), scope));
     try {
       return await commit(scope, request, this.#turns);
     } catch (error) {
@@ -147,6 +169,18 @@ export class Writes {
     prependMember(writer, "_id", this.#ids.next(), document);
     return writer.view();
   }
+}
+
+/** An error ends a transaction, so what follows it there is not tried. */
+export function onErrorOf(command: Members, { isInTransaction }: Scope): "stop" | "continue" {
+  return command.flag("ordered") !== false || isInTransaction ? "stop" : "continue";
+}
+
+function checkShared(command: Members, statementCount: number): void {
+  const bytes = (command.stored("let")?.length ?? 0) + (command.stored("comment")?.length ?? 0);
+  if (bytes * statementCount <= SHARED_BYTES_MAX) return;
+  const message = `let and comment, once for each of ${statementCount} statements, exceed 64 MiB; send shorter lists`;
+  throw mongoError("ExceededMemoryLimit", message);
 }
 
 function requestOf(

@@ -49,32 +49,48 @@ export function sessionOf(lsid: Uint8Array, owner: string): Uint8Array {
 export const STATE_CHANGES: ReadonlySet<unknown> = new Set([
   91, 10_107, 11_600, 11_602, 13_435, 13_436,
 ]);
-/** `WriteConflict`, `SnapshotTooOld`, `NoSuchTransaction`: the transaction has had no effect, and will have none. */
-const ROLLED_BACK: ReadonlySet<unknown> = new Set([112, 239, 251]);
+/** MongoDB's `RetriableError`. Beyond the changes of state, most of these come only from fail points. */
+const RETRYABLE: ReadonlySet<unknown> = new Set([...STATE_CHANGES, 6, 7, 89, 134, 189, 262, 9001]);
+/** After these, too, a change stream resumes. They come only from fail points. */
+const RESUMABLE: ReadonlySet<unknown> = new Set([63, 133, 150, 234, 13_388]);
+/** `WriteConflict`, `NoSuchTransaction` and their like: the transaction has had no effect, and will have none. */
+const ROLLED_BACK: ReadonlySet<unknown> = new Set([24, 112, 239, 246, 251, 267]);
 /** `ChangeStreamFatalError`, `ChangeStreamHistoryLost`. */
 const HISTORY_ERRORS: ReadonlySet<unknown> = new Set([280, 286]);
 
 /** The answer to a command that failed, with its labels. */
-export function failure({ name, body }: Pick<Command, "name" | "body">, error: KvsError): Reply {
+export function failure(command: Pick<Command, "name" | "body">, error: KvsError): Reply {
   const reply = errorReply(error);
-  if (!body.names.includes("txnNumber")) return withStreamLabel(name, reply);
-  const labels = [...((reply["errorLabels"] as readonly string[] | undefined) ?? [])];
-  const isCommit = name === "commitTransaction";
-  const isInTransaction = body.names.includes("autocommit");
-  if (STATE_CHANGES.has(reply["code"])) {
-    const isStatement = isInTransaction && !isCommit && name !== "abortTransaction";
-    labels.push(isStatement ? "TransientTransactionError" : "RetryableWriteError");
+  const ofOverload = (reply["errorLabels"] as readonly string[] | undefined) ?? [];
+  let labels = [...ofOverload, ...labelsOf(command, reply["code"])];
+  const isNumbered = command.body.names.includes("txnNumber");
+  if (!isNumbered && command.name === "getMore" && ofOverload.length > 0)
+    labels.push("ResumableChangeStreamError");
+  if (isNumbered && command.name === "commitTransaction" && error.outcome !== "none") {
+    labels = labels.filter((label) => label !== "TransientTransactionError");
+    labels.push("UnknownTransactionCommitResult");
   }
-  if (isCommit && error.outcome !== "none") labels.push("UnknownTransactionCommitResult");
-  else if (isInTransaction && ROLLED_BACK.has(reply["code"]))
-    labels.push("TransientTransactionError");
   return labels.length === 0 ? reply : { ...reply, errorLabels: labels };
 }
 
-/** Only a change stream reads these labels, so the cursor need not be known. Errors with a label already are of overload. */
-function withStreamLabel(name: string, reply: Reply): Reply {
-  const { code, errorLabels = [] } = reply as { code: number; errorLabels?: readonly string[] };
-  if (HISTORY_ERRORS.has(code)) return { ...reply, errorLabels: ["NonResumableChangeStreamError"] };
-  if (name !== "getMore" || (!STATE_CHANGES.has(code) && errorLabels.length === 0)) return reply;
-  return { ...reply, errorLabels: [...errorLabels, "ResumableChangeStreamError"] };
+/** The labels of an error's number. @param isOfConcern Whether it is that of a `writeConcernError`. */
+export function labelsOf(
+  { name, body }: Pick<Command, "name" | "body">,
+  code: unknown,
+  isOfConcern = false,
+): string[] {
+  if (!body.names.includes("txnNumber")) return isOfConcern ? [] : streamLabels(name, code);
+  const isInTransaction = body.names.includes("autocommit");
+  const isStatement =
+    isInTransaction && name !== "commitTransaction" && name !== "abortTransaction";
+  if (RETRYABLE.has(code) && !isStatement) return ["RetryableWriteError"];
+  const isTransient = RETRYABLE.has(code) || ROLLED_BACK.has(code);
+  return isInTransaction && isTransient && !isOfConcern ? ["TransientTransactionError"] : [];
+}
+
+/** Only a change stream reads these labels, so the cursor need not be known. */
+function streamLabels(name: string, code: unknown): string[] {
+  if (HISTORY_ERRORS.has(code)) return ["NonResumableChangeStreamError"];
+  const isResumable = name === "getMore" && (RETRYABLE.has(code) || RESUMABLE.has(code));
+  return isResumable ? ["ResumableChangeStreamError"] : [];
 }

@@ -113,6 +113,10 @@ export class Sessions {
       context: { signal: command.signal, consistency, retryable },
       isInTransaction: false,
       isClosing: this.#isClosing,
+      within: async (database, work) => {
+        const other = await command.open(database);
+        return work(patient(other.executor)).finally(() => other.release());
+      },
       keep: () => {
         holders++;
         return release;

@@ -12,6 +12,7 @@
  */
 import { encodeBase64 } from "@kvs/codec";
 import {
+  AssertionFailure,
   CancelSource,
   type Clock,
   KvsError,
@@ -22,7 +23,7 @@ import {
   scheduleUpkeep,
   withoutCode,
 } from "@kvs/env";
-import type { RetryableWrite, TransactionExecutor } from "@kvs/protocol";
+import type { Executor, RetryableWrite, TransactionExecutor } from "@kvs/protocol";
 import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";
 import type { Numbering } from "./numbering.ts";
@@ -36,6 +37,14 @@ const OWNER_OPEN_MAX = 1000;
 const SESSIONS_MAX = 10_000;
 /** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
 const OPTIONS = { isolation: "serializable", lockTimeoutMs: 500 } as const;
+
+/** The database to which these commands are sent need not be one of the transaction. */
+const NAME_NO_DATA: ReadonlySet<string> = new Set(["bulkWrite", "getMore", "killCursors"]);
+const NOWHERE: Executor = {
+  execute: () => {
+    throw new AssertionFailure("a command that names no data executes nothing in its database");
+  },
+};
 
 /** Runs the handler of one command. */
 type Execute = (scope: Omit<Scope, "context">) => Promise<Reply>;
@@ -153,7 +162,6 @@ async function wasCommitted(command: Command, retryable: RetryableWrite): Promis
 class Transaction {
   readonly owner: string;
   readonly number: number;
-  readonly #database: string;
   readonly #retryable: RetryableWrite;
   readonly #commands = new Mutex();
   readonly #end = new CancelSource();
@@ -162,13 +170,13 @@ class Transaction {
   #state: "open" | "committing" | "committed" | "in doubt" | "aborted" = "open";
   #reason = "its commit has failed";
   #hasAnswered = false;
+  #database: string | undefined;
   #use: DatabaseUse | undefined;
   #executor: TransactionExecutor | undefined;
 
   constructor(clock: Clock, first: Command, retryable: RetryableWrite, released: () => void) {
     this.owner = first.owner;
     this.number = retryable.number;
-    this.#database = first.database;
     this.#retryable = retryable;
     this.#released = released;
     this.#lifetime = scheduleUpkeep(clock, LIFETIME_MS, () => {
@@ -186,13 +194,17 @@ class Transaction {
       if (this.#state !== "open") throw this.refusal();
       try {
         const reply = await execute({
-          executor: await this.#executorFor(command),
+          executor: NAME_NO_DATA.has(command.name)
+            ? NOWHERE
+            : await this.#executorFor(command, command.database),
+          within: async (database, work) => work(await this.#executorFor(command, database)),
           isInTransaction: true,
           transactionEnd: this.#end.signal,
           keep: () => () => undefined, // cursors end with the transaction
         });
         this.#hasAnswered = true;
-        if (reply["writeErrors"] !== undefined) this.abort("one of its writes has failed");
+        if (reply["writeErrors"] !== undefined || Number(reply["nErrors"]) > 0)
+          this.abort("one of its writes has failed");
         return reply;
       } catch (error) {
         const wasOpen = this.abort("one of its commands has failed");
@@ -207,10 +219,10 @@ class Transaction {
       if (this.mayStartAgain) return false; // it may have started again on another node
       if (this.#state === "aborted") throw this.refusal();
       if (this.#state !== "open") return this.#state === "committed";
-      const executor = this.#executor!;
+      const executor = this.#executor;
       this.#state = "committing";
       try {
-        await executor.execute({ type: "commit" }, { retryable: this.#retryable });
+        await executor?.execute({ type: "commit" }, { retryable: this.#retryable });
         this.#state = "committed";
         return true;
       } catch (error) {
@@ -220,7 +232,7 @@ class Transaction {
         if (isSuperseded) return false;
         throw error;
       } finally {
-        if (!executor.isOpen) this.#executor = undefined;
+        if (executor?.isOpen === false) this.#executor = undefined;
         await this.#release();
       }
     });
@@ -250,8 +262,9 @@ class Transaction {
     return mongoError("ConflictingOperationInProgress", message);
   }
 
-  async #executorFor(command: Command): Promise<TransactionExecutor> {
-    if (command.database !== this.#database) {
+  async #executorFor(command: Command, database: string): Promise<TransactionExecutor> {
+    if (this.#state !== "open") throw this.refusal();
+    if (database !== (this.#database ??= database)) {
       const advice = `this one began in ${quote(this.#database)}`;
       throw unsupported("transactions over several databases", advice);
     }

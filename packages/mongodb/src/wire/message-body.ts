@@ -18,7 +18,13 @@ const LIST_LENGTH_MAX = 100_000;
 /** In place of a type of BSON: documents that follow each other without names. */
 const SEQUENCE = -1;
 /** The arrays that handlers take as lists, and that may exceed one document. */
-const STATEMENTS: ReadonlySet<string> = new Set(["documents", "updates", "deletes"]);
+const STATEMENTS: ReadonlySet<string> = new Set([
+  "documents",
+  "updates",
+  "deletes",
+  "ops",
+  "nsInfo",
+]);
 /** A value of at most this many bytes is converted in one step: some 0.2 ms. */
 const SHORT_BYTES: number = 16 << 10;
 /** The longest member that is given in another form than `prepare` has made. The 10,000 ids of an `endSessions` fit. */

@@ -91,6 +91,12 @@ export class GatewayConnection implements GatewayClient {
     return this.#login === undefined ? [] : this.#host.logins.rolesOf(this.#login.principal);
   }
 
+  get isAdministrator(): boolean {
+    const { principal } = this;
+    const asked = { operation: "changeAccounts" } as const;
+    return principal !== undefined && this.#host.access.authorise(principal, asked);
+  }
+
   get owner(): string {
     return this.#login?.owner ?? "";
   }
