@@ -1122,6 +1122,28 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  tools/specifications:
+    dependencies:
+      '@kvs/oracle-tool':
+        specifier: workspace:*
+        version: link:../oracle
+      '@kvs/server-app':
+        specifier: workspace:*
+        version: link:../../apps/server
+      commander:
+        specifier: 'catalog:'
+        version: 15.1.0
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
+
   tools/tidy:
     devDependencies:
       '@changesets/cli':

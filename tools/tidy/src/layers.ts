@@ -124,5 +124,6 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
   "tools/released": ["msgpackr", "node:*"],
   "tools/simulator": ["commander", "node:*"],
+  "tools/specifications": ["commander", "mongodb", "node:*"],
   "tools/tidy": ["node:*"],
 };
