@@ -71,7 +71,15 @@ export interface Executor {
 /** A database that answers requests. */
 export interface DatabaseExecutor extends Executor {
   /** @throws {KvsError} as `Database.begin`. */
-  begin(options: TransactionOptions): Promise<TransactionExecutor>;
+  begin(options: BeginOptions): Promise<TransactionExecutor>;
+}
+
+export interface BeginOptions extends TransactionOptions {
+  /**
+   * The id of an open transaction of the same store, which is continued in this database. It is committed once each of its
+   * executors was asked to commit, and all get the same answer; any of them rolls it back. It has no form on the wire.
+   */
+  readonly joins?: string;
 }
 
 /** Answers requests within a transaction, and about it. */

@@ -91,6 +91,7 @@ export { type ItemWriter, NOTHING, NUMBER } from "./answer-formats.ts";
 export {
   type Batch,
   type Batches,
+  type BeginOptions,
   type DatabaseExecutor,
   type Executor,
   OpenBatches,

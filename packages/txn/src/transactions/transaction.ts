@@ -73,6 +73,8 @@ export class Transaction implements LockOwner, AsyncDisposable {
   #lastUseMs: number;
   /** Memory that was taken for its writes. */
   #heldBytes = 0;
+  /** Once it was joined: the calls of `commit` that are missing, and the answer to all of them. */
+  #joint: (PromiseWithResolvers<{ readonly version: Timestamp }> & { missing: number }) | undefined;
 
   constructor(context: TransactionContext, options: ResolvedTransactionOptions) {
     this.#context = context;
@@ -286,7 +288,26 @@ export class Transaction implements LockOwner, AsyncDisposable {
    * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` (retryable, outcome none);
    *   as `CommitPipe.propose`, with outcome "unknown" if nobody can tell. It has ended in each case.
    */
-  async commit(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
+  commit(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
+    return this.#joint === undefined ? this.#commitNow(via) : this.#commitJointly(via);
+  }
+
+  /** Gives it one more holder. It stays open until each of them has called `commit`. */
+  join(): void {
+    this.#use();
+    this.#joint ??= { ...Promise.withResolvers(), missing: 1 };
+    this.#joint.promise.catch(() => undefined); // it may end before anybody waits
+    this.#joint.missing++;
+  }
+
+  async #commitJointly(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
+    this.#use();
+    const joint = this.#joint!;
+    if (--joint.missing === 0) joint.resolve(this.#commitNow(via));
+    return joint.promise;
+  }
+
+  async #commitNow(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
     this.#use();
     this.#state = "committing";
     let isCommitted = false;
@@ -594,10 +615,9 @@ export class Transaction implements LockOwner, AsyncDisposable {
     this.#state = "ended";
     this.#letGo();
     this.#snapshot?.close();
-    this.#context.releaseLocks(
-      this,
-      () => error ?? endedError(this.id, "ended while this call waited"),
-    );
+    const told = (): KvsError => error ?? endedError(this.id, "ended while this call waited");
+    if (this.#joint !== undefined && this.#joint.missing > 0) this.#joint.reject(told());
+    this.#context.releaseLocks(this, told);
     this.#context.ended(this, isCommitted);
   }
 }

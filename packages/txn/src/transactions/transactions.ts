@@ -42,6 +42,7 @@ import {
 import {
   conflictError,
   describeName,
+  endedError,
   tooOldToValidate,
   transactionError,
 } from "./transaction-error.ts";
@@ -206,9 +207,12 @@ export class Transactions {
   /**
    * Begins a transaction. It reads as of its first read.
    *
-   * @throws {KvsError} `TXN_TOO_MANY` (retryable).
+   * @param options With `joins`, an id, it gives that transaction: see `Transaction.join`.
+   * @throws {KvsError} `TXN_TOO_MANY` (retryable); `TXN_ENDED` if there is none to join.
    */
-  begin(options?: TransactionOptions | Isolation): Transaction {
+  begin(options?: (TransactionOptions & { readonly joins?: string }) | Isolation): Transaction {
+    if (typeof options === "object" && options.joins !== undefined)
+      return this.#join(options.joins);
     const openMax = this.#options.openMax ?? OPEN_MAX;
     if (this.#open.size >= openMax) {
       const message = `${openMax} transactions are open already; begin this one again later`;
@@ -217,6 +221,13 @@ export class Transactions {
     const transaction = new Transaction(this.#context, resolveTransactionOptions(options));
     this.#open.set(transaction.age, transaction);
     this.#scheduleSweep();
+    return transaction;
+  }
+
+  #join(id: string): Transaction {
+    const transaction = this.#open.get(Number(id.slice(id.lastIndexOf("-") + 1)));
+    if (transaction?.id !== id) throw endedError(id, "has ended");
+    transaction.join();
     return transaction;
   }
 

@@ -296,3 +296,20 @@ test("keys and values are copied also if they are Buffers, and the call has to w
 
     expect([locked, await valueOf(tx, "a"), await valueOf(tx, "b")]).toEqual(["held", "c", "c"]);
   }));
+
+test("one that was joined is committed once all holders have asked, and any of them rolls it back", () =>
+  scene(async ({ store, transactions, environment }) => {
+    const [kept, undone] = [transactions.begin(), transactions.begin()];
+    await set(transactions.begin({ joins: kept.id }), "a", "1");
+    await set(transactions.begin({ joins: undone.id }), "b", "2");
+
+    const waiting = Promise.allSettled([kept.commit(), undone.commit()]);
+    await sleep(environment.clock, 100);
+    const before = await contentOf(store);
+    const value = await kept.commit();
+    await undone.rollback();
+
+    expect(await waiting).toMatchObject([{ value }, { reason: { code: "TXN_ENDED" } }]);
+    expect([before, await contentOf(store)]).toEqual([{}, { a: "1" }]);
+    expect(() => transactions.begin({ joins: kept.id })).toThrow(/TXN_ENDED/);
+  }));
