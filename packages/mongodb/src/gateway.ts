@@ -41,7 +41,9 @@ export class Gateway implements AsyncDisposable {
 
   /** @throws {KvsError} as `GatewayDoor.open`. Nothing is left open. */
   static async start(environment: Environment, options: GatewayOptions): Promise<Gateway> {
-    const handlers = new Handlers(environment, () => topology(), [...OWN, ...SESSION_COMMANDS]);
+    const ofTests = options.testCommands === true ? ["configureFailPoint"] : [];
+    const otherNames = [...OWN, ...SESSION_COMMANDS, ...ofTests];
+    const handlers = new Handlers(environment, () => topology(), otherNames);
     const known = new Topology(environment, options);
     const sessions = new Sessions(environment, handlers, () => known.cluster);
     let port: GatewayPort | undefined;

@@ -151,6 +151,7 @@ export class Cursors {
 
   async kill(command: Command): Promise<Reply> {
     const members = membersOf(command);
+    members.text(command.name);
     if (members.array("cursors") === undefined) members.missing("cursors");
     const cursorsKilled: bigint[] = [];
     const cursorsNotFound: bigint[] = [];

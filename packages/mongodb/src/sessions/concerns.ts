@@ -6,7 +6,7 @@
  * 3. So are reads elsewhere that name an `afterClusterTime`. They see all that the session has written or read, whatever
  *    the time is, so cluster times need not be exact, and a forged one can do no harm.
  */
-import { Timestamp } from "@kvs/codec";
+import { type DocumentValue, Timestamp, isDocument } from "@kvs/codec";
 import { type Clock, quote } from "@kvs/env";
 import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";
@@ -20,18 +20,32 @@ const OF_READ_CONCERN: ReadonlySet<string> = new Set([
   "level",
   "afterClusterTime",
   "atClusterTime",
+  "provenance",
 ]);
-const OF_WRITE_CONCERN: ReadonlySet<string> = new Set(["w", "j", "fsync", "wtimeout"]);
+const OF_WRITE_CONCERN: ReadonlySet<string> = new Set([
+  "w",
+  "j",
+  "fsync",
+  "wtimeout",
+  "provenance",
+]);
+/** Where a concern is from, as MongoDB's own nodes tell each other. It has no effect. */
+const PROVENANCES =
+  "clientSupplied implicitDefault customDefault getLastErrorDefaults internalWriteDefault".split(
+    " ",
+  );
 /** As in MongoDB. */
 const W_MAX = 50;
 /** Versions count from 2025 on: docs/formats/changes.md. */
 const FIRST_VERSION_SECONDS = 1_735_689_600;
-const VERSIONS_PER_MS = 4096;
+export const VERSIONS_PER_MS = 4096;
 const LOCAL: ReadConsistency = { consistency: "local" };
 
 export interface ReadConcern {
   readonly level: string;
   readonly isCausal: boolean;
+  /** Its `atClusterTime`. */
+  readonly at: Timestamp | undefined;
 }
 
 /** @throws {KvsError} if it is malformed, or has no place in this command. */
@@ -42,27 +56,37 @@ export function readConcernOf(
   const concern = within(command, "readConcern")?.only(OF_READ_CONCERN);
   if (concern === undefined) return undefined;
   const level = oneOf(concern.text("level") ?? "local", LEVELS, "readConcern.level");
-  const after = concern.value("afterClusterTime");
-  if (after !== undefined && !(after instanceof Timestamp))
-    throw mongoError("TypeMismatch", "readConcern.afterClusterTime must be a timestamp");
+  checkProvenance(concern);
+  const [after, at] = [timeIn(concern, "afterClusterTime"), timeIn(concern, "atClusterTime")];
   if (numbering?.type === "continue")
     throw mongoError("InvalidOptions", "only the first command of a transaction has a readConcern");
-  if (concern.stored("atClusterTime") !== undefined) throw noSnapshots();
-  const isCausal = after !== undefined;
-  checkLevel(level, numbering?.type === "start", isCausal);
-  return { level, isCausal };
+  const [isCausal, isInTransaction] = [after !== undefined, numbering?.type === "start"];
+  if (at !== undefined && (isCausal || level !== "snapshot"))
+    throw mongoError(
+      "InvalidOptions",
+      "atClusterTime needs the level snapshot, and no afterClusterTime",
+    );
+  if (at !== undefined && isInTransaction) throw unsupported("atClusterTime in a transaction");
+  checkLevel(level, isInTransaction, isCausal);
+  return { level, isCausal, at };
+}
+
+function timeIn(concern: Members, name: string): Timestamp | undefined {
+  const time = concern.value(name);
+  if (time === undefined || time instanceof Timestamp) return time;
+  throw mongoError("TypeMismatch", `readConcern.${name} must be a timestamp`);
+}
+
+function checkProvenance(concern: Members): void {
+  const provenance = concern.text("provenance");
+  if (provenance !== undefined) oneOf(provenance, PROVENANCES, "provenance");
 }
 
 function checkLevel(level: string, isInTransaction: boolean, isCausal: boolean): void {
-  if (level === "snapshot" && !isInTransaction) throw noSnapshots();
   if ((isInTransaction || isCausal) && (level === "available" || level === "linearizable")) {
     const message = `the level ${level} goes with neither a transaction nor afterClusterTime`;
     throw mongoError("InvalidOptions", message);
   }
-}
-
-function noSnapshots(): Error {
-  return unsupported("snapshot sessions and atClusterTime", "read in a transaction");
 }
 
 /**
@@ -97,11 +121,9 @@ export function writeConcernError(
   { members }: GatewayCluster,
 ): Reply | undefined {
   const concern = within(command, "writeConcern")?.only(OF_WRITE_CONCERN);
-  const w = concern?.value("w");
+  const w = concern && wOf(concern);
   if (w === undefined || w === "majority") return undefined;
   const count = numberIn(w);
-  if (typeof w === "boolean" || (count !== undefined && !(count >= 0 && count <= W_MAX)))
-    throw mongoError("FailedToParse", `w is "majority", or a number from 0 to ${W_MAX}`);
   if (count !== undefined && count <= members.filter(hasData).length) return undefined;
   const { ok: _ok, ...error } = errorReply(
     count === undefined
@@ -109,6 +131,20 @@ export function writeConcernError(
       : mongoError("UnsatisfiableWriteConcern", "Not enough data-bearing nodes"),
   );
   return { ...error, errInfo: { writeConcern: { w } } };
+}
+
+/** Checks the other members, too. */
+function wOf(concern: Members): DocumentValue | undefined {
+  checkProvenance(concern);
+  concern.flag("j");
+  concern.flag("fsync");
+  if (numberIn(concern.value("wtimeout") ?? 0)! >= 2 ** 31)
+    throw mongoError("FailedToParse", "wtimeout is less than 2^31");
+  const w = concern.value("w");
+  if (w === undefined || typeof w === "string" || isDocument(w)) return w;
+  const count = Math.trunc(numberIn(w) ?? -1);
+  if (count >= 0 && count <= W_MAX) return count + 0;
+  throw mongoError("FailedToParse", `w is "majority", or a number from 0 to ${W_MAX}`);
 }
 
 /** The times in the answers to sessions: this node's wall clock, except that they never go back. */
@@ -123,9 +159,14 @@ export class ClusterTimes {
 
   now(): Reply {
     const ms = (this.#latestMs = Math.max(this.#latestMs, this.#clock.wallMs()));
-    const time = new Timestamp(Math.floor(ms / 1000) >>> 0, 1 + (ms % 1000) * VERSIONS_PER_MS);
+    const time = timeOf(ms);
     return { $clusterTime: { clusterTime: time, signature: this.#signature }, operationTime: time };
   }
+}
+
+/** The first of the `VERSIONS_PER_MS` times of a millisecond. */
+export function timeOf(wallMs: number): Timestamp {
+  return new Timestamp(Math.floor(wallMs / 1000) >>> 0, 1 + (wallMs % 1000) * VERSIONS_PER_MS);
 }
 
 /** The version of a commit at a time, as `ClusterTimes` and the events of change streams give it. */

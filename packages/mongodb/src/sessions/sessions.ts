@@ -2,7 +2,7 @@
  * Runs each command in the session that it names: alone, as a write that may be repeated, or within a transaction.
  *
  * A session needs no beginning. What it has written last is a row of the store, which the engine keeps with the write
- * (see `RequestContext.retryable`). Only transactions take memory here.
+ * (see `RequestContext.retryable`). Only transactions and snapshots take memory here.
  */
 import { UUID } from "@kvs/codec";
 import { CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
@@ -17,8 +17,15 @@ import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";
 import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
 import { membersOf } from "../commands/members.ts";
-import { ClusterTimes, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
+import {
+  ClusterTimes,
+  type ReadConcern,
+  consistencyOf,
+  readConcernOf,
+  writeConcernError,
+} from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
+import { Snapshots } from "./snapshots.ts";
 import { LIFETIME_MS, Transactions } from "./transactions.ts";
 
 const TIMEOUT_MINUTES = 30;
@@ -35,12 +42,14 @@ const OF_SESSIONS: ReadonlySet<string> = new Set(
 export const SESSION_COMMANDS: readonly string[] = [...ENDS, ...OF_SESSIONS];
 /** They go to the node that has the cursor, and name no read preference. */
 const OF_CURSORS: ReadonlySet<string> = new Set(["getMore", "killCursors"]);
+const OF_SNAPSHOTS: ReadonlySet<string> = new Set(["find", "aggregate", "distinct"]);
 
 export class Sessions {
   readonly #environment: Environment;
   readonly #handlers: Handlers;
   readonly #cluster: () => GatewayCluster;
   readonly #transactions: Transactions;
+  readonly #snapshots: Snapshots;
   readonly #times: ClusterTimes;
   readonly #isClosing = (): boolean => this.#cluster().isClosing;
 
@@ -50,6 +59,7 @@ export class Sessions {
     this.#handlers = handlers;
     this.#cluster = cluster;
     this.#transactions = new Transactions(environment.clock);
+    this.#snapshots = new Snapshots(environment);
     this.#times = new ClusterTimes(environment.clock);
   }
 
@@ -67,8 +77,8 @@ export class Sessions {
   }
 
   /** Aborts the open transactions, and waits for commits under way. */
-  close(): Promise<void> {
-    return this.#transactions.abortAll();
+  async close(): Promise<void> {
+    await Promise.all([this.#transactions.abortAll(), this.#snapshots.close()]);
   }
 
   #dispatch(command: Command): Reply | Promise<Reply> {
@@ -81,10 +91,14 @@ export class Sessions {
       throw mongoError("CommandNotFound", `no such command: '${name.slice(0, 100)}'`);
     const limitMs = membersOf(command).integer("maxTimeMS") ?? 0;
     if (limitMs > TIME_MS_MAX) throw mongoError("BadValue", `maxTimeMS is at most ${TIME_MS_MAX}`);
-    const run = (limited: Command): Promise<Reply> =>
-      numbering === undefined || numbering.type === "write"
-        ? this.#runAlone(limited, entry, numbering)
-        : this.#runInTransaction(limited, entry, numbering);
+    const run = (limited: Command): Promise<Reply> => {
+      if (numbering !== undefined && numbering.type !== "write")
+        return this.#runInTransaction(limited, entry, numbering);
+      const concern = readConcernOf(command, numbering);
+      return concern?.level === "snapshot"
+        ? this.#runInSnapshot(limited, entry, concern)
+        : this.#runAlone(limited, entry, numbering, concern);
+    };
     const isUnlimited = limitMs === 0 || this.#handlers.awaitsChanges(command);
     return isUnlimited ? run(command) : this.#withinTime(command, limitMs, run);
   }
@@ -93,12 +107,12 @@ export class Sessions {
     command: Command,
     { handler, access, isRetryable }: HandlerEntry,
     retryable: Numbering | undefined,
+    concern: ReadConcern | undefined,
   ): Promise<Reply> {
     if (retryable !== undefined && !isRetryable) {
       const message = `${command.name} cannot be repeated, so it has a txnNumber only in a transaction`;
       throw mongoError("NotARetryableWriteCommand", message);
     }
-    const concern = readConcernOf(command, retryable);
     const isRead = access === "read" && !OF_CURSORS.has(command.name);
     const consistency = isRead ? consistencyOf(command, concern, this.#cluster()) : undefined;
     if (retryable !== undefined) this.#transactions.noteWrite(retryable);
@@ -127,6 +141,18 @@ export class Sessions {
     } finally {
       release();
     }
+  }
+
+  #runInSnapshot(command: Command, entry: HandlerEntry, concern: ReadConcern): Promise<Reply> {
+    if (!OF_SNAPSHOTS.has(command.name) || command.body.names.includes("txnNumber"))
+      throw mongoError(
+        "InvalidOptions",
+        "the level snapshot is for find, aggregate, distinct and transactions",
+      );
+    const cluster = this.#cluster();
+    consistencyOf(command, concern, cluster);
+    if (!cluster.isLeading) throw unsupported("snapshots on a secondary", "read from the primary");
+    return this.#snapshots.read(command, concern.at, entry.handler);
   }
 
   /** As in MongoDB, the refusals here leave the transaction open. */

@@ -19,14 +19,14 @@ import {
   Mutex,
   type Timer,
   isKvsError,
-  quote,
   scheduleUpkeep,
   withoutCode,
 } from "@kvs/env";
 import type { Executor, RetryableWrite, TransactionExecutor } from "@kvs/protocol";
 import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
-import { mongoError, unsupported } from "../commands/errors.ts";
+import { mongoError } from "../commands/errors.ts";
 import type { Numbering } from "./numbering.ts";
+import { TransactionParts } from "./transaction-parts.ts";
 
 /** MongoDB's `transactionLifetimeLimitSeconds`. */
 export const LIFETIME_MS = 60_000;
@@ -163,6 +163,7 @@ class Transaction {
   readonly owner: string;
   readonly number: number;
   readonly #retryable: RetryableWrite;
+  readonly #parts = new TransactionParts(OPTIONS);
   readonly #commands = new Mutex();
   readonly #end = new CancelSource();
   readonly #lifetime: Timer;
@@ -170,9 +171,6 @@ class Transaction {
   #state: "open" | "committing" | "committed" | "in doubt" | "aborted" = "open";
   #reason = "its commit has failed";
   #hasAnswered = false;
-  #database: string | undefined;
-  #use: DatabaseUse | undefined;
-  #executor: TransactionExecutor | undefined;
 
   constructor(clock: Clock, first: Command, retryable: RetryableWrite, released: () => void) {
     this.owner = first.owner;
@@ -219,10 +217,9 @@ class Transaction {
       if (this.mayStartAgain) return false; // it may have started again on another node
       if (this.#state === "aborted") throw this.refusal();
       if (this.#state !== "open") return this.#state === "committed";
-      const executor = this.#executor;
       this.#state = "committing";
       try {
-        await executor?.execute({ type: "commit" }, { retryable: this.#retryable });
+        await this.#parts.commit(this.#retryable);
         this.#state = "committed";
         return true;
       } catch (error) {
@@ -232,7 +229,6 @@ class Transaction {
         if (isSuperseded) return false;
         throw error;
       } finally {
-        if (executor?.isOpen === false) this.#executor = undefined;
         await this.#release();
       }
     });
@@ -243,7 +239,7 @@ class Transaction {
     if (this.#state !== "open") return false;
     this.#state = "aborted";
     this.#reason = reason;
-    const rolledBack = this.#rollBack(); // at once: a command may wait for a lock
+    const rolledBack = this.#parts.rollBack(); // at once: a command may wait for a lock
     void this.#commands.run(() => rolledBack.then(() => this.#release()));
     return true;
   }
@@ -264,32 +260,15 @@ class Transaction {
 
   async #executorFor(command: Command, database: string): Promise<TransactionExecutor> {
     if (this.#state !== "open") throw this.refusal();
-    if (database !== (this.#database ??= database)) {
-      const advice = `this one began in ${quote(this.#database)}`;
-      throw unsupported("transactions over several databases", advice);
-    }
-    this.#use ??= await command.open(this.#database);
-    this.#executor ??= await this.#use.executor.begin(OPTIONS);
+    const executor = await this.#parts.in(command, database);
     if (this.#state !== "open") throw this.refusal();
-    return this.#executor;
-  }
-
-  async #rollBack(): Promise<void> {
-    const executor = this.#executor;
-    this.#executor = undefined;
-    try {
-      await executor?.execute({ type: "rollback" }, {});
-    } catch (error) {
-      if (!isKvsError(error)) throw error; // what failed has ended, too
-    }
+    return executor;
   }
 
   async #release(): Promise<void> {
     this.#lifetime.cancel();
     this.#end.cancel();
-    await this.#rollBack(); // it may have begun while it was aborted, or its commit was refused
-    this.#use?.release();
-    this.#use = undefined;
+    await this.#parts.release(); // a part may have begun while it was aborted
     this.#released();
   }
 }

@@ -154,3 +154,22 @@ test("a causally consistent session names the time of its last answer", async ()
     timeoutMinutes: 30,
   });
 });
+
+test("a transaction needs the right to each of its databases until its commit, and a snapshot serves its own account", async () => {
+  await using world = await startWithAccounts();
+  await world.addUser("ada", ["write@shop", "write@bank"]);
+  const [ada, root] = [await RawClient.at(world, "ada"), await RawClient.at(world, "root")];
+  const numbers = { lsid: { id: new UUID() }, txnNumber: 1n, autocommit: false };
+  const insert = { insert: "c", documents: [{}], ...numbers };
+  await ada.ask({ ...insert, startTransaction: true, $db: "shop" });
+  const joined = await ada.ask({ ...insert, $db: "bank" });
+
+  await world.change({ action: "changeUser", name: "ada", revoke: ["write@bank"] });
+  const commit = await ada.ask({ commitTransaction: 1, ...numbers });
+  const find = { find: "c", $db: "shop", readConcern: { level: "snapshot" } };
+  const { atClusterTime, firstBatch } = (await root.ask(find))["cursor"];
+  const borrowed = await ada.ask({ ...find, readConcern: { level: "snapshot", atClusterTime } });
+
+  expect([joined["n"], commit["ok"], firstBatch]).toEqual([1, 0, []]);
+  expect(borrowed["codeName"]).toBe("SnapshotTooOld");
+});

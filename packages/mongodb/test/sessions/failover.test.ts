@@ -17,14 +17,15 @@ const PATIENCE_MS = 700;
 test.each(SEEDS)("failovers and lost answers lose and double nothing (seed %i)", (seed) =>
   withCluster({ seed }, async (cluster) => {
     const faults = new Faults(cluster);
-    const callers = ["a", "b", "c"].map((name) => new Caller(cluster, faults, name));
+    const bank = seed % 2 === 0 ? "bank" : "app"; // every other seed has transactions over two databases
+    const callers = ["a", "b", "c"].map((name) => new Caller(cluster, faults, name, bank));
     const documents = ACCOUNTS.map((_id) => ({ _id, balance: 0 }));
-    await callers[0]!.write({ insert: "accounts", documents });
+    await callers[0]!.write({ insert: "accounts", documents, $db: bank });
 
     await Promise.all(callers.map((caller) => caller.run()));
 
     const balances = ACCOUNTS.map((id) => callers.reduce((sum, each) => sum + each.moved[id]!, 0));
-    const accounts = await callers[0]!.find("accounts");
+    const accounts = await callers[0]!.find("accounts", bank);
     expect(accounts.map((account) => account["balance"])).toEqual(balances);
     const counters = await callers[0]!.find("counters");
     expect(counters).toEqual(callers.map(({ name, rounds: n }) => ({ _id: name, n, moves: n })));
@@ -99,12 +100,15 @@ class Caller {
   readonly #cluster: Cluster;
   readonly #faults: Faults;
   readonly #session: Session;
+  /** The database of the accounts. */
+  readonly #bank: string;
   #number = 0;
   #primary: string | undefined;
   #operationTime: unknown;
 
-  constructor(cluster: Cluster, faults: Faults, name: string) {
+  constructor(cluster: Cluster, faults: Faults, name: string, bank: string) {
     this.name = name;
+    this.#bank = bank;
     this.#cluster = cluster;
     this.#faults = faults;
     this.#session = cluster.session();
@@ -142,9 +146,9 @@ class Caller {
     }
   }
 
-  async find(collection: string): Promise<Document[]> {
+  async find(collection: string, $db = "app"): Promise<Document[]> {
     for (;;) {
-      const reply = await this.#send({ find: collection, sort: { _id: 1 } });
+      const reply = await this.#send({ find: collection, sort: { _id: 1 }, $db });
       if (reply?.["ok"] === 1) return reply["cursor"].firstBatch;
     }
   }
@@ -174,6 +178,7 @@ class Caller {
       { findAndModify: "counters", ...counter, ...session.start(number) },
       {
         update: "accounts",
+        $db: this.#bank,
         updates: [add(from, -round), add(to, round)],
         ...session.within(number),
       },

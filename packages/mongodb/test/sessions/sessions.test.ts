@@ -54,7 +54,15 @@ test("members that are malformed, or do not fit together, are refused", () =>
       [{ ...FIND, readConcern: { level: "x" } }, "BadValue"],
       [{ ...FIND, readConcern: { afterClusterTime: 5 } }, "TypeMismatch"],
       [{ ...FIND, readConcern: { level: "available", afterClusterTime: after } }, "InvalidOptions"],
-      [{ ...FIND, readConcern: { level: "snapshot" } }, "CommandNotSupported"],
+      [{ ...insert(1), readConcern: { level: "snapshot" } }, "InvalidOptions"],
+      [{ ...FIND, readConcern: { atClusterTime: after } }, "InvalidOptions"],
+      [{ ...FIND, readConcern: { level: "snapshot", atClusterTime: after } }, "SnapshotTooOld"],
+      [{ ...FIND, readConcern: { provenance: "x" } }, "BadValue"],
+      [{ ...FIND, readConcern: { provenance: "clientSupplied" } }, OK],
+      [{ ...insert(1), writeConcern: { w: [1] } }, "FailedToParse"],
+      [{ ...insert(1), writeConcern: { j: "yes" } }, "TypeMismatch"],
+      [{ ...insert(1), writeConcern: { wtimeout: 2 ** 31 } }, "FailedToParse"],
+      [{ killCursors: 1, cursors: [] }, "TypeMismatch"],
       [{ ...FIND, ...session.start(1), readConcern: { level: "linearizable" } }, "InvalidOptions"],
       [{ ...FIND, $readPreference: { mode: "x" } }, "BadValue"],
       [{ ...FIND, maxTimeMS: 2 ** 31 }, "BadValue"],
@@ -102,7 +110,7 @@ test("an error, an abort, a higher number and the end of the session each end a 
     const ends: ((session: ReturnType<Cluster["session"]>) => [Document, Document | string])[] = [
       (each) => [{ ...insert(1), ...each.within(1) }, { writeErrors: [{ code: 11_000 }] }],
       (each) => [{ ...FIND, filter: { $no: 1 }, ...each.within(1) }, "BadValue"],
-      (each) => [{ ...FIND, ...each.within(1), $db: "other" }, "CommandNotSupported"],
+      (each) => [{ ...FIND, ...each.within(1), $db: "no name" }, "InvalidNamespace"],
       (each) => [each.abort(1), OK],
       (each) => [{ endSessions: [each.lsid] }, OK],
       (each) => [{ killSessions: [each.lsid] }, OK],
@@ -153,6 +161,81 @@ test("a transaction that only reads commits, whatever others have written since"
       [insert(2), OK],
       [{ ...FIND, ...session.within(1) }, found(1)],
       [session.commit(1), OK],
+    ]);
+  }));
+
+test("a transaction over several databases takes effect in all of them, or in none", () =>
+  withNode(async (ask, cluster) => {
+    const session = cluster.session();
+    const other = { $db: "other" };
+    await play(ask, [
+      [{ ...insert(1), ...session.start(1) }, OK],
+      [{ ...insert(1), ...session.within(1), ...other }, OK],
+      [{ ...FIND, ...other }, found()],
+      [session.commit(1), OK],
+      [{ ...insert(2), ...session.start(2) }, OK],
+      [{ ...insert(2), ...session.within(2), ...other }, OK],
+      [session.abort(2), OK],
+      // What it has only read in one database keeps it from writing in another.
+      [{ ...FIND, ...session.start(3), ...other }, found(1)],
+      [{ ...insert(3), ...session.within(3) }, OK],
+      [{ ...insert(4), ...other }, OK],
+      [session.commit(3), "WriteConflict"],
+      [FIND, found(1)],
+      [{ ...FIND, ...other }, found(1, 4)],
+      // The session's row is written also if its first database was only read.
+      [{ ...FIND, ...session.start(4) }, OK],
+      [{ ...insert(5), ...session.within(4), ...other }, OK],
+      [session.commit(4), OK],
+      [{ endSessions: [session.lsid] }, OK],
+      [session.commit(4), OK],
+    ]);
+    await ask({ ...FIND, ...session.start(5) });
+    const names = [];
+    for (let at = 0; at < 16; at++)
+      names.push((await ask({ ...FIND, ...session.within(5), $db: `d${at}` }))!["codeName"]);
+    expect(names.slice(-2)).toEqual([undefined, "TransactionTooLarge"]);
+  }));
+
+test("the reads of a snapshot see one moment in every database, until it is too old", () =>
+  withNode(async (ask, cluster) => {
+    const other = { $db: "other" };
+    await ask(insert(1));
+    const first = await ask({ ...FIND, readConcern: { level: "snapshot" } });
+    const readConcern = { level: "snapshot", atClusterTime: first!["cursor"].atClusterTime };
+    await play(ask, [
+      [insert(2), OK],
+      [{ ...insert(2), ...other }, OK],
+      [{ ...FIND, readConcern }, found(1)],
+      [{ ...FIND, readConcern, ...other }, found()],
+      [
+        { distinct: "things", key: "_id", readConcern },
+        { values: [1], atClusterTime: readConcern.atClusterTime },
+      ],
+      [{ aggregate: "things", pipeline: [{ $out: "x" }], cursor: {}, readConcern }, { ok: 0 }],
+      [{ ...FIND, readConcern: { level: "snapshot" } }, found(1, 2)],
+    ]);
+
+    await cluster.sleep(301_000);
+
+    await play(ask, [[{ ...FIND, readConcern }, "SnapshotTooOld"]]);
+  }));
+
+test("an owner's 501st snapshot takes the place of the oldest that no cursor reads", () =>
+  withNode(async (ask) => {
+    const read = { ...FIND, readConcern: { level: "snapshot" } };
+    await ask(insert(1));
+    const cursors = [(await ask({ ...read, batchSize: 0 }))!["cursor"]];
+    while (cursors.length < 501) cursors.push((await ask(read))!["cursor"]);
+    const at = (index: number): Document => ({
+      ...FIND,
+      readConcern: { level: "snapshot", atClusterTime: cursors[index].atClusterTime },
+    });
+
+    await play(ask, [
+      [{ getMore: cursors[0].id, collection: "things" }, { cursor: { nextBatch: [{ _id: 1 }] } }],
+      [at(1), "SnapshotTooOld"],
+      [at(2), found(1)],
     ]);
   }));
 

@@ -1,0 +1,133 @@
+/**
+ * Reads with the read concern `snapshot`, outside a transaction. The first one begins a transaction that only reads, and
+ * answers with a time that names it. A driver sends that as `atClusterTime` with the further reads of its session.
+ *
+ * 1. Drivers never say that they are done with one. It ends after `LIFETIME_MS`, or earlier to make room if no command
+ *    or cursor uses it.
+ * 2. A time that names none is `SnapshotTooOld`. No read is answered from another moment.
+ * 3. A snapshot serves only the owner that began it.
+ */
+import { Timestamp } from "@kvs/codec";
+import { type Environment, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
+import type { Command, Handler, Reply } from "../command.ts";
+import { mongoError } from "../commands/errors.ts";
+import { VERSIONS_PER_MS, timeOf } from "./concerns.ts";
+import { TransactionParts } from "./transaction-parts.ts";
+
+/** MongoDB's `minSnapshotHistoryWindowInSeconds`. */
+const LIFETIME_MS = 300_000;
+/** Each is one of the store's 10,000 transactions, and pins old versions. One owner cannot take all. */
+const OPEN_MAX = 2000;
+const OWNER_OPEN_MAX = 500;
+const OPTIONS = { isolation: "snapshot", readOnly: true, timeoutMs: LIFETIME_MS } as const;
+
+interface Snapshot {
+  readonly name: string;
+  readonly owner: string;
+  readonly time: Timestamp;
+  readonly parts: TransactionParts;
+  /** Held while `parts` changes. */
+  readonly changes: Mutex;
+  readonly lifetime: Timer;
+  /** Commands and cursors. */
+  users: number;
+}
+
+export class Snapshots {
+  readonly #environment: Environment;
+  /** By name, the one that was used longest ago first. */
+  readonly #open = new Map<string, Snapshot>();
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
+
+  /** @param at The `atClusterTime` of the command. */
+  async read(command: Command, at: Timestamp | undefined, handler: Handler): Promise<Reply> {
+    const snapshot = at === undefined ? this.#begin(command.owner) : this.#find(command.owner, at);
+    const keep = (): (() => void) => {
+      snapshot.users++;
+      return () => void snapshot.users--;
+    };
+    const release = keep();
+    try {
+      const executor = await snapshot.changes.run(() => {
+        if (this.#open.get(snapshot.name) !== snapshot) throw tooOld();
+        return snapshot.parts.in(command, command.database);
+      });
+      const context = { signal: command.signal };
+      const reply = await handler(command, { executor, context, isInTransaction: true, keep });
+      const [{ cursor }, atClusterTime] = [reply, snapshot.time];
+      return {
+        ...reply,
+        ...(cursor === undefined ? { atClusterTime } : { cursor: { ...cursor, atClusterTime } }),
+      };
+    } catch (error) {
+      if (at === undefined) await this.#end(snapshot); // nobody learns its time
+      throw error;
+    } finally {
+      release();
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#open.values()].map((snapshot) => this.#end(snapshot)));
+  }
+
+  #find(owner: string, time: Timestamp): Snapshot {
+    const snapshot = this.#open.get(nameOf(owner, time));
+    if (snapshot === undefined || snapshot.parts.hasEnded) throw tooOld();
+    this.#open.delete(snapshot.name);
+    this.#open.set(snapshot.name, snapshot);
+    return snapshot;
+  }
+
+  #begin(owner: string): Snapshot {
+    const { clock, random } = this.#environment;
+    this.#makeRoom(owner);
+    const { t, i } = timeOf(clock.wallMs());
+    let time: Timestamp;
+    // At random within its millisecond, so that another leader is unlikely to give out the same one.
+    do time = new Timestamp(t, i + random.below(VERSIONS_PER_MS));
+    while (this.#open.has(nameOf(owner, time)));
+    const snapshot: Snapshot = {
+      name: nameOf(owner, time),
+      owner,
+      time,
+      parts: new TransactionParts(OPTIONS),
+      changes: new Mutex(),
+      lifetime: scheduleUpkeep(clock, LIFETIME_MS, () => void this.#end(snapshot)),
+      users: 0,
+    };
+    this.#open.set(snapshot.name, snapshot);
+    return snapshot;
+  }
+
+  #makeRoom(owner: string): void {
+    if (this.#open.size < OWNER_OPEN_MAX) return;
+    const owned = [...this.#open.values()].filter((each) => each.owner === owner);
+    if (this.#open.size < OPEN_MAX && owned.length < OWNER_OPEN_MAX) return;
+    const unused = owned.find(({ users }) => users === 0);
+    if (unused === undefined)
+      throw mongoError(
+        "TemporarilyUnavailable",
+        "too many snapshots are open; close their cursors, or wait",
+      );
+    void this.#end(unused);
+  }
+
+  #end(snapshot: Snapshot): Promise<void> {
+    if (this.#open.get(snapshot.name) === snapshot) this.#open.delete(snapshot.name);
+    snapshot.lifetime.cancel();
+    return snapshot.changes.run(() => snapshot.parts.release());
+  }
+}
+
+function nameOf(owner: string, { t, i }: Timestamp): string {
+  return `${owner} ${t} ${i}`;
+}
+
+function tooOld(): Error {
+  const message = `this node has no snapshot of that atClusterTime: it keeps those of its own answers for at most ${LIFETIME_MS / 1000} s; begin a new session`;
+  return mongoError("SnapshotTooOld", message);
+}
