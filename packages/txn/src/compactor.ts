@@ -80,13 +80,13 @@ export class Compactor {
     if (pager.frameCount >= FRAMES_MIN) {
       for (const tree of forest.all()) pagesMoved += await this.#moveDown(tree);
     }
-    if (!this.#isStopped) await this.#shortenFiles();
+    if (!this.#isStopped) await this.shortenFiles();
     const bytesReturned = Math.max(0, pageCount - pager.pageCount) * PAGE_BYTES;
     return { pagesBefore, pagesAfter: this.#pagesInUse, pagesMoved, bytesReturned };
   }
 
   /** The first checkpoint drops the log of the compaction; what it leaves to be reused goes, too. */
-  async #shortenFiles(): Promise<void> {
+  async shortenFiles(): Promise<void> {
     const { checkpointer, queue, wal } = this.#parts;
     await checkpointer.run();
     await queue.exclusive(() => wal.dropSpares()); // no batch counts on room that it has asked for

@@ -309,10 +309,13 @@ export class Store implements CommitPipe, AsyncDisposable {
   /**
    * Makes recovery short: writes what changed to its place, and cuts the log. Readers and writers go
    * on meanwhile.
+   *
+   * @param options `dropsSpares`: also removes the log's segments that are kept for reuse, which an open searches.
    */
-  async checkpoint(): Promise<void> {
+  async checkpoint(options: { readonly dropsSpares?: boolean } = {}): Promise<void> {
     this.#requireOpen();
-    await this.#parts.checkpointer.run();
+    const { compactor, checkpointer } = this.#parts;
+    await (options.dropsSpares === true ? compactor.shortenFiles() : checkpointer.run());
   }
 
   /**

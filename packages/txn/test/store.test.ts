@@ -166,6 +166,20 @@ test("a poisoned store refuses writes and answers reads; opened again it has wha
   });
 });
 
+test("a checkpoint can drop the segments that a long batch has left for reuse", async () => {
+  await withStore(newStorage(), async (store, { disk }) => {
+    const countSegments = async (): Promise<number> =>
+      (await disk.list(`${SMALL.path}/log`)).length;
+    await store.batch(Array.from({ length: 200 }, (_, at) => put(`key-${at}`, "x".repeat(1000))));
+    await store.checkpoint();
+    const kept = await countSegments();
+
+    await store.checkpoint({ dropsSpares: true });
+
+    expect(await countSegments()).toBeLessThan(kept);
+  });
+});
+
 test("figures tell what a store is doing", async () => {
   await withStore(newStorage(), async (store) => {
     const snapshot = store.snapshot();
