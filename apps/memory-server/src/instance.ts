@@ -41,7 +41,7 @@ export class Instance {
 
   /** @throws {KvsError} as `ReplicatedNode.open` and `Gateway.start`. Nothing is left open. */
   async start(settings: Settings, port: number, isPortFixed: boolean): Promise<void> {
-    const { folder, users, setName } = settings;
+    const { folder, users, setName, hasTestCommands: testCommands } = settings;
     const real = createNodeEnvironment();
     const network = new GatewayNetwork(real, settings.host, isPortFixed);
     const disk = folder === undefined ? this.#disk : real.disk;
@@ -58,7 +58,8 @@ export class Instance {
         login: { mode: users.length > 0 ? "required" : "optional" },
         ...(node && { clusterControl: node, nodeId: node.name }),
       });
-      const gateway = await Gateway.start(environment, { door: server.door, port, setName });
+      const { door } = server;
+      const gateway = await Gateway.start(environment, { door, port, setName, testCommands });
       this.#running = { databases, network, server, port: gateway.port };
     } catch (error) {
       await server?.close();

@@ -1,4 +1,4 @@
-import { type Environment, type MemoryDisk } from "@kvs/env";
+import { type Environment, type MemoryDisk, yieldTurn } from "@kvs/env";
 import {
   type DatabaseExecutor,
   type DatabaseProvider,
@@ -8,10 +8,10 @@ import {
 import { DatabaseEngine, enginePartsOf } from "@kvs/query/engine";
 import { Store, type StoreOptions } from "@kvs/txn";
 
-/** A small cache bounds what a checkpoint writes before a fork, and short segments what a fork reads of the log. */
+/** A small cache bounds what a checkpoint writes and what a fork allocates, and short segments what a fork reads of the log. */
 const SMALL_STORE: StoreOptions = {
   path: "data",
-  memoryBytes: 4 << 20,
+  memoryBytes: 1 << 20,
   segmentBytes: 64 << 10,
   checkpointLogBytes: 4 << 20,
 };
@@ -19,6 +19,7 @@ const SMALL_STORE: StoreOptions = {
 interface Opened {
   readonly store: Store;
   readonly engine: DatabaseEngine;
+  checkpointedTs?: number;
 }
 
 /** The databases of a disk in memory, which can be replaced while clients stay connected. */
@@ -57,9 +58,13 @@ export class MemoryDatabases implements DatabaseProvider {
     return Promise.resolve(database);
   }
 
-  /** After it, a copy of the disk opens without replaying the log. */
-  checkpoint(): Promise<void> {
-    return this.#opened.store.checkpoint();
+  /** After it, a copy of the disk opens without replaying or searching a long log. */
+  async checkpoint(): Promise<void> {
+    const opened = this.#opened;
+    const { publishedTs } = opened.store;
+    if (publishedTs === opened.checkpointedTs) return;
+    await opened.store.checkpoint({ dropsSpares: true });
+    opened.checkpointedTs = publishedTs;
   }
 
   /** Later requests go to this disk. Open transactions are rolled back. */
@@ -67,7 +72,9 @@ export class MemoryDatabases implements DatabaseProvider {
     const before = this.#opened;
     this.#opened = await openEngine({ ...this.#environment, disk });
     await before.engine.close();
-    this.#retired = Promise.all([this.#retired, before.store.close()]).then(() => undefined);
+    // Its last checkpoint would otherwise come before the answer.
+    const closing = yieldTurn(this.#environment.clock).then(() => before.store.close());
+    this.#retired = Promise.all([this.#retired, closing]).then(() => undefined);
   }
 
   async close(): Promise<void> {

@@ -33,7 +33,7 @@ export interface InstanceOpts {
   dbPath?: string | undefined;
   /** Makes it answer as a replica set of this name. */
   replSet?: string | undefined;
-  /** Flags of `mongod`. Those that change how clients connect are refused, the others have no effect. */
+  /** Flags of `mongod`. Those that change how clients connect are refused. Of the others, only `enableTestCommands` has an effect. */
   args?: string[] | undefined;
   /** These four have no effect. */
   storageEngine?: string | undefined;

@@ -10,6 +10,8 @@ export interface Settings {
   readonly folder: string | undefined;
   readonly setName: string | undefined;
   readonly seed: number | undefined;
+  /** Whether `configureFailPoint` is answered. */
+  readonly hasTestCommands: boolean;
   /** The administrator first. Without any, nobody needs to log in. */
   readonly users: readonly User[];
 }
@@ -24,6 +26,8 @@ export interface User {
 /** Flags of `mongod` that a test would miss. */
 const REFUSED_FLAG =
   /^(?:-f$|--(?:auth|keyFile|tls|ssl|replSet|port|dbpath|bind_ip|config|shardsvr|notablescan))/u;
+
+const TEST_COMMANDS = /--setParameter[ =]enableTestCommands=(?:1|true)\b/u;
 
 /** The nearest role of KVS for each of MongoDB's. One that ends in `@` is held in one database. */
 const ROLES: ReadonlyMap<string, string> = new Map([
@@ -56,7 +60,8 @@ export function settingsOf(
   const root = auth && { name: auth.customRootName, password: auth.customRootPwd };
   const users = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
   const host = hostOf(instance.ip ?? "127.0.0.1");
-  return { host, folder, setName: instance.replSet, seed, users };
+  const hasTestCommands = TEST_COMMANDS.test(instance.args?.join(" ") ?? "");
+  return { host, folder, setName: instance.replSet, seed, hasTestCommands, users };
 }
 
 function checkSeed(seed: number, folder: string | undefined): void {

@@ -9,7 +9,8 @@ import { MongoMemoryReplSet, MongoMemoryServer } from "../src/index.ts";
 /** Each server that is no fork loads the sources anew, so the tests share one. It stays empty. */
 let empty: MongoMemoryServer;
 beforeAll(async () => {
-  empty = await MongoMemoryServer.create({ binary: { version: "8.0.0" } });
+  const args = ["--setParameter", "enableTestCommands=1"];
+  empty = await MongoMemoryServer.create({ binary: { version: "8.0.0" }, instance: { args } });
 });
 afterAll(() => empty.stop());
 
@@ -101,6 +102,16 @@ test("a fork has change streams, and after a reset they have lost their history"
 
   await expect(before.next()).rejects.toMatchObject({ codeName: "ChangeStreamHistoryLost" });
   await (await insertWatched("Grace")).close();
+});
+
+test("the flag enableTestCommands turns on fail points", async () => {
+  await using fork = await empty.fork();
+  const people = await peopleAt(fork);
+  const data = { failCommands: ["distinct"], errorCode: 2 };
+
+  await people.db.admin().command({ configureFailPoint: "failCommand", mode: { times: 1 }, data });
+
+  await expect(namesOf(people)).rejects.toMatchObject({ code: 2 });
 });
 
 test("reset ends the transactions and cursors that are open", async () => {
