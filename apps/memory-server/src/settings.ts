@@ -47,7 +47,8 @@ export function settingsOf(
   { instance = {}, seed }: MongoMemoryServerOpts,
   auth: Required<AutomaticAuth> | undefined,
 ): Settings {
-  const flag = instance.args?.find((each) => REFUSED_FLAG.test(each));
+  const { args = [] } = instance;
+  const flag = args.find((each) => REFUSED_FLAG.test(each));
   if (flag !== undefined) {
     throw badOption(`instance.args has ${flag}, and no mongod runs; use the options in its place`);
   }
@@ -60,7 +61,7 @@ export function settingsOf(
   const root = auth && { name: auth.customRootName, password: auth.customRootPwd };
   const users = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
   const host = hostOf(instance.ip ?? "127.0.0.1");
-  const hasTestCommands = TEST_COMMANDS.test(instance.args?.join(" ") ?? "");
+  const hasTestCommands = TEST_COMMANDS.test(args.join(" "));
   return { host, folder, setName: instance.replSet, seed, hasTestCommands, users };
 }
 
