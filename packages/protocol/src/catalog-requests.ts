@@ -30,13 +30,21 @@ export interface CreateCollectionOptions extends ValidatorOptions {
   readonly collation?: CollationOptions;
 }
 
+/** What makes a collection a view. The gateway for MongoDB sets them, checks them, and reads through them. */
+export interface ViewOptions {
+  /** A collection or view of the same database. */
+  readonly viewOn?: string;
+  readonly pipeline?: readonly object[];
+}
+
 /** What is left out stays as it is. */
 export interface CollectionChanges extends ValidatorOptions {
-  /** An index, by its name or its fields, and the time after which its documents expire from now on. */
+  /** An index, by its name or its fields, and the options that it has from now on. */
   readonly index?: {
     readonly name?: string;
     readonly keyPattern?: object;
-    readonly expireAfterSeconds: number;
+    readonly expireAfterSeconds?: number;
+    readonly hidden?: boolean;
   };
 }
 
@@ -50,7 +58,7 @@ export interface CollectionDescription {
   /** No other collection of the store has it. A collection keeps it when it is renamed. */
   readonly id: number;
   /** Those that were set. The collation lacks what is its default. */
-  readonly options: ValidatorOptions & { readonly collation?: object };
+  readonly options: ValidatorOptions & ViewOptions & { readonly collation?: object };
 }
 
 export type CatalogRequest =
@@ -95,15 +103,25 @@ const OPTIONS_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX, maxBytes: 25
 const LIST_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX + 2, maxBytes: 48 << 20 };
 
 const VALIDATOR = { validator: true, validationLevel: true, validationAction: true } as const;
+const VIEW = { viewOn: true, pipeline: true } as const;
 
-export const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions(
-  "createCollection",
-  { ...VALIDATOR, collation: true },
-);
-export const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions(
-  "changeCollection",
-  { ...VALIDATOR, index: true },
-);
+const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions("createCollection", {
+  ...VALIDATOR,
+  collation: true,
+});
+const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("changeCollection", {
+  ...VALIDATOR,
+  index: true,
+});
+
+/** What the requests `createCollection` and `changeCollection` take. */
+export const CATALOG_OPTIONS: {
+  readonly create: KnownOptions<CreateCollectionOptions & ViewOptions>;
+  readonly change: KnownOptions<CollectionChanges & ViewOptions>;
+} = {
+  create: new KnownOptions("createCollection", { ...VALIDATOR, ...VIEW, collation: true }),
+  change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, index: true }),
+};
 
 export const RENAME_OPTIONS: KnownOptions<RenameOptions> = new KnownOptions("renameCollection", {
   dropTarget: true,
@@ -114,15 +132,18 @@ export function encodeCreateOptions(
   given: CreateCollectionOptions | undefined,
 ): Encoded | undefined {
   const options = CREATE_OPTIONS.read(given);
-  return Object.values(options).some((each) => each !== undefined) ? encoded(options) : undefined;
+  return Object.values(options).some((each) => each !== undefined)
+    ? encodeCatalogOptions(options)
+    : undefined;
 }
 
 /** @throws {KvsError} as `encodeCreateOptions`. */
 export function encodeChanges(given: CollectionChanges): Encoded {
-  return encoded(CHANGE_OPTIONS.read(given));
+  return encodeCatalogOptions(CHANGE_OPTIONS.read(given));
 }
 
-function encoded(options: object): Encoded {
+/** Options or changes, with those of views. @throws {KvsError} `QUERY_…`, `CODEC_…`. */
+export function encodeCatalogOptions(options: object): Encoded {
   for (const [name, member] of Object.entries(options)) checkMember(name, member);
   return new Encoded(encodeDocument(options as DocumentObject, OPTIONS_LIMITS));
 }

@@ -31,6 +31,8 @@ export interface IndexOptions {
   readonly expireAfterSeconds?: number;
   /** How texts compare. Default: by code point. */
   readonly collation?: object;
+  /** Writes maintain it, and queries do not use it. `changeCollection` changes this. Default: false. */
+  readonly hidden?: boolean;
   /** Has no effect: every index is built while writes go on. */
   readonly background?: boolean;
 }
@@ -61,6 +63,7 @@ const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex"
   partialFilterExpression: true,
   expireAfterSeconds: true,
   collation: true,
+  hidden: true,
   background: true,
 });
 

@@ -268,8 +268,9 @@ export {
 export { RawView } from "./deprecated.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./not-leader.ts";
 export {
-  CHANGE_OPTIONS,
-  CREATE_OPTIONS,
+  CATALOG_OPTIONS,
+  type ViewOptions,
+  encodeCatalogOptions,
   type CollectionChanges,
   type CollectionDescription,
   type CreateCollectionOptions,

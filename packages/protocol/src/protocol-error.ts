@@ -57,6 +57,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *
  * - `BAD_DATABASE_NAME`: the name of a database must have 1 to 64 letters, digits, `_`, `-`.
  * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
+ * - `COLLECTION_IS_VIEW`: the name is that of a view, which only MongoDB's drivers read, and nobody writes; use its collection.
  * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.
  * - `COLLECTION_MOVED` (retryable): the collection was renamed or dropped again and again during a request; try again.
  * - `DUPLICATE_ID`: the collection has a document with this `_id`; nothing was inserted.
@@ -105,6 +106,7 @@ export type ProtocolErrorCode =
   | "TOO_MANY_ACCOUNTS"
   | "BAD_DATABASE_NAME"
   | "COLLECTION_NOT_FOUND"
+  | "COLLECTION_IS_VIEW"
   | "COLLECTION_EXISTS"
   | "COLLECTION_MOVED"
   | "DUPLICATE_ID"

@@ -4,76 +4,153 @@ import {
   type DocumentValue,
   SHORT_DOCUMENT_BYTES,
   type Turns,
+  compareValues,
   decodeExact,
   encodeDocument,
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { type KvsError, quote } from "@kvs/env";
+import { type KvsError, isKvsError, quote } from "@kvs/env";
 import {
   type CollectionDescription,
   type FoundDocument,
   type RequestOf,
+  type ViewOptions,
   aggregateRequest,
-  encodeChanges,
-  encodeCreateOptions,
+  encodeCatalogOptions,
   objectOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
-import { namedIndex, withDefaults } from "./indexes.ts";
+import { indexesOf, namedIndex, withDefaults } from "./indexes.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { batchSizeOf } from "./reads.ts";
 import { estimateSize } from "./statistics.ts";
+import { checkView, isSameCollation } from "./views.ts";
 
-const EXPIRY_MEMBERS: ReadonlySet<string> = new Set(["name", "keyPattern", "expireAfterSeconds"]);
+const INDEX_MEMBERS: ReadonlySet<string> = new Set(
+  "name keyPattern expireAfterSeconds hidden".split(" "),
+);
+const IMAGES_MEMBERS: ReadonlySet<string> = new Set(["enabled"]);
 
-export async function create(command: Command, { executor, context }: Scope): Promise<Reply> {
+export async function create(command: Command, scope: Scope): Promise<Reply> {
+  const { executor, context } = scope;
   const members = membersOf(command);
   const collection = collectionOf(command);
   const namespace = `${command.database}.${collection}`;
   const exists = (): KvsError =>
     mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
-  try {
-    members.refuse("capped", "timeseries", "viewOn", "pipeline", "clusteredIndex");
-    members.refuse("expireAfterSeconds", "encryptedFields");
-  } catch (error) {
-    const found = await executor.execute({ type: "collections", name: collection }, context);
-    throw found.length > 0 ? exists() : error;
-  }
   const collation = members.filled("collation") && members.value("collation");
-  const options = encodeCreateOptions({ ...validatorOf(members), ...present({ collation }) });
+  const given = { ...validatorOf(members), ...viewOf(members), ...present({ collation }) };
+  checkAdvice(members);
+  try {
+    members.refuse(
+      "capped",
+      "timeseries",
+      "clusteredIndex",
+      "expireAfterSeconds",
+      "encryptedFields",
+    );
+    if (given.viewOn !== undefined) await checkView(scope, collection, given);
+  } catch (error) {
+    throw (await optionsOf(collection, scope)) === undefined ? error : exists();
+  }
+  if (members.stored("size") ?? members.stored("max"))
+    throw mongoError("InvalidOptions", "size and max are options of capped collections");
+  const options = Object.keys(given).length === 0 ? undefined : encodeCatalogOptions(given);
   const made = await executor.execute({ type: "createCollection", collection, options }, context);
   if (made === "different") throw exists();
   return {};
 }
 
+/** Members that change nothing here. The index of `_id` is the same for all collections, apart from their collation. */
+function checkAdvice(members: Members): void {
+  for (const name of ["storageEngine", "indexOptionDefaults"]) members.document(name);
+  const images = members.document("changeStreamPreAndPostImages");
+  const within =
+    images && Members.within(images, "changeStreamPreAndPostImages").only(IMAGES_MEMBERS);
+  if (within !== undefined && within.boolean("enabled") === undefined) within.missing("enabled");
+  const given = members.document("idIndex");
+  const index = given && Members.within(given, "create.idIndex");
+  if (index === undefined) return;
+  if (compareValues(index.value("key") ?? index.missing("key"), { _id: 1 }) !== 0)
+    throw mongoError("BadValue", "the key of idIndex is {_id: 1}");
+  const [own, usual] = [index, members].map(
+    (each) => each.filled("collation") && each.value("collation"),
+  );
+  if (own !== undefined && !isSameCollation(own as object, usual as object | undefined))
+    throw mongoError("BadValue", "idIndex has the collation of its collection");
+}
+
 export async function collMod(command: Command, scope: Scope): Promise<Reply> {
   const members = membersOf(command);
   const collection = collectionOf(command);
-  members.refuse("viewOn", "pipeline", "timeseries", "expireAfterSeconds", "dryRun");
-  members.refuse("cappedSize", "cappedMax");
+  members.refuse("timeseries", "expireAfterSeconds", "dryRun", "cappedSize", "cappedMax");
+  checkAdvice(members);
+  const view = viewOf(members);
+  const old = Object.keys(view).length > 0 ? await optionsOf(collection, scope) : undefined;
+  if (old?.viewOn !== undefined) await checkView(scope, collection, { ...old, ...view });
   const given = members.document("index");
-  const index = given && Members.within(given, "collMod.index").only(EXPIRY_MEMBERS);
-  const old = index && (await namedIndex(command, scope, index.value("name") ?? keyOf(index)));
-  if (index !== undefined && old === undefined)
-    throw mongoError("IndexNotFound", `cannot find that index of ${quote(collection)}`);
-  const seconds =
-    index && (index.integer("expireAfterSeconds") ?? index.missing("expireAfterSeconds"));
-  const changes = encodeChanges({
+  const change =
+    given && (await indexChange(command, scope, Members.within(given, "collMod.index")));
+  const changes = encodeCatalogOptions({
     ...validatorOf(members),
-    ...(old && { index: { name: old.name, expireAfterSeconds: seconds! } }),
+    ...view,
+    ...(change && { index: change.index }),
   });
   await scope.executor.execute({ type: "changeCollection", collection, changes }, scope.context);
-  const [before, after] = [old?.expireAfterSeconds, seconds].map((each) =>
-    each === undefined ? undefined : BigInt(Math.trunc(each)),
-  );
-  return { expireAfterSeconds_old: before, expireAfterSeconds_new: after };
+  return change?.reply ?? {};
 }
 
-function keyOf(index: Members): DocumentValue {
-  return index.value("keyPattern") ?? index.missing("keyPattern");
+/** The member `index` of `CollectionChanges`, and the answer that tells of it. */
+async function indexChange(
+  command: Command,
+  scope: Scope,
+  members: Members,
+): Promise<{ readonly index: object; readonly reply: Reply }> {
+  members.only(INDEX_MEMBERS);
+  const [name, key] = [
+    members.text("name"),
+    members.document("keyPattern") && members.value("keyPattern"),
+  ];
+  const [expireAfterSeconds, hidden] = [
+    members.integer("expireAfterSeconds"),
+    members.flag("hidden"),
+  ];
+  if ((name === undefined) === (key === undefined) || (expireAfterSeconds ?? hidden) === undefined)
+    throw mongoError(
+      "InvalidOptions",
+      "index has name or keyPattern, and expireAfterSeconds or hidden",
+    );
+  const old = await namedIndex(command, scope, name ?? key!);
+  if (old === undefined)
+    throw mongoError("IndexNotFound", `cannot find that index of ${quote(collectionOf(command))}`);
+  if (old.name === "_id_")
+    throw mongoError(
+      hidden === undefined ? "InvalidOptions" : "BadValue",
+      "the index of _id does not change",
+    );
+  const [before, after] = [old.expireAfterSeconds, expireAfterSeconds].map((each) =>
+    each === undefined ? undefined : BigInt(Math.trunc(each)),
+  );
+  const reply = {
+    ...(after !== undefined && { expireAfterSeconds_old: before, expireAfterSeconds_new: after }),
+    ...(hidden === (old.hidden !== true) && { hidden_old: !hidden, hidden_new: hidden }),
+  };
+  return { index: present({ name: old.name, expireAfterSeconds, hidden }), reply };
+}
+
+async function optionsOf(
+  name: string,
+  { executor, context }: Scope,
+): Promise<CollectionDescription["options"] | undefined> {
+  return (await executor.execute({ type: "collections", name }, context))[0]?.options;
+}
+
+function viewOf(members: Members): ViewOptions {
+  const pipeline = members.array("pipeline") && members.value("pipeline");
+  return present({ viewOn: members.text("viewOn"), pipeline });
 }
 
 function validatorOf(members: Members): object {
@@ -117,13 +194,21 @@ function present(options: DocumentObject): object {
   return Object.fromEntries(entriesOf(options));
 }
 
-export async function drop(command: Command, { executor, context }: Scope): Promise<Reply> {
+export async function drop(command: Command, scope: Scope): Promise<Reply> {
   const collection = collectionOf(command);
-  const wasThere = await executor.execute({ type: "drop", collection }, context);
-  return wasThere ? { ns: `${command.database}.${collection}` } : {};
+  const indexes = await indexesOf(collection, scope).catch((error: unknown) => {
+    if (!isKvsError(error, "COLLECTION_IS_VIEW", "FORBIDDEN")) throw error;
+  });
+  const wasThere = await scope.executor.execute({ type: "drop", collection }, scope.context);
+  return wasThere ? { nIndexesWas: indexes?.length, ns: `${command.database}.${collection}` } : {};
 }
 
-export async function dropDatabase(_command: Command, scope: Scope): Promise<Reply> {
+export async function dropDatabase(command: Command, scope: Scope): Promise<Reply> {
+  if (membersOf(command).integer(command.name, -Infinity) !== 1)
+    throw mongoError(
+      "IllegalOperation",
+      "dropDatabase takes 1; it drops the database that it is sent to",
+    );
   await scope.executor.execute({ type: "dropDatabase" }, scope.context);
   return {};
 }
@@ -132,7 +217,9 @@ export async function dropDatabase(_command: Command, scope: Scope): Promise<Rep
 export async function renameCollection(command: Command, { context }: Scope): Promise<Reply> {
   requireAdmin(command);
   const members = membersOf(command);
-  const [database, collection] = splitNamespace(collectionOf(command));
+  const [database, collection] = splitNamespace(
+    members.text(command.name) ?? members.missing(command.name),
+  );
   const [target, to] = splitNamespace(members.text("to") ?? members.missing("to"));
   if (target !== database)
     throw unsupported("renaming into another database", "copy with mongodump and mongorestore");
@@ -163,7 +250,8 @@ export async function listCollections(
   cursors: Cursors,
 ): Promise<Reply> {
   const members = membersOf(command);
-  const isShort = members.flag("nameOnly") === true;
+  const isShort = members.boolean("nameOnly") === true;
+  members.boolean("authorizedCollections");
   const name = soleText(members.filled("filter"), "name");
   const all = await scope.executor.execute({ type: "collections", name }, scope.context);
   const described = all.map(describeCollection);
@@ -180,10 +268,13 @@ export async function listCollections(
 
 function describeCollection({ name, options }: CollectionDescription): DocumentObject {
   const collation = options.collation && { collation: withDefaults(options.collation) };
+  const shown = { ...options, ...collation } as DocumentObject;
+  if (options.viewOn !== undefined)
+    return { name, type: "view", options: shown, info: { readOnly: true } };
   return {
     name,
     type: "collection",
-    options: { ...options, ...collation } as DocumentObject,
+    options: shown,
     info: { readOnly: false },
     idIndex: { v: 2, key: { _id: 1 }, name: "_id_", ...collation },
   };
@@ -194,6 +285,7 @@ export async function listDatabases(command: Command, scope: Scope, turns: Turns
   requireAdmin(command);
   const isShort = membersOf(command).flag("nameOnly") === true;
   const names = await scope.executor.execute({ type: "databases" }, scope.context);
+  membersOf(command).boolean("authorizedDatabases");
   const only = soleText(membersOf(command).filled("filter"), "name");
   const all: DocumentObject[] = [];
   for (const name of only === undefined ? names : names.filter((each) => each === only)) {

@@ -7,7 +7,7 @@
  */
 import { type AnyDocument, decodeBase64, decodeExact, entriesOf } from "@kvs/codec";
 import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
-import { QUERY_LIMITS } from "@kvs/protocol";
+import { Encoded, QUERY_LIMITS } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
 import { BSON_UNDEFINED } from "../wire/bson-writer.ts";
 
@@ -70,7 +70,13 @@ export function errorMembers(failure: Failure, namespace = ""): Reply & { readon
     return { code, errmsg: told + EFFECTS[outcome], ...key };
   }
   if (code === CODES.DocumentValidationFailure)
-    return { code, errmsg: `Document failed validation: ${errmsg}` };
+    return {
+      code,
+      errmsg: `Document failed validation: ${errmsg}`,
+      errInfo: documentIn(failure.details["errInfo"]),
+    };
+  if (code === CODES.Location40324)
+    return { code, errmsg: `Unrecognized pipeline stage name: ${errmsg}` };
   // These labels make a driver wait, and send any command again.
   return OVERLOAD.has(code) ? { code, errmsg, errorLabels: OVERLOAD_LABELS } : { code, errmsg };
 }
@@ -104,9 +110,14 @@ function duplicate(
   };
 }
 
+function documentIn(detail: ErrorDetails[string] | undefined): Encoded | undefined {
+  const bytes = typeof detail === "string" ? decodeBase64(detail) : undefined;
+  return bytes && new Encoded(bytes);
+}
+
 /** MongoDB's key of an empty array is `undefined`. */
 function keyIn(detail: ErrorDetails[string] | undefined): Map<string, unknown> | undefined {
-  const bytes = typeof detail === "string" ? decodeBase64(detail) : undefined;
+  const bytes = documentIn(detail)?.bytes;
   if (bytes === undefined) return undefined;
   const key = new Map<string, unknown>(entriesOf(decodeExact(bytes, QUERY_LIMITS) as AnyDocument));
   for (const [path, value] of key) {
@@ -146,6 +157,7 @@ const INTERRUPTED: Partial<Record<CodeName, CodeName>> = {
 const CODES = {
   InternalError: 1,
   BadValue: 2,
+  GraphContainsCycle: 5,
   HostUnreachable: 6,
   HostNotFound: 7,
   UnknownError: 8,
@@ -190,9 +202,13 @@ const CODES = {
   ReadConcernMajorityNotAvailableYet: 134,
   CursorInUse: 143,
   ExceededMemoryLimit: 146,
+  ViewDepthLimitExceeded: 165,
+  CommandNotSupportedOnView: 166,
+  OptionNotSupportedOnView: 167,
   InvalidPipelineOperator: 168,
   CannotIndexParallelArrays: 171,
   AmbiguousIndexKeyPattern: 181,
+  ViewPipelineMaxSizeExceeded: 195,
   PrimarySteppedDown: 189,
   FailPointSetFailed: 192,
   InvalidIndexSpecificationOption: 197,
@@ -228,10 +244,12 @@ const CODES = {
   NotPrimaryNoSecondaryOk: 13_435,
   NotPrimaryOrSecondary: 13_436,
   OutOfDiskSpace: 14_031,
+  Location40324: 40_324,
   IDLFailedToParse: 40_414,
   IDLUnknownField: 40_415,
   Location40674: 40_674,
   NotARetryableWriteCommand: 50_768,
+  Location5447000: 5_447_000,
 } as const;
 
 type CodeName = keyof typeof CODES;

@@ -14,10 +14,16 @@ import type { Command, Reply, Scope } from "../command.ts";
 import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
-import { queryOf } from "./query.ts";
-import { countQuery, findQuery, pipelineRequest } from "./reads.ts";
+import { pipelineOf, queryOf } from "./query.ts";
+import { aggregationOf, countParts, findParts, viewRequest, withPipeline } from "./reads.ts";
+import { isViewError } from "./views.ts";
 
 const VERBOSITIES = ["queryPlanner", "executionStats", "allPlansExecution"];
+const READS = new Map([
+  ["find", findParts],
+  ["count", countParts],
+  ["distinct", countParts],
+]);
 
 export async function explain(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const outer = membersOf(command);
@@ -35,20 +41,42 @@ export async function explain(command: Command, scope: Scope, turns: Turns): Pro
   const inner: Command = { ...command, name: members.names[0] ?? "", body };
   if (inner.name === "aggregate") return explainPipeline(inner, scope, turns, hasFigures);
   const [query, collection] = [explainedQuery(inner), collectionOf(inner)];
-  const found = await scope.executor.execute({ type: "explain", collection, query }, scope.context);
-  return {
-    explainVersion: "1",
-    ...describe(found, `${command.database}.${collection}`, hasFigures),
-  };
+  try {
+    const found = await scope.executor.execute(
+      { type: "explain", collection, query },
+      scope.context,
+    );
+    return {
+      explainVersion: "1",
+      ...describe(found, `${command.database}.${collection}`, hasFigures),
+    };
+  } catch (error) {
+    const partsOf = READS.get(inner.name);
+    if (!isViewError(error) || partsOf === undefined) throw error;
+    const given = pipelineOf(membersOf(inner), partsOf(membersOf(inner)));
+    const request = await viewRequest(inner, scope, { ...given, explain: true });
+    return explainRequest(inner, scope, request, hasFigures);
+  }
 }
 
 export async function explainPipeline(
   command: Command,
-  { executor, context }: Scope,
+  scope: Scope,
   turns: Turns,
   hasFigures = false,
 ): Promise<Reply> {
-  const request = (await pipelineRequest(command, turns, true)) as RequestOf<"aggregate">;
+  const given = { ...(await aggregationOf(command, turns)), explain: true };
+  return withPipeline(command, scope, given, (request) =>
+    explainRequest(command, scope, request as RequestOf<"aggregate">, hasFigures),
+  );
+}
+
+async function explainRequest(
+  command: Command,
+  { executor, context }: Scope,
+  request: RequestOf<"aggregate">,
+  hasFigures: boolean,
+): Promise<Reply> {
   const [found] = await readWhole(await executor.execute(request, context), command);
   const { query, stages } = objectOf(found!) as unknown as PipelineExplanation;
   const $cursor = query && describe(query, `${command.database}.${request.collection}`, hasFigures);
@@ -64,8 +92,8 @@ export async function explainPipeline(
 function explainedQuery(command: Command): Encoded {
   const members = membersOf(command);
   const { name } = command;
-  if (name === "find") return findQuery(members);
-  if (name === "count" || name === "distinct") return countQuery(members);
+  const partsOf = READS.get(name);
+  if (partsOf !== undefined) return queryOf(members, members, partsOf(members));
   if (name.toLowerCase() === "findandmodify")
     return queryOf(members, members, { filter: members.document("query"), limit: 1 });
   if (name !== "update" && name !== "delete")

@@ -13,6 +13,7 @@ import { aggregate, count, distinct, find } from "./reads.ts";
 import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
 import { buildInfo, getLog, getParameter, listCommands, serverStatus } from "./server-facts.ts";
 import { collStats, dbStats } from "./statistics.ts";
+import { watchingNoView } from "./views.ts";
 import { Writes } from "./writes.ts";
 
 /** A command, and what its session has to know of it. */
@@ -111,7 +112,7 @@ export class Handlers {
           return explainPipeline(command, scope, turns);
         const stage = firstStage(command, "$changeStream");
         if (stage === undefined) return aggregate(command, scope, { cursors, turns, operations });
-        return changeStream(command, scope, stage, { cursors, clock });
+        return changeStream(command, watchingNoView(scope), stage, { cursors, clock });
       },
       getMore: (command, scope) => cursors.getMore(command, scope),
       killCursors: (command) => cursors.kill(command),

@@ -83,7 +83,7 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
     if (typeof order === "string" && order !== "hashed")
       throw unsupported(`${quote(order)} indexes`);
   }
-  members.refuse("hidden", "prepareUnique");
+  members.refuse("prepareUnique");
   const other = members.names.find((name) => !SPECIFIED.has(name));
   if (other !== undefined && !isLenient) {
     const message = `KVS knows no option ${quote(other)} of an index`;
@@ -95,7 +95,9 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
     name: members.text("name"),
     unique: members.flag("unique"),
     sparse: members.flag("sparse"),
-    partialFilter: members.value("partialFilterExpression"),
+    hidden: members.flag("hidden"),
+    partialFilter:
+      members.document("partialFilterExpression") && members.value("partialFilterExpression"),
     expireAfterSeconds: seconds === undefined ? undefined : (numberIn(seconds) ?? seconds),
     collation: members.value("collation"),
   };
@@ -195,7 +197,7 @@ async function existingIndexes(
 }
 
 /** That of `_id` first; `undefined` if there is no such collection. */
-async function indexesOf(
+export async function indexesOf(
   collection: string,
   { executor, context }: Scope,
 ): Promise<readonly IndexDescription[] | undefined> {

@@ -112,6 +112,21 @@ export class Members {
     return number !== 0;
   }
 
+  /** As `flag`, where MongoDB takes no number. */
+  boolean(name: string): boolean | undefined {
+    const value = this.value(name);
+    if (value === undefined || typeof value === "boolean") return value;
+    throw this.#wrongType(name, "true or false");
+  }
+
+  /** The name of an index or its fields, in the stored encoding. */
+  hint(): Uint8Array | undefined {
+    const bytes = this.stored("hint");
+    if (bytes === undefined || isEncodedObject(bytes) || typeof this.value("hint") === "string")
+      return bytes;
+    throw mongoError("FailedToParse", `${this.#place}.hint must be a string or a document`);
+  }
+
   /** A number of any type, without its fraction. */
   integer(name: string, least = 0): number | undefined {
     const value = this.value(name);

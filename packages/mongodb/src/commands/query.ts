@@ -1,12 +1,24 @@
 /** Queries and pipelines, put together from the members of a command. */
-import { type DocumentObject, MemberWalk, encodeDocument } from "@kvs/codec";
-import { Encoded, type RequestOf, aggregateRequest } from "@kvs/protocol";
+import {
+  type DocumentObject,
+  MemberWalk,
+  decodeExact,
+  encodeDocument,
+  isEncodedObject,
+} from "@kvs/codec";
+import {
+  type Aggregation,
+  Encoded,
+  QUERY_LIMITS,
+  type RequestOf,
+  aggregateRequest,
+} from "@kvs/protocol";
 import type { Command } from "../command.ts";
 import { mongoError } from "./errors.ts";
 import { Members, documentFrom, firstName, firstStage, membersOf } from "./members.ts";
 
 /** What a command says of its query under names of its own. */
-interface QueryParts {
+export interface QueryParts {
   readonly filter: Uint8Array | undefined;
   readonly projection?: Uint8Array | undefined;
   readonly skip?: number | undefined;
@@ -14,6 +26,8 @@ interface QueryParts {
 }
 
 const ALL = encodeDocument({});
+/** Of each part of a query on a view, which is decoded within one turn. */
+const VIEW_QUERY_LIMITS = { ...QUERY_LIMITS, maxBytes: 1 << 20 };
 
 /**
  * A query in the form of `queryDocument`, put together from encoded parts. The database decodes and checks it, over
@@ -25,14 +39,13 @@ export function queryOf(command: Members, statement: Members, parts: QueryParts)
   const { filter = ALL, projection, skip = 0, limit = 0 } = parts;
   const collation = statement.filled("collation");
   const sort = statement.filled("sort");
-  const isNatural =
-    sort !== undefined && firstName(sort) === "$natural" && new MemberWalk(sort).count === 1;
+  const isNatural = isNaturalOrder(sort);
   const maxTimeMS = command.integer("maxTimeMS") ?? 0;
   const query = documentFrom({
     filter: collation === undefined ? filter : documentFrom({ $collation: filter }),
     collation,
     sort: isNatural ? undefined : sort,
-    hint: isNatural ? sort : statement.stored("hint"),
+    hint: isNatural ? sort : statement.hint(),
     projection,
     skip: unlessZero(skip),
     limit: unlessZero(limit),
@@ -43,10 +56,51 @@ export function queryOf(command: Members, statement: Members, parts: QueryParts)
   return new Encoded(query);
 }
 
+/** The same query as a pipeline, which is how a view is read. @param last Stages that follow it. */
+export function pipelineOf(
+  members: Members,
+  { filter, projection, skip = 0, limit = 0 }: QueryParts,
+  last: readonly object[] = [],
+): Aggregation {
+  const sort = members.filled("sort");
+  const isNatural = isNaturalOrder(sort);
+  const stages = Object.entries({
+    $match: filter,
+    $sort: isNatural ? undefined : sort,
+    $skip: unlessZero(skip),
+    $limit: unlessZero(limit),
+    $project: projection,
+  }).flatMap(([name, operand]) =>
+    operand === undefined ? [] : [documentFrom({ [name]: operand })],
+  );
+  const options = documentFrom({
+    hint: isNatural ? sort : members.hint(),
+    collation: members.filled("collation"),
+    let: members.filled("let"),
+    comment: members.stored("comment"),
+    maxTimeMS: unlessZero(members.integer("maxTimeMS") ?? 0),
+  });
+  return { ...decode(options), pipeline: [...stages.map(decode), ...last] };
+}
+
+function decode(bytes: Uint8Array): object {
+  return decodeExact(bytes, VIEW_QUERY_LIMITS) as object;
+}
+
+function isNaturalOrder(sort: Uint8Array | undefined): boolean {
+  return sort !== undefined && firstName(sort) === "$natural" && new MemberWalk(sort).count === 1;
+}
+
 /** The options of the stage that a pipeline is known to begin with. */
-export function optionsOfStage(command: Command, name: string): Members {
+export function optionsOfStage(
+  command: Command,
+  name: string,
+  ifNoDocument: Parameters<typeof mongoError>[0] = "TypeMismatch",
+): Members {
   const stage = Members.within(firstStage(command, name)!, "pipeline").only(new Set([name]));
-  return Members.within(stage.document(name) ?? stage.missing(name), name);
+  const options = stage.stored(name);
+  if (options !== undefined && isEncodedObject(options)) return Members.within(options, name);
+  throw mongoError(ifNoDocument, `${name} takes a document`);
 }
 
 /** The request for a pipeline whose first stage the gateway has answered with these documents. */

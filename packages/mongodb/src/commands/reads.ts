@@ -5,17 +5,23 @@ import {
   type AggregateRequest,
   type Aggregation,
   Encoded,
+  type FoundDocument,
   QUERY_LIMITS,
   QUERY_VALUES_MAX,
+  type RequestOf,
   aggregateRequest,
+  objectOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { inNamespace, mongoError } from "./errors.ts";
-import { Members, collectionOf, documentFrom, firstStage, membersOf } from "./members.ts";
+import { Members, collectionOf, documentFrom, firstStage, membersOf, numberIn } from "./members.ts";
 import type { Operations } from "./operations.ts";
-import { queryOf } from "./query.ts";
+import { type QueryParts, pipelineOf, queryOf } from "./query.ts";
 import { statsRequest } from "./statistics.ts";
+import { isViewError, withoutViews } from "./views.ts";
+
+type PipelineRequest = AggregateRequest | AggregateIntoRequest;
 
 /** What reads take of their gateway. */
 export interface ReadParts {
@@ -27,53 +33,108 @@ export interface ReadParts {
 export function find(command: Command, scope: Scope, cursors: Cursors): Promise<Reply> {
   const members = membersOf(command);
   const collection = collectionOf(command);
-  const request = { type: "find", collection, query: findQuery(members) } as const;
   const options = {
     namespace: `${command.database}.${collection}`,
     batchSize: members.integer("batchSize"),
     isSingleBatch: members.flag("singleBatch"),
     isLongLived: members.flag("noCursorTimeout"),
   };
-  return cursors.start(command, scope, options, (context) =>
-    scope.executor.execute(request, context),
+  const parts = findParts(members);
+  const start = (request: RequestOf<"find" | "aggregate">): Promise<Reply> =>
+    cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));
+  return start({ type: "find", collection, query: queryOf(members, members, parts) }).catch(
+    async (error: unknown) => {
+      if (!isViewError(error)) throw error;
+      return start(await viewRequest(command, scope, pipelineOf(members, parts)));
+    },
   );
 }
 
-export function findQuery(members: Members): Encoded {
+export function findParts(members: Members): QueryParts {
   members.refuse("tailable", "awaitData", "min", "max", "returnKey", "showRecordId");
-  return queryOf(members, members, {
+  members.boolean("allowDiskUse");
+  return {
     filter: members.document("filter"),
     projection: members.filled("projection"),
     skip: members.integer("skip"),
     limit: members.integer("limit"),
-  });
+  };
 }
 
-export async function count(command: Command, { executor, context }: Scope): Promise<Reply> {
-  const [collection, query] = [collectionOf(command), countQuery(membersOf(command))];
-  return { n: await executor.execute({ type: "count", collection, query }, context) };
+export async function count(command: Command, scope: Scope): Promise<Reply> {
+  const { executor, context } = scope;
+  const members = membersOf(command);
+  const [collection, parts] = [collectionOf(command), countParts(members)];
+  const query = queryOf(members, members, parts);
+  try {
+    return { n: await executor.execute({ type: "count", collection, query }, context) };
+  } catch (error) {
+    if (!isViewError(error)) throw error;
+    const request = await viewRequest(
+      command,
+      scope,
+      pipelineOf(members, parts, [{ $count: "n" }]),
+    );
+    const [found] = await readWhole(await executor.execute(request, context), command);
+    return { n: found === undefined ? 0 : objectOf(found)["n"] };
+  }
 }
 
-/** Of `count`, `distinct` and `findAndModify`, which call their filter `query`. */
-export function countQuery(members: Members): Encoded {
-  return queryOf(members, members, {
+/** Of `count` and `distinct`, which call their filter `query`. */
+export function countParts(members: Members): QueryParts {
+  return {
     filter: members.document("query"),
     skip: members.integer("skip"),
     limit: Math.abs(members.integer("limit", -Number.MAX_SAFE_INTEGER) ?? 0),
-  });
+  };
 }
 
-export async function distinct(command: Command, { executor, context }: Scope): Promise<Reply> {
+export async function distinct(command: Command, scope: Scope): Promise<Reply> {
   const members = membersOf(command);
   const field = members.text("key") ?? members.missing("key");
-  const [collection, query] = [collectionOf(command), countQuery(members)];
-  const batches = await executor.execute({ type: "distinct", collection, field, query }, context);
-  const values = (await readWhole(batches, command)).map(({ data }) => {
+  const [collection, parts] = [collectionOf(command), countParts(members)];
+  const read = async (request: RequestOf<"distinct" | "aggregate">): Promise<FoundDocument[]> =>
+    readWhole(await scope.executor.execute(request, scope.context), command);
+  const query = queryOf(members, members, parts);
+  const found = await read({ type: "distinct", collection, field, query }).catch(
+    async (error: unknown) => {
+      if (!isViewError(error)) throw error;
+      return read(
+        await viewRequest(command, scope, pipelineOf(members, parts, distinctStages(field))),
+      );
+    },
+  );
+  const values = found.map(({ data }) => {
     const walk = new MemberWalk(data);
     walk.find();
     return new Encoded(data.subarray(walk.from, walk.to));
   });
   return { values };
+}
+
+/** An array at any step of the path gives its elements. */
+function distinctStages(field: string): object[] {
+  const names = field.split(".");
+  const unwinds = names.map((_, at) => ({
+    $unwind: { path: `$${names.slice(0, at + 1).join(".")}`, preserveNullAndEmptyArrays: true },
+  }));
+  return [
+    ...unwinds,
+    { $match: { $expr: { $ne: [{ $type: `$${field}` }, "missing"] } } },
+    { $group: { _id: `$${field}` } },
+    { $sort: { _id: 1 } },
+    { $project: { _id: 0, value: "$_id" } },
+  ];
+}
+
+/** The request for a pipeline that only reads, on the view that a command names. */
+export async function viewRequest(
+  command: Command,
+  scope: Scope,
+  aggregation: Aggregation,
+): Promise<AggregateRequest> {
+  const [collection, expanded] = await withoutViews(scope, collectionOf(command), aggregation);
+  return aggregateRequest(collection, expanded) as AggregateRequest;
 }
 
 export async function aggregate(
@@ -85,48 +146,60 @@ export async function aggregate(
   if (members.document("cursor") === undefined)
     throw mongoError("FailedToParse", "aggregate needs the member cursor; write cursor: {}");
   const batchSize = batchSizeOf(members);
-  const isOfStats = firstStage(command, "$collStats") !== undefined;
-  const isOfOperations = firstStage(command, "$currentOp") !== undefined;
-  const request = await (isOfStats
-    ? statsRequest(command, scope, turns)
-    : isOfOperations
-      ? operations.request(command, scope)
-      : pipelineRequest(command, turns));
-  const collection = isOfStats ? collectionOf(command) : request.collection;
-  const namespace = `${command.database}.${collection || "$cmd.aggregate"}`;
-  if (request.type === "aggregate") {
-    return cursors.start(command, scope, { namespace, batchSize }, (context) =>
-      scope.executor.execute(request, context),
-    );
-  }
-  if (scope.isInTransaction) {
+  members.boolean("allowDiskUse");
+  const named = members.value(command.name);
+  const namespace = `${command.database}.${typeof named === "string" ? named : "$cmd.aggregate"}`;
+  const run = async (request: PipelineRequest): Promise<Reply> => {
+    if (request.type === "aggregate") {
+      return cursors.start(command, scope, { namespace, batchSize }, (context) =>
+        scope.executor.execute(request, context),
+      );
+    }
+    await writeResults(command, scope, request);
+    return cursors.start(command, scope, { namespace }, () => batchesOf([]));
+  };
+  if (firstStage(command, "$collStats")) return run(await statsRequest(command, scope, turns));
+  if (firstStage(command, "$currentOp")) return run(await operations.request(command, scope));
+  return withPipeline(command, scope, await aggregationOf(command, turns), run);
+}
+
+async function writeResults(
+  { database }: Command,
+  { executor, context, isInTransaction }: Scope,
+  request: AggregateIntoRequest,
+): Promise<void> {
+  if (isInTransaction) {
     const message = "$out and $merge cannot be used in a transaction";
     throw mongoError("OperationNotSupportedInTransaction", message);
   }
   try {
-    await scope.executor.execute(request, scope.context);
+    await executor.execute(request, context);
   } catch (error) {
-    throw inNamespace(error, `${command.database}.${request.into}`);
+    throw inNamespace(error, `${database}.${request.into}`);
   }
-  return cursors.start(command, scope, { namespace }, () => batchesOf([]));
 }
 
-/** The request for the pipeline of an `aggregate`. */
-export async function pipelineRequest(
+/** Runs the request for the pipeline of an `aggregate`; if that has met a view, once more without views. */
+export async function withPipeline(
   command: Command,
-  turns: Turns,
-  explain?: true,
-): Promise<AggregateRequest | AggregateIntoRequest> {
+  scope: Scope,
+  given: Aggregation,
+  run: (request: PipelineRequest) => Promise<Reply>,
+): Promise<Reply> {
   const members = membersOf(command);
-  const given = await aggregationOf(command, turns);
-  const hasCollection = typeof members.value(command.name) === "string";
-  return aggregateRequest(hasCollection ? collectionOf(command) : "", {
+  const collection = typeof members.value(command.name) === "string" ? collectionOf(command) : "";
+  const aggregation = {
     ...given,
     maxTimeMS: members.integer("maxTimeMS") ?? 0,
     bypassValidation: members.flag("bypassDocumentValidation") === true,
     makesObjectIds: true,
-    explain: explain === true,
-  });
+  };
+  try {
+    return await run(aggregateRequest(collection, aggregation));
+  } catch (error) {
+    if (!isViewError(error)) throw error;
+    return run(aggregateRequest(...(await withoutViews(scope, collection, aggregation))));
+  }
 }
 
 /** The pipeline of an `aggregate`, with the members that it reads. */
@@ -136,17 +209,17 @@ export async function aggregationOf(command: Command, turns: Turns): Promise<Agg
     pipeline: members.array("pipeline") ?? members.missing("pipeline"),
     let: members.filled("let"),
     collation: members.filled("collation"),
-    hint: members.stored("hint"),
+    hint: members.hint(),
     comment: members.stored("comment"),
   });
   const limits = { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX };
   const given = (await decodeExactInTurns(encoded, limits, turns)) as Aggregation | undefined;
   if (given === undefined)
     throw mongoError("BadValue", `a pipeline has at most ${QUERY_VALUES_MAX} values; split it`);
-  const hasCollection = typeof members.value(command.name) === "string";
-  if (!hasCollection && members.integer(command.name) !== 1)
-    throw mongoError("FailedToParse", "aggregate takes the name of a collection, or 1");
-  return given;
+  const named = members.value(command.name) ?? null;
+  if (typeof named === "string" || numberIn(named) === 1) return given;
+  const codeName = numberIn(named) === undefined ? "InvalidNamespace" : "BadValue";
+  throw mongoError(codeName, "aggregate takes the name of a collection, or 1");
 }
 
 /** The `cursor.batchSize` of a command. */

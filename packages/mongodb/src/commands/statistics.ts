@@ -4,15 +4,19 @@
  */
 import type { DocumentObject, Turns } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import type { RequestOf } from "@kvs/protocol";
+import type { CollectionDescription, RequestOf } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { foundInTurns } from "../wire/bson.ts";
-import { mongoError } from "./errors.ts";
+import { mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { optionsOfStage, requestOver } from "./query.ts";
 
-const STAGE_MEMBERS: ReadonlySet<string> = new Set(["count", "storageStats"]);
+const STAGE_MEMBERS: ReadonlySet<string> = new Set(
+  "count storageStats latencyStats queryExecStats".split(" "),
+);
 const STORAGE_MEMBERS: ReadonlySet<string> = new Set(["scale"]);
+/** As in MongoDB. */
+const SCALE_MAX: number = 2 ** 31 - 1;
 /** What is read of a collection to learn the size of its documents: a few milliseconds of work. */
 const SAMPLE_DOCUMENTS = 1000;
 const SAMPLE_BYTES: number = 1 << 20;
@@ -27,7 +31,8 @@ interface Figures {
 
 export async function dbStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const scaleFactor = scaleOf(membersOf(command));
-  const collections = await scope.executor.execute({ type: "collections" }, scope.context);
+  const all = await scope.executor.execute({ type: "collections" }, scope.context);
+  const collections = all.filter(isNoView);
   let [objects, bytes, indexes] = [0, 0, 0];
   for (const { name } of collections) {
     const figures = await figuresOf(name, scope, turns);
@@ -38,7 +43,7 @@ export async function dbStats(command: Command, scope: Scope, turns: Turns): Pro
   return {
     db: command.database,
     collections: collections.length,
-    views: 0,
+    views: all.length - collections.length,
     objects,
     avgObjSize: objects === 0 ? 0 : bytes / objects,
     dataSize: bytes / scaleFactor,
@@ -59,10 +64,15 @@ export async function statsRequest(
   scope: Scope,
   turns: Turns,
 ): Promise<RequestOf<"aggregate">> {
-  const asked = optionsOfStage(command, "$collStats").only(STAGE_MEMBERS);
+  const asked = optionsOfStage(command, "$collStats", "Location5447000").only(STAGE_MEMBERS);
+  for (const name of ["latencyStats", "queryExecStats"])
+    if (asked.document(name)) throw unsupported(name, "the server's metrics have times");
+  if (asked.filled("count")) throw mongoError("BadValue", "$collStats.count is an empty document");
   const storage = asked.document("storageStats");
   const scale = storage && scaleOf(Members.within(storage, "storageStats").only(STORAGE_MEMBERS));
   const ns = `${command.database}.${collectionOf(command)}`;
+  if (storage === undefined && asked.document("count") === undefined)
+    return requestOver(command, [{ ns }]);
   const figures = await figuresIfAny(command, scope, turns);
   if (figures === undefined) throw mongoError("NamespaceNotFound", `${ns} not found`);
   const stats = {
@@ -89,7 +99,8 @@ export async function estimateSize(
     release = () => use.release();
     const { executor } = use;
     let bytes = 0;
-    for (const { name } of await executor.execute({ type: "collections" }, context)) {
+    const all = await executor.execute({ type: "collections" }, context);
+    for (const { name } of all.filter(isNoView)) {
       const sample = await sampleOf(name, { executor, context }, turns);
       const request = { type: "explain", collection: name, query: { limit: 1 } } as const;
       const rows = sample.isAll ? 0 : (await executor.execute(request, context)).plan.estimatedRows;
@@ -104,8 +115,12 @@ export async function estimateSize(
   }
 }
 
+function isNoView({ options }: CollectionDescription): boolean {
+  return options.viewOn === undefined;
+}
+
 function scaleOf(members: Members): number {
-  return members.integer("scale", 1) ?? 1;
+  return Math.min(members.integer("scale", 1) ?? 1, SCALE_MAX);
 }
 
 function storageStats({ count, bytes, indexes }: Figures, scaleFactor: number): DocumentObject {

@@ -39,15 +39,16 @@ test.each<[BSON.Document, string, string]>([
   [{ find: 5 }, "InvalidNamespace", "name of a collection"],
   [{ create: "d", capped: true, size: 9 }, "CommandNotSupported", "capped"],
   [{ create: "d", timeseries: { timeField: "t" } }, "CommandNotSupported", "timeseries"],
-  [{ create: "d", viewOn: "c", pipeline: [] }, "CommandNotSupported", "viewOn"],
+  [{ create: "d", size: 9 }, "InvalidOptions", "capped"],
+  [{ create: "d", idIndex: { key: { n: 1 } } }, "BadValue", "idIndex"],
+  [{ create: "d", storageEngine: 1 }, "TypeMismatch", "storageEngine"],
+  [{ count: "c", hint: 1 }, "FailedToParse", "hint"],
+  [{ dropDatabase: "c" }, "TypeMismatch", "dropDatabase"],
+  [{ aggregate: "c", pipeline: [{ $no: 1 }], cursor: {} }, "Location40324", "Unrecognized"],
   [{ create: "c", capped: true, size: 9 }, "NamespaceExists", "already exists"],
   [{ create: "c", validator: { n: 1 } }, "NamespaceExists", "already exists"],
   [{ createIndexes: "c", indexes: [{ key: { n: "text" } }] }, "CommandNotSupported", "text"],
-  [
-    { createIndexes: "c", indexes: [{ key: { n: 1 }, hidden: true }] },
-    "CommandNotSupported",
-    "hidden",
-  ],
+  [{ collMod: "c", index: { name: "_id_", hidden: true } }, "BadValue", "_id"],
   [
     { createIndexes: "c", indexes: [{ key: { n: 1 }, uniq: 1 }] },
     "InvalidIndexSpecificationOption",
@@ -164,6 +165,56 @@ test("indexes are counted, changed, and dropped by name, by fields or all", asyn
     { collation: { strength: 3 } },
   ]);
   expect(before).toEqual([4, 3, 2, 1]);
+});
+
+test("a hidden index keeps keys unique, and serves no query until it is shown", async () => {
+  const db = await filled();
+  const c = db.collection("c");
+  await c.createIndex({ n: 1 }, { unique: true, hidden: true });
+  const stage = async (): Promise<unknown> =>
+    (await c.find({ n: 1 }).explain())["queryPlanner"].winningPlan.stage;
+
+  const [listed, hidden] = [await c.indexes(), await stage()];
+  await expect(c.insertOne({ n: 1 })).rejects.toMatchObject({ code: 11_000 });
+  await expect(c.findOne({}, { hint: "n_1" })).rejects.toMatchObject({ code: 2 });
+  const shown = await db.command({ collMod: "c", index: { name: "n_1", hidden: false } });
+
+  expect([listed[1], shown]).toMatchObject([{ hidden: true }, { hidden_old: true }]);
+  expect([hidden, await stage()]).toEqual(["COLLSCAN", "FETCH"]);
+  expect(await db.command({ drop: "c" })).toMatchObject({ nIndexesWas: 2 });
+});
+
+test("errInfo names the document and the first rule that it breaks, and stays short", async () => {
+  const db = await filled();
+  const properties = { "a.b": { description: "short", items: { maxLength: 1 } } };
+  const validator = { $jsonSchema: { required: ["n"], properties }, n: { $gt: 0 } };
+  const c = await db.createCollection<BSON.Document & { _id: number }>("v", { validator });
+  const detailsOf = async (document: object): Promise<unknown> => {
+    const { errInfo } = await c.insertOne({ _id: 7, ...document }).catch((error) => error);
+    expect(errInfo.failingDocumentId).toBe(7);
+    return errInfo.details.clausesNotSatisfied[0].details;
+  };
+  const ofItem = (more: object): object => {
+    const broken = { operatorName: "maxLength", specifiedAs: { maxLength: 1 }, ...more };
+    const details = [{ itemIndex: 1, details: [{ ...broken, reason: expect.any(String) }] }];
+    const propertiesNotSatisfied = [{ propertyName: "a.b", description: "short", details }];
+    return { schemaRulesNotSatisfied: [{ propertiesNotSatisfied }] };
+  };
+
+  const long = await detailsOf({ n: 1, a: { b: ["", "x".repeat(9000)] } });
+
+  expect(await detailsOf({})).toMatchObject({
+    schemaRulesNotSatisfied: [{ missingProperties: ["n"] }],
+  });
+  expect(await detailsOf({ n: 0 })).toEqual({
+    operatorName: "$gt",
+    specifiedAs: { n: { $gt: 0 } },
+  });
+  expect(await detailsOf({ n: 1, a: { b: ["", "xx"] } })).toMatchObject(
+    ofItem({ consideredValue: "xx" }),
+  );
+  expect(long).toMatchObject(ofItem({}));
+  expect(JSON.stringify(long)).not.toContain("xx");
 });
 
 test("collections and databases are listed by a filter, renamed, counted and dropped", async () => {

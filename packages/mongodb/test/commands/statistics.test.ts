@@ -1,8 +1,9 @@
 /** The commands that describe the server and its data. */
 import { BSON } from "mongodb";
 import { expect, test, vi } from "vitest";
-import { PASSWORD, startWithAccounts } from "../raw-client.ts";
+import { startWithAccounts } from "../raw-client.ts";
 import { startGateway } from "../world.ts";
+import { rootAndClerk } from "./clerk.ts";
 
 test("sizes are exact for a small collection, and extrapolated for a large one", async () => {
   await using world = await startGateway();
@@ -31,34 +32,29 @@ test("sizes are exact for a small collection, and extrapolated for a large one",
 
 test("an account learns no size of what it may not read, and sees only its own commands", async () => {
   await using world = await startWithAccounts();
-  const grants = [{ access: "write", collection: "c" }] as const;
-  await world.change({ action: "setRole", name: "clerk", grants });
-  await world.addUser("ann", ["clerk@shop"]);
-  const [root, ann] = await Promise.all(
-    ["root", "ann"].map((username) => world.connect({ auth: { username, password: PASSWORD } })),
-  );
-  const c = root!.db("shop").collection<{ _id: number }>("c");
+  const [root, ann] = await rootAndClerk(world, "write", "c");
+  const c = root.db("shop").collection<{ _id: number }>("c");
   await c.insertOne({ _id: 1 });
-  const session = root!.startSession();
+  const session = root.startSession();
   session.startTransaction();
   await c.deleteOne({ _id: 1 }, { session });
   const waiting = c.findOneAndDelete({ _id: 1 });
   const running = { op: "command", ns: "shop.c", command: { query: { _id: 1 } } };
 
   await vi.waitFor(async () => {
-    const { inprog } = await root!.db("admin").command({ currentOp: 1, ns: /^shop/ });
+    const { inprog } = await root.db("admin").command({ currentOp: 1, ns: /^shop/ });
     expect(inprog).toMatchObject([running]);
   }, 60_000);
   const stages = [{ $currentOp: { allUsers: true } }, { $match: { ns: "shop.c" } }];
-  const staged = await root!.db("admin").aggregate(stages).toArray();
-  const own = await ann!.db("admin").command({ currentOp: 1, $ownOps: true });
+  const staged = await root.db("admin").aggregate(stages).toArray();
+  const own = await ann.db("admin").command({ currentOp: 1, $ownOps: true });
   await session.endSession();
   await waiting;
 
   expect([staged, own["inprog"]]).toMatchObject([[running], []]);
-  expect(await root!.db("admin").command({ currentOp: 1 })).toMatchObject({ inprog: [] });
-  await expect(ann!.db("admin").command({ currentOp: 1 })).rejects.toMatchObject({ code: 13 });
-  const { databases } = await ann!.db().admin().listDatabases();
+  expect(await root.db("admin").command({ currentOp: 1 })).toMatchObject({ inprog: [] });
+  await expect(ann.db("admin").command({ currentOp: 1 })).rejects.toMatchObject({ code: 13 });
+  const { databases } = await ann.db().admin().listDatabases();
   expect(databases).toEqual([{ name: "shop", empty: false }]);
 });
 

@@ -73,7 +73,7 @@ export class Join {
     const { run, within } = this.#call;
     const { text } = this.#path;
     const view = await run.source(this.#collection).open();
-    const indexes = view === undefined ? [] : (await view.catalog()).ready;
+    const indexes = view === undefined ? [] : (await view.catalog()).visible;
     const isIndexed = indexes.some(
       ({ fields, partial, collation }) =>
         fields[0]!.path.text === text &&

@@ -10,13 +10,13 @@ import {
 import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import {
   type Answers,
-  CHANGE_OPTIONS,
-  CREATE_OPTIONS,
+  CATALOG_OPTIONS,
   type CollectionChanges,
   type CollectionDescription,
   type CreateCollectionOptions,
   type NumberedWrite,
   type RequestOf,
+  type ViewOptions,
   checkCollectionName,
   decodeOptions,
   protocolError,
@@ -27,7 +27,7 @@ import { parseCollation } from "../collation/collation.ts";
 import { type CatalogEntry, type StoredIndex, droppedEntry } from "../indexes/catalog.ts";
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { ID_INDEX } from "../indexes/index-definition.ts";
-import { withExpiry } from "../indexes/index-service.ts";
+import { withChangedIndex } from "../indexes/index-service.ts";
 import { checkValidator } from "../schema/collection-schema.ts";
 import { mutationsFor } from "./mutations-for.ts";
 import { type RowStore } from "./row-store.ts";
@@ -37,6 +37,7 @@ import {
   MOVED_NOW,
   type SpaceList,
   collectionMoved,
+  isView,
   listKey,
   readListed,
   whileMoved,
@@ -44,6 +45,8 @@ import {
 
 /** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
 const IN_PLACE_ROWS_MAX = 10_000;
+
+type Options = CreateCollectionOptions & ViewOptions;
 
 /** A name as a change finds it. */
 interface Found {
@@ -93,8 +96,11 @@ export class CollectionService {
     number: NumberedWrite | undefined,
   ): Promise<Answers["createCollection"]> {
     checkCollectionName(collection);
-    const options = checkedOptions(given === undefined ? {} : decodeOptions(given, CREATE_OPTIONS));
+    const options = checkedOptions(
+      given === undefined ? {} : decodeOptions(given, CATALOG_OPTIONS.create),
+    );
     const { collation } = options;
+    const view = options.viewOn !== undefined && { isView: true };
     const hasOptions = Object.keys(options).length > 0;
     const compare = (own: CreateCollectionOptions | undefined): "same" | "different" =>
       compareValues(comparable(own), comparable(options)) === 0 ? "same" : "different";
@@ -103,7 +109,7 @@ export class CollectionService {
       if (there !== undefined) return compare(there.options as CreateCollectionOptions);
       await this.#rows.enable(COLLECTIONS);
     }
-    const indexes = collation === undefined ? [] : [await this.#idIndex(collation)];
+    const indexes = collation === undefined || view ? [] : [await this.#idIndex(collation)];
     let answer: Answers["createCollection"] = "created";
     const decide = ([found]: readonly Found[]): Outcome[] => {
       const { listed, exists, entry } = found!;
@@ -111,7 +117,7 @@ export class CollectionService {
       answer = exists ? compare(entry.options) : "created";
       if (exists) return [];
       const made = { ...entry, indexes: [...entry.indexes, ...indexes], options };
-      const shown = { space: listed.space, movedAt: listed.movedAt, collation };
+      const shown = { space: listed.space, movedAt: listed.movedAt, collation, ...view };
       return [{ listed: shown, entry: hasOptions ? made : undefined }];
     };
     await whileMoved(async () => {
@@ -126,7 +132,7 @@ export class CollectionService {
     number: NumberedWrite | undefined,
   ): Promise<boolean> {
     const { id } = await this.#require(collection);
-    const changes = decodeOptions(given, CHANGE_OPTIONS);
+    const changes = decodeOptions(given, CATALOG_OPTIONS.change);
     checkValidator(changes);
     changed(await this.#spaces.catalogs.entryIn(this.#rows, id), changes); // rule 5
     await this.#rows.enable(COLLECTIONS);
@@ -154,7 +160,8 @@ export class CollectionService {
     await this.#rows.enable(COLLECTIONS);
     const decide = ([source, target]: readonly Found[]): Outcome[] => {
       if (!source!.exists) throw this.#notFound(collection);
-      if (target!.exists && !dropTarget) throw taken(to);
+      if (source!.listed.isView === true) throw isView(collection);
+      if (target!.exists && (!dropTarget || target!.listed.isView === true)) throw taken(to);
       const { space, collation } = source!.listed;
       return [
         { listed: { movedAt: MOVED_NOW } },
@@ -363,13 +370,15 @@ function detached({ listed, entry }: Found): Outcome {
 }
 
 /** Options in the one form in which they are stored. @throws {KvsError} `BAD_OPTION`, `QUERY_…`. */
-function checkedOptions(given: CreateCollectionOptions): CreateCollectionOptions {
+function checkedOptions(given: Options): Options {
   checkValidator(given);
   return storedOptions({ ...given, collation: parseCollation(given.collation)?.options as never });
 }
 
-function storedOptions(options: CreateCollectionOptions): CreateCollectionOptions {
-  const { collation, validator, validationLevel, validationAction } = options;
+function storedOptions(options: Options): Options {
+  const { collation, validator, validationLevel, validationAction, viewOn, pipeline } = options;
+  if (viewOn !== undefined) return storedView(viewOn, options);
+  if (pipeline !== undefined) throw badView("only a view has a pipeline");
   const demands = isDocument(validator) && entriesOf(validator).length > 0;
   return {
     ...(demands && { validator }),
@@ -379,12 +388,28 @@ function storedOptions(options: CreateCollectionOptions): CreateCollectionOption
   };
 }
 
-function comparable(options: CreateCollectionOptions | undefined): DocumentValue {
+function storedView(viewOn: string, { pipeline = [], collation, validator }: Options): Options {
+  checkCollectionName(viewOn);
+  if (!Array.isArray(pipeline)) throw badView("a pipeline is a list of stages");
+  if (validator !== undefined) throw badView("a view has no validator");
+  return { viewOn, pipeline, ...(collation !== undefined && { collation }) };
+}
+
+function badView(message: string): Error {
+  return protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
+}
+
+function comparable(options: Options | undefined): DocumentValue {
   const all = { validationLevel: "strict", validationAction: "error", ...options } as const;
   return storedOptions(all) as DocumentValue;
 }
 
-function changed(entry: CatalogEntry, { index, ...changes }: CollectionChanges): CatalogEntry {
+function changed(
+  entry: CatalogEntry,
+  { index, ...changes }: CollectionChanges & ViewOptions,
+): CatalogEntry {
+  if (changes.viewOn !== undefined && entry.options?.viewOn === undefined)
+    throw badView("a collection does not become a view");
   const options = storedOptions({ ...entry.options, ...changes });
-  return { ...(index === undefined ? entry : withExpiry(entry, index)), options };
+  return { ...(index === undefined ? entry : withChangedIndex(entry, index)), options };
 }

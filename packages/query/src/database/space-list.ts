@@ -45,6 +45,8 @@ export interface Listed {
   readonly movedAt?: Timestamp | undefined;
   /** A copy of that in the catalog, which a read or write by `_id` would not look at. */
   readonly collation?: object | undefined;
+  /** Whether the catalog has `viewOn`. Then the space stays empty, and whoever asks for its documents is refused. */
+  readonly isView?: boolean | undefined;
 }
 
 /** Stands in `movedAt` for the version of the row itself, which its writer cannot know. */
@@ -134,9 +136,12 @@ export class SpaceList {
     kind: SpaceKind,
     name: string,
   ): number | undefined | Promise<number | undefined> {
-    if (rows.noteAbsentSpace === undefined) return this.find(database, kind, name);
-    if (kind === "collection" && rows.isReadOnly === true)
-      return Promise.resolve(rows.read(listKey(database, kind, name))).then(spaceIn);
+    if (rows.noteAbsentSpace === undefined)
+      return this.#unlessView(this.find(database, kind, name));
+    if (kind === "collection" && rows.isReadOnly === true) {
+      const reading = Promise.resolve(rows.read(listKey(database, kind, name)));
+      return reading.then((row) => spaceIn(row, name));
+    }
     const find = (): ReturnType<SpaceList["find"]> => this.find(database, kind, name);
     const make = (): number | Promise<number> =>
       kind === "kv" ? this.ensure(database, kind, name) : this.reserve(database, name);
@@ -146,7 +151,8 @@ export class SpaceList {
         ? found
         : this.#noteAbsent(found, () => rows.noteAbsentSpace!(COUNTER_ROW, make, find));
     if (kind === "kv") return space;
-    return this.#reliedOn(rows, name, space, () => this.findFor(rows, database, kind, name));
+    const again = (): ReturnType<SpaceList["find"]> => this.findFor(rows, database, kind, name);
+    return this.#reliedOn(rows, name, this.#unlessView(space), again);
   }
 
   /** As `ensure`, for a collection that these rows write. */
@@ -156,8 +162,18 @@ export class SpaceList {
     return this.#reliedOn(rows, name, space, () => this.ensureFor(rows, database, name));
   }
 
-  /** The space, made if there is none. A collection exists from then on. */
+  /** The space, made if there is none. A collection exists from then on. @throws {KvsError} `COLLECTION_IS_VIEW`. */
   ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
+    return this.#unlessView(this.#ensure(database, kind, name));
+  }
+
+  #unlessView<S extends number | undefined>(space: S | Promise<S>): S | Promise<S> {
+    if (space instanceof Promise) return space.then((found) => this.#unlessView(found));
+    const named = space === undefined ? undefined : this.#bySpace.get(space);
+    return named?.listed.isView === true ? Promise.reject(isView(named.name)) : space;
+  }
+
+  #ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
     const label = lockKey(database, kind, name);
     const making = this.#beingMade(label);
     if (making !== undefined) return making;
@@ -185,7 +201,7 @@ export class SpaceList {
   /** Whether the collection of this space is known to have this name now. */
   isNamed(space: number, name: string): boolean {
     const named = this.#bySpace.get(space);
-    return named?.name === name && this.#isFresh(named);
+    return named?.name === name && named.listed.isView !== true && this.#isFresh(named);
   }
 
   /** @throws {KvsError} `COLLECTION_MOVED` unless `isNamed`. */
@@ -451,6 +467,11 @@ export function collectionMoved(name: string): KvsError {
   return protocolError("COLLECTION_MOVED", message);
 }
 
+export function isView(name: string): KvsError {
+  const message = `${quote(name)} is a view, not a collection; only MongoDB's drivers read it, and nobody writes it`;
+  return protocolError("COLLECTION_IS_VIEW", message, { details: { mongoCode: 166 } });
+}
+
 /** The row of a space in the list. */
 export function listKey(database: string, kind: SpaceKind, name: string): Uint8Array {
   return rowKey(SPACE_LIST, encodeKey([database, kind, name]));
@@ -475,8 +496,10 @@ export function readListed(row: VersionedValue | undefined): Listed {
   return listed.movedAt === MOVED_NOW ? { ...listed, movedAt: row.version } : listed;
 }
 
-function spaceIn(row: VersionedValue | undefined): number | undefined {
-  return readListed(row).space;
+function spaceIn(row: VersionedValue | undefined, name: string): number | undefined {
+  const listed = readListed(row);
+  if (listed.isView === true) throw isView(name);
+  return listed.space;
 }
 
 /** The number of a space, from its row in the list. @throws {KvsError} `QUERY_DAMAGED_ROW`. */

@@ -5,6 +5,7 @@ import {
   type IndexState,
   type NumberedWrite,
   QUERY_LIMITS,
+  type ViewOptions,
 } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { type RowView } from "../database/row-access.ts";
@@ -21,7 +22,7 @@ export interface CatalogEntry {
   readonly failures?: readonly BuildFailure[];
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
-  readonly options?: CreateCollectionOptions;
+  readonly options?: CreateCollectionOptions & ViewOptions;
   /** Whether no name leads to the space any more, and its rows are being freed. */
   readonly isDropped?: true;
 }
@@ -62,8 +63,10 @@ export class Catalog {
   /** The indexes that writes maintain, and the members of a document that these read. */
   readonly maintained: readonly Index[];
   readonly members: MemberNames;
-  /** The indexes that queries use. They are sorted by name, so the order of their creation decides no plan. */
+  /** The indexes that are built. They are sorted by name, so the order of their creation decides no plan. */
   readonly ready: readonly Index[];
+  /** Those of them that queries use. */
+  readonly visible: readonly Index[];
   /** The indexes that queries have chosen. */
   readonly choices: ChoiceCache = new ChoiceCache();
   /** The timestamp at which a query last found it. */
@@ -83,6 +86,7 @@ export class Catalog {
     this.ready = this.indexes
       .filter(({ state }) => state === "ready")
       .toSorted((left, right) => (left.name < right.name ? -1 : 1));
+    this.visible = this.ready.filter(({ definition }) => definition.hidden !== true);
     this.maintained = this.indexes.filter(({ state }) => state !== "dropping");
     this.members = new MemberNames(new Set(this.maintained.flatMap(({ members }) => [...members])));
   }

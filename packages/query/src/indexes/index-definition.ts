@@ -79,9 +79,7 @@ export function checkDefinition(given: DocumentObject): NamedDefinition {
   const { partialFilter, expireAfterSeconds } = given;
   const name = checkName(given["name"] ?? key.flat().join("_"));
   const [unique, sparse] = [isSet(given, "unique"), isSet(given, "sparse")];
-  if (unique && key.some(([, order]) => order === "hashed")) {
-    throw bad("a hashed index cannot be unique; use 1 for the field", 16_764);
-  }
+  if (unique) checkUnique(key);
   if (partialFilter !== undefined) checkPartial(partialFilter, sparse);
   if (expireAfterSeconds !== undefined) checkExpiry(expireAfterSeconds, key);
   const collation = parseCollation(given["collation"])?.options;
@@ -93,10 +91,11 @@ export function checkDefinition(given: DocumentObject): NamedDefinition {
     ...(partialFilter !== undefined && { partialFilter: partialFilter as object }),
     ...(expireAfterSeconds !== undefined && { expireAfterSeconds: Number(expireAfterSeconds) }),
     ...(collation !== undefined && { collation }),
+    ...(isSet(given, "hidden") && { hidden: true }),
   };
 }
 
-/** Whether two definitions give the same rows. Name and expiry may differ. */
+/** Whether two definitions give the same rows. Name, expiry and `hidden` may differ. */
 export function haveSameRows(left: IndexDefinition, right: IndexDefinition): boolean {
   return (["key", "unique", "sparse", "partialFilter", "collation"] as const).every(
     (name) => compareValues(left[name] as DocumentValue, right[name] as DocumentValue) === 0,
@@ -138,6 +137,11 @@ function isSet(given: DocumentObject, name: string): boolean {
   const value = given[name];
   if (value === undefined || typeof value === "boolean") return value === true;
   throw bad(`${name} is true or false, not ${showValue(value)}`);
+}
+
+function checkUnique(key: IndexDefinition["key"]): void {
+  if (key.some(([, order]) => order === "hashed"))
+    throw bad("a hashed index cannot be unique; use 1 for the field", 16_764);
 }
 
 function checkPartial(filter: DocumentValue, isSparse: boolean): void {

@@ -96,6 +96,10 @@ export class IndexService {
       throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
     const asked = checkDefinition(given as DocumentObject);
     const { name } = asked;
+    if (isOfId(asked) && asked.hidden === true)
+      throw indexError("INDEX_BAD_DEFINITION", "the index of _id cannot be hidden", {
+        mongoCode: 197,
+      });
     const space = await this.#spaces.ensure(database, "collection", collection);
     if (isOfId(asked)) return { name: ID_INDEX.name, id: undefined };
     const { entry } = await this.#catalogs.current(space);
@@ -230,14 +234,17 @@ function earlierId(entry: CatalogEntry, definition: NamedDefinition): number {
   return (sameAs(entry, definition) ?? failure)?.space ?? 0;
 }
 
-/** The entry with another `expireAfterSeconds` for one index. @throws {KvsError} `INDEX_BAD_DEFINITION`, `BAD_OPTION`. */
-export function withExpiry(entry: CatalogEntry, given: CollectionChanges["index"]): CatalogEntry {
-  const { name, keyPattern, expireAfterSeconds, ...others } = given ?? {};
+/** The entry with another `expireAfterSeconds` or `hidden` for one index. @throws {KvsError} `INDEX_BAD_DEFINITION`, `BAD_OPTION`. */
+export function withChangedIndex(
+  entry: CatalogEntry,
+  given: CollectionChanges["index"],
+): CatalogEntry {
+  const { name, keyPattern, expireAfterSeconds, hidden, ...others } = given ?? {};
   const isWhole =
     (name === undefined ? isDocument(keyPattern) : keyPattern === undefined) &&
-    expireAfterSeconds !== undefined;
+    (expireAfterSeconds ?? hidden) !== undefined;
   if (!isWhole || Object.keys(others).length > 0) {
-    const message = "index is {name, expireAfterSeconds} or {keyPattern, expireAfterSeconds}";
+    const message = "index has name or keyPattern, and expireAfterSeconds or hidden";
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
   }
   const key = isDocument(keyPattern) ? entriesOf(keyPattern) : undefined;
@@ -251,8 +258,11 @@ export function withExpiry(entry: CatalogEntry, given: CollectionChanges["index"
     const message = `${problem}; give a name that indexes() lists`;
     throw protocolError("BAD_OPTION", message, { details: { mongoCode } });
   }
-  const seconds = toPlain(expireAfterSeconds);
-  const definition = checkDefinition({ ...index.definition, expireAfterSeconds: seconds } as never);
+  const changes = entriesOf(toPlain({ expireAfterSeconds, hidden }) as DocumentObject);
+  const definition = checkDefinition({
+    ...index.definition,
+    ...Object.fromEntries(changes),
+  } as never);
   return {
     ...entry,
     indexes: entry.indexes.map((each) => (each === index ? { ...each, definition } : each)),
@@ -282,6 +292,7 @@ function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | und
   if (!haveSameRows(definition, wanted)) throw conflict(definition, "other fields or options", 86);
   if (definition.expireAfterSeconds !== wanted.expireAfterSeconds)
     throw conflict(definition, "another expireAfterSeconds", 85);
+  if (definition.hidden !== wanted.hidden) throw conflict(definition, "another hidden", 85);
   return index;
 }
 

@@ -101,7 +101,7 @@ export class Planner {
     const seeing = this.#view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
     this.#cache = catalog.choices;
-    this.#indexes = [this.#id, ...catalog.ready];
+    this.#indexes = [this.#id, ...catalog.visible];
     if (hint !== undefined) return { plans: [await this.#hinted(hint)], isCached: false };
     const searching = this.#findLikeLast();
     if (searching !== undefined) await searching;

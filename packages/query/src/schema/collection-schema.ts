@@ -14,7 +14,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { parseCollation } from "../collation/collation.ts";
-import { describeIdOf } from "../database/document-id.ts";
+import { describeIdOf, idOf } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { spaceOfRow, storedDocument } from "../database/rows.ts";
 import { wholeBytes } from "../database/write-operation.ts";
@@ -23,6 +23,7 @@ import { showValue } from "../show-value.ts";
 import { type DocumentChange } from "../indexes/index-changes.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type SchemaViolation, compileSchema } from "./compile-schema.ts";
+import { errInfoOf } from "./err-info.ts";
 import { Validator, type ValidatorMeans } from "./validator.ts";
 
 /**
@@ -89,7 +90,7 @@ export class CollectionSchema {
       const excusing = validationLevel === "moderate" ? change.before : undefined;
       if (excusing !== undefined && (await this.check(storedDocument(change.key, excusing), means)))
         continue;
-      if (validationAction !== "warn") throw refusal(document, violation);
+      if (validationAction !== "warn") throw refusal(document, violation, this.#rules);
       first ??= violation;
       count++;
     }
@@ -158,11 +159,14 @@ function beyondBounds(error: unknown): SchemaViolation {
 
 function refusal(
   document: StoredDocument,
-  { message, rule, schemaPath }: SchemaViolation,
+  violation: SchemaViolation,
+  { validator }: ValidatorOptions,
 ): KvsError<SchemaErrorCode> {
+  const { message, rule, schemaPath } = violation;
+  const info = validator && { errInfo: errInfoOf(idOf(document), validator, violation) };
   const text = `document ${describeIdOf(document)} breaks the schema of its collection: ${message}`;
   return new KvsError("SCHEMA_VIOLATION", text, {
     outcome: "none",
-    details: { rule, schemaPath, mongoCode: 121 },
+    details: { rule, schemaPath, mongoCode: 121, ...info },
   });
 }

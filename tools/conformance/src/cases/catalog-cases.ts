@@ -183,7 +183,8 @@ export const CATALOG_CASES: readonly ConformanceCase[] = [
       assert.equal(await change({ keyPattern: { at: 1 }, expireAfterSeconds: 120 }), true);
       assert.equal(await change({ name: "at_1", expireAfterSeconds: 120 }), false);
       await expectError("BAD_OPTION", () => change({ name: "none", expireAfterSeconds: 1 }));
-      await expectError("BAD_OPTION", () => change({ name: "at_1", hidden: true }));
+      assert.equal(await change({ name: "at_1", hidden: true }), true);
+      await expectError("BAD_OPTION", () => change({ name: "at_1", hidden: true, unique: true }));
       await expectError("INDEX_BAD_DEFINITION", () =>
         change({ name: "at_1", expireAfterSeconds: -1 }),
       );
