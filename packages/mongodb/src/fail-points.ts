@@ -13,7 +13,7 @@
  * Source: "Server Fail Points" in unified-test-format.md of mongodb/specifications.
  */
 import { type DocumentValue, encodeBase64, entriesOf, isDocument } from "@kvs/codec";
-import { type CancelSignal, type Environment, quote } from "@kvs/env";
+import { type Environment, quote, sleep } from "@kvs/env";
 import type { GatewayClient } from "@kvs/protocol";
 import type { Command, Reply } from "./command.ts";
 import { requireAdmin } from "./commands/catalog.ts";
@@ -67,7 +67,7 @@ export class FailPoints {
     if (command.name === "configureFailPoint") return this.#configure(command, sender.client);
     const data = this.#enter("failCommand", (given) => isMeant(given, command, sender));
     if (data === undefined) return this.#runFurther(command, sender, execute);
-    if (data.blockMs !== undefined) await this.#block(data.blockMs, command.signal);
+    if (data.blockMs !== undefined) await this.#block(command, data.blockMs);
     // As in MongoDB, it is not known here whether the cursor is that of a change stream.
     const isOfCursor = command.name === "getMore" && !command.body.names.includes("txnNumber");
     const failed = fail(
@@ -138,16 +138,15 @@ export class FailPoints {
     return point.data;
   }
 
-  #block(waitMs: number, signal: CancelSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        timer.cancel();
-        signal.removeEventListener("abort", wake);
-        resolve();
-      };
-      const timer = this.#environment.clock.schedule(signal.aborted ? 0 : waitMs, wake);
-      signal.addEventListener("abort", wake);
-    });
+  /** @throws {KvsError} `MaxTimeMSExpired`; `CANCELED` if the client has gone. */
+  async #block(command: Command, blockMs: number): Promise<void> {
+    const limitMs = this.#handlers.awaitsChanges(command)
+      ? 0
+      : (membersOf(command).integer("maxTimeMS") ?? 0);
+    const isTooLong = limitMs > 0 && limitMs <= blockMs;
+    await sleep(this.#environment.clock, isTooLong ? limitMs : blockMs, command.signal);
+    if (isTooLong)
+      throw mongoError("MaxTimeMSExpired", `operation exceeded time limit of ${limitMs} ms`);
   }
 }
 

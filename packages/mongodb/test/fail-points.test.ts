@@ -136,6 +136,14 @@ test("a blocked command waits while others are answered", async () => {
   blocked.socket.destroy();
 });
 
+test("a block ends with the maxTimeMS of its command", async () => {
+  await failOnce("insert", { blockConnection: true, blockTimeMS: 600_000 });
+
+  const reply = await admin.ask({ ...insert("h"), maxTimeMS: 1 });
+
+  expect([reply["codeName"], await count("h")]).toEqual(["MaxTimeMSExpired", 0]);
+});
+
 test("a retryable write loses its answer after its commit, or fails before it; a copy passes", async () => {
   const write = { ...insert("f"), ...numbered() };
 

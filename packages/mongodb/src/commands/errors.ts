@@ -128,7 +128,8 @@ function keyIn(detail: ErrorDetails[string] | undefined): Map<string, unknown> |
 
 function numberOf({ code, details, outcome = "none", retryable = false }: Failure): number {
   const { mongoCode } = details;
-  if (typeof mongoCode === "number" && outcome !== "unknown") return mongoCode;
+  if (typeof mongoCode === "number" && outcome !== "unknown")
+    return outcome === "applied" && OVERLOAD.has(mongoCode) ? CODES.Interrupted : mongoCode;
   const name = BY_CODE.get(code) ?? fallback(code, retryable);
   if (outcome === "none") return CODES[name];
   return CODES[INTERRUPTED[name] ?? (outcome === "unknown" ? "UnknownError" : name)];

@@ -95,7 +95,8 @@ export class Sessions {
       if (numbering !== undefined && numbering.type !== "write")
         return this.#runInTransaction(limited, entry, numbering);
       const concern = readConcernOf(command, numbering);
-      return concern?.level === "snapshot"
+      // Drivers repeat it in the commands of a cursor, which has its snapshot already.
+      return concern?.level === "snapshot" && !OF_CURSORS.has(name)
         ? this.#runInSnapshot(limited, entry, concern)
         : this.#runAlone(limited, entry, numbering, concern);
     };

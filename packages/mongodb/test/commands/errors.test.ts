@@ -1,4 +1,5 @@
 import { KvsError, type Outcome } from "@kvs/env";
+import { afterParts } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { errorReply, inNamespace, mongoError } from "../../src/commands/errors.ts";
 
@@ -58,4 +59,11 @@ test("an error of the gateway has its message and its members as they were given
     errmsg: "it is bad",
     more: 1,
   });
+});
+
+test("a refusal of the gateway after earlier commits does not ask for the command again", () => {
+  const error = afterParts(mongoError("TemporarilyUnavailable", "too many cursors"), 3) as KvsError;
+
+  expect(errorReply(error)).toMatchObject({ codeName: "Interrupted" });
+  expect(errorReply(error)["errorLabels"]).toBeUndefined();
 });

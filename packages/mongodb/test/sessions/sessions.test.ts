@@ -233,7 +233,10 @@ test("an owner's 501st snapshot takes the place of the oldest that no cursor rea
     });
 
     await play(ask, [
-      [{ getMore: cursors[0].id, collection: "things" }, { cursor: { nextBatch: [{ _id: 1 }] } }],
+      [
+        { getMore: cursors[0].id, collection: "things", readConcern: at(0)["readConcern"] },
+        { cursor: { nextBatch: [{ _id: 1 }] } },
+      ],
       [at(1), "SnapshotTooOld"],
       [at(2), found(1)],
     ]);
