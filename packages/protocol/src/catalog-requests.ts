@@ -37,6 +37,12 @@ export interface ViewOptions {
   readonly pipeline?: readonly object[];
 }
 
+/** The options that only the gateway for MongoDB sets. */
+export interface GatewayCollectionOptions extends ViewOptions {
+  /** The name under which it lists the index of `_id` as clustered. Every collection is stored in the order of its ids. */
+  readonly clusteredName?: string;
+}
+
 /** What is left out stays as it is. */
 export interface CollectionChanges extends ValidatorOptions {
   /** An index, by its name or its fields, and the options that it has from now on. */
@@ -58,7 +64,7 @@ export interface CollectionDescription {
   /** No other collection of the store has it. A collection keeps it when it is renamed. */
   readonly id: number;
   /** Those that were set. The collation lacks what is its default. */
-  readonly options: ValidatorOptions & ViewOptions & { readonly collation?: object };
+  readonly options: ValidatorOptions & GatewayCollectionOptions & { readonly collation?: object };
 }
 
 export type CatalogRequest =
@@ -116,10 +122,15 @@ const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("change
 
 /** What the requests `createCollection` and `changeCollection` take. */
 export const CATALOG_OPTIONS: {
-  readonly create: KnownOptions<CreateCollectionOptions & ViewOptions>;
+  readonly create: KnownOptions<CreateCollectionOptions & GatewayCollectionOptions>;
   readonly change: KnownOptions<CollectionChanges & ViewOptions>;
 } = {
-  create: new KnownOptions("createCollection", { ...VALIDATOR, ...VIEW, collation: true }),
+  create: new KnownOptions("createCollection", {
+    ...VALIDATOR,
+    ...VIEW,
+    collation: true,
+    clusteredName: true,
+  }),
   change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, index: true }),
 };
 

@@ -269,6 +269,7 @@ export { RawView } from "./deprecated.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./not-leader.ts";
 export {
   CATALOG_OPTIONS,
+  type GatewayCollectionOptions,
   type ViewOptions,
   encodeCatalogOptions,
   type CollectionChanges,

@@ -23,7 +23,7 @@ import {
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
-import { indexesOf, namedIndex, withDefaults } from "./indexes.ts";
+import { clusteredNameOf, indexesOf, namedIndex, withDefaults } from "./indexes.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { batchSizeOf } from "./reads.ts";
 import { estimateSize } from "./statistics.ts";
@@ -42,16 +42,11 @@ export async function create(command: Command, scope: Scope): Promise<Reply> {
   const exists = (): KvsError =>
     mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
   const collation = members.filled("collation") && members.value("collation");
-  const given = { ...validatorOf(members), ...viewOf(members), ...present({ collation }) };
+  const own = present({ collation, clusteredName: clusteredNameOf(members) });
+  const given = { ...validatorOf(members), ...viewOf(members), ...own };
   checkAdvice(members);
   try {
-    members.refuse(
-      "capped",
-      "timeseries",
-      "clusteredIndex",
-      "expireAfterSeconds",
-      "encryptedFields",
-    );
+    members.refuse("capped", "timeseries", "expireAfterSeconds", "encryptedFields");
     if (given.viewOn !== undefined) await checkView(scope, collection, given);
   } catch (error) {
     throw (await optionsOf(collection, scope)) === undefined ? error : exists();
@@ -266,11 +261,21 @@ export async function listCollections(
   return cursors.start(command, scope, options, () => batchesOf(items));
 }
 
-function describeCollection({ name, options }: CollectionDescription): DocumentObject {
+function describeCollection({ name, options: all }: CollectionDescription): DocumentObject {
+  const { clusteredName, ...options } = all;
   const collation = options.collation && { collation: withDefaults(options.collation) };
   const shown = { ...options, ...collation } as DocumentObject;
   if (options.viewOn !== undefined)
     return { name, type: "view", options: shown, info: { readOnly: true } };
+  if (clusteredName !== undefined) {
+    const clusteredIndex = { v: 2, key: { _id: 1 }, name: clusteredName, unique: true };
+    return {
+      name,
+      type: "collection",
+      options: { ...shown, clusteredIndex },
+      info: { readOnly: false },
+    };
+  }
   return {
     name,
     type: "collection",

@@ -250,6 +250,8 @@ const CODES = {
   IDLUnknownField: 40_415,
   Location40674: 40_674,
   NotARetryableWriteCommand: 50_768,
+  Location51173: 51_173,
+  Location51174: 51_174,
   Location5447000: 5_447_000,
 } as const;
 

@@ -22,6 +22,8 @@ const SPECIFIED: ReadonlySet<string> = new Set([
   ..."hidden prepareUnique storageEngine background v ns".split(" "),
 ]);
 
+const OF_CLUSTERED: ReadonlySet<string> = new Set(["key", "unique", "name", "v"]);
+
 /** Creates one index after the other, and answers when all are built. */
 export async function createIndexes(command: Command, scope: Scope): Promise<Reply> {
   const { executor, context } = scope;
@@ -110,6 +112,23 @@ function keyOf(pattern: AnyDocument): [string, DocumentValue][] {
     const number = numberIn(order);
     return [path, number === undefined ? order : Math.sign(number)];
   });
+}
+
+/** The name that a `create` gives its clustered index. Nothing else changes: every collection is stored in the order of its ids. */
+export function clusteredNameOf(create: Members): string | undefined {
+  if (create.stored("clusteredIndex") === undefined || create.value("clusteredIndex") === false)
+    return undefined;
+  const index = Members.within(create.document("clusteredIndex")!, "create.clusteredIndex");
+  const key = index.only(OF_CLUSTERED).document("key") ? index.value("key")! : index.missing("key");
+  const isUnique = index.flag("unique") ?? index.missing("unique");
+  if (compareValues(key, { _id: 1 }) !== 0 || !isUnique || (index.integer("v") ?? 2) !== 2)
+    throw mongoError(
+      "InvalidIndexSpecificationOption",
+      "a clustered index is {key: {_id: 1}, unique: true}",
+    );
+  if (create.stored("idIndex") ?? create.stored("viewOn"))
+    throw mongoError("InvalidOptions", "clusteredIndex goes with neither idIndex nor viewOn");
+  return index.text("name") ?? "_id_";
 }
 
 export async function listIndexes(
@@ -202,7 +221,9 @@ export async function indexesOf(
   { executor, context }: Scope,
 ): Promise<readonly IndexDescription[] | undefined> {
   const indexes = await executor.execute({ type: "indexes", collection }, context);
-  if (indexes.length > 1) return indexes;
-  const found = await executor.execute({ type: "collections", name: collection }, context);
-  return found.length === 0 ? undefined : indexes;
+  const [found] = await executor.execute({ type: "collections", name: collection }, context);
+  const name = found?.options.clusteredName;
+  if (name === undefined) return found && indexes;
+  const clustered = { ...indexes[0]!, name, unique: true, clustered: true };
+  return indexes.with(0, clustered);
 }

@@ -1,6 +1,11 @@
 /** Queries and pipelines, put together from the members of a command. */
 import {
+  type AnyDocument,
   type DocumentObject,
+  type DocumentValue,
+  bsonTypeOf,
+  compareValues,
+  entriesOf,
   MemberWalk,
   decodeExact,
   encodeDocument,
@@ -14,7 +19,7 @@ import {
   aggregateRequest,
 } from "@kvs/protocol";
 import type { Command } from "../command.ts";
-import { mongoError } from "./errors.ts";
+import { mongoError, unsupported } from "./errors.ts";
 import { Members, documentFrom, firstName, firstStage, membersOf } from "./members.ts";
 
 /** What a command says of its query under names of its own. */
@@ -26,8 +31,9 @@ export interface QueryParts {
 }
 
 const ALL = encodeDocument({});
-/** Of each part of a query on a view, which is decoded within one turn. */
-const VIEW_QUERY_LIMITS = { ...QUERY_LIMITS, maxBytes: 1 << 20 };
+const RANGED_TYPES: ReadonlySet<string> = new Set("int long string objectId date".split(" "));
+/** Of a part of a query that the gateway has to decode, which it does within one turn. */
+const DECODED_LIMITS = { ...QUERY_LIMITS, maxBytes: 1 << 20 };
 
 /**
  * A query in the form of `queryDocument`, put together from encoded parts. The database decodes and checks it, over
@@ -62,6 +68,7 @@ export function pipelineOf(
   { filter, projection, skip = 0, limit = 0 }: QueryParts,
   last: readonly object[] = [],
 ): Aggregation {
+  members.refuse("min", "max");
   const sort = members.filled("sort");
   const isNatural = isNaturalOrder(sort);
   const stages = Object.entries({
@@ -83,8 +90,44 @@ export function pipelineOf(
   return { ...decode(options), pipeline: [...stages.map(decode), ...last] };
 }
 
+/** A filter, and the `min` and `max` of its `find`. Unlike `$gte` and `$lt`, they compare values of different types. */
+export function withinBounds(
+  members: Members,
+  filter: Uint8Array | undefined,
+): Uint8Array | undefined {
+  const [min, max] = ["min", "max"].map((name) => members.filled(name) && members.value(name));
+  if (min === undefined && max === undefined) return filter;
+  requireOrderOfIds(members);
+  const [from, to] = [min, max].map((bound) => bound && idIn(bound as AnyDocument));
+  const conditions: DocumentObject[] = [];
+  if (from !== undefined) conditions.push({ $expr: { $gte: ["$_id", { $literal: from }] } });
+  if (to !== undefined) conditions.push({ $expr: { $lt: ["$_id", { $literal: to }] } });
+  // No other type lies between two values of one, so the planner can read just that range.
+  const [type, other] = [from, to].map((id) => bsonTypeOf(id ?? null));
+  if (type === other && RANGED_TYPES.has(type!)) conditions.push({ _id: { $gte: from, $lt: to } });
+  return encodeDocument(
+    { $and: [decode(filter ?? ALL) as DocumentObject, ...conditions] },
+    QUERY_LIMITS,
+  );
+}
+
+function requireOrderOfIds(members: Members): void {
+  const hint = members.hint() && members.value("hint");
+  if (hint === undefined) throw mongoError("Location51173", "min and max need a hint");
+  const isOfId = hint === "_id_" || compareValues(hint, { _id: 1 }) === 0;
+  if (isOfId && members.filled("collation") === undefined) return;
+  const what = "min and max with a collation, or on another index than that of _id";
+  throw unsupported(what, "use $gte and $lt");
+}
+
+function idIn(bound: AnyDocument): DocumentValue {
+  const [only, other] = entriesOf(bound);
+  if (only?.[0] === "_id" && other === undefined) return only[1];
+  throw mongoError("Location51174", "min and max have the fields of the hinted index");
+}
+
 function decode(bytes: Uint8Array): object {
-  return decodeExact(bytes, VIEW_QUERY_LIMITS) as object;
+  return decodeExact(bytes, DECODED_LIMITS) as object;
 }
 
 function isNaturalOrder(sort: Uint8Array | undefined): boolean {

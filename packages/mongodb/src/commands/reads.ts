@@ -17,7 +17,7 @@ import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { inNamespace, mongoError } from "./errors.ts";
 import { Members, collectionOf, documentFrom, firstStage, membersOf, numberIn } from "./members.ts";
 import type { Operations } from "./operations.ts";
-import { type QueryParts, pipelineOf, queryOf } from "./query.ts";
+import { type QueryParts, pipelineOf, queryOf, withinBounds } from "./query.ts";
 import { statsRequest } from "./statistics.ts";
 import { isViewError, withoutViews } from "./views.ts";
 
@@ -51,10 +51,10 @@ export function find(command: Command, scope: Scope, cursors: Cursors): Promise<
 }
 
 export function findParts(members: Members): QueryParts {
-  members.refuse("tailable", "awaitData", "min", "max", "returnKey", "showRecordId");
+  members.refuse("tailable", "awaitData", "returnKey", "showRecordId");
   members.boolean("allowDiskUse");
   return {
-    filter: members.document("filter"),
+    filter: withinBounds(members, members.document("filter")),
     projection: members.filled("projection"),
     skip: members.integer("skip"),
     limit: members.integer("limit"),
@@ -164,7 +164,7 @@ export async function aggregate(
 }
 
 async function writeResults(
-  { database }: Command,
+  command: Command,
   { executor, context, isInTransaction }: Scope,
   request: AggregateIntoRequest,
 ): Promise<void> {
@@ -172,10 +172,13 @@ async function writeResults(
     const message = "$out and $merge cannot be used in a transaction";
     throw mongoError("OperationNotSupportedInTransaction", message);
   }
+  const concern = membersOf(command).document("readConcern");
+  if (concern && Members.within(concern, "readConcern").text("level") === "linearizable")
+    throw mongoError("InvalidOptions", "$out and $merge do not take the read concern linearizable");
   try {
     await executor.execute(request, context);
   } catch (error) {
-    throw inNamespace(error, `${database}.${request.into}`);
+    throw inNamespace(error, `${command.database}.${request.into}`);
   }
 }
 

@@ -33,7 +33,23 @@ async function idsOf(db: Db, filter = {}): Promise<unknown[]> {
 
 test.each<[BSON.Document, string, string]>([
   [{ find: "c", tailable: true }, "CommandNotSupported", "tailable"],
-  [{ find: "c", min: { n: 1 } }, "CommandNotSupported", "min"],
+  [{ find: "c", min: { n: 1 }, hint: { n: 1 } }, "CommandNotSupported", "min"],
+  [{ find: "c", min: { n: 1 }, hint: "_id_" }, "Location51174", "fields"],
+  [
+    { create: "d", clusteredIndex: { key: { n: 1 }, unique: true } },
+    "InvalidIndexSpecificationOption",
+    "_id",
+  ],
+  [
+    {
+      aggregate: "c",
+      pipeline: [{ $out: "d" }],
+      cursor: {},
+      readConcern: { level: "linearizable" },
+    },
+    "InvalidOptions",
+    "$out",
+  ],
   [{ find: "c", limt: 1 }, "IDLUnknownField", "limt"],
   [{ find: "c", filter: 5 }, "TypeMismatch", "find.filter"],
   [{ find: 5 }, "InvalidNamespace", "name of a collection"],
@@ -182,6 +198,31 @@ test("a hidden index keeps keys unique, and serves no query until it is shown", 
   expect([listed[1], shown]).toMatchObject([{ hidden: true }, { hidden_old: true }]);
   expect([hidden, await stage()]).toEqual(["COLLSCAN", "FETCH"]);
   expect(await db.command({ drop: "c" })).toMatchObject({ nIndexesWas: 2 });
+});
+
+test("min and max bound the ids across their types, and read only a range of one type", async () => {
+  const db = await filled(50);
+  await db.command({ insert: "c", documents: [{ _id: "a" }, { _id: "b" }] });
+  const find = (bounds: object, filter = {}) =>
+    db.collection("c").find(filter, { hint: { _id: 1 }, projection: { n: 0 }, ...bounds });
+
+  const across = await find({ min: { _id: 47 }, max: { _id: "b" } }, { n: { $ne: 48 } }).toArray();
+  const within = await find({ min: { _id: 0 }, max: { _id: 2 } }).explain("executionStats");
+
+  expect(across).toEqual([{ _id: 47 }, { _id: 49 }, { _id: "a" }]);
+  expect(await find({ max: { _id: 1 } }).toArray()).toEqual([{ _id: 0 }]);
+  expect(within["executionStats"]).toMatchObject({ nReturned: 2, totalDocsExamined: 2 });
+});
+
+test("a clustered index is listed under its name, and cannot be dropped", async () => {
+  const db = await filled();
+  const clusteredIndex = { key: { _id: 1 }, unique: true, name: "by id" };
+
+  const made = await db.createCollection("d", { clusteredIndex });
+
+  expect(await made.options()).toEqual({ clusteredIndex: { ...clusteredIndex, v: 2 } });
+  expect(await made.indexes()).toEqual([{ ...clusteredIndex, v: 2, clustered: true }]);
+  await expect(made.dropIndex("by id")).rejects.toMatchObject({ codeName: "InvalidOptions" });
 });
 
 test("errInfo names the document and the first rule that it breaks, and stays short", async () => {

@@ -14,6 +14,7 @@ import {
   type CollectionChanges,
   type CollectionDescription,
   type CreateCollectionOptions,
+  type GatewayCollectionOptions,
   type NumberedWrite,
   type RequestOf,
   type ViewOptions,
@@ -46,7 +47,7 @@ import {
 /** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
 const IN_PLACE_ROWS_MAX = 10_000;
 
-type Options = CreateCollectionOptions & ViewOptions;
+type Options = CreateCollectionOptions & GatewayCollectionOptions;
 
 /** A name as a change finds it. */
 interface Found {
@@ -385,6 +386,7 @@ function storedOptions(options: Options): Options {
     ...(validationLevel !== undefined && { validationLevel }),
     ...(validationAction !== undefined && { validationAction }),
     ...(collation !== undefined && { collation }),
+    ...(typeof options.clusteredName === "string" && { clusteredName: options.clusteredName }),
   };
 }
 

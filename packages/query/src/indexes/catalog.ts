@@ -2,10 +2,10 @@ import { type DocumentObject, MemberNames, decodeExact, encodeDocument } from "@
 import { type ErrorDetails, KvsError, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
+  type GatewayCollectionOptions,
   type IndexState,
   type NumberedWrite,
   QUERY_LIMITS,
-  type ViewOptions,
 } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { type RowView } from "../database/row-access.ts";
@@ -22,7 +22,7 @@ export interface CatalogEntry {
   readonly failures?: readonly BuildFailure[];
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
-  readonly options?: CreateCollectionOptions & ViewOptions;
+  readonly options?: CreateCollectionOptions & GatewayCollectionOptions;
   /** Whether no name leads to the space any more, and its rows are being freed. */
   readonly isDropped?: true;
 }
