@@ -4,7 +4,7 @@
  */
 import type { DocumentObject, Turns } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import type { CollectionDescription, RequestOf } from "@kvs/protocol";
+import { CURSOR_BATCH_BYTES, type CollectionDescription, type RequestOf } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { foundInTurns } from "../wire/bson.ts";
 import { mongoError, unsupported } from "./errors.ts";
@@ -17,9 +17,9 @@ const STAGE_MEMBERS: ReadonlySet<string> = new Set(
 const STORAGE_MEMBERS: ReadonlySet<string> = new Set(["scale"]);
 /** As in MongoDB. */
 const SCALE_MAX: number = 2 ** 31 - 1;
-/** What is read of a collection to learn the size of its documents: a few milliseconds of work. */
+/** What is read of a collection to learn the size of its documents. One long document must not stand for all. */
 const SAMPLE_DOCUMENTS = 1000;
-const SAMPLE_BYTES: number = 1 << 20;
+const SAMPLE_BYTES: number = 16 << 20;
 
 type Reader = Pick<Scope, "executor" | "context">;
 
@@ -168,11 +168,14 @@ async function sampleOf(
   if (context.signal?.aborted === true) throw mongoError("Interrupted", "nobody waits any more");
   const batches = await executor.execute({ type: "find", collection, query: {} }, context);
   try {
-    const { items, isEnd } = await batches.next(SAMPLE_DOCUMENTS, SAMPLE_BYTES);
-    let bytes = 0;
-    for (const document of items) bytes += (await foundInTurns(document, turns)).bson.length;
-    await turns.wait();
-    return { count: items.length, bytes, isAll: isEnd };
+    let [count, bytes, isAll] = [0, 0, false];
+    while (!isAll && count < SAMPLE_DOCUMENTS && bytes < SAMPLE_BYTES) {
+      const { items, isEnd } = await batches.next(SAMPLE_DOCUMENTS - count, CURSOR_BATCH_BYTES);
+      for (const document of items) bytes += (await foundInTurns(document, turns)).bson.length;
+      [count, isAll] = [count + items.length, isEnd];
+      await turns.wait();
+    }
+    return { count, bytes, isAll };
   } finally {
     await batches.close();
   }

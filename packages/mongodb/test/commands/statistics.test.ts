@@ -8,7 +8,7 @@ import { rootAndClerk } from "./clerk.ts";
 test("sizes are exact for a small collection, and extrapolated for a large one", async () => {
   await using world = await startGateway();
   const db = (await world.connect()).db("shop");
-  const small = [{ _id: "a", text: "x".repeat(500) }, { _id: "b" }];
+  const small = [{ _id: "a", text: "x".repeat(1_100_000) }, { _id: "b" }];
   const large = Array.from({ length: 1500 }, (_, _id) => ({ _id, n: 1 }));
   await db.command({ insert: "small", documents: small });
   await db.command({ insert: "large", documents: large });
