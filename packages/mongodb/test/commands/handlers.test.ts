@@ -397,3 +397,27 @@ describe("writes beyond the memory of one commit", () => {
     expect(await run(await filled(), { insert: "c", documents, ordered })).toMatchObject(answer);
   });
 });
+
+test("findOne by _id finds what the general way finds, also under a collation and through a view", async () => {
+  const db = client.db(`db${++count}`);
+  const ids = ["ada", "", "x".repeat(40), "x".repeat(300), new ObjectId(), 7, null, { limit: 1 }];
+  const things = await db.createCollection<{ _id: never }>("c", {
+    collation: { locale: "en", strength: 2 },
+  });
+  await db.command({ insert: "c", documents: ids.map((_id, n) => ({ _id, n })) });
+  const view = await db.createCollection<{ _id: never }>("v", {
+    viewOn: "c",
+    pipeline: [],
+    collation: { locale: "en", strength: 2 },
+  });
+
+  for (const _id of [...ids, "ADA", "absent", new ObjectId()] as never[]) {
+    const [general = null] = await things.find({ _id }).toArray();
+    expect([await things.findOne({ _id }), await view.findOne({ _id })]).toEqual([
+      general,
+      general,
+    ]);
+  }
+  expect(await things.findOne({ _id: "ADA" as never })).toEqual({ _id: "ada", n: 0 });
+  expect(await things.findOne({ _id: "ada" as never, n: 1 })).toBe(null);
+});

@@ -19,6 +19,7 @@ import {
   type Batch,
   type Batches,
   type DataRequest,
+  Encoded,
   type FoundDocument,
   type QueryFields,
   type RequestContext,
@@ -35,6 +36,7 @@ import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument, headOf } from "../sort/sorted-runs.ts";
 import { type DocumentSource } from "./collection-view.ts";
 import { describeIdOf } from "./document-id.ts";
+import { OneById, isOneById } from "./one-by-id.ts";
 import { QueryExecution } from "./query-execution.ts";
 
 type Queries = {
@@ -48,8 +50,12 @@ type Queries = {
 /** Answers each request that has a query, from the documents of its collection. */
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
-    const execution = new QueryExecution(query, source, decodes);
-    return new FoundDocuments(execution, execution.found("projected"), source, decodes);
+    const general = (): FoundDocuments => {
+      const execution = new QueryExecution(query, source, decodes);
+      return new FoundDocuments(execution, execution.found("projected"), source, decodes);
+    };
+    const isById = query instanceof Encoded && isOneById(query.bytes);
+    return isById ? new OneById(query.bytes, source, general) : general();
   },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");
