@@ -425,8 +425,20 @@ export function appendMembers(
 export function joinMembers(
   members: readonly (readonly [name: string, value?: Uint8Array | undefined])[],
 ): Uint8Array {
-  const parts = members.flatMap(([name, value]) => (value ? [encodeDocument(name), value] : []));
-  return appendMembers(Uint8Array.of(Token.MAP), parts.length / 2, parts);
+  let [count, bytes] = [0, HEADER_BYTES_MAX];
+  for (const [name, value] of members) {
+    if (value === undefined) continue;
+    count++;
+    bytes += HEADER_BYTES_MAX + 3 * name.length + value.length;
+  }
+  const writer = new ByteWriter({ initialBytes: bytes });
+  writeObjectHeader(writer, count);
+  for (const [name, value] of members) {
+    if (value === undefined) continue;
+    if (!tryWriteShortAscii(writer, name)) writer.bytes(encodeDocument(name));
+    writer.bytes(value);
+  }
+  return writer.view();
 }
 
 function membersOf(object: Uint8Array): Uint8Array {

@@ -12,6 +12,7 @@ import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";
 import { errorReply, mongoError, unsupported } from "../commands/errors.ts";
 import { Members, membersOf, numberIn } from "../commands/members.ts";
+import { BsonDocument, BsonWriter } from "../wire/bson-writer.ts";
 import type { Numbering } from "./numbering.ts";
 
 const MODES = "primary primaryPreferred secondary secondaryPreferred nearest".split(" ");
@@ -151,16 +152,22 @@ function wOf(concern: Members): DocumentValue | undefined {
 export class ClusterTimes {
   readonly #clock: Clock;
   readonly #signature = { hash: new Uint8Array(20), keyId: 0n };
-  #latestMs = 0;
+  readonly #writer = new BsonWriter(128);
+  #latestMs = -1;
+  /** Those of that millisecond. Writing them anew was most of the work for a short answer. */
+  #times: Reply = {};
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   now(): Reply {
-    const ms = (this.#latestMs = Math.max(this.#latestMs, this.#clock.wallMs()));
-    const time = timeOf(ms);
-    return { $clusterTime: { clusterTime: time, signature: this.#signature }, operationTime: time };
+    const ms = Math.max(this.#clock.wallMs(), 0);
+    if (ms <= this.#latestMs) return this.#times;
+    const time = timeOf((this.#latestMs = ms));
+    this.#writer.members(Object.entries({ clusterTime: time, signature: this.#signature }));
+    const $clusterTime = new BsonDocument(this.#writer.output.take());
+    return (this.#times = { $clusterTime, operationTime: time });
   }
 }
 

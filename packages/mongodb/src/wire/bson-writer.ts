@@ -118,6 +118,7 @@ export class BsonWriter {
 
   #any(value: unknown): number {
     if (typeof value === "string") return this.#string(value.toWellFormed()); // a message may be cut anywhere
+    if (typeof value === "number" && Object.is(value, value | 0)) return this.#int(value);
     if (value instanceof BsonDocument) {
       this.output.bytes(value.bson);
       return Bson.DOCUMENT;

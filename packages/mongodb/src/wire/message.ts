@@ -319,8 +319,8 @@ export function writeReply(
   reply: Reply,
   options: { readonly moreToCome?: boolean } = {},
 ): Uint8Array | Promise<Uint8Array> {
-  const writer = new BsonWriter(512);
-  const { output } = writer;
+  const { output } = replyWriter;
+  output.reset();
   const answered = request.id + request.replyCount;
   output.u32(0);
   output.u32((answered + 1) >>> 0);
@@ -335,14 +335,17 @@ export function writeReply(
     output.u8(0);
   }
   const { ok = 1 } = reply;
-  writer.members(Object.entries({ ...reply, ok: ok === 1 ? OK : ok === 0 ? FAILED : ok }));
+  replyWriter.members(Object.entries({ ...reply, ok: ok === 1 ? OK : ok === 0 ? FAILED : ok }));
   output.patchU32(0, output.position);
   request.replyCount++;
-  const plain = output.view();
+  const plain = output.take();
   const { compressor } = request;
   if (compressor === undefined || plain.length < COMPRESSED_FROM_BYTES) return plain;
   return compress(plain, compressor);
 }
+
+/** Emptied before each use. A writer of its own for each reply would cost more than writing a short one. */
+const replyWriter = new BsonWriter(4096);
 
 async function compress(
   plain: Uint8Array,
