@@ -37,9 +37,10 @@ export const PATH_MAX_CHARACTERS = 1024;
  * Parses a dotted path.
  *
  * @param at Where the path stands in the query, for the message.
+ * @param mongoCode That of an empty name.
  * @throws {KvsError} `QUERY_BAD_PATH`, `QUERY_TOO_DEEP`, `QUERY_TOO_LARGE`.
  */
-export function parsePath(text: string, at = "path"): DocumentPath {
+export function parsePath(text: string, at = "path", mongoCode?: number): DocumentPath {
   if (text.length > PATH_MAX_CHARACTERS) {
     throw queryError(
       "QUERY_TOO_LARGE",
@@ -54,6 +55,7 @@ export function parsePath(text: string, at = "path"): DocumentPath {
       "QUERY_BAD_PATH",
       `the path ${JSON.stringify(text)} at ${at} has an empty name or a lone surrogate; ` +
         "write names joined by single dots",
+      mongoCode === undefined ? {} : { mongoCode },
     );
   }
   if (names.length > PATH_NAMES_MAX) {
@@ -64,6 +66,12 @@ export function parsePath(text: string, at = "path"): DocumentPath {
     );
   }
   return { text, names };
+}
+
+/** MongoDB's number for an empty name in this path of an expression, a stage or a projection. */
+export function emptyNameCode(text: string): number {
+  if (text === "") return 40_352;
+  return text.endsWith(".") ? 40_353 : 15_998;
 }
 
 /** A question about a value that a path reaches; `undefined` is "missing". */

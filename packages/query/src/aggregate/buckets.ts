@@ -1,7 +1,7 @@
 /** Groups by ranges of a value: given ones, or ranges with about the same number of documents. */
 import { type DocumentValue, compareValues, entriesOf, isDocument, valueRank } from "@kvs/codec";
 import { collate } from "../collation/collation.ts";
-import { asDouble, exactInt, intOrLong, isNumber, toDouble } from "../expression/arithmetic.ts";
+import { asDouble, intOrLong, isNumber, toDouble } from "../expression/arithmetic.ts";
 import { type Evaluation, type Evaluator, type Value, isArray } from "../expression/evaluation.ts";
 import { type SortKey } from "../sort/sort-key.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -21,7 +21,7 @@ function groupByOf(call: StageCall, members: Members): Evaluator {
   if (typeof start !== "string" || !start.startsWith("$"))
     throw call.malformed(
       'groupBy is a constant; give a path such as "$field", or an operator',
-      40_202,
+      call.name === "$bucket" ? 40_202 : 40_239,
     );
   const evaluate = call.compile(given, "groupBy");
   return (run) => run.weigh(evaluate(run));
@@ -30,8 +30,13 @@ function groupByOf(call: StageCall, members: Members): Evaluator {
 function outputOf(call: StageCall, members: Members): Grouping {
   const output = members.get("output");
   if (output === undefined) return new Grouping(call, COUNT);
-  if (!isDocument(output)) throw call.malformed("output is no object; give one", 40_196);
-  return new Grouping(call, entriesOf(output));
+  const isAuto = call.name === "$bucketAuto";
+  if (!isDocument(output))
+    throw call.malformed("output is no object; give one", isAuto ? 40_244 : 40_196);
+  const fields = entriesOf(output);
+  if (!isAuto && fields.some(([name]) => name === "_id"))
+    throw call.malformed("_id is the lower boundary; choose another name", 15_948);
+  return new Grouping(call, isAuto && fields.length === 0 ? COUNT : fields);
 }
 
 function compare(
@@ -44,6 +49,7 @@ function compare(
 
 function bucket(call: StageCall): Stage {
   const members = call.members(["groupBy", "boundaries"], ["default", "output"]);
+  const [groupBy, fields] = [groupByOf(call, members), outputOf(call, members)];
   const boundaries = boundariesOf(call, members.get("boundaries")!);
   const other = members.has("default")
     ? call.constant(members.get("default")!, "default", 40_195)
@@ -54,7 +60,6 @@ function bucket(call: StageCall): Stage {
     compare(call, other, boundaries.at(-1)!) < 0;
   if (isWithin)
     throw call.malformed("default lies between the boundaries; choose another value", 40_199);
-  const groupBy = groupByOf(call, members);
   const id: Evaluator = (run) => {
     const value = groupBy(run);
     const above = firstIndex(
@@ -65,12 +70,15 @@ function bucket(call: StageCall): Stage {
     if (other !== undefined) return other;
     throw call.failed("a value lies outside the boundaries; give a default", 40_066);
   };
-  return thenSorted(call, grouping(outputOf(call, members), id), { _id: 1 });
+  return thenSorted(call, grouping(fields, id), { _id: 1 });
 }
 
 function boundariesOf(call: StageCall, given: DocumentValue): readonly DocumentValue[] {
   if (!isArray(given) || given.length < 2)
-    throw call.malformed("boundaries is no list of at least two values; give one", 40_192);
+    throw call.malformed(
+      "boundaries is no list of at least two values; give one",
+      isArray(given) ? 40_192 : 40_200,
+    );
   const boundaries = given.map((each) => call.constant(each, "a boundary", 40_191) ?? null);
   for (const [at, upper] of boundaries.slice(1).entries()) {
     if (valueRank(boundaries[at]) !== valueRank(upper))
@@ -87,7 +95,7 @@ function boundariesOf(call: StageCall, given: DocumentValue): readonly DocumentV
 function bucketAuto(call: StageCall): Stage {
   const { run, at, within } = call;
   const members = call.members(["groupBy", "buckets"], ["granularity", "output"]);
-  const count = exactInt(members.get("buckets")) ?? 0;
+  const count = call.int(members.get("buckets"), [40_241, 40_242]);
   if (count < 1) throw call.malformed("buckets is no positive integer; give one", 40_243);
   const rounding = members.has("granularity")
     ? roundingOf(call, members.get("granularity"))
@@ -96,7 +104,12 @@ function bucketAuto(call: StageCall): Stage {
   const valueOf = (evaluation: Evaluation): DocumentValue => {
     const value = groupBy(evaluation) ?? null;
     if (rounding === undefined || (isNumber(value) && toDouble(value) >= 0)) return value;
-    throw call.needs("a number that is not negative, for its granularity", value, 40_258);
+    const ofNumber = isNumber(value) && toDouble(value) < 0 ? 40_260 : 40_259;
+    throw call.needs(
+      "a number that is not negative, for its granularity",
+      value,
+      isNumber(value) ? ofNumber : 40_258,
+    );
   };
   return async function* (input) {
     const memory = run.memory.reserve(at);
@@ -221,7 +234,10 @@ function roundingOf(call: StageCall, name: Value): Rounding {
   const series = SERIES.get(name);
   if (series === undefined && name !== "POWERSOF2") {
     const known = [...SERIES.keys(), "POWERSOF2"].join(", ");
-    throw call.malformed(`the granularity is unknown; known are ${known}`, 40_257);
+    throw call.malformed(
+      `the granularity is unknown; known are ${known}`,
+      typeof name === "string" ? 40_257 : 40_261,
+    );
   }
   return (value, direction) => {
     if (!isNumber(value)) return value;

@@ -6,6 +6,7 @@
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { collate } from "../collation/collation.ts";
+import { isNumber } from "../expression/arithmetic.ts";
 import { type Evaluation, type Evaluator, type Value, isArray } from "../expression/evaluation.ts";
 import { Call, describe } from "../expression/operator.ts";
 import { type ExternalSorter } from "../sort/external-sorter.ts";
@@ -34,7 +35,10 @@ const ACCUMULATOR_BYTES = 240;
 function group(call: StageCall): Stage {
   const id = isDocument(call.operand) ? memberOf(call.operand, "_id") : undefined;
   if (id === undefined)
-    throw call.malformed("there is no _id; give null for one group of all", 15_955);
+    throw call.malformed(
+      "there is no _id; give null for one group of all",
+      isDocument(call.operand) ? 15_955 : 15_947,
+    );
   const fields = entriesOf(call.operand as never).filter(([name]) => name !== "_id");
   return grouping(new Grouping(call, fields), idOf(call, id));
 }
@@ -42,8 +46,17 @@ function group(call: StageCall): Stage {
 /** In an `_id` that is an object of one field, MongoDB takes a missing value for `null`. */
 function idOf(call: StageCall, id: DocumentValue): Evaluator {
   const [only, other] = isDocument(id) ? entriesOf(id) : [];
+  const isListed = only !== undefined && !only[0].startsWith("$");
+  if (
+    isListed &&
+    entriesOf(id as never).some(([, each]) => typeof each === "boolean" || isNumber(each))
+  )
+    throw call.malformed(
+      'a field of _id is a number or a boolean; write "$field", or use $literal',
+      17_390,
+    );
   const evaluate = call.compile(id, "_id");
-  if (only === undefined || other !== undefined || only[0].startsWith("$")) return evaluate;
+  if (!isListed || other !== undefined) return evaluate;
   return (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]);
 }
 
@@ -58,12 +71,23 @@ function count(call: StageCall): Stage {
 
 export function countName(call: StageCall): string {
   const name = call.operand;
-  if (typeof name === "string" && /^(?!_id$)[^$.\0][^.\0]*$/u.test(name)) return name;
+  const fault =
+    typeof name === "string" ? COUNT_FAULTS.find(([form]) => form.test(name))?.[1] : 40_156;
+  if (fault === undefined) return name as string;
   throw call.malformed(
     "give the name of a field other than _id, without dots and a leading $",
-    40_156,
+    fault,
   );
 }
+
+/** The names that `$count` refuses, with MongoDB's numbers. */
+const COUNT_FAULTS = [
+  [/^$/u, 40_157],
+  [/^\$/u, 40_158],
+  [/\0/u, 40_159],
+  [/\./u, 40_160],
+  [/^_id$/u, 9_039_800],
+] as const;
 
 function sortByCount(call: StageCall): Stage {
   const { operand } = call;
@@ -102,12 +126,12 @@ export class Grouping {
       if (only === undefined || other !== undefined || !only[0].startsWith("$"))
         throw call.malformed(
           `${quote(name)} is ${describe(given)}; give one accumulator, such as {$sum: 1}`,
-          40_234,
+          other === undefined ? 40_234 : 40_238,
         );
       if (name.includes(".") || name.startsWith("$"))
         throw call.malformed(
           `${quote(name)} has a dot or a leading $; choose another name`,
-          40_235,
+          name.includes(".") ? 40_235 : 40_236,
         );
       if (isArray(only[1]))
         throw call.malformed(

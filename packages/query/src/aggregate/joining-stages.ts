@@ -3,6 +3,7 @@ import {
   type DocumentValue,
   MemberNames,
   appendMembers,
+  documentOf,
   encodeDocument,
   entriesOf,
   isDocument,
@@ -96,7 +97,10 @@ function joining(
 
 async function lookup(call: StageCall): Promise<Stage> {
   const members = lookupMembers(call);
-  const stages = givenStages(members.get("pipeline") ?? [], `${call.at}.pipeline`);
+  const stages = givenStages(
+    members.has("pipeline") ? members.get("pipeline") : [],
+    `${call.at}.pipeline`,
+  );
   const from = sourceOf(call, members.get("from"), stages);
   const variables = call
     .variables(members.get("let"))
@@ -143,7 +147,8 @@ async function lookup(call: StageCall): Promise<Stage> {
 
 function lookupMembers(call: StageCall): Members {
   const known = ["as", "from", "localField", "foreignField", "let", "pipeline"];
-  const members: Members = new Map(isDocument(call.operand) ? entriesOf(call.operand) : []);
+  const given = isDocument(call.operand) ? entriesOf(call.operand) : [];
+  const members: Members = new Map(given.filter(([name, value]) => !isAbsent(name, value)));
   const unknown = [...members.keys()].find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw call.malformed(`${quote(unknown)} is no argument; known are ${known.join(", ")}`, 40_415);
@@ -157,6 +162,11 @@ function lookupMembers(call: StageCall): Members {
     "give both localField and foreignField, or a pipeline; let needs a pipeline",
     9,
   );
+}
+
+function isAbsent(name: string, value: Value): boolean {
+  if (name === "localField" || name === "foreignField") return value === null || value === "";
+  return name === "let" && value === null;
 }
 
 /** The collection of a sub-pipeline; `undefined` if it begins with `$documents`. */
@@ -230,7 +240,9 @@ function isRandom(value: DocumentValue): boolean {
   if (isArray(value)) return value.some(isRandom);
   return (
     isDocument(value) &&
-    entriesOf(value).some(([name, member]) => /^\$(?:rand|sample)/u.test(name) || isRandom(member))
+    entriesOf(value).some(
+      ([name, member]) => /^\$(?:rand|sample|create)/u.test(name) || isRandom(member),
+    )
   );
 }
 
@@ -270,7 +282,8 @@ function graphLookup(call: StageCall): Stage {
     ["from", "startWith", "connectFromField", "connectToField", "as"],
     ["maxDepth", "depthField", "restrictSearchWithMatch"],
   );
-  const pathOf = (name: string): readonly string[] => call.outputPath(members.get(name), name);
+  const pathOf = (name: string): readonly string[] =>
+    call.outputPath(members.get(name), name, 40_103);
   const join = new Join(call, call.collection(members.get("from")), pathOf("connectToField"));
   const startWith = call.compile(readExpression(members.get("startWith"), call.at), "startWith");
   const fromPath = pathOf("connectFromField");
@@ -320,13 +333,20 @@ async function unionWith(call: StageCall): Promise<Stage> {
   const members = isDocument(operand) ? call.members([], ["coll", "db", "pipeline"]) : undefined;
   const stages = givenStages(members?.get("pipeline") ?? [], `${call.at}.pipeline`);
   const inner = call.inner();
-  const from = sourceOf(call, members?.has("coll") === false ? undefined : operand, stages);
+  const from = sourceOf(call, members === undefined ? operand : nameOf(members), stages);
   const pipeline = await inner.compile(stages, inner, from);
   return async function* (input) {
     yield* input;
     call.enter(inner);
     yield* pipeline(NO_INPUT);
   };
+}
+
+/** The `{ db, coll }` among the members of `$unionWith`. */
+function nameOf(members: Members): Value {
+  return members.has("coll")
+    ? documentOf([...members].filter(([name]) => name !== "pipeline"))
+    : undefined;
 }
 
 async function facet(call: StageCall): Promise<Stage> {
@@ -340,9 +360,9 @@ async function facet(call: StageCall): Promise<Stage> {
     if (call.outputPath(name, "a name").length > 1 || !isArray(pipeline))
       throw call.malformed(
         `${quote(name)} is no facet; give a name without dots, and a list of stages`,
-        40_170,
+        name.includes(".") ? 16_412 : 40_170,
       );
-    branches.push(await inner.compile(givenStages(pipeline, `${at}.${name}`), inner));
+    branches.push(await inner.compile(givenStages(pipeline, `${at}.${name}`, 40_171), inner));
   }
   return async function* (input) {
     call.enter(inner);

@@ -7,6 +7,7 @@ import { readExpression } from "../expression/expression-compiler.ts";
 import { errorAt } from "../expression/operator.ts";
 import { queryError } from "../query-error.ts";
 import { BUCKET_STAGES } from "./buckets.ts";
+import { GAP_STAGES } from "./gap-stages.ts";
 import { GROUP_STAGES, countName } from "./group.ts";
 import { JOINING_STAGES } from "./joining-stages.ts";
 import {
@@ -33,6 +34,7 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
     ...BUCKET_STAGES,
     ...JOINING_STAGES,
     ...WINDOW_STAGES,
+    ...GAP_STAGES,
   }),
 );
 
@@ -47,7 +49,6 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
         "$search $searchMeta $vectorSearch $rankFusion $scoreFusion $score $listSearchIndexes",
         "there is no search",
       ],
-      ["$densify $fill", "use $setWindowFields, or fill the gaps in the program"],
       [
         "$collStats $indexStats $planCacheStats $queryStats $querySettings $currentOp $listSessions $listLocalSessions " +
           "$listCatalog $listClusterCatalog $listSampledQueries $shardedDataDistribution",
@@ -108,41 +109,51 @@ export async function compilePipeline(
   return { stage, query, reports: calls.map(({ report }) => report) };
 }
 
+/** MongoDB's numbers for `$out` and `$merge` within these stages. */
+const WRITER_CODES: Readonly<Record<string, number>> = {
+  $facet: 40_600,
+  $lookup: 51_047,
+  $unionWith: 31_441,
+};
+
 function checkPlaces(given: readonly GivenStage[], { run, parents }: Surroundings): void {
   run.stageCount += given.length;
   if (run.stageCount > STAGES_MAX)
     throw queryError(
       "QUERY_TOO_LARGE",
       `a pipeline has more than the ${STAGES_MAX} stages allowed; split it`,
+      { mongoCode: 7_749_501 },
     );
   if (parents.length > NESTING_MAX) {
     const message = `sub-pipelines nest deeper than the ${NESTING_MAX} levels allowed; split the pipeline`;
     throw queryError("QUERY_TOO_DEEP", message, { mongoCode: 232 });
   }
-  for (const [position, { name, at }] of given.entries()) {
-    if (name === "$out" || name === "$merge")
-      throw errorAt(
-        "QUERY_BAD_OPERAND",
-        at,
-        `${name} is the last stage of the outermost pipeline; move it`,
-        40_601,
-      );
-    if (parents.includes("$facet") && (name === "$facet" || name === "$documents"))
-      throw errorAt(
-        "QUERY_BAD_OPERAND",
-        at,
-        `${name} cannot stand within $facet; move it out`,
-        40_600,
-      );
-    if (name === "$documents" && position > 0)
-      throw errorAt(
-        "QUERY_BAD_OPERAND",
-        at,
-        "$documents is the first stage; use it within $unionWith",
-        40_602,
-      );
-    if (!STAGES.has(name)) throw unknownStage(name, at);
-  }
+  for (const [position, stage] of given.entries()) checkPlace(stage, position, parents);
+}
+
+function checkPlace({ name, at }: GivenStage, position: number, parents: readonly string[]): void {
+  if (name === "$out" || name === "$merge")
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      `${name} is the last stage of the outermost pipeline; move it`,
+      WRITER_CODES[parents.at(-1) ?? ""] ?? 40_601,
+    );
+  if (parents.includes("$facet") && (name === "$facet" || name === "$documents"))
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      `${name} cannot stand within $facet; move it out`,
+      40_600,
+    );
+  if (name === "$documents" && position > 0)
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      "$documents is the first stage; use it within $unionWith",
+      40_602,
+    );
+  if (!STAGES.has(name)) throw unknownStage(name, at);
 }
 
 function unknownStage(name: string, at: string): Error {

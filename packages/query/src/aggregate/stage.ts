@@ -4,6 +4,7 @@
  */
 import {
   type AnyDocument,
+  Decimal128,
   type DocumentValue,
   MemberNames,
   encodeValueKey,
@@ -16,8 +17,19 @@ import { quote } from "@kvs/env";
 import { type FindQuery, type StageExplanation } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
 import { type QueryPlan, planOf } from "../database/query-plan.ts";
-import { exactLong, isNumber, toDouble } from "../expression/arithmetic.ts";
-import { Evaluation, type ExpressionScope, type Value } from "../expression/evaluation.ts";
+import {
+  type NumberValue,
+  exactLong,
+  isNumber,
+  roundDouble,
+  toDouble,
+} from "../expression/arithmetic.ts";
+import {
+  Evaluation,
+  type ExpressionScope,
+  type Value,
+  isNullish,
+} from "../expression/evaluation.ts";
 import {
   ExpressionCompiler,
   type ExpressionOptions,
@@ -94,31 +106,38 @@ export class StageCall extends Call {
   }
 
   /** The names of a path that `read` is to decode. */
-  path(given: Value, what: string): readonly string[] {
-    const names = this.outputPath(given, what);
+  path(given: Value, what: string, mongoCode?: number): readonly string[] {
+    const names = this.outputPath(given, what, mongoCode);
     this.compile(`$${names[0]}`, what);
     return names;
   }
 
-  outputPath(given: Value, what: string): readonly string[] {
+  /** @param mongoCode That of a value that is no text. */
+  outputPath(given: Value, what: string, mongoCode = 14): readonly string[] {
     if (typeof given === "string") return fieldNames(given, this.at);
-    throw this.malformed(`${what} is ${describe(given)}; give the name of a field`, 9);
+    throw this.malformed(
+      `${what} is ${describe(given)}; give the name of a field`,
+      isNullish(given) && mongoCode === 14 ? 40_414 : mongoCode,
+    );
   }
 
   /** A sort whose fields `read` decodes. Stages take only 1 and -1. */
   order(given: Value): SortSpec {
     const fields = isDocument(given) ? entriesOf(given) : [];
     if (fields.length === 0)
-      throw this.malformed("there is no field to sort by; write {field: 1}", 15_976);
+      throw this.malformed(
+        "there is no field to sort by; write {field: 1}",
+        isDocument(given) ? 15_976 : this.name === "$sort" ? 15_973 : 14,
+      );
     const pairs = fields.map(([name, direction]) => {
       this.path(name, "a field of the sort");
       if (isDocument(direction) && memberOf(direction, "$meta") !== undefined)
         return [name, direction];
-      const sign = isNumber(direction) ? Math.trunc(toDouble(direction)) : 0;
+      const sign = isNumber(direction) ? wholeOf(direction) : 0;
       if (Math.abs(sign) === 1) return [name, sign];
       throw this.malformed(
         `the direction of ${quote(name)} is ${describe(direction)}; give 1 or -1`,
-        15_975,
+        isNumber(direction) ? 15_975 : 15_974,
       );
     });
     return parseSort(pairs, this.within.collation);
@@ -147,13 +166,26 @@ export class StageCall extends Call {
   }
 
   /** The name in `"name"` or `{ db, coll }`. @throws {KvsError} `QUERY_UNSUPPORTED` for another database. */
-  collection(given: Value): string {
+  collection(given: Value, mongoCode = 9): string {
     const [name, database] = isDocument(given)
       ? [memberOf(given, "coll"), memberOf(given, "db")]
       : [given, undefined];
+    if (
+      isDocument(given) &&
+      entriesOf(given).some(([member]) => member !== "db" && member !== "coll")
+    )
+      throw this.malformed(
+        "a collection has the members db and coll; leave the others out",
+        40_415,
+      );
+    if (!isNullish(database) && typeof database !== "string")
+      throw this.malformed(`db is ${describe(database)}; give its name`, 14);
     if (typeof name !== "string")
-      throw this.malformed(`the collection is ${describe(name)}; give its name`, 9);
-    if (database === undefined || database === this.run.database) return name;
+      throw this.malformed(
+        `the collection is ${describe(name)}; give its name`,
+        isDocument(given) ? 14 : mongoCode,
+      );
+    if (isNullish(database) || database === "" || database === this.run.database) return name;
     const problem = "a pipeline cannot reach another database; leave db out";
     throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 238);
   }
@@ -175,8 +207,8 @@ export class StageCall extends Call {
 
   /** The names and expressions of a `let`. */
   variables(given: Value): [string, DocumentValue][] {
-    if (given === undefined) return [];
-    if (!isDocument(given)) throw this.malformed(`let is ${describe(given)}; give an object`, 9);
+    if (isNullish(given)) return [];
+    if (!isDocument(given)) throw this.malformed(`let is ${describe(given)}; give an object`, 14);
     const variables = entriesOf(readExpression(given, this.at) as AnyDocument);
     const bad = variables.find(([name]) => !/^[a-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name));
     if (bad === undefined) return variables;
@@ -187,12 +219,17 @@ export class StageCall extends Call {
   }
 }
 
+/** The integer that MongoDB takes a number for: it rounds a decimal, and cuts a double. */
+export function wholeOf(value: NumberValue): number {
+  return roundDouble(toDouble(value), value instanceof Decimal128 ? "even" : "zero");
+}
+
 export function expressionOptions({ collation, scope }: Surroundings): ExpressionOptions {
   return { collation, variables: [...scope.variables.keys()] };
 }
 
 /** Checks the form of a list of stages. */
-export function givenStages(pipeline: Value, at: string): GivenStage[] {
+export function givenStages(pipeline: Value, at: string, noStageCode = 14): GivenStage[] {
   if (!Array.isArray(pipeline))
     throw errorAt(
       "QUERY_BAD_OPERAND",
@@ -209,7 +246,7 @@ export function givenStages(pipeline: Value, at: string): GivenStage[] {
       "QUERY_BAD_OPERAND",
       `${at}[${position}]`,
       problem,
-      isDocument(stage) ? 40_323 : 14,
+      isDocument(stage) ? 40_323 : noStageCode,
     );
   });
 }

@@ -8,12 +8,11 @@ import {
   encodeDocument,
   isDocument,
   isEncodedArray,
-  memberOf,
 } from "@kvs/codec";
 import { QueryExecution } from "../database/query-execution.ts";
 import { wholeBytes } from "../database/write-operation.ts";
 import { parsePath } from "../document-path.ts";
-import { exactLong, isNumber, toDouble } from "../expression/arithmetic.ts";
+import { exactLong, isNumber } from "../expression/arithmetic.ts";
 import { Evaluation, type Value, isArray } from "../expression/evaluation.ts";
 import { describe } from "../expression/operator.ts";
 import { compileReshape } from "../expression/reshape.ts";
@@ -34,6 +33,7 @@ import {
   mapped,
   planWithin,
   visitAll,
+  wholeOf,
 } from "./stage.ts";
 
 /** The stages that make one document of each. */
@@ -153,8 +153,12 @@ function wantedBy(stages: readonly GivenStage[]): number {
 function sample(call: StageCall): Stage {
   const { run } = call;
   const size = call.members(["size"]).get("size");
-  const limit = isNumber(size) ? Math.trunc(toDouble(size)) : 0;
-  if (!(limit > 0)) throw call.malformed(`the size is ${describe(size)}; give 1 or more`, 28_747);
+  const limit = isNumber(size) ? wholeOf(size) : 0;
+  if (!(limit > 0))
+    throw call.malformed(
+      `the size is ${describe(size)}; give 1 or more`,
+      isNumber(size) ? 28_747 : 28_746,
+    );
   const keyOf = (): SortKey => [run.scope.random.nextFloat()];
   return (input) => sorted(input, run, { sort: [BY_KEY], keyOf, limit });
 }
@@ -165,20 +169,27 @@ export function unwindOptions(operand: DocumentValue): AnyDocument {
 }
 
 function unwind(call: StageCall): Stage {
-  if (isDocument(call.operand))
-    call.members(["path"], ["includeArrayIndex", "preserveNullAndEmptyArrays"]);
+  const members =
+    typeof call.operand === "string"
+      ? new Map([["path", call.operand]])
+      : call.members(["path"], ["includeArrayIndex", "preserveNullAndEmptyArrays"]);
   const [path, index, preserves = false] = [
     "path",
     "includeArrayIndex",
     "preserveNullAndEmptyArrays",
-  ].map((name) => memberOf(unwindOptions(call.operand), name));
+  ].map((name) => members.get(name));
   if (typeof path !== "string" || !path.startsWith("$"))
-    throw call.malformed('the path does not begin with $; write it as "$field"', 28_818);
+    throw call.malformed(
+      'the path does not begin with $; write it as "$field"',
+      typeof path === "string" ? 28_818 : 28_808,
+    );
   if (typeof preserves !== "boolean")
     throw call.malformed("preserveNullAndEmptyArrays is no boolean; give true or false", 28_809);
   const field = new EncodedPath(call.outputPath(path.slice(1), "the path"));
   const indexField =
-    index === undefined ? undefined : new EncodedPath(call.outputPath(index, "includeArrayIndex"));
+    index === undefined
+      ? undefined
+      : new EncodedPath(call.outputPath(index, "includeArrayIndex", 28_810));
   const indexed = ([data, position]: Unwound): Soon<StoredDocument> =>
     indexField === undefined
       ? { id: undefined, data }

@@ -3,7 +3,6 @@ import {
   type AnyDocument,
   type DocumentValue,
   MemberNames,
-  ObjectId,
   compareValues,
   documentOf,
   encodeDocument,
@@ -17,6 +16,7 @@ import { duplicateId, idOf } from "../database/document-id.ts";
 import { QueryExecution } from "../database/query-execution.ts";
 import { wholeBytes } from "../database/write-operation.ts";
 import { Evaluation, type Value, isArray, isNullish } from "../expression/evaluation.ts";
+import { objectIdOf } from "../expression/hash-operators.ts";
 import { compileReshape } from "../expression/reshape.ts";
 import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -54,7 +54,7 @@ export function compileWriter(call: StageCall): Writer {
 function out(call: StageCall): Writer {
   if (isDocument(call.operand)) call.members(["coll"], ["db"]);
   return {
-    collection: call.collection(call.operand),
+    collection: call.collection(call.operand, 16_990),
     async write(results, target) {
       await target.modify([{ type: "delete", query: {}, isMany: true }]);
       for await (const documents of results)
@@ -69,9 +69,8 @@ function insertion({ run }: StageCall, document: StoredDocument, target: Target)
   const content = wholeBytes(document);
   if (!target.makesObjectIds || ID.valueIn(content) !== undefined)
     return { type: "insert", content };
-  const bytes = run.scope.random.fill(new Uint8Array(12));
-  new DataView(bytes.buffer).setUint32(0, run.scope.nowMs / 1000);
-  return { type: "insert", content: ID.setterFor(content)(encodeDocument(new ObjectId(bytes))) };
+  const id = objectIdOf(run.scope.random, run.scope.nowMs);
+  return { type: "insert", content: ID.setterFor(content)(encodeDocument(id)) };
 }
 
 const WHEN_MATCHED: readonly Value[] = ["merge", "replace", "keepExisting", "fail"];
@@ -94,13 +93,12 @@ class Merge implements Writer {
       ? call.members(["into"], ["on", "let", "whenMatched", "whenNotMatched"])
       : new Map([["into", call.operand]]);
     this.#call = call;
-    this.collection = call.collection(members.get("into"));
-    this.#on = [members.get("on") ?? "_id"].flat().map((field) => call.outputPath(field, "on"));
-    if (this.#on.length === 0) throw call.malformed("on is empty; name a field", 51_187);
+    this.collection = call.collection(members.get("into"), isDocument(call.operand) ? 51_178 : 14);
+    this.#on = pathsOf(call, members.has("on") ? members.get("on") : "_id");
     this.#names = new MemberNames(new Set(this.#on.map((path) => path[0]!)));
-    this.#whenMatched = members.get("whenMatched") ?? "merge";
+    this.#whenMatched = members.has("whenMatched") ? members.get("whenMatched") : "merge";
     this.#whenNotMatched = members.get("whenNotMatched") ?? "insert";
-    this.#checkModes(members.has("let"));
+    this.#checkModes(!isNullish(members.get("let")));
     this.#change = changeOf(call, this.#whenMatched, members.get("let"));
   }
 
@@ -109,10 +107,13 @@ class Merge implements Writer {
     if (!isArray(matched) && !WHEN_MATCHED.includes(matched))
       throw call.malformed(
         "whenMatched is unknown; give merge, replace, keepExisting, fail or a pipeline",
-        2,
+        typeof matched === "string" ? 2 : 51_191,
       );
     if (!WHEN_NOT_MATCHED.includes(unmatched))
-      throw call.malformed("whenNotMatched is unknown; give insert, discard or fail", 2);
+      throw call.malformed(
+        "whenNotMatched is unknown; give insert, discard or fail",
+        typeof unmatched === "string" ? 2 : 14,
+      );
     if ((matched === "keepExisting" || matched === "fail") && unmatched !== "insert")
       throw call.malformed(
         `with whenMatched ${matched}, nothing would be written; let whenNotMatched insert`,
@@ -228,11 +229,23 @@ class Merge implements Writer {
   }
 }
 
+function pathsOf(call: StageCall, on: Value): (readonly string[])[] {
+  const fields = [on].flat();
+  const paths = fields.map((field) => call.outputPath(field, "on", isArray(on) ? 51_134 : 51_186));
+  if (paths.length === 0) throw call.malformed("on is empty; name a field", 51_187);
+  if (new Set(fields).size < fields.length)
+    throw call.malformed("on repeats a field; name each once", 31_465);
+  return paths;
+}
+
 function changeOf(call: StageCall, whenMatched: Value, given: Value): Change {
   if (whenMatched === "merge")
     return (stored, result) => documentOf([...entriesOf(stored), ...entriesOf(result)]);
   if (!isArray(whenMatched)) return (_, result) => result;
-  const variables = [["new", "$$ROOT"] as const, ...call.variables(given)].map(
+  const own = call.variables(given);
+  if (own.some(([name, expression]) => name === "new" && expression !== "$$ROOT"))
+    throw call.malformed("$$new is the result; choose another name", 51_273);
+  const variables = [["new", "$$ROOT"] as const, ...own].map(
     ([name, expression]) => [name, call.compile(expression, name)] as const,
   );
   const inner = call.inner(variables.map(([name]) => name));

@@ -53,7 +53,8 @@ export function parseCollation(options: unknown): Collation | undefined {
   const given = checkedOptions(options);
   const name = given.get("locale");
   if (given.size === 0 || name === "simple") return undefined;
-  if (typeof name !== "string") throw badCollation("locale", 'it is missing; write locale: "en"');
+  if (typeof name !== "string")
+    throw badCollation("locale", 'it is missing; write locale: "en"', 40_414);
   const locale = LOCALES.get(name);
   if (locale === undefined) throw unknownLocale(name);
   const defaults: Settings = { ...DEFAULTS, ...locale.defaults };
@@ -131,16 +132,20 @@ function checkedOptions(options: unknown): ReadonlyMap<string, DocumentValue> {
     const choices = CHOICES.get(name);
     if (name === "locale") {
       if (typeof value !== "string")
-        throw badCollation(name, `${describeValue(value)} is no locale; write "en"`);
+        throw badCollation(name, `${describeValue(value)} is no locale; write "en"`, 14);
     } else if (choices === undefined) {
       const known = ["locale", ...CHOICES.keys()];
       const nearest = closestName(name, known);
       const advice =
         nearest === undefined ? `known are ${known.join(", ")}` : `did you mean ${nearest}?`;
-      throw badCollation(name, `there is no such option; ${advice}`);
+      throw badCollation(name, `there is no such option; ${advice}`, 40_415);
     } else if (!choices.includes(value as DocumentValue)) {
       const shown = choices.map((choice) => JSON.stringify(choice)).join(", ");
-      throw badCollation(name, `${describeValue(value)} is not valid; write one of ${shown}`);
+      throw badCollation(
+        name,
+        `${describeValue(value)} is not valid; write one of ${shown}`,
+        typeof value === typeof choices[0] ? 2 : 14,
+      );
     }
     given.set(name, value as DocumentValue);
   }
@@ -168,9 +173,9 @@ function refuseIdleOptions(settings: Settings, given: ReadonlyMap<string, unknow
   }
 }
 
-function badCollation(name: string, problem: string): Error {
+function badCollation(name: string, problem: string, mongoCode = 2): Error {
   return queryError("QUERY_BAD_OPERAND", `at collation.${name.slice(0, 40)}: ${problem}`, {
-    mongoCode: 2,
+    mongoCode,
   });
 }
 

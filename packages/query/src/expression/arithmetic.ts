@@ -7,6 +7,7 @@ import {
   type Rounding,
   addDecimals,
   decimalToInteger,
+  divideDecimals,
   doubleToDecimal,
   integerToDecimal,
   multiplyDecimals,
@@ -33,7 +34,11 @@ export function subtractNumbers(left: NumberValue, right: NumberValue): NumberVa
   if (type === "double") return asDouble(toDouble(left) - toDouble(right));
   if (type === "long") return checkedLong(toBigInt(left) - toBigInt(right));
   const subtracted = toDecimal(right);
-  return addDecimals(toDecimal(left), withSign(subtracted, !subtracted.toParts().isNegative));
+  const { kind, isNegative } = subtracted.toParts();
+  return addDecimals(
+    toDecimal(left),
+    kind === "nan" ? subtracted : withSign(subtracted, !isNegative),
+  );
 }
 
 /** The product; `undefined` where a long overflows. */
@@ -142,4 +147,26 @@ export function roundDouble(value: number, rounding: Rounding): number {
 /** @param value An int or a long. */
 export function toBigInt(value: NumberValue): bigint {
   return BigInt(value as number | bigint);
+}
+
+/** `$add` of two numbers: where a long overflows, a double. */
+export function plus(left: NumberValue, right: NumberValue): NumberValue {
+  return addNumbers(left, right) ?? asDouble(toDouble(left) + toDouble(right));
+}
+
+/** `$subtract` of two numbers: where a long overflows, a double. */
+export function minus(left: NumberValue, right: NumberValue): NumberValue {
+  return subtractNumbers(left, right) ?? asDouble(toDouble(left) - toDouble(right));
+}
+
+/** `$multiply` of two numbers: where a long overflows, a double. */
+export function times(left: NumberValue, right: NumberValue): NumberValue {
+  return multiplyNumbers(left, right) ?? asDouble(toDouble(left) * toDouble(right));
+}
+
+/** The quotient: a decimal if either number is one, else a double. */
+export function quotient(left: NumberValue, right: NumberValue): NumberValue {
+  if (widerType(left, right) === "decimal")
+    return divideDecimals(toDecimal(left), toDecimal(right));
+  return asDouble(toDouble(left) / toDouble(right));
 }

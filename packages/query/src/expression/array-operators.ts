@@ -1,6 +1,6 @@
 /** Operators on arrays, also as sets. */
 import { type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { exactInt, exactLong } from "./arithmetic.ts";
+import { exactInt, exactLong, isNumber } from "./arithmetic.ts";
 import {
   type Evaluation,
   type Evaluator,
@@ -43,6 +43,10 @@ export const ARRAY_OPERATORS: Operators = {
   $indexOfArray: variadic(2, 4, indexOfArray),
   $zip: zip,
   $sortArray: sortArray,
+  $top: sortedEnd((array) => array[0] ?? null),
+  $bottom: sortedEnd((array) => array.at(-1) ?? null),
+  $topN: sortedEnd((array, count) => array.slice(0, count)),
+  $bottomN: sortedEnd((array, count) => array.slice(Math.max(0, array.length - count))),
   $firstN: some((array, count) => array.slice(0, count)),
   $lastN: some((array, count) => array.slice(-count)),
   $minN: some((array, count, call, run) =>
@@ -68,7 +72,7 @@ export const ARRAY_OPERATORS: Operators = {
   $setUnion: (call) => joining(call, 17_043, (elements, run) => setOf(elements, call, run)),
   $setIntersection: intersection,
   $setDifference: binary(difference),
-  $setEquals: variadic(2, Infinity, areEqualSets),
+  $setEquals: variadic(2, Infinity, areEqualSets, 17_045),
   $setIsSubset: binary((left, right, call, run) => {
     const [part, whole] = [call.array(left, 17_046), setOf(call.array(right, 17_042), call, run)];
     return part.every((element) => positionIn(whole, element, call, run) >= 0);
@@ -157,7 +161,11 @@ function zip(call: Call): Evaluator {
   const members = call.members(["inputs"], ["useLongestLength", "defaults"]);
   const listed = (name: string): Evaluator[] => {
     const written = members.has(name) ? members.get(name) : [];
-    if (!isArray(written)) throw call.malformed(`${name} is no array; write its elements out`);
+    if (!isArray(written))
+      throw call.malformed(
+        `${name} is no array; write its elements out`,
+        name === "inputs" ? 34_461 : 34_462,
+      );
     return written.map((argument, position) => call.compile(argument, `${name}[${position}]`));
   };
   const [inputs, defaults] = [listed("inputs"), listed("defaults")];
@@ -168,6 +176,7 @@ function zip(call: Call): Evaluator {
   if (defaults.length > 0 && (!isLongest || defaults.length !== inputs.length)) {
     throw call.malformed(
       "defaults do not fit; give one for each input, and useLongestLength: true",
+      isLongest ? 34_467 : 34_466,
     );
   }
   return (run) => {
@@ -207,13 +216,37 @@ function some(take: (array: List, count: number, call: Call, run: Evaluation) =>
 }
 
 function sortArray(call: Call): Evaluator {
-  const members = call.members(["input", "sortBy"]);
+  return sorting(call, call.members(["input", "sortBy"]), 2_942_504);
+}
+
+/** `$top` and its kin. */
+function sortedEnd(take: (array: List, count: number) => Value): Operator {
+  return (call) => {
+    const members = call.members(["input", "sortBy", ...(call.name.endsWith("N") ? ["n"] : [])]);
+    const [input, n] = [
+      sorting(call, members, 721_213),
+      call.compile(members.has("n") ? members.get("n")! : 1, "n"),
+    ];
+    return (run) => {
+      const [array, count] = [input(run), n(run)];
+      if (array === null || isNullish(count)) return null;
+      return take(array, call.index(count, [721_210, 721_210, 721_212]));
+    };
+  };
+}
+
+/** The `input` in the order of `sortBy`. */
+function sorting(
+  call: Call,
+  members: ReadonlyMap<string, DocumentValue>,
+  mongoCode: number,
+): (run: Evaluation) => List | null {
   const input = call.compile(members.get("input")!, "input");
   const keys = sortKeys(members.get("sortBy")!, call);
   return (run) => {
     const value = input(run);
     if (isNullish(value)) return null;
-    return call.array(value, 2_942_504).toSorted((left, right) => {
+    return call.array(value, mongoCode).toSorted((left, right) => {
       for (const { names, direction } of keys) {
         run.spend(1 + names.length);
         const order = call.compiler.compare(sortValue(left, names), sortValue(right, names), run);
@@ -237,9 +270,10 @@ function sortKeys(
     keys.length === 0 ||
     keys.some(({ names, direction }) => Math.abs(direction) !== 1 || names.includes(""))
   ) {
+    const ofPlain = isNumber(sortBy) ? 2_942_506 : 2_942_507;
     throw call.malformed(
       "sortBy is no order; give 1, -1, or an object of paths with 1 or -1",
-      2_942_505,
+      isDocument(sortBy) ? 2_942_505 : ofPlain,
     );
   }
   return keys;
@@ -312,9 +346,9 @@ function difference(left: Value, right: Value, call: Call, run: Evaluation): Val
 }
 
 function areEqualSets(values: readonly Value[], call: Call, run: Evaluation): boolean {
-  const first = setOf(call.array(values[0], 17_044), call, run);
+  const first = setOf(call.array(values[0], 5_887_502), call, run);
   return values.slice(1).every((value) => {
-    const other = setOf(call.array(value, 17_044), call, run);
+    const other = setOf(call.array(value, 5_887_502), call, run);
     return call.compiler.compare(first, other, run) === 0;
   });
 }

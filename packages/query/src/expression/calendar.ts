@@ -46,7 +46,7 @@ export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
   }
   const offsetMs = (utcMs: number): number => {
     run.spend(LOOKUP_STEPS);
-    const isName = /^[A-Z][\w+/-]{0,63}$/.test(name);
+    const isName = /^[A-Z][\w+/-]{0,63}$/.test(name) && !/^[A-Z]{4,}\//.test(name);
     const seconds = isName
       ? zones.offsetSeconds(name, checkedDate(utcMs, call).getTime())
       : undefined;
@@ -131,4 +131,29 @@ function isoDayOfWeek(local: Date): number {
 /** A week belongs to the year of its Thursday. */
 function thursdayOf(local: Date): Date {
   return toDate(local.getTime() + (4 - isoDayOfWeek(local)) * DAY_MS);
+}
+
+/** A unit of time: so many months, or so many milliseconds. From the day on, it follows the zone's clocks. */
+export interface Unit {
+  readonly months: number;
+  readonly ms: number;
+}
+
+export const UNITS: ReadonlyMap<string, Unit> = new Map([
+  ["year", { months: 12, ms: 0 }],
+  ["quarter", { months: 3, ms: 0 }],
+  ["month", { months: 1, ms: 0 }],
+  ["week", { months: 0, ms: WEEK_MS }],
+  ["day", { months: 0, ms: DAY_MS }],
+  ["hour", { months: 0, ms: HOUR_MS }],
+  ["minute", { months: 0, ms: MINUTE_MS }],
+  ["second", { months: 0, ms: 1000 }],
+  ["millisecond", { months: 0, ms: 1 }],
+]);
+
+/** The 31st becomes the last day of a shorter month. */
+export function addMonths(local: Date, months: number): number {
+  const [year, month] = [local.getUTCFullYear(), local.getUTCMonth() + 1 + months];
+  const day = Math.min(local.getUTCDate(), daysInMonth(year, month));
+  return toDate(local.getTime()).setUTCFullYear(year, month - 1, day);
 }

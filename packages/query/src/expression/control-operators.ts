@@ -57,7 +57,7 @@ function condition(call: Call): Evaluator {
 }
 
 function ifNull(call: Call): Evaluator {
-  const list = call.list(2);
+  const list = call.list(2, Infinity, 1_257_300);
   return (run) => {
     let value: Value;
     for (const argument of list) {
@@ -72,11 +72,14 @@ function branches(call: Call): Evaluator {
   const members = call.members(["branches"], ["default"]);
   const written = members.get("branches");
   if (!isArray(written) || written.length === 0) {
-    throw call.malformed("branches is no array or is empty; give at least one { case, then }");
+    throw call.malformed(
+      "branches is no array or is empty; give at least one { case, then }",
+      isArray(written) ? 40_068 : 40_061,
+    );
   }
   const cases = written.map((branch, position) => {
     const at = `${call.at}.branches[${position}]`;
-    const named = new Call(call.name, branch, at, call.compiler).named(["case", "then"]);
+    const named = new Call("$switch.branches", branch, at, call.compiler).named(["case", "then"]);
     return [named.case, named.then] as const;
   });
   const otherwise = optional(call, members, "default");
@@ -91,7 +94,10 @@ function letVariables(call: Call): Evaluator {
   const members = call.members(["vars", "in"]);
   const variables = members.get("vars")!;
   if (!isDocument(variables))
-    throw call.malformed(`vars is ${describe(variables)}; give an object`);
+    throw call.malformed(
+      `vars is ${describe(variables)}; give an object`,
+      isArray(variables) ? 9 : 10_065,
+    );
   const entries = entriesOf(variables);
   const values = entries.map(([name, value]) => call.compile(value, `vars.${name}`));
   const names = entries.map(([name]) => variableName(call, name));

@@ -132,6 +132,13 @@ function plainText(value: DocumentValue): string {
   );
 }
 
+export function objectIdFrom(value: DocumentValue): ObjectId | undefined {
+  if (value instanceof ObjectId) return value;
+  return typeof value === "string" && /^[\da-f]{24}$/i.test(value)
+    ? new ObjectId(value)
+    : undefined;
+}
+
 export function binaryFrom(value: DocumentValue | undefined): Binary | undefined {
   if (value instanceof Uint8Array) return new Binary(value);
   return value instanceof Binary ? value : undefined;

@@ -14,14 +14,14 @@ import {
   DATE_PARTS,
   DAY_MS,
   DAY_NAMES,
-  HOUR_MS,
-  MINUTE_MS,
+  UNITS,
   UTC,
   WEEK_MS,
+  type Unit,
   type Zone,
+  addMonths,
   checkedDate,
   dayStart,
-  daysInMonth,
   fromLocal,
   isoDayStart,
   zoneOf,
@@ -153,10 +153,11 @@ function fromParts(call: Call): Evaluator {
     const part = (name: string, usual: number, min = -32_768, max = 32_767): number => {
       const value = Number(exactLong(given.get(name) ?? usual));
       if (value >= min && value <= max) return value;
+      const outOfRange = name === "year" ? 40_523 : name === year ? 31_095 : 31_034;
       throw call.needs(
         `an integer from ${min} to ${max} as ${name}`,
         given.get(name),
-        Number.isNaN(value) ? 40_515 : undefined,
+        Number.isNaN(value) ? 40_515 : outOfRange,
       );
     };
     const day = (isIso ? isoDayStart : dayStart)(
@@ -188,7 +189,7 @@ function formatFrom(
   if (format === undefined) return undefined;
   const value = format(run);
   if (isNullish(value)) return null;
-  const text = call.text(value);
+  const text = call.text(value, call.name === "$dateToString" ? 18_533 : 40_684);
   run.spend(text.length * 2);
   const unknown = unknownSpecifier(text, call.name === "$dateToString" ? "write" : "read");
   if (unknown !== undefined) {
@@ -246,24 +247,6 @@ function fromText(call: Call): Evaluator {
   };
 }
 
-/** A unit of time: so many months, or so many milliseconds. From the day on, it follows the zone's clocks. */
-interface Unit {
-  readonly months: number;
-  readonly ms: number;
-}
-
-const UNITS: ReadonlyMap<string, Unit> = new Map([
-  ["year", { months: 12, ms: 0 }],
-  ["quarter", { months: 3, ms: 0 }],
-  ["month", { months: 1, ms: 0 }],
-  ["week", { months: 0, ms: WEEK_MS }],
-  ["day", { months: 0, ms: DAY_MS }],
-  ["hour", { months: 0, ms: HOUR_MS }],
-  ["minute", { months: 0, ms: MINUTE_MS }],
-  ["second", { months: 0, ms: 1000 }],
-  ["millisecond", { months: 0, ms: 1 }],
-]);
-
 function unitOf(given: Given, call: Call): Unit {
   const name = call.text(given.get("unit"), 5_439_013);
   const unit = UNITS.get(name);
@@ -290,13 +273,6 @@ function shifting(sign: 1 | -1): Operator {
         : addMonths(local, amount * unit.months);
     return checkedDate(fromLocal(shifted, zone, start), call);
   });
-}
-
-/** The 31st becomes the last day of a shorter month. */
-function addMonths(local: Date, months: number): number {
-  const [year, month] = [local.getUTCFullYear(), local.getUTCMonth() + 1 + months];
-  const day = Math.min(local.getUTCDate(), daysInMonth(year, month));
-  return toDate(local.getTime()).setUTCFullYear(year, month - 1, day);
 }
 
 /** The local time from which units are counted: 1 January 2000, for weeks their first start from then on. */
@@ -332,8 +308,13 @@ function difference(given: Given, zone: Zone, call: Call): Value {
 
 function truncate(given: Given, zone: Zone, call: Call): Value {
   const [ms, unit] = [msOf(given.get("date"), call), unitOf(given, call)];
-  const size = Number(exactLong(given.get("binSize") ?? 1) ?? 0);
-  if (size < 1) throw call.needs("a positive integer as binSize", given.get("binSize"));
+  const size = Number(exactLong(given.get("binSize") ?? 1));
+  if (!(size >= 1))
+    throw call.needs(
+      "a positive integer as binSize",
+      given.get("binSize"),
+      size < 1 ? 5_439_018 : 5_439_017,
+    );
   const origin = originOf(given, unit, call);
   if (isOfClock(unit)) {
     const [from, binMs] = [fromLocal(origin, zone), size * unit.ms];

@@ -156,7 +156,8 @@ export function parseDate(
 }
 
 function readSpelling(text: string): Fields | undefined {
-  const groups = SPELLINGS.find((spelling) => spelling.test(text))?.exec(text)?.groups;
+  const spaced = text.replaceAll(/[\s\0]/g, " ");
+  const groups = SPELLINGS.find((spelling) => spelling.test(spaced))?.exec(spaced)?.groups;
   return groups && { ...groups, d: groups["d"] ?? "1" };
 }
 

@@ -14,7 +14,7 @@ const EXPONENT_MIN = -6176;
 
 export function addDecimals(left: Decimal128, right: Decimal128): Decimal128 {
   const [a, b] = [left.toParts(), right.toParts()];
-  if (a.kind === "nan" || b.kind === "nan") return decimalNaN();
+  if (a.kind === "nan" || b.kind === "nan") return a.kind === "nan" ? left : right;
   if (a.kind === "infinite") {
     return b.kind === "infinite" && a.isNegative !== b.isNegative ? decimalNaN() : left;
   }

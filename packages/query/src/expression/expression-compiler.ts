@@ -4,6 +4,7 @@ import {
   Decimal128,
   type DocumentValue,
   MinKey,
+  Timestamp,
   compareStrings,
   compareValues,
   documentOf,
@@ -16,7 +17,7 @@ import {
 } from "@kvs/codec";
 import { closestName, isKvsError, quote } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
-import { parsePath } from "../document-path.ts";
+import { emptyNameCode, parsePath } from "../document-path.ts";
 import {
   DECIMAL_STEPS,
   type Evaluation,
@@ -40,8 +41,8 @@ export const EXPRESSION_VALUES_MAX = 20_000;
 /** Regular expressions that are compiled with the expression. Each may take milliseconds, so the others wait for their use. */
 const EAGER_REGEXES_MAX = 4;
 
-const SYSTEM_VARIABLES = ["ROOT", "CURRENT", "REMOVE", "NOW"];
-const UNSUPPORTED_VARIABLES = new Set(["CLUSTER_TIME", "USER_ROLES", "SEARCH_META"]);
+const SYSTEM_VARIABLES = ["ROOT", "CURRENT", "REMOVE", "NOW", "CLUSTER_TIME"];
+const UNSUPPORTED_VARIABLES = new Set(["USER_ROLES", "SEARCH_META"]);
 
 /** Compiles the expressions that are evaluated together for a document. */
 export class ExpressionCompiler implements Compiler {
@@ -164,6 +165,13 @@ export class ExpressionCompiler implements Compiler {
 
   /** `$a.b` is short for `$$CURRENT.a.b`. */
   #path(text: string, at: string): Evaluator {
+    if (text === "$")
+      throw errorAt(
+        "QUERY_BAD_PATH",
+        at,
+        'the path is empty; write "$field", or use $literal',
+        16_872,
+      );
     const full = text.startsWith("$$") ? text.slice(2) : `CURRENT.${text.slice(1)}`;
     const dot = full.indexOf(".");
     const variable = dot < 0 ? full : full.slice(0, dot);
@@ -184,6 +192,7 @@ export class ExpressionCompiler implements Compiler {
     if (this.#outerVariables.includes(name)) return (run) => run.scope.variables?.get(name);
     if (name === "REMOVE") return this.#constant(undefined);
     if (name === "NOW") return (run) => toDate(run.scope.nowMs);
+    if (name === "CLUSTER_TIME") return (run) => timestampAt(run.scope.nowMs);
     if (UNSUPPORTED_VARIABLES.has(name)) {
       throw errorAt(
         "QUERY_UNSUPPORTED",
@@ -203,9 +212,14 @@ export class ExpressionCompiler implements Compiler {
       "QUERY_BAD_OPERAND",
       at,
       `there is no variable ${quote(name)}; ${advice}`,
-      17_276,
+      /^[A-Za-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name) ? 17_276 : 9,
     );
   }
+}
+
+/** In the scale of the gateway's `operationTime`: 4096 increments for each millisecond. */
+function timestampAt(ms: number): Timestamp {
+  return new Timestamp(Math.floor(ms / 1000) >>> 0, 1 + Math.floor(ms % 1000) * 4096);
 }
 
 /** Unlike the path of a filter, this one maps over arrays, and takes no name for an index. */
@@ -258,13 +272,13 @@ const REFERENCE_NAMES = new Set(["$ref", "$id", "$db"]);
 
 /** The names of a dotted path in an expression or a stage. */
 export function fieldNames(path: string, at: string): readonly string[] {
-  const { names } = parsePath(path, at);
+  const { names } = parsePath(path, at, emptyNameCode(path));
   const bad = names.find(
     (name) => name.includes("\0") || (name.startsWith("$") && !REFERENCE_NAMES.has(name)),
   );
   if (bad === undefined) return names;
   const problem = `the name ${quote(bad)} begins with $ or holds U+0000; use $getField or $setField for such names`;
-  throw errorAt("QUERY_BAD_PATH", at, problem, 16_410);
+  throw errorAt("QUERY_BAD_PATH", at, problem, bad.startsWith("$") ? 16_410 : 16_411);
 }
 
 /**

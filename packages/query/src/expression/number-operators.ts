@@ -2,17 +2,18 @@
 import { Decimal128, compareValues, isDate } from "@kvs/codec";
 import {
   type NumberValue,
-  addNumbers,
   asDouble,
   checkedLong,
   intOrLong,
   isInt,
   isNumber,
+  minus,
   multiplyNumbers,
   numberType,
+  plus,
+  quotient,
   roundDouble,
   roundedLong,
-  subtractNumbers,
   toBigInt,
   toDecimal,
   toDouble,
@@ -120,6 +121,7 @@ export const NUMBER_OPERATORS: Operators = {
   $bitXor: bitwise(0n, (left, right) => left ^ right),
   $bitNot: ofNumber((value, call) => ~integer(value, call)),
   $rand: random,
+  $sigmoid: sigmoid,
 };
 
 /** The value, which must be a number; a decimal is paid for. */
@@ -167,7 +169,7 @@ function add(call: Call): Evaluator {
       } else if (dateMs === undefined) {
         const number = numberOf(value, call, run);
         if (sum instanceof Decimal128) run.spend(DECIMAL_STEPS);
-        sum = addNumbers(sum, number) ?? asDouble(toDouble(sum) + toDouble(number));
+        sum = plus(sum, number);
       } else {
         dateMs += wholeMs(numberOf(value, call, run), call);
       }
@@ -188,8 +190,7 @@ function subtract(left: Value, right: Value, call: Call, run: Evaluation): Value
   const subtracted = numberOf(right, call, run);
   if (isDate(left))
     return checkedDate(Number(BigInt(left.getTime()) - wholeMs(subtracted, call)), call);
-  const from = numberOf(left, call, run);
-  return subtractNumbers(from, subtracted) ?? asDouble(toDouble(from) - toDouble(subtracted));
+  return minus(numberOf(left, call, run), subtracted);
 }
 
 function multiply(call: Call): Evaluator {
@@ -213,14 +214,16 @@ function multiply(call: Call): Evaluator {
 
 function divide(left: NumberValue, right: NumberValue, call: Call): Value {
   if (!isTruthy(right)) throw call.failed("the divisor is zero; rule that out with $cond", 2);
-  if (widerType(left, right) === "decimal")
-    return divideDecimals(toDecimal(left), toDecimal(right));
-  return asDouble(toDouble(left) / toDouble(right));
+  return quotient(left, right);
 }
 
 function remainder(left: NumberValue, right: NumberValue, call: Call): Value {
-  if (!isTruthy(right)) throw call.failed("the divisor is zero; rule that out with $cond", 16_610);
   const type = widerType(left, right);
+  if (!isTruthy(right))
+    throw call.failed(
+      "the divisor is zero; rule that out with $cond",
+      type === "decimal" ? 5_733_415 : 16_610,
+    );
   if (type === "decimal") return decimalRemainder(toDecimal(left), toDecimal(right));
   if (type === "long") return toBigInt(left) % toBigInt(right);
   const rest = toDouble(left) % toDouble(right);
@@ -295,8 +298,7 @@ function toPlace(rounding: Rounding): Operator {
     const value = numberOf(values[0], call, run, 51_081);
     const given = values.length === 1 ? 0 : values[1];
     if (isNullish(given)) return null;
-    const place = call.int(given);
-    if (place < -20 || place > 100) throw call.needs("a place from -20 to 100", given, 51_083);
+    const place = placeOf(given, call);
     if (value instanceof Decimal128)
       return quantize(value, 0 - place, rounding) ?? withAllDigits(value);
     if (place === 0) return toWhole(value, rounding);
@@ -307,6 +309,13 @@ function toPlace(rounding: Rounding): Operator {
     const rounded = quantize(doubleToDecimal(toDouble(value), 34), -place, rounding);
     return rounded === undefined ? value : asDouble(toDouble(rounded));
   });
+}
+
+function placeOf(given: Value, call: Call): number {
+  const isLong = isNumber(given) && roundedLong(given, "zero") !== undefined;
+  const place = call.int(given, [16_004, isLong ? 51_082 : 31_109]);
+  if (place < -20 || place > 100) throw call.needs("a place from -20 to 100", given, 51_083);
+  return place;
 }
 
 function roundInteger(value: NumberValue, place: number, rounding: Rounding, call: Call): Value {
@@ -336,6 +345,22 @@ function real(name: DecimalFunction, ofDouble: (x: number) => number, domain?: D
     if (result === undefined) throw call.needs("an angle below 1E+101", value);
     return result;
   });
+}
+
+function sigmoid(call: Call): Evaluator {
+  const argument = call.compiler.compile(call.operand, call.at);
+  return (run) => {
+    const value = argument(run);
+    if (isNullish(value)) return null;
+    const number = numberOf(value, call, run);
+    if (!(number instanceof Decimal128)) return asDouble(1 / (1 + Math.exp(-toDouble(number))));
+    if (isNotANumber(number)) return number;
+    run.spend(DECIMAL_FUNCTION_STEPS);
+    return quotient(
+      1,
+      plus(1, decimalFunction("exp", withSign(number, !number.toParts().isNegative))!),
+    );
+  };
 }
 
 function scaled(factor: number, decimalFactor: string): Operator {
@@ -369,11 +394,7 @@ function integer(value: Value, call: Call): number | bigint {
 
 function random(call: Call): Evaluator {
   call.nothing();
-  return ({ scope }) => {
-    if (scope.random === undefined)
-      throw call.failed("there is no source of chance here; leave $rand out");
-    return asDouble(scope.random.nextFloat());
-  };
+  return (run) => asDouble(call.random(run).nextFloat());
 }
 
 function isNotANumber(value: NumberValue): boolean {

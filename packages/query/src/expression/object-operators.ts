@@ -1,5 +1,12 @@
 /** Operators that take objects apart and put them together. */
-import { type DocumentValue, documentOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec";
 import { type Evaluation, type Evaluator, type Value, isArray, isNullish } from "./evaluation.ts";
 import { type Call, type Operators, unaryOrNull, variadic } from "./operator.ts";
 
@@ -50,34 +57,43 @@ function fromPairs(value: DocumentValue, call: Call, run: Evaluation): Value {
   const pairs = call.array(value, 40_386);
   run.spend(pairs.length * 2 * MEMBER_STEPS);
   const members = new Map<string, DocumentValue>();
+  const isListed = isArray(pairs[0]);
   for (const pair of pairs) {
-    const [name, member] = isArray(pairs[0]) ? listedPair(pair) : namedPair(pair, run);
-    if (typeof name !== "string" || member === undefined || name.includes("\0")) {
-      throw call.needs(
+    const refusal = (mongoCode: number): Error =>
+      call.needs(
         "only pairs [name, value] or only { k: name, v: value }, with texts as names",
         pair,
+        mongoCode,
       );
-    }
+    if (!isListed && !isDocument(pairs[0])) throw refusal(40_398);
+    const [name, member] = isListed ? listedPair(pair, refusal) : namedPair(pair, refusal, run);
+    if (typeof name !== "string") throw refusal(isListed ? 40_395 : 40_394);
+    if (name.includes("\0")) throw refusal(isListed ? 4_940_400 : 4_940_401);
     run.spendOnText(name.length);
-    members.set(name, member);
+    members.set(name, member!);
   }
   return documentOf([...members]);
 }
 
-function listedPair(pair: DocumentValue): readonly Value[] {
-  return isArray(pair) && pair.length === 2 ? pair : [];
+type Refusal = (mongoCode: number) => Error;
+
+function listedPair(pair: DocumentValue, refusal: Refusal): readonly Value[] {
+  if (!isArray(pair)) throw refusal(40_396);
+  if (pair.length !== 2) throw refusal(40_397);
+  return pair;
 }
 
-function namedPair(pair: DocumentValue, run: Evaluation): readonly Value[] {
-  return isDocument(pair) && run.entries(pair).length === 2
-    ? [memberOf(pair, "k"), memberOf(pair, "v")]
-    : [];
+function namedPair(pair: DocumentValue, refusal: Refusal, run: Evaluation): readonly Value[] {
+  if (!isDocument(pair)) throw refusal(40_391);
+  if (run.entries(pair).length !== 2) throw refusal(40_392);
+  const both = [memberOf(pair, "k"), memberOf(pair, "v")];
+  if (both.includes(undefined)) throw refusal(40_393);
+  return both;
 }
 
 function getField(call: Call): Evaluator {
   const { operand } = call;
-  const isNamed =
-    isDocument(operand) && (memberOf(operand, "field") ?? memberOf(operand, "input")) !== undefined;
+  const isNamed = isDocument(operand) && entriesOf(operand)[0]?.[0].startsWith("$") !== true;
   const { field, input } = isNamed
     ? call.named(["field", "input"])
     : { field: call.compile(operand, "field"), input: call.compile("$$CURRENT", "input") };
@@ -91,11 +107,15 @@ function getField(call: Call): Evaluator {
 }
 
 function changeField(call: Call, field: Evaluator, input: Evaluator, value: Evaluator): Evaluator {
-  const name = call.compiler.constantOf(field)?.value;
+  const constant = call.compiler.constantOf(field);
+  const name = constant?.value;
   if (typeof name !== "string" || name.includes("\0")) {
+    const isPath = typeof memberOf(call.operand as AnyDocument, "field") === "string";
+    const ofComputed = isPath ? 4_161_108 : 4_161_106;
+    const ofConstant = typeof name === "string" ? 9_534_700 : 4_161_107;
     throw call.malformed(
       "field is no literal text; give one, within $literal if it begins with $",
-      4_161_106,
+      constant === undefined ? ofComputed : ofConstant,
     );
   }
   return (run) => {

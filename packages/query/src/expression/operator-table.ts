@@ -2,12 +2,15 @@ import { closestName, quote } from "@kvs/env";
 import { ARRAY_OPERATORS } from "./array-operators.ts";
 import { CONTROL_OPERATORS } from "./control-operators.ts";
 import { DATE_OPERATORS } from "./date-operators.ts";
+import { HASH_OPERATORS } from "./hash-operators.ts";
+import { JSON_OPERATORS } from "./json.ts";
 import { NUMBER_OPERATORS } from "./number-operators.ts";
 import { OBJECT_OPERATORS } from "./object-operators.ts";
 import { REGEX_OPERATORS } from "./regex-operators.ts";
 import { STATISTIC_OPERATORS } from "./statistic-operators.ts";
 import { TEXT_OPERATORS } from "./text-operators.ts";
 import { TYPE_OPERATORS } from "./type-operators.ts";
+import { VECTOR_OPERATORS } from "./vectors.ts";
 import { type Operator, errorAt } from "./operator.ts";
 
 /** Every operator of expressions but `$literal`, which the compiler knows itself. */
@@ -16,12 +19,15 @@ export const OPERATORS: ReadonlyMap<string, Operator> = new Map(
     ...ARRAY_OPERATORS,
     ...CONTROL_OPERATORS,
     ...DATE_OPERATORS,
+    ...HASH_OPERATORS,
+    ...JSON_OPERATORS,
     ...NUMBER_OPERATORS,
     ...OBJECT_OPERATORS,
     ...REGEX_OPERATORS,
     ...STATISTIC_OPERATORS,
     ...TEXT_OPERATORS,
     ...TYPE_OPERATORS,
+    ...VECTOR_OPERATORS,
   }),
 );
 
@@ -30,14 +36,7 @@ export const UNSUPPORTED_OPERATORS: ReadonlyMap<string, string> = new Map(
   (
     [
       ["$function $accumulator", "no JavaScript runs in the database; use other operators"],
-      [
-        "$meta $sigmoid $similarityCosine $similarityDotProduct $similarityEuclidean",
-        "there is no search",
-      ],
-      ["$toHashedIndexKey $hash $hexHash", "compute the hash in the program"],
-      ["$serializeEJSON $deserializeEJSON $toArray $toObject", "convert the value in the program"],
-      ["$createObjectId $createUUID", "make the id in the program"],
-      ["$top $topN $bottom $bottomN", "use $sortArray with $firstN or $lastN"],
+      ["$meta", "there is no search"],
       [
         "$encStrContains $encStrEndsWith $encStrNormalizedEq $encStrStartsWith",
         "fields are not encrypted one by one",

@@ -1,7 +1,8 @@
 /** What the families of operators are written with: the place of one call, its arguments, and its errors. */
 import { type DocumentValue, bsonTypeOf, entriesOf, isDocument } from "@kvs/codec";
-import { closestName, quote } from "@kvs/env";
+import { type Random, closestName, quote } from "@kvs/env";
 import { type QueryErrorCode, queryError } from "../query-error.ts";
+import { argumentCodes } from "./argument-codes.ts";
 import { exactInt, isNumber } from "./arithmetic.ts";
 import { type Evaluation, type Evaluator, type Value, isArray, isNullish } from "./evaluation.ts";
 
@@ -51,16 +52,17 @@ export class Call {
   }
 
   /** The arguments of an operator that takes a list. One argument needs no brackets. */
-  list(min = 0, max: number = Infinity): Evaluator[] {
+  list(
+    min = 0,
+    max: number = Infinity,
+    mongoCode: number = min === max ? 16_020 : 28_667,
+  ): Evaluator[] {
     const { operand, at, compiler } = this;
     const count = isArray(operand) ? operand.length : 1;
     if (count < min || count > max) {
       const range = max === Infinity ? `at least ${min}` : `${min} to ${max}`;
       const wanted = min === max ? String(min) : range;
-      throw this.malformed(
-        `the number of arguments is ${count}; give ${wanted}`,
-        min === max ? 16_020 : 28_667,
-      );
+      throw this.malformed(`the number of arguments is ${count}; give ${wanted}`, mongoCode);
     }
     if (!isArray(operand)) return [compiler.compile(operand, at)];
     return operand.map((argument, position) => compiler.compile(argument, `${at}[${position}]`));
@@ -72,9 +74,11 @@ export class Call {
     optional: readonly string[] = [],
   ): Map<string, DocumentValue> {
     const known = [...required, ...optional];
+    const { noObject, unknown, missing } = argumentCodes(this.name);
     if (!isDocument(this.operand)) {
       throw this.malformed(
         `the operand is ${describe(this.operand)}; give an object with ${known.join(", ")}`,
+        noObject,
       );
     }
     const members = new Map(entriesOf(this.operand));
@@ -83,11 +87,12 @@ export class Call {
       const nearest = closestName(name, known);
       const advice =
         nearest === undefined ? `known are ${known.join(", ")}` : `did you mean ${nearest}?`;
-      throw this.malformed(`${quote(name)} is no argument; ${advice}`);
+      throw this.malformed(`${quote(name)} is no argument; ${advice}`, unknown);
     }
     const absent = required.find((name) => !members.has(name));
-    if (absent !== undefined) throw this.malformed(`the argument ${absent} is missing; add it`);
-    return members;
+    if (absent === undefined) return members;
+    const mongoCode = typeof missing === "number" ? missing : missing[required.indexOf(absent)];
+    throw this.malformed(`the argument ${absent} is missing; add it`, mongoCode);
   }
 
   /** The arguments of an operator that takes them by name, compiled. */
@@ -110,7 +115,15 @@ export class Call {
       : isArray(operand)
         ? operand.length
         : 1;
-    if (count > 0) throw this.malformed(`${this.name} takes no arguments; give {}`);
+    if (count === 0) return;
+    const mongoCode = isDocument(operand) || isArray(operand) ? 3_040_501 : 10_065;
+    throw this.malformed(`${this.name} takes no arguments; give {}`, mongoCode);
+  }
+
+  /** The source of chance of an evaluation. */
+  random({ scope }: Evaluation): Random {
+    if (scope.random !== undefined) return scope.random;
+    throw this.failed(`there is no source of chance here; leave ${this.name} out`);
   }
 
   compile(argument: DocumentValue, name: string): Evaluator {
@@ -191,9 +204,10 @@ export function variadic(
   min: number,
   max: number,
   apply: (values: readonly Value[], call: Call, run: Evaluation) => Value,
+  mongoCode?: number,
 ): Operator {
   return (call) => {
-    const list = call.list(min, max);
+    const list = call.list(min, max, mongoCode);
     return (run) =>
       apply(
         list.map((argument) => argument(run)),

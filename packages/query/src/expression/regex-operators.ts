@@ -1,14 +1,15 @@
 /** Operators that search by regular expressions, with the engine of filters. */
 import { type DocumentValue, RegularExpression, toExact } from "@kvs/codec";
+import { isKvsError, withoutCode } from "@kvs/env";
 import {
   CompiledRegex,
   REGEX_PATTERN_MAX,
   fromPattern,
   wideRangesOf,
 } from "../filter/regular-expression.ts";
+import { queryError } from "../query-error.ts";
 import { type Evaluation, type Value, isNullish } from "./evaluation.ts";
 import { type Call, type Operator, type Operators } from "./operator.ts";
-import { codePointsIn } from "./text-operators.ts";
 
 export const REGEX_OPERATORS: Operators = {
   $regexMatch: searching(
@@ -55,7 +56,7 @@ function searching(
 }
 
 /** Keeps the expression that a call compiled last, for most calls have only one. */
-class LastRegex {
+export class LastRegex {
   readonly #call: Call;
   #last:
     | { readonly pattern: string; readonly options: string; readonly regex: CompiledRegex }
@@ -77,10 +78,20 @@ class LastRegex {
     const classSteps = stepsOfClasses(pattern, options);
     if (run === undefined && classSteps > WIDE_RANGE_STEPS) return undefined;
     run?.spend(classSteps);
-    const regex = new CompiledRegex(fromPattern(pattern, options, this.#call.at));
+    const regex = this.#compiled(pattern, options);
     this.#last = { pattern, options, regex };
     run?.spend(COMPILE_STEPS + COMPILE_STEPS_EACH * (pattern.length + regex.instructions));
     return regex;
+  }
+
+  /** MongoDB numbers an invalid pattern otherwise here than in a filter. */
+  #compiled(pattern: string, options: string): CompiledRegex {
+    try {
+      return new CompiledRegex(fromPattern(pattern, options, this.#call.at));
+    } catch (error) {
+      if (!isKvsError(error, "QUERY_BAD_REGEX")) throw error;
+      throw queryError("QUERY_BAD_REGEX", withoutCode(error), { mongoCode: 51_111 });
+    }
   }
 
   #sourceOf(written: Value, writtenOptions: Value): [pattern: string, options: string] | undefined {
@@ -119,21 +130,46 @@ function matchesOf(
   most: number,
   run: Evaluation,
 ): DocumentValue[] {
-  const matcher = regex.matcher(text);
   const matches: DocumentValue[] = [];
-  let [from, counted, idx] = [0, 0, 0];
+  let [counted, idx] = [0, 0];
+  for (const { start, end, captures } of searchesOf(regex, text, run, text.length - 1)) {
+    idx += codePointsIn(text, counted, start);
+    counted = start;
+    if (matches.push({ match: text.slice(start, end), idx, captures }) === most) break;
+  }
+  return matches;
+}
+
+export interface Match {
+  readonly start: number;
+  readonly end: number;
+  readonly captures: readonly (string | null)[];
+}
+
+/** @param lastFrom No search but the first begins after this position. */
+export function* searchesOf(
+  regex: CompiledRegex,
+  text: string,
+  run: Evaluation,
+  lastFrom: number,
+): Iterable<Match> {
+  const matcher = regex.matcher(text);
+  let from = 0;
   do {
     spendOnSearch(regex, text.length - from, run);
     if (!matcher.find(from)) break;
     const [start, end] = [matcher.start(), matcher.end()];
-    idx += codePointsIn(text, counted, start);
-    counted = start;
     run.spend(matcher.groupCount() * (1 + end - start));
     const captures = Array.from({ length: matcher.groupCount() }, (_, group) =>
       matcher.group(group + 1),
     );
-    matches.push({ match: text.slice(start, end), idx, captures });
+    yield { start, end, captures };
     from = end > start ? end : end + ((text.codePointAt(end) ?? 0) > 0xffff ? 2 : 1);
-  } while (from < text.length && matches.length < most);
-  return matches;
+  } while (from <= lastFrom);
+}
+
+export function codePointsIn(text: string, from = 0, to: number = text.length): number {
+  let count = 0;
+  for (let at = from; at < to; at++) if ((text.charCodeAt(at) & 0xfc00) !== 0xdc00) count++;
+  return count;
 }

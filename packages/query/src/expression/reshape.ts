@@ -97,7 +97,7 @@ function unset(call: Call): Evaluator {
   if (paths.length === 0 || !paths.every((path) => typeof path === "string")) {
     throw call.malformed(
       "the operand is no path; give a text, or an array of at least one",
-      31_002,
+      isArray(call.operand) ? (paths.length === 0 ? 31_119 : 31_120) : 31_002,
     );
   }
   const shape = new Shape();
@@ -120,25 +120,30 @@ function project(call: Call): Evaluator {
     const isFlag = typeof value === "boolean" || isNumber(value);
     add(shape, names, isFlag ? isTruthy(value) : call.compiler.bind([], value, at), call);
     // `_id` may be included or excluded whatever becomes of the others.
-    if (!isFlag || names.join(".") !== "_id")
-      kinds.add(isTruthy(value) || !isFlag ? "dropped" : "kept");
+    if (isFlag && names.join(".") === "_id") continue;
+    kinds.add(isTruthy(value) || !isFlag ? "dropped" : "kept");
+    if (kinds.size > 1) throw mixed(call, value);
   }
   const others = othersOf(shape, kinds, call);
   if (!shape.members.has("_id")) shape.members.set("_id", true);
   return applying(shape, others);
 }
 
+/** @param value The first that contradicts those before it. */
+function mixed({ at }: Call, value: DocumentValue): Error {
+  const isFlag = typeof value === "boolean" || isNumber(value);
+  const [ofFlag, ofComputed] = [
+    isTruthy(value) ? 31_253 : 31_254,
+    isDocument(value) ? 31_252 : 31_310,
+  ];
+  const problem = "fields are both excluded and included or computed; use two stages";
+  return errorAt("QUERY_BAD_PROJECTION", at, problem, isFlag ? ofFlag : ofComputed);
+}
+
 /** @param kinds What the fields beside `_id` ask for. */
 function othersOf(shape: Shape, kinds: ReadonlySet<Others>, { at }: Call): Others {
   if (shape.members.size === 0)
     throw errorAt("QUERY_BAD_PROJECTION", at, "there is no field; name one", 51_272);
-  if (kinds.size > 1) {
-    throw errorAt(
-      "QUERY_BAD_PROJECTION",
-      at,
-      "fields are both excluded and included or computed; use two stages",
-    );
-  }
   const [others = shape.members.get("_id") === true ? "dropped" : "kept"] = kinds;
   return others;
 }
@@ -160,7 +165,10 @@ interface Leaf {
 /** The paths that an operand names, by dots or by nested objects, with what stands at their ends. */
 function leavesOf(call: Call, object: DocumentValue, above: readonly string[]): Leaf[] {
   if (!isDocument(object))
-    throw call.malformed(`the operand is ${describe(object)}; give an object`);
+    throw call.malformed(
+      `the operand is ${describe(object)}; give an object`,
+      call.name === "$project" ? 15_969 : 40_272,
+    );
   return entriesOf(object).flatMap(([path, value]) => {
     if (above.length > 0 && path.includes(".") && call.name !== "$project") {
       throw errorAt(
@@ -189,10 +197,8 @@ function add(
   for (const [position, name] of names.entries()) {
     const isLast = position === names.length - 1;
     const existing = shape.members.get(name);
-    if (existing !== undefined && (isLast || !(existing instanceof Shape))) {
-      const problem = `${quote(names.join("."))} and another path overlap; name each field once`;
-      throw errorAt("QUERY_BAD_PROJECTION", call.at, problem);
-    }
+    if (existing !== undefined && (isLast || !(existing instanceof Shape)))
+      throw overlap(call, names, isLast);
     shape.isComputed ||= typeof leaf !== "boolean";
     if (isLast) break;
     const next = existing ?? new Shape();
@@ -201,6 +207,18 @@ function add(
   }
   shape.members.set(names.at(-1)!, typeof leaf === "boolean" ? leaf : leaf.evaluate);
   if (typeof leaf !== "boolean") shape.steps += leaf.steps;
+}
+
+/** @param isOuter Whether the other path lies within this one, or equals it. */
+function overlap({ name, at }: Call, names: readonly string[], isOuter: boolean): Error {
+  const problem = `${quote(names.join("."))} and another path overlap; name each field once`;
+  const ofProjection = isOuter ? 31_250 : 31_249;
+  return errorAt(
+    "QUERY_BAD_PROJECTION",
+    at,
+    problem,
+    name === "$set" || name === "$addFields" ? 40_176 : ofProjection,
+  );
 }
 
 function applying(shape: Shape, others: Others): Evaluator {

@@ -223,11 +223,17 @@ export function percentileOptions(
   if (call.compiler.constantOf(method)?.value !== "approximate") {
     throw call.malformed('the method is unknown; give "approximate"', 2);
   }
-  const written = isList ? call.compiler.constantOf(p)?.value : [0.5];
-  if (!isArray(written) || written.length === 0 || !written.every(isFraction)) {
-    throw call.malformed("p is no literal array of numbers from 0 to 1; give one");
-  }
-  return { input, fractions: written.map(toDouble) };
+  return {
+    input,
+    fractions: isList ? fractionsOf(call.compiler.constantOf(p)?.value, call) : [0.5],
+  };
+}
+
+function fractionsOf(written: Value, call: Call): number[] {
+  const problem = "p is no literal array of numbers from 0 to 1; give one";
+  if (!isArray(written) || written.length === 0) throw call.malformed(problem, 7_750_301);
+  if (written.every(isFraction)) return written.map(toDouble);
+  throw call.malformed(problem, written.every(isNumber) ? 7_750_303 : 7_750_302);
 }
 
 export function percentilesOf(sorted: Float64Array, fractions: readonly number[]): DocumentValue[] {

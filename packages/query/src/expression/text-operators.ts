@@ -1,6 +1,9 @@
 /** Operators on texts. Positions count code points or bytes of UTF-8, never JavaScript's units. */
 import {
+  Decimal128,
   type DocumentValue,
+  Timestamp,
+  bsonTypeOf,
   compareStrings,
   decodeUtf8,
   encodeUtf8,
@@ -9,6 +12,7 @@ import {
 } from "@kvs/codec";
 import { isNumber, roundedLong } from "./arithmetic.ts";
 import { textOf } from "./conversions.ts";
+import { formatDate } from "./date-text.ts";
 import {
   DECIMAL_STEPS,
   type Evaluation,
@@ -18,6 +22,7 @@ import {
 } from "./evaluation.ts";
 import { numberOf } from "./number-operators.ts";
 import { type Call, type Operator, type Operators, binary, unary, variadic } from "./operator.ts";
+import { LastRegex, type Match, codePointsIn, searchesOf } from "./regex-operators.ts";
 
 export const TEXT_OPERATORS: Operators = {
   $concat: concat,
@@ -43,7 +48,7 @@ export const TEXT_OPERATORS: Operators = {
   }),
   $indexOfBytes: variadic(2, 4, indexOfBytes),
   $indexOfCP: variadic(2, 4, indexOfCodePoints),
-  $split: binary(split),
+  $split: split,
   $trim: trimming({ isStart: true, isEnd: true }),
   $ltrim: trimming({ isStart: true, isEnd: false }),
   $rtrim: trimming({ isStart: false, isEnd: true }),
@@ -66,11 +71,18 @@ function bytesOf(text: string, run: Evaluation): Uint8Array {
 function coerced(value: Value, call: Call, run: Evaluation): string {
   if (typeof value === "string") return scanned(value, run);
   if (isNullish(value)) return "";
+  if (value instanceof Timestamp) return timestampText(value, run);
   if (!isNumber(value) && !isDate(value)) throw call.needs("a text", value, 16_007);
   run.spend(DECIMAL_STEPS);
   const text = textOf(value, { doubleDigits: 6 });
   if (text === undefined) throw call.needs("a date of the years 0 to 9999", value, 18_537);
   return text;
+}
+
+/** As in MongoDB's logs: `Jan  1 00:00:01:2`. */
+function timestampText({ t, i }: Timestamp, run: Evaluation): string {
+  run.spend(DECIMAL_STEPS);
+  return `${formatDate(t * 1000, "%b %d %H:%M:%S", 0)!.replace(/^(\w+ )0/, "$1 ")}:${i}`;
 }
 
 /** MongoDB changes the case of ASCII letters only. */
@@ -102,12 +114,6 @@ function concat(call: Call): Evaluator {
   };
 }
 
-export function codePointsIn(text: string, from = 0, to: number = text.length): number {
-  let count = 0;
-  for (let at = from; at < to; at++) if ((text.charCodeAt(at) & 0xfc00) !== 0xdc00) count++;
-  return count;
-}
-
 /** The position `count` code points after `from`, or the end. */
 function advance(text: string, from: number, count: number): number {
   let at = from;
@@ -119,16 +125,21 @@ function advance(text: string, from: number, count: number): number {
 function substringOfBytes(values: readonly Value[], call: Call, run: Evaluation): Value {
   const bytes = bytesOf(coerced(values[0], call, run), run);
   const whole = (value: Value, mongoCode: number): number => {
-    const long = roundedLong(numberOf(value, call, run, mongoCode), "zero");
+    const number = numberOf(value, call, run, mongoCode);
+    // MongoDB takes a decimal that no long holds as the least long.
+    const long =
+      number instanceof Decimal128
+        ? (roundedLong(number, "even") ?? -1n)
+        : roundedLong(number, "zero");
     if (long === undefined) throw call.needs("a number that fits a long", value, 31_109);
     return Number(long);
   };
   const [start, length] = [whole(values[1], 16_034), whole(values[2], 16_035)];
   if (start < 0) throw call.needs("a start that is not negative", values[1], 50_752);
   const end = length < 0 ? bytes.length : start + length;
-  if ([start, end].some((at) => ((bytes[at] ?? 0) & 0xc0) === 0x80)) {
-    throw call.failed("the range cuts a character of UTF-8; use $substrCP", 28_656);
-  }
+  const cut = [start, end].findIndex((at) => ((bytes[at] ?? 0) & 0xc0) === 0x80);
+  if (cut >= 0)
+    throw call.failed("the range cuts a character of UTF-8; use $substrCP", 28_656 + cut);
   return decodeUtf8(bytes.subarray(start, end));
 }
 
@@ -202,25 +213,67 @@ function piecesOf(text: string, part: string, count: number, run: Evaluation): s
   return pieces;
 }
 
-function split(value: Value, separator: Value, call: Call, run: Evaluation): Value {
-  if (isNullish(value) || isNullish(separator)) return null;
-  const [text, part] = [call.text(value, 40_085), call.text(separator, 40_086)];
-  if (part === "") throw call.failed("the separator is empty; give at least one character", 40_087);
-  return piecesOf(scanned(text, run), part, Infinity, run);
+/** The pieces around matches, and what the groups of each match hold. */
+function piecesAround(
+  text: string,
+  matches: Iterable<Match>,
+  count: number,
+): { pieces: string[]; groups: string[][] } {
+  const [pieces, groups]: [string[], string[][]] = [[], []];
+  let from = 0;
+  for (const { start, end, captures } of matches) {
+    pieces.push(text.slice(from, start));
+    from = end;
+    if (groups.push(captures.map((each) => each ?? "")) === count) break;
+  }
+  pieces.push(text.slice(from));
+  return { pieces, groups };
+}
+
+function split(call: Call): Evaluator {
+  const [input, by] = call.list(2, 2) as [Evaluator, Evaluator];
+  const patterns = new LastRegex(call);
+  return (run) => {
+    const [value, separator] = [input(run), by(run)];
+    if (isNullish(value) || isNullish(separator)) return null;
+    const text = scanned(call.text(value, 40_085), run);
+    if (bsonTypeOf(separator) === "regex") {
+      const matches = searchesOf(patterns.of(separator, undefined, run)!, text, run, text.length);
+      const { pieces, groups } = piecesAround(text, matches, Infinity);
+      return pieces.flatMap((piece, at) => [piece, ...(groups[at] ?? [])]);
+    }
+    const part = call.text(separator, 40_086);
+    if (part === "")
+      throw call.failed("the separator is empty; give at least one character", 40_087);
+    return piecesOf(text, part, Infinity, run);
+  };
 }
 
 function replacing(count: number): Operator {
   return (call) => {
     const named = call.named(["input", "find", "replacement"]);
+    const patterns = new LastRegex(call);
+    const textOrNull = (value: Value, mongoCode: number): string | null =>
+      isNullish(value) ? null : call.text(value, mongoCode);
     return (run) => {
-      const [text, part, replacement] = [
-        named.input(run),
-        named.find(run),
-        named.replacement(run),
-      ].map((value) => (isNullish(value) ? undefined : call.text(value)));
-      if (text === undefined || part === undefined || replacement === undefined) return null;
-      const pieces = piecesOf(scanned(text, run), part, count, run);
-      run.spendOnText(text.length + (pieces.length - 1) * (replacement.length - part.length));
+      const [value, sought, given] = [named.input(run), named.find(run), named.replacement(run)];
+      const text = textOrNull(value, 10_503_904);
+      const isPattern = sought !== undefined && bsonTypeOf(sought) === "regex";
+      const part = isPattern
+        ? patterns.of(sought, undefined, run)!
+        : textOrNull(sought, 10_503_901);
+      const replacement = textOrNull(given, 10_503_902);
+      if (text === null || part === null || replacement === null) return null;
+      const pieces =
+        typeof part === "string"
+          ? piecesOf(scanned(text, run), part, count, run)
+          : piecesAround(text, searchesOf(part, text, run, text.length), count).pieces;
+      run.spendOnText(
+        pieces.reduce(
+          (length, piece) => length + piece.length + replacement.length,
+          -replacement.length,
+        ),
+      );
       return pieces.join(replacement);
     };
   };

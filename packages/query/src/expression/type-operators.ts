@@ -1,11 +1,9 @@
 /** Operators that tell the type and size of a value, and convert it. */
 import {
-  Binary,
+  type Binary,
   type BsonType,
   type DocumentValue,
-  ObjectId,
   type RegularExpression,
-  UUID,
   bsonTypeOf,
   entriesOf,
   isDate,
@@ -21,8 +19,17 @@ import {
   UUID_SUBTYPE,
   bytesToText,
   textToBytes,
+  withSubtype,
 } from "./binary-text.ts";
-import { binaryFrom, dateOf, decimalFrom, doubleOf, longOf, textOf } from "./conversions.ts";
+import {
+  binaryFrom,
+  dateOf,
+  decimalFrom,
+  doubleOf,
+  longOf,
+  objectIdFrom,
+  textOf,
+} from "./conversions.ts";
 import {
   DECIMAL_STEPS,
   type Evaluation,
@@ -32,15 +39,16 @@ import {
   isNullish,
   isTruthy,
 } from "./evaluation.ts";
+import { parseJson } from "./json.ts";
 import {
   type Call,
   type Operator,
   type Operators,
   describe,
-  errorAt,
   unary,
   unaryOrNull,
 } from "./operator.ts";
+import { arrayToVector, vectorToArray } from "./vectors.ts";
 
 export const TYPE_OPERATORS: Operators = {
   $type: unary((value) => (value === undefined ? "missing" : bsonTypeOf(value))),
@@ -60,6 +68,8 @@ export const TYPE_OPERATORS: Operators = {
   $toDouble: converting({ type: "double" }),
   $toDecimal: converting({ type: "decimal" }),
   $toDate: converting({ type: "date" }),
+  $toArray: converting({ type: "array" }),
+  $toObject: converting({ type: "object" }),
   $toObjectId: converting({ type: "objectId" }),
   $toString: converting({ type: "string", format: "auto" }),
   $toUUID: converting({ type: "binData", subtype: UUID_SUBTYPE, format: "uuid" }),
@@ -130,9 +140,14 @@ interface Target {
 }
 
 function converting(target: Target): Operator {
-  return unaryOrNull(
-    (value, call, run) => converted(value, target, call, run) ?? refuse(value, target, call),
-  );
+  return (call) => {
+    const argument = call.list(1, 1, 50_723)[0]!;
+    return (run) => {
+      const value = argument(run);
+      if (isNullish(value)) return null;
+      return converted(value, target, call, run) ?? refuse(value, target, call);
+    };
+  };
 }
 
 function refuse(value: DocumentValue, { type }: Target, call: Call): never {
@@ -150,13 +165,19 @@ function convert(call: Call): Evaluator {
   call.compiler.addSteps(CONVERSION_STEPS);
   return (run) => {
     const [wanted, value] = [to(run), input(run)];
-    const target = targetOf(wanted, call);
-    const format = choice(settings.format?.(run), BINARY_FORMATS, call);
-    const isBigEndian = choice(settings.byteOrder?.(run), ["little", "big"], call) === "big";
-    const base = choice(settings.base?.(run), [2, 8, 10, 16], call);
+    const [type, subtype] = typeOf(wanted, call);
     if (isNullish(value)) return onNull === undefined ? null : onNull(run);
-    if (target === undefined) return null;
-    const result = converted(value, { ...target, format, isBigEndian, base }, call, run);
+    if (type === undefined) return null;
+    const target = {
+      type,
+      subtype: subtype === undefined ? undefined : subtypeOf(subtype, call),
+      format: choice(settings.format?.(run), BINARY_FORMATS, call, [4_341_114, 4_341_125]),
+      isBigEndian:
+        choice(settings.byteOrder?.(run), ["little", "big"], call, [9_130_001, 9_130_002]) ===
+        "big",
+      base: choice(settings.base?.(run), [2, 8, 10, 16], call),
+    };
+    const result = converted(value, target, call, run);
     return result ?? (onError === undefined ? refuse(value, target, call) : onError(run));
   };
 }
@@ -165,27 +186,35 @@ function choice<T extends string | number>(
   value: Value,
   known: readonly T[],
   call: Call,
+  mongoCodes: readonly [noText?: number, unknown?: number] = [],
 ): T | undefined {
   if (isNullish(value)) return undefined;
   const chosen = known.find((each) => each === (exactInt(value) ?? value));
-  if (chosen === undefined) throw call.needs(`one of ${known.join(", ")}`, value);
-  return chosen;
+  if (chosen !== undefined) return chosen;
+  throw call.needs(
+    `one of ${known.join(", ")}`,
+    value,
+    mongoCodes[typeof value === "string" ? 1 : 0],
+  );
 }
 
-function targetOf(to: Value, call: Call): Target | undefined {
+function typeOf(to: Value, call: Call): [type?: string, subtype?: Value] {
+  if (isNullish(to)) return [];
   const [written, subtype] = isDocument(to)
     ? [memberOf(to, "type"), memberOf(to, "subtype")]
     : [to];
-  if (isNullish(written)) return undefined;
   const code = exactInt(written);
   const type = code === undefined ? written : [...TYPES].find(([, [each]]) => each === code)?.[0];
-  if (typeof type !== "string" || !TYPES.has(type))
-    throw call.needs("the name or number of a type as to", written, 2);
-  return { type, subtype: subtype === undefined ? undefined : subtypeOf(subtype, call) };
+  if (typeof type === "string" && TYPES.has(type)) return [type, subtype];
+  throw call.needs(
+    "the name or number of a type as to",
+    written,
+    typeof written === "string" ? 2 : 9,
+  );
 }
 
 function subtypeOf(value: DocumentValue, call: Call): number {
-  const subtype = call.index(value);
+  const subtype = call.index(value, [4_341_108, 4_341_106, 4_341_107]);
   if (subtype > 255 || (subtype > 9 && subtype < 128))
     throw call.needs("a subtype of binary data", value, 4_341_107);
   return subtype;
@@ -201,22 +230,18 @@ function converted(value: DocumentValue, target: Target, call: Call, run: Evalua
   const from = bsonTypeOf(value);
   checkPossible(from, target, call);
   if (from === "string" && type === "string") return value;
-  const isSlow = ["string", "decimal", "date"].includes(from) || type === "decimal";
-  run.spend(isSlow ? DECIMAL_STEPS : CONVERSION_STEPS);
-  run.spend((typeof value === "string" ? value : (binary?.bytes ?? "")).length);
+  run.spend(stepsOf(value, from, type));
   if (binary !== undefined) return fromBinary(binary, target);
   return type === "string" ? asText(value, target, run) : CONVERSIONS.get(type)?.(value, target);
 }
 
-/** MongoDB 8.3 reads JSON, BSON and vectors in these. */
-const UNSUPPORTED_CONVERSIONS = new Set([
-  "string to array",
-  "string to object",
-  "binData to array",
-  "array to binData",
-  "object to binData",
-  "binData to object",
-]);
+function stepsOf(value: DocumentValue, from: BsonType, type: string): number {
+  const isSlow = ["string", "decimal", "date"].includes(from) || type === "decimal";
+  const { length } =
+    typeof value === "string" || isArray(value) ? value : (binaryFrom(value)?.bytes ?? "");
+  const each = type === "array" || type === "object" ? 8 : 1;
+  return (isSlow ? DECIMAL_STEPS : CONVERSION_STEPS) + length * each;
+}
 
 /** What `onError` does not catch. */
 function checkPossible(from: BsonType, { type, format }: Target, call: Call): void {
@@ -225,14 +250,6 @@ function checkPossible(from: BsonType, { type, format }: Target, call: Call): vo
     throw call.failed(
       `a conversion from ${pair} has no format; give one, such as "base64"`,
       4_341_115,
-    );
-  }
-  if (UNSUPPORTED_CONVERSIONS.has(pair)) {
-    throw errorAt(
-      "QUERY_UNSUPPORTED",
-      call.at,
-      `a conversion from ${pair} is not supported; do it in the program`,
-      238,
     );
   }
 }
@@ -257,9 +274,16 @@ const CONVERSIONS: ReadonlyMap<string, (value: DocumentValue, target: Target) =>
   ["double", (value, { base }) => inBase(value, base, doubleOf)],
   ["decimal", (value, { base }) => inBase(value, base, decimalFrom)],
   ["date", dateOf],
-  ["objectId", objectIdOf],
+  ["objectId", objectIdFrom],
+  ["array", (value) => fromJson(value, isArray)],
+  ["object", (value) => fromJson(value, isDocument)],
   ["binData", toBinary],
 ]);
+
+function fromJson(value: DocumentValue, isWanted: (parsed: Value) => boolean): Value {
+  const parsed = typeof value === "string" ? parseJson(value) : undefined;
+  return isWanted(parsed) ? parsed : undefined;
+}
 
 function inBase(
   value: DocumentValue,
@@ -270,18 +294,12 @@ function inBase(
   return number === undefined ? undefined : then(number);
 }
 
-function objectIdOf(value: DocumentValue): Value {
-  if (value instanceof ObjectId) return value;
-  return typeof value === "string" && /^[\da-f]{24}$/i.test(value)
-    ? new ObjectId(value)
-    : undefined;
-}
-
 function toBinary(value: DocumentValue, { subtype = 0, format, isBigEndian }: Target): Value {
   if (typeof value === "string") {
     const isMatched = (format === "uuid") === (subtype === UUID_SUBTYPE);
     return withSubtype(isMatched ? textToBytes(value, format!) : undefined, subtype);
   }
+  if (isArray(value)) return arrayToVector(value, isBigEndian);
   if (!isNumber(value) || numberType(value) === "decimal") return undefined;
   const view = new DataView(new ArrayBuffer(isInt(value) ? 4 : 8));
   if (isInt(value)) view.setInt32(0, value, !isBigEndian);
@@ -290,15 +308,9 @@ function toBinary(value: DocumentValue, { subtype = 0, format, isBigEndian }: Ta
   return withSubtype(new Uint8Array(view.buffer), subtype);
 }
 
-function withSubtype(bytes: Uint8Array | undefined, subtype: number): Value {
-  if (bytes === undefined || subtype === 0) return bytes;
-  return subtype === UUID_SUBTYPE && bytes.length === 16
-    ? new UUID(bytes)
-    : new Binary(bytes, subtype);
-}
-
 function fromBinary(binary: Binary, { type, subtype = 0, format, isBigEndian }: Target): Value {
   if (type === "string") return bytesToText(binary, format!);
+  if (type === "array") return vectorToArray(binary, isBigEndian);
   if (type === "binData")
     return subtype === binary.subtype ? withSubtype(binary.bytes, subtype) : undefined;
   return binary.bytes.length > 8

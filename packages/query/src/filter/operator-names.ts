@@ -10,6 +10,7 @@ export const TOP_OPERATORS: readonly string[] = [
   "$comment",
   "$expr",
   "$jsonSchema",
+  "$sampleRate",
 ];
 
 /** The members of a DBRef: names of fields, though they begin with `$`. */

@@ -1,5 +1,7 @@
+import { type DocumentValue } from "@kvs/codec";
 import { type GivenMember, givenMembers, noFilter } from "@kvs/protocol";
 import { parsePath } from "../document-path.ts";
+import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { compileExpression } from "../expression/compile-expression.ts";
 import { compileSchema } from "../schema/compile-schema.ts";
 import { type FilterNode } from "./filter-node.ts";
@@ -79,15 +81,16 @@ function parseDocumentFilter(
 
 function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
   if (!TOP_OPERATORS.includes(name)) throw unknownOperator(name, at, TOP_OPERATORS);
-  if (isInElement && name === "$expr") {
+  if (isInElement && name !== "$jsonSchema") {
     throw badOperand(
       at,
-      "$expr cannot stand within $elemMatch",
+      `${name} cannot stand within $elemMatch`,
       "move it out, and use $filter or $map in it",
     );
   }
   reader.countWhole();
-  const value = reader.value(operand, at);
+  const given = reader.value(operand, at);
+  const value = name === "$sampleRate" ? sampling(given, at) : given;
   if (name === "$jsonSchema") {
     compileSchema(value, at);
     return { type: "jsonSchema", schema: value };
@@ -96,6 +99,13 @@ function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Mem
   const { fields } = compileExpression(value, at, { variables });
   const read = fields === "all" ? fields : [...fields];
   return { type: "expr", expression: value, fields: read, ...(variables && { variables }) };
+}
+
+/** The expression that `$sampleRate` is short for. */
+function sampling(rate: DocumentValue, at: string): DocumentValue {
+  if (isNumber(rate) && toDouble(rate) >= 0 && toDouble(rate) <= 1)
+    return { $lt: [{ $rand: {} }, rate] };
+  throw badOperand(at, "$sampleRate takes a number from 0 to 1", "change it");
 }
 
 function parseLogical(

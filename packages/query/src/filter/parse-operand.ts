@@ -230,6 +230,7 @@ function parseRegex(
       at,
       "$options stands beside a regular expression, which has flags of its own",
       "write the flags in one place",
+      51_075,
     );
   }
   return ask(reader.expression(() => fromExpression(operand, at, options || undefined)));

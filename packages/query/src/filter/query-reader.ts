@@ -176,8 +176,8 @@ function integer(value: bigint, at: string): DocumentValue {
 }
 
 /** `QUERY_BAD_OPERAND` with the place in the query, what is wrong, and what to do. */
-export function badOperand(at: string, problem: string, advice: string): Error {
-  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; ${advice}`, { mongoCode: 2 });
+export function badOperand(at: string, problem: string, advice: string, mongoCode = 2): Error {
+  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; ${advice}`, { mongoCode });
 }
 
 function tooLarge(what: string, max: number): Error {

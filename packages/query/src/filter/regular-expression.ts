@@ -51,6 +51,7 @@ export function fromPattern(
         `${at} with $options`,
         `${JSON.stringify(option)} is no option`,
         "known are i, m, s, x and u",
+        51_108,
       );
     }
   }

@@ -1,8 +1,9 @@
 import { type DocumentValue } from "@kvs/codec";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
-import { PATH_NAMES_MAX, parsePath } from "../document-path.ts";
+import { PATH_NAMES_MAX, emptyNameCode, parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { isTruthy } from "../expression/compile-expression.ts";
+import { errorAt } from "../expression/operator.ts";
 import { truncated } from "../filter/integer-tests.ts";
 import { REFERENCE_NAMES } from "../filter/operator-names.ts";
 import { parseElementCondition } from "../filter/parse-filter.ts";
@@ -75,7 +76,8 @@ class ProjectionReader {
     for (const [name, value] of members) {
       const place = `${at}.${name.slice(0, 100)}`;
       const isPositional = name.endsWith(".$");
-      const names = [...above, ...parsePath(isPositional ? name.slice(0, -2) : name, place).names];
+      const path = isPositional ? name.slice(0, -2) : name;
+      const names = [...above, ...parsePath(path, place, emptyNameCode(path)).names];
       refuseOperator(names, place);
       if (names.length > PATH_NAMES_MAX) {
         throw queryError("QUERY_TOO_DEEP", "a projection nests deeper than documents can", {
@@ -114,7 +116,7 @@ class ProjectionReader {
 
   #readMember(given: unknown, names: readonly string[], at: string): void {
     const members = givenMembers(given);
-    if (members?.length === 0) throw badOperand(at, "an empty object says nothing");
+    if (members?.length === 0) throw badOperand(at, "an empty object says nothing", 51_270);
     if (members !== undefined && !isOperator(members[0]![0])) {
       this.readMembers(members, names, at);
       return;
@@ -141,6 +143,8 @@ class ProjectionReader {
     if (operator === "$elemMatch") {
       if (names.length > 1)
         throw badProjection(at, "$elemMatch takes a top-level field; use $filter", 31_275);
+      if (givenMembers(operand) === undefined)
+        throw badOperand(at, `$elemMatch takes an object, not ${describeKind(operand)}`, 31_274);
       this.#addRule(
         { type: "elemMatch", names, condition: parseElementCondition(this.#values, operand, at) },
         at,
@@ -166,8 +170,14 @@ class ProjectionReader {
   #readPositional(given: unknown, names: readonly string[], at: string): void {
     this.#count();
     const value = this.#values.value(given, at);
-    if (!(typeof value === "boolean" || isNumber(value)) || !isTruthy(value)) {
-      throw badProjection(at, "the positional $ can only be included; write 1", 31_395);
+    const isFlag = typeof value === "boolean" || isNumber(value);
+    if (!isFlag || !isTruthy(value)) {
+      const ofOthers = givenMembers(given) === undefined ? 31_308 : 31_271;
+      throw badProjection(
+        at,
+        "the positional $ can only be included; write 1",
+        isFlag ? 31_395 : ofOthers,
+      );
     }
     if (this.#rules.some(({ type }) => type === "position")) {
       throw badProjection(at, "a second positional $; keep one, or use $elemMatch", 31_276);
@@ -254,7 +264,11 @@ function refuseOperator(names: readonly string[], at: string): void {
     operator === "$"
       ? 'it ends a path, as in "items.$"'
       : "an operator stands alone in the value of a field";
-  throw badProjection(at, `${operator.slice(0, 40)} is no name of a field; ${advice}`, 16_410);
+  throw badProjection(
+    at,
+    `${operator.slice(0, 40)} is no name of a field; ${advice}`,
+    operator === "$" && names.at(-1) !== "$" ? 31_394 : 16_410,
+  );
 }
 
 /** MongoDB has 31249 for a path within an earlier one. */
@@ -270,6 +284,6 @@ function badProjection(at: string, problem: string, mongoCode: number): Error {
   return queryError("QUERY_BAD_PROJECTION", `at ${at}: ${problem}`, { mongoCode });
 }
 
-function badOperand(at: string, problem: string): Error {
-  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; write {field: 1} or {field: 0}`);
+function badOperand(at: string, problem: string, mongoCode?: number): Error {
+  return errorAt("QUERY_BAD_OPERAND", at, `${problem}; write {field: 1} or {field: 0}`, mongoCode);
 }

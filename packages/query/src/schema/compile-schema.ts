@@ -18,7 +18,13 @@ import {
   readUniqueItems,
 } from "./container-keywords.ts";
 import { readCombinations, readCondition, readReferences } from "./logic-keywords.ts";
-import { Compilation, type KeywordGroup, type SchemaReader, badSchema } from "./schema-reader.ts";
+import {
+  Compilation,
+  type KeywordGroup,
+  type SchemaReader,
+  TYPE_MISMATCH,
+  badSchema,
+} from "./schema-reader.ts";
 import { type Failure, type SchemaNode, Validation, atOnce, withPauses } from "./validation.ts";
 import { readChoices, readNumberLimits, readTextLimits, readType } from "./value-keywords.ts";
 
@@ -104,7 +110,7 @@ function readAnnotations(schema: SchemaReader): void {
 }
 
 function readSchema(schema: unknown, at: string): DocumentValue {
-  if (!isDocument(schema)) throw badSchema(at, "a schema is an object");
+  if (!isDocument(schema)) throw badSchema(at, "a schema is an object", TYPE_MISMATCH);
   let bytes: Uint8Array;
   try {
     bytes = encodeDocument(schema);

@@ -10,6 +10,9 @@ export const SUBSCHEMAS_MAX = 4096;
 /** Instructions of all different patterns of one schema: ten of the largest, or fifty such as zod writes for a time. */
 const SCHEMA_INSTRUCTIONS_MAX = 10_000;
 
+/** MongoDB's number for a keyword whose value has a wrong type. */
+export const TYPE_MISMATCH = 14;
+
 /** Reads some keywords of a subschema, and adds their rules to its node. */
 export type KeywordGroup = (schema: SchemaReader) => void;
 
@@ -43,7 +46,8 @@ export class Compilation {
       if (!schema) node.quick.push({ name: "false", at, demand: "be absent", holds: () => false });
       return node;
     }
-    if (!isDocument(schema)) throw badSchema(at, `a schema is an object, not ${showValue(schema)}`);
+    if (!isDocument(schema))
+      throw badSchema(at, `a schema is an object, not ${showValue(schema)}`, TYPE_MISMATCH);
     const reader = new SchemaReader(this, node, new Map(entriesOf(schema)), { at, path });
     for (const group of this.#groups) group(reader);
     reader.refuseUnread();
@@ -111,7 +115,7 @@ export class SchemaReader {
   ): T | undefined {
     const value = this.take(name);
     if (value === undefined || fits(value)) return value;
-    throw this.wrong(name, expected);
+    throw this.wrong(name, expected, TYPE_MISMATCH);
   }
 
   text(name: string): string | undefined {
@@ -137,6 +141,7 @@ export class SchemaReader {
     throw badSchema(
       `${this.at}.${name}`,
       `it takes one or more different names, not ${showValue(value)}`,
+      isList ? undefined : TYPE_MISMATCH,
     );
   }
 

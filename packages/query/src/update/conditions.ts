@@ -93,7 +93,7 @@ function identifierIn(filter: unknown, at: string): string {
 /** The first name of each path of a filter that `parseFilter` has accepted. Refuses what asks about a whole document. */
 function fieldsAtTop(filter: unknown, at: string): readonly string[] {
   return givenMembers(filter)!.flatMap(([name, operand]) => {
-    if (name === "$expr" || name === "$jsonSchema") {
+    if (name === "$expr" || name === "$sampleRate" || name === "$jsonSchema") {
       const message = `at ${at}: ${name} cannot stand in a condition on elements; use a pipeline with $filter or $map`;
       throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
     }

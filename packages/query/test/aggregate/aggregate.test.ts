@@ -323,3 +323,63 @@ test("a sample has different documents, and another one each time, also in a sub
     expect([first!.size, second!.size]).toEqual([10, 10]);
     expect(first).not.toEqual(second);
   }));
+
+test("$densify steps through months from the day that it has reached, and makes documents only as they are read", () =>
+  withThings(async ({ things }) => {
+    const $documents = [{ at: new Date("2021-01-31") }, { at: new Date("2021-04-01") }];
+    const monthly = { field: "at", range: { step: 1, unit: "month", bounds: "full" } };
+    const endless = { field: "at", range: { step: 0.5, bounds: [2 ** 60 + 0.5, 2 ** 61 + 0.5] } };
+
+    const found = await things
+      .aggregate<{ at: Date }>([{ $documents }, { $densify: monthly }])
+      .toArray();
+    const first = await things
+      .aggregate([{ $densify: endless }, { $skip: 100 }, { $limit: 1 }])
+      .toArray();
+
+    expect(found.map(({ at }) => at.toISOString().slice(5, 10))).toEqual([
+      "01-31",
+      "02-28",
+      "03-28",
+      "04-01",
+    ]);
+    expect(first).toEqual([{ at: 2 ** 60 }]);
+  }));
+
+test("$sampleRate keeps about its share of the documents", () =>
+  withThings(async ({ things }) => {
+    const counts = await Promise.all(
+      [0, 0.5, 1].map(($sampleRate) => things.count({ $sampleRate } as never)),
+    );
+
+    expect(counts).toEqual([0, expect.toSatisfy((count: number) => count > 20 && count < 80), 100]);
+  }));
+
+test.each([
+  [{ $count: "a.b" }, 40_160],
+  [{ $unwind: 1 }, 15_981],
+  [{ $sort: { a: "up" } }, 15_974],
+  [{ $project: { a: 0, b: "$b" } }, 31_310],
+  [{ $project: { a: 1, "a.b": 1 } }, 31_249],
+  [{ $set: { a: "$" } }, 16_872],
+  [{ $set: { a: "$b." } }, 40_353],
+  [{ $set: { a: { $map: { input: [] } } } }, 16_882],
+  [{ $set: { a: { $trim: 1 } } }, 50_696],
+  [{ $set: { a: { $arrayToObject: [[["a"]]] } } }, 40_397],
+  [{ $set: { a: { $regexMatch: { input: "", regex: "(" } } } }, 51_111],
+  [{ $group: { _id: { a: 1 } } }, 17_390],
+  [{ $bucket: { groupBy: "$a", boundaries: [0, 1], output: { _id: { $sum: 1 } } } }, 15_948],
+  [{ $facet: { a: [{ $out: "b" }] } }, 40_600],
+  [{ $lookup: { from: "b", pipeline: null, as: "c" } }, 14],
+  [{ $merge: { into: "b", on: ["_id", "_id"] } }, 31_465],
+  [{ $merge: { into: "b", let: { new: 1 }, whenMatched: [] } }, 51_273],
+  [{ $match: { $jsonSchema: { title: 1 } } }, 14],
+  [{ $fill: { output: { a: { method: "linear" } } } }, 605_001],
+  [{ $densify: { field: "text", range: { step: 1, bounds: "full" } } }, 5_733_201],
+])("%j is refused with MongoDB's number", (stage, mongoCode) =>
+  withThings(async ({ things }) => {
+    await expect(things.aggregate([stage]).toArray()).rejects.toMatchObject({
+      details: { mongoCode },
+    });
+  }),
+);

@@ -168,6 +168,21 @@ describe("evaluating", () => {
     expect(evaluate({ $add: [price, price] })).toEqual(Decimal128.fromString("3.00"));
   });
 
+  test("new ids differ, and $$CLUSTER_TIME is the time of the request", () => {
+    const scope = { nowMs: 5002, random: createNodeEnvironment().random };
+    const ids = [{ $createUUID: {} }, { $createObjectId: {} }].map(($toString) => ({ $toString }));
+
+    const [seconds, ...texts] = evaluate(
+      [{ $tsSecond: "$$CLUSTER_TIME" }, ...ids, ...ids],
+      {},
+      scope,
+    ) as string[];
+
+    expect(seconds).toBe(5n);
+    expect(texts.slice(0, 2).join()).toMatch(/^.{14}4.{4}[89ab].{16},00000005.{16}$/);
+    expect(new Set(texts).size).toBe(4);
+  });
+
   test("a part of more than 250 characters is found behind others that begin like it", () => {
     const part = `${"a".repeat(300)}b`;
 
@@ -202,6 +217,10 @@ describe("limits", () => {
       "a pattern that is slow to compile",
       { $regexMatch: { input: "a", regex: "[B-\u{1E942}]".repeat(600), options: "i" } },
     ],
+    ["a hash of a long text", { $hash: { input: text.repeat(30), algorithm: "md5" } }],
+    ["the key of shared parts", { $toHashedIndexKey: doubled }],
+    ["the Extended JSON of shared parts", { $serializeEJSON: { input: doubled } }],
+    ["a long text of JSON", { $toArray: `[${"1,".repeat(200_000)}1]` }],
     ["many series of decimals", repeated(1000, 0, { $exp: Decimal128.fromString("1E-20") })],
   ])("%s ends at the limit", (_, expression) => {
     expect(() => evaluate(expression)).toThrow(

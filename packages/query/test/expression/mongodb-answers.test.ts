@@ -41,8 +41,6 @@ const REFUSALS = [
   /more than 100,000,000 days|the (long|double|decimal) -?(\d{16}|9\.22)\S* cannot be converted to date/,
   /needs an angle below/,
   /at s\.\$(set|addFields): .* overlap/,
-  /a conversion from \w+ to binData is not supported/,
-  /needs a text and got a value of type timestamp/,
 ];
 
 test("expressions and stages give MongoDB's values and types, and fail where it fails", () => {
@@ -61,7 +59,13 @@ test("the answers hold a value of every operator that has the same one each time
 
   const absent = [...OPERATORS.keys()].filter((name) => !answered.includes(`"${name}":`));
 
-  expect(absent.toSorted()).toEqual(["$currentDate", "$expr", "$rand"]);
+  expect(absent.toSorted()).toEqual([
+    "$createObjectId",
+    "$createUUID",
+    "$currentDate",
+    "$expr",
+    "$rand",
+  ]);
 });
 
 function outcomeOf({ e, s, v, code }: Case): string {
@@ -86,8 +90,10 @@ function isAnswer(value: DocumentValue | undefined, recorded: unknown, operator:
   if (value === undefined || recorded === undefined) return value === recorded;
   const expected = exact(recorded);
   // Either of two equal numbers of different types may be kept.
-  if (/^\$(min|max)N$/.test(operator)) return compareValues(value, expected) === 0;
-  const isInexact = /^\$(pow|log|log10|ln|exp|atan2|a?(sin|cos|tan)h?)$/.test(operator);
+  if (/^\$(minN|maxN|(top|bottom)N?)$/.test(operator)) return compareValues(value, expected) === 0;
+  const isInexact = /^\$(pow|sigmoid|similarity\w+|log|log10|ln|exp|atan2|a?(sin|cos|tan)h?)$/.test(
+    operator,
+  );
   if (isInexact && isNear(value, expected)) return true;
   return Buffer.from(encodeDocument(value)).equals(encodeDocument(expected));
 }
