@@ -196,7 +196,7 @@ export const STAGE_DOCUMENT: Document = {
 
 /**
  * Operators, what they give, and what they take: kinds of values, `?` after one that may be left out, `name:` before
- * one that is passed by name. `number` is any type of number, `any` any value.
+ * one that is passed by name. `number` is any type of number, `any` any value, `bare` one number without brackets.
  */
 const SIGNATURES: readonly (readonly [operators: string, result: string, parameters: string])[] = [
   ["add multiply sum avg min max stdDevPop stdDevSamp", "number", "number number? number?"],
@@ -205,6 +205,7 @@ const SIGNATURES: readonly (readonly [operators: string, result: string, paramet
   ["add subtract", "date", "date number"],
   ["subtract", "number", "date date"],
   ["abs ceil floor sqrt degreesToRadians radiansToDegrees", "number", "number"],
+  ["sigmoid", "inexact", "bare"],
   ["exp ln log10 sin cos tan asin acos atan sinh cosh tanh asinh acosh atanh", "inexact", "number"],
   ["round trunc", "number", "number small?"],
   ["bitAnd bitOr bitXor", "number", "int long? int?"],
@@ -238,6 +239,13 @@ const SIGNATURES: readonly (readonly [operators: string, result: string, paramet
   ["zip", "array", "inputs:two useLongestLength:flag? defaults:two?"],
   ["sortArray", "array", "input:array sortBy:order"],
   ["firstN lastN minN maxN", "array", "input:array n:small"],
+  ["top bottom", "any", "input:array sortBy:direction"],
+  ["topN bottomN", "array", "input:array sortBy:direction n:small"],
+  [
+    "similarityCosine similarityDotProduct similarityEuclidean",
+    "inexact",
+    "vectors:vectors score:flag?",
+  ],
   ["mergeObjects", "object", "object? object? object?"],
   ["objectToArray", "pairs", "object"],
   ["arrayToObject", "object", "pairs"],
@@ -253,6 +261,10 @@ const SIGNATURES: readonly (readonly [operators: string, result: string, paramet
   ["substr substrBytes substrCP", "text", "text small small"],
   ["indexOfBytes indexOfCP", "number", "text text small? small?"],
   ["split", "array", "text text"],
+  ["split", "array", "text regex"],
+  ["replaceOne replaceAll", "text", "input:text find:regex replacement:text"],
+  ["hash hexHash", "any", "input:text algorithm:algorithm"],
+  ["toHashedIndexKey", "number", "any"],
   ["trim ltrim rtrim", "text", "input:text chars:text?"],
   ["replaceOne replaceAll", "text", "input:text find:text replacement:text"],
   ["regexMatch regexFind regexFindAll", "any", "input:text regex:pattern options:flags?"],
@@ -286,6 +298,9 @@ const SIGNATURES: readonly (readonly [operators: string, result: string, paramet
   ["toInt toLong toDouble toDecimal toDate toString", "any", "any"],
   ["toInt toLong toDouble toDecimal", "number", "number"],
   ["toInt toLong toDouble toDecimal toObjectId toUUID", "any", "numeral"],
+  ["toArray toObject", "any", "json"],
+  ["toString", "text", "extended"],
+  ["deserializeEJSON", "any", "input:extended onError:any?"],
   ["toObjectId toUUID", "any", "id"],
   ["tsSecond tsIncrement year", "number", "stamp"],
   ["toDate", "date", "dateText"],
@@ -308,6 +323,7 @@ const LITERALS: Readonly<Record<string, readonly Drawn[]>> = {
   method: ["approximate"],
   fractions: [[0.5], [0, 0.25, 0.9, 1], [2]],
   flag: [true, true, false],
+  direction: [1, -1],
   order: [1, -1, { a: 1 }, { a: -1, b: 1 }, { "a.b": 1 }, { b: -1 }],
   name: ["a", "b", "a.b", "c", { $literal: "$a" }],
   year: [1970, 2000, 2021, 2021, 0, 10_000],
@@ -329,6 +345,20 @@ const LITERALS: Readonly<Record<string, readonly Drawn[]>> = {
     { type: "binData", subtype: 128 },
   ],
   encoding: texts("base64|base64url|hex|utf8|uuid|auto"),
+  algorithm: ["md5", "sha256", "xxh64"],
+  regex: ["$pattern12", "$pattern13"],
+  vectors: [
+    ["$array2", "$array5"],
+    ["$array3", "$array3"],
+    ["$array7", "$array2"],
+    ["$array0", "$array1"],
+  ],
+  json: [
+    '[1, 2.0, 3000000000, 1e2, "a\\n", null]',
+    '{"b": {"a": [true]}, "c": -0.5, "b": 2}',
+    "[",
+    "7",
+  ],
   base: [2, 8, 10, 16],
   byteOrder: ["big", "little"],
   body: [
@@ -359,6 +389,7 @@ function drawCall(
   { operator, parameters }: (typeof CALLS)[number],
   depth: number,
 ): Drawn {
+  if (parameters[0] === "bare") return { [operator]: drawArgument(random, "number", depth) };
   const drawn = parameters
     .filter((parameter) => !parameter.endsWith("?") || random.chance(0.6))
     .map((parameter) => parameter.replace("?", "").split(":"))
@@ -373,6 +404,8 @@ function drawCall(
 function drawArgument(random: Random, wanted: string, depth: number): Drawn {
   const draw = (kind: string): Drawn => drawArgument(random, kind, depth);
   if (wanted in LITERALS) return pick(random, LITERALS[wanted]!);
+  if (wanted === "extended")
+    return { $serializeEJSON: { input: draw("any"), relaxed: random.chance(0.5) } };
   if (wanted === "two") return [draw("array"), draw("array")];
   if (wanted === "variables") return { this: draw("any") };
   if (wanted === "branches")

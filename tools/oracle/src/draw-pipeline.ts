@@ -127,6 +127,7 @@ class PipelineDrawer {
       () => this.#changed(this.#group()),
       () => this.#changed(this.#buckets()),
       () => (this.#isStored ? this.#windows() : []),
+      () => (this.#isStored ? this.#series() : []),
       () => this.#lookup(),
       () => this.#graphLookup(),
       () => (depth > 0 ? this.#changed(this.#nested()) : []),
@@ -338,6 +339,59 @@ class PipelineDrawer {
       ...after,
       { $sort: { k: 1 } },
     ];
+  }
+
+  /** The functions and stages that take `k` as the time of a measurement. */
+  #series(): Stages {
+    const random = this.#random;
+    const [input, sortBy] = [pick(random, ["$n", "$g"]), { k: pick(random, [1, 1, -1]) }];
+    const window = {
+      documents: [pick(random, ["unbounded", -2, 0]), pick(random, ["unbounded", 0, 1])],
+    };
+    // MongoDB takes documents out of a moving window again, which rounds otherwise.
+    const growing = { documents: ["unbounded", pick(random, ["unbounded", -1, 1])] };
+    const gappy = { $cond: [{ $eq: ["$g", random.below(3)] }, null, input] };
+    const partition = random.chance(0.4) ? { partitionBy: "$g" } : {};
+    const byK = { $sort: { k: 1 } };
+    const w = pick<DocumentValue>(random, [
+      { [pick(random, ["$covariancePop", "$covarianceSamp"])]: [gappy, "$k"], window: growing },
+      { $derivative: { input }, window },
+      { $integral: { input }, window: growing },
+      { $expMovingAvg: { input: gappy, ...pick(random, [{ N: 3 }, { alpha: 0.3 }]) } },
+      { $linearFill: gappy },
+      { $minMaxScaler: { input, ...(random.chance(0.5) && { min: -1, max: 2.5 }) }, window },
+    ]);
+    if (random.chance(0.6))
+      return [{ $setWindowFields: { ...partition, sortBy, output: { w } } }, byK];
+    if (random.chance(0.5)) return this.#densify();
+    const filler = pick<DocumentValue>(random, [
+      { method: "locf" },
+      { method: "linear" },
+      { value: this.#expression() },
+    ]);
+    return [
+      { $set: { w: gappy } },
+      { $fill: { ...partition, sortBy, output: { w: filler } } },
+      byK,
+    ];
+  }
+
+  #densify(): Stages {
+    const random = this.#random;
+    const bounds = pick<DocumentValue>(random, [
+      "full",
+      "partition",
+      [random.below(6) - 2, 4 + random.below(9)],
+    ]);
+    const $densify = {
+      field: "k",
+      ...((bounds === "partition" || random.chance(0.5)) && { partitionByFields: ["g"] }),
+      range: { bounds, step: 1 + random.below(3) },
+    };
+    // With "full", MongoDB repeats the greatest value in a partition that begins with it.
+    const once = bounds === "full" && "partitionByFields" in $densify;
+    const distinct = [{ $group: { _id: { k: "$k", g: "$g" } } }, { $replaceWith: "$_id" }];
+    return this.#changed([{ $densify }, ...(once ? distinct : []), { $sort: { k: 1, g: 1 } }]);
   }
 
   #lookup(): Stages {

@@ -172,6 +172,21 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       /sortBy: \{(\S+ -?1)\}, output: \{w: \{\$(?:rank|denseRank).*\$sort: \{\1,/.test(show(call)),
   },
   {
+    name: "rank-after-window",
+    reason:
+      "MongoDB leaves out the sort of a window if that of an earlier one begins with it, and then ranks by all fields of the earlier one",
+    documented: ["aggregation.md", "nor does an earlier window"],
+    explains: ({ call }, kind) =>
+      kind === "result" &&
+      [
+        /partitionBy: "\$g".*sortBy: \{g: -?1\}, output: \{w: \{\$(?:rank|denseRank)/,
+        /sortBy: \{(\S+ -?1),.*sortBy: \{\1\}, output: \{w: \{\$(?:rank|denseRank)/,
+      ].some(
+        (form) =>
+          /\$setWindowFields:.*\$setWindowFields:/.test(show(call)) && form.test(show(call)),
+      ),
+  },
+  {
     name: "failed-optimization",
     reason:
       "MongoDB cannot read back a filter with $all within $elemMatch that it has moved into $unionWith",
@@ -245,49 +260,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       show(comparison.theirs.value).includes(DISTANT_DATE),
   },
   {
-    name: "convert-arrays",
-    reason: "`$convert` does not read or write arrays and objects as texts or bytes",
-    documented: [
-      "expressions.md",
-      "`$convert` from texts or bytes to arrays or objects, and from those to bytes",
-    ],
-    explains: refusesWith(/^QUERY_UNSUPPORTED: .* a conversion from/),
-  },
-  {
-    name: "split-by-pattern",
-    reason: "these operators take texts only",
-    documented: [
-      "expressions.md",
-      "`$split`, `$replaceOne` and `$replaceAll` take no regular expressions",
-    ],
-    explains: refusesWith(
-      /\$(split|replaceOne|replaceAll) needs a text and got a value of type regex/,
-    ),
-  },
-  {
-    name: "nan-as-length",
-    reason: "MongoDB takes a decimal NaN as an integer here",
-    documented: [
-      "expressions.md",
-      "`$substrBytes` refuses a position or length that is a decimal NaN",
-    ],
-    explains: refusesWith(
-      /\$substr(Bytes)? needs a number that fits a long and got the decimal NaN/,
-    ),
-  },
-  {
-    name: "timestamp-as-text",
-    reason: "MongoDB writes a timestamp in the format of its logs",
-    documented: ["expressions.md", "`$toLower` and its kin refuse a timestamp"],
-    explains: refusesWith(/needs a text and got a value of type timestamp/),
-  },
-  {
     name: "extremes-of-equals",
     reason: "which of equal values `$minN` and `$maxN` keep follows from MongoDB's heap",
-    documented: ["expressions.md", "`$minN` and `$maxN` may keep another one"],
+    documented: ["expressions.md", "`$minN`, `$maxN` and `$top` with its kin may keep another one"],
     explains: ({ call, ours, theirs }, kind) =>
       kind === "result" &&
-      /\$(minN|maxN):/.test(show(call)) &&
+      /\$(minN|maxN):|\$(top|bottom)N?: \{input:/.test(show(call)) &&
       areEqual(ours.value!, theirs.value!, call.options?.["collation"]),
   },
   {
@@ -448,8 +426,9 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: "libraries of mathematics round powers, logarithms and angles differently",
     documented: ["expressions.md", "Powers, logarithms and angles may differ in the last digits"],
     explains: (comparison) =>
-      /\$(avg|pow|exp|ln|log|log10|atan2|a?(sin|cos|tan)h?):/.test(show(comparison.call)) &&
-      isSameAs(comparison, rounded),
+      /\$(avg|pow|exp|sigmoid|similarity\w+|ln|log|log10|atan2|a?(sin|cos|tan)h?):/.test(
+        show(comparison.call),
+      ) && isSameAs(comparison, rounded),
   },
 ];
 
