@@ -194,6 +194,7 @@ test("events pass the stages that follow, and the token advances past those that
 test.for<[pipeline: Document[], options: object, error: object]>([
   [[{ $group: { _id: 1 } }], {}, { code: 20 }],
   [[], { fullDocument: "all" }, { code: 2 }],
+  [[{ $unsupported: 1 }], {}, { code: 40_324 }],
   [[{ $project: { _id: 0 } }], {}, { code: 280, errorLabels: ["NonResumableChangeStreamError"] }],
 ])("%j with %j is refused", async ([pipeline, options, error]) => {
   const { things } = await newThings();

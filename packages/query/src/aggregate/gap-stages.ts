@@ -229,7 +229,7 @@ function boundsOf(call: Call, given: Value, step: NumberValue | undefined): Rang
     throw call.malformed("the bounds descend; swap them", 5_733_402);
   if (!given.every(isNumber) && !given.every(isDate))
     throw call.malformed("the bounds are neither two numbers nor two dates; give those", 5_733_406);
-  checkStep(call, given as readonly Point[], step);
+  checkStep(call, given, step);
   return given as readonly [Point, Point];
 }
 

@@ -156,6 +156,12 @@ function checkPlace({ name, at }: GivenStage, position: number, parents: readonl
   if (!STAGES.has(name)) throw unknownStage(name, at);
 }
 
+/** @throws {KvsError} `QUERY_UNKNOWN_OPERATOR` unless MongoDB has a stage of this name. */
+export function checkStageName({ name, at }: GivenStage): void {
+  const isKnown = STAGES.has(name) || UNSUPPORTED.has(name) || name === "$out" || name === "$merge";
+  if (!isKnown) throw unknownStage(name, at);
+}
+
 function unknownStage(name: string, at: string): Error {
   const instead = UNSUPPORTED.get(name);
   if (instead !== undefined)

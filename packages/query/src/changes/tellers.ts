@@ -22,7 +22,7 @@ import {
 import { timestampFromMs, timestampToMs } from "@kvs/txn";
 import { decodeAggregation, surroundingsOf } from "../aggregate/aggregate.ts";
 import { type PipelineRun, resultTooLarge } from "../aggregate/pipeline-run.ts";
-import { compilePipeline } from "../aggregate/pipeline.ts";
+import { checkStageName, compilePipeline } from "../aggregate/pipeline.ts";
 import { givenStages } from "../aggregate/stage.ts";
 import { type DocumentRows } from "../database/document-rows.ts";
 import { decodeValueRow, keyOfRow, storedDocument } from "../database/rows.ts";
@@ -54,6 +54,7 @@ export async function tellerOf(
     ? await decodeAggregation(request.selection.bytes, run)
     : { pipeline: [] };
   const stages = givenStages(query.pipeline as never, "pipeline");
+  for (const each of stages) checkStageName(each);
   const other = stages.find(({ name }) => !STAGES.has(name));
   if (other !== undefined)
     throw errorAt("QUERY_BAD_OPERAND", other.at, "this stage cannot follow $changeStream", 20);

@@ -1,4 +1,5 @@
 import { entriesOf, isDocument } from "@kvs/codec";
+import { type NumberValue, isNumber, toDouble } from "../expression/arithmetic.ts";
 import { queryError } from "../query-error.ts";
 import { showValue } from "../show-value.ts";
 import { type PlannedIndex } from "./index-plan.ts";
@@ -23,7 +24,7 @@ export function parseHint(hint: unknown): Hint | undefined {
     );
   }
   const key = pairs.map(
-    ([path, order]) => [path, order === "hashed" ? order : Number(order)] as const,
+    ([path, order]) => [path, order === "hashed" ? order : toDouble(order)] as const,
   );
   if (key.length === 0) return undefined;
   const [path, direction] = key[0]!;
@@ -33,9 +34,9 @@ export function parseHint(hint: unknown): Hint | undefined {
   throw badHint("$natural stands alone in a hint, with 1 or -1");
 }
 
-function isPair(pair: unknown): pair is [string, unknown] {
+function isPair(pair: unknown): pair is [string, "hashed" | NumberValue] {
   if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string") return false;
-  return pair[1] === "hashed" || typeof pair[1] === "number" || typeof pair[1] === "bigint";
+  return pair[1] === "hashed" || isNumber(pair[1]);
 }
 
 /** @throws {KvsError} `QUERY_BAD_HINT` unless exactly one index fits. */

@@ -1,5 +1,5 @@
 /** How pipelines run. What they answer is compared with MongoDB in tools/oracle and tools/conformance. */
-import { Decimal128, type DocumentObject, ObjectId } from "@kvs/codec";
+import { Decimal128, type DocumentObject, Double, ObjectId } from "@kvs/codec";
 import { CancelSource, MemoryBudget, sleep } from "@kvs/env";
 import {
   type AggregateRequest,
@@ -349,7 +349,7 @@ test("$densify steps through months from the day that it has reached, and makes 
 test("$sampleRate keeps about its share of the documents", () =>
   withThings(async ({ things }) => {
     const counts = await Promise.all(
-      [0, 0.5, 1].map(($sampleRate) => things.count({ $sampleRate } as never)),
+      [0, 0.5, 1].map(($sampleRate) => things.count({ $sampleRate })),
     );
 
     expect(counts).toEqual([0, expect.toSatisfy((count: number) => count > 20 && count < 80), 100]);
@@ -383,3 +383,10 @@ test.each([
     });
   }),
 );
+
+test("a direction in a hint may be a double", () =>
+  withThings(async ({ things }) => {
+    const hint = { $natural: new Double(-1) } as never;
+
+    expect(await things.aggregate([{ $limit: 1 }], { hint }).first()).toMatchObject({ _id: 99 });
+  }));
