@@ -17,6 +17,8 @@ export interface ConformanceCase {
   readonly name: string;
   /** What of the context it takes. */
   readonly needs?: keyof CaseContext;
+  /** Whether it relies on the order of calls that are not awaited. Requests that are repeated for a new leader may lose that. */
+  readonly needsOrder?: boolean;
   /**
    * @param database One of its own, into which nothing was written.
    * @throws If what the name says is not true.

@@ -31,6 +31,13 @@ export class ServerCluster {
     return connectPatiently(`kvs://${hosts.join()}/${database}`);
   }
 
+  /** The term of the leader. It grows with each election. */
+  async term(): Promise<number> {
+    await using client = await this.connect();
+    await client.kv.get("anything"); // answered by a leader
+    return (await client.cluster().getClusterStatus()).term;
+  }
+
   /** Ends the process of whoever leads, as SIGKILL does. The others go on. */
   async killLeader(): Promise<void> {
     const client = await this.connect();

@@ -15,7 +15,7 @@ let isLeaderDead = false;
 
 testSubject({
   turns: 3, // server.test.ts runs all
-  mayDoubt: true,
+  term: () => cluster.term(),
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
     cluster = await ServerCluster.start(folder);

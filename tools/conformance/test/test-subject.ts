@@ -5,7 +5,7 @@ import { hasTurn } from "../../../vitest.config.ts";
 import { ALL_CASES } from "../src/all-cases.ts";
 import { type ConformanceCase } from "../src/conformance-case.ts";
 
-/** How often a case may begin anew where outcomes may be unknown. */
+/** How often a case may begin anew in a cluster. */
 const TRIES_MAX = 3;
 
 /** One kind of database. */
@@ -15,10 +15,10 @@ export interface Subject {
   /** Names of cases that do not hold for it yet; it is an error if one of them does. */
   readonly gaps?: readonly string[];
   /**
-   * Whether a write may end with an unknown outcome although nobody was harmed: on a machine that has much
-   * else to do, leadership of a cluster moves. A case that meets that begins anew, in another store.
+   * Of a cluster. On a busy machine its leadership moves without any fault: a write may then end with an unknown
+   * outcome, or be repeated out of order. A case that meets that begins anew, in another store.
    */
-  readonly mayDoubt?: boolean;
+  term?(): Promise<number>;
   /** It runs one case in so many, which the commit picks: for a kind that shares most code with one that runs all. */
   readonly turns?: number;
   /** A store for one case, and its databases. */
@@ -47,12 +47,14 @@ export function testSubject(subject: Subject): void {
         const store = await subject.newStore(number);
         skip(each.needs === "reopen" && !store.isLasting, "nothing outlives the closing");
         skip(each.needs === "connect" && store.isShared !== true, "there are no connections");
+        const term = each.needsOrder === true ? await subject.term?.() : undefined;
         try {
           await runCase(each, store);
           return;
         } catch (error) {
+          if (subject.term === undefined || tries === TRIES_MAX) throw error;
           const isDoubt = isKvsError(error) && error.outcome === "unknown";
-          if (subject.mayDoubt !== true || !isDoubt || tries === TRIES_MAX) throw error;
+          if (!isDoubt && (term === undefined || term === (await subject.term()))) throw error;
         }
       }
     });

@@ -112,6 +112,7 @@ export const SCHEMA_CASES: readonly ConformanceCase[] = [
   },
   {
     name: "a handle sets up schema and indexes before its calls, keeps their order, and writes nothing the second time",
+    needsOrder: true,
     async run(database) {
       await database.collection("things").insert({ _id: "old" });
       const reports: number[] = [];

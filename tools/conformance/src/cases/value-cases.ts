@@ -75,6 +75,7 @@ export const VALUE_CASES: readonly ConformanceCase[] = [
   },
   {
     name: "values of BSON's types come back, and a later write of their key does not overtake them",
+    needsOrder: true,
     async run(database) {
       const { kv } = database;
       await Promise.all([

@@ -290,6 +290,7 @@ export const WRITE_CASES: readonly ConformanceCase[] = [
   },
   {
     name: "updates of one _id take effect in the order of their calls, awaited or not",
+    needsOrder: true,
     async run(database) {
       const things: Things = database.collection("things");
       const numbers = Array.from({ length: 40 }, (_, at) => at);
