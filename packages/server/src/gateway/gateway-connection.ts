@@ -19,7 +19,8 @@ import {
 } from "@kvs/protocol";
 import { loggedOut } from "../access/refusals.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
-import { NOBODY, type Origin, plainAddress } from "../login/login-log.ts";
+import { plainAddress } from "../limits/networks.ts";
+import { NOBODY, type Origin } from "../login/login-log.ts";
 import { type DatabaseLease } from "../open-databases.ts";
 import { type GatewayHost } from "./gateway-door.ts";
 import { GatewayLogin } from "./gateway-login.ts";

@@ -4,7 +4,7 @@ import { type AuditSink } from "../audit/audit-sink.ts";
 import { type ClusterControl } from "../cluster-control.ts";
 import { type Logins } from "../login/logins.ts";
 import { type Counter, type Metrics } from "../observe/metrics.ts";
-import { NetworkList, countedAddress, plainAddress } from "./networks.ts";
+import { NetworkList, countedAddress, isAddress, plainAddress } from "./networks.ts";
 
 /** Who may reach the port. The lists hold for clients, HTTP and other nodes alike. */
 export interface NetworkRules {
@@ -100,7 +100,7 @@ export class AddressGate {
     if (!this.#isNeeded) return uncounted;
     const listed = this.#listedAs(host);
     if (listed !== undefined) return this.#refuse(host, listed);
-    const address = plainAddress(host) ?? host;
+    const address = plainAddress(host);
     if (this.#nodes.some((node) => node.address === address)) return uncounted;
     const { logins } = this.#parts;
     if (logins?.isNeeded === true && !logins.log.floods.admits(address))
@@ -142,7 +142,7 @@ export class AddressGate {
     const name = countedAddress(host);
     if (this.#told.has(name) || this.#told.size >= TOLD_MAX) return;
     this.#told.add(name);
-    const address = plainAddress(host) ?? host;
+    const address = plainAddress(host);
     const message = `a socket was refused: ${REASONS[reason]}`;
     environment.trace.event("warn", "server.limits", message, { address });
     audit?.note({
@@ -160,7 +160,7 @@ export class AddressGate {
     const others = cluster?.status().members.filter(({ name }) => name !== nodeId) ?? [];
     return others.map(({ name, address }) => {
       const host = address.replace(/:\d+$/u, "").replace(/^\[(.*)\]$/u, "$1");
-      return { name, address: plainAddress(host) ?? host };
+      return { name, address: plainAddress(host) };
     });
   }
 
@@ -176,7 +176,7 @@ export class AddressGate {
 
   #cutOff(): NodeAddress[] {
     return this.#nodes.filter(
-      ({ address }) => plainAddress(address) !== undefined && this.#listedAs(address) !== undefined,
+      ({ address }) => isAddress(address) && this.#listedAs(address) !== undefined,
     );
   }
 
@@ -187,13 +187,13 @@ export class AddressGate {
     const nodes: NodeAddress[] = [];
     for (const member of this.#members()) {
       const { name, address } = member;
-      if (plainAddress(address) !== undefined || rules?.resolve === undefined) {
+      if (isAddress(address) || rules?.resolve === undefined) {
         nodes.push(member);
         continue;
       }
       const found = await rules.resolve(address).catch(() => undefined);
       if (found === undefined) nodes.push(...this.#nodes.filter((node) => node.name === name));
-      else nodes.push(...found.map((each) => ({ name, address: plainAddress(each) ?? each })));
+      else nodes.push(...found.map((each) => ({ name, address: plainAddress(each) })));
     }
     this.#nodes = nodes;
     this.#isLooking = false;

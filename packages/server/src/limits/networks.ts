@@ -50,9 +50,13 @@ export function networkFault(entry: string): string | undefined {
   return typeof network === "string" ? network : undefined;
 }
 
-/** One spelling for each address; `undefined` for a host that is none. */
-export function plainAddress(host: string): string | undefined {
-  return addressOf(host)?.toString();
+export function isAddress(host: string): boolean {
+  return addressOf(host) !== undefined;
+}
+
+/** One spelling for each address: a listener on `::` sees IPv4 clients as `::ffff:10.0.0.1`. A name stays as it is. */
+export function plainAddress(host: string): string {
+  return addressOf(host)?.toString() ?? host;
 }
 
 /** What a host counts as. One machine can use any address of its IPv6 network, so these count by their first 64 bits. */

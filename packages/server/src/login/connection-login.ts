@@ -16,7 +16,8 @@ import {
   type Principal,
   protocolError,
 } from "@kvs/protocol";
-import { NOBODY, type Origin, plainAddress, principalOf } from "./login-log.ts";
+import { plainAddress } from "../limits/networks.ts";
+import { NOBODY, type Origin, principalOf } from "./login-log.ts";
 import { TOKEN_MS } from "./login-token.ts";
 import { type Logins, type ScramLogin } from "./logins.ts";
 

@@ -1,7 +1,8 @@
 import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec";
 import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
-import { NOBODY, type Origin, plainAddress } from "./login-log.ts";
+import { plainAddress } from "../limits/networks.ts";
+import { NOBODY, type Origin } from "./login-log.ts";
 import { type Logins } from "./logins.ts";
 
 /** What the routes show that not everybody may see. */

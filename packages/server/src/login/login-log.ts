@@ -22,11 +22,6 @@ export function principalOf({ connection, address }: Origin, claim: Claim): Prin
   return { ...claim, connection, address };
 }
 
-/** A host as a principal has it. A listener on `::` sees IPv4 clients as `::ffff:10.0.0.1`. */
-export function plainAddress(host: string): string {
-  return host.replace(/^::ffff:(?=[\d.]+$)/i, "");
-}
-
 /** Refusals and unproven nodes that are written down in a second. Strangers must not be able to fill a disk faster. */
 const REFUSALS_PER_SECOND = 50;
 const NAME_SHOWN_MAX = 128;
