@@ -24,7 +24,13 @@ export default {
     expect: { poll: { timeout: 300_000 } },
     pool: "forks",
     // All cores are taken, so the collector's threads would only wait for each other.
-    execArgv: ["--single-threaded-gc"],
+    // Simulated disks make many short-lived buffers, which would start one full collection after another.
+    execArgv: [
+      "--single-threaded-gc",
+      "--min-semi-space-size=32",
+      "--initial-old-space-size=512",
+      "--external-memory-accounted-in-global-limit",
+    ],
     // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
@@ -34,8 +40,8 @@ export default {
     },
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
-    // Turbo runs four packages at a time.
-    maxWorkers: 2,
+    // Turbo runs several packages at a time. A second worker would load and optimize the same code again.
+    maxWorkers: process.env["TURBO_HASH"] === undefined ? 2 : 1,
     allowOnly: false,
     // A missing snapshot is a failure; `-u` writes it.
     update: "none",

@@ -11,3 +11,6 @@ if (Number.isInteger(seed) && existsSync(FAST_CHECK)) {
   };
   configureGlobal({ seed });
 }
+
+// Stripped types leave every position as it is. Without maps, modules load and errors are made faster.
+process.setSourceMapsEnabled(false);

@@ -3,7 +3,7 @@ import { type CommandResult, runCommand } from "./run-command.ts";
 const OPTIONS = [
   "--continue=dependencies-successful",
   // Tests of real processes wait much of their time: with fewer at a time one of two cores is often idle.
-  "--concurrency=4",
+  "--concurrency=8",
   "--output-logs=errors-only",
   "--log-order=grouped",
   "--no-color",
