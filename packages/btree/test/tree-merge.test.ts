@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { createRandom, shuffle } from "@kvs/env";
 import { type PageId } from "@kvs/pager";
+import { hasTurn } from "../../../vitest.config.ts";
 import { Descent } from "../src/descent.ts";
 import { positionsOf } from "../src/page-check.ts";
 import { childAt, entryCount, pageLevel, prefixLength, usedBytes } from "../src/tree-page.ts";
@@ -52,6 +53,7 @@ test("the merges of a high tree need four frames", async () => {
 
 test("an only child is merged when its parent got a sibling's children", async () => {
   for (let seed = 1; seed <= 5; seed++) {
+    if (!hasTurn(seed, 5)) continue;
     const random = createRandom(seed);
     const tree = highTree();
     const gone = new Set<number>();
@@ -111,6 +113,7 @@ function expectNothingToMerge(tree: TestTree, id: PageId, parentId: PageId): voi
 test("after a removal the row's leaf could not be one with its neighbour", () => {
   let onlyChildren = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
+    if (!hasTurn(seed, 4)) continue;
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages({ hasTwins: false }));
     const width = 100 + random.below(170);

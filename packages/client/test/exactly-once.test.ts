@@ -169,7 +169,7 @@ const DISTURBANCES = [
   ["leaders that stand still", 4, pauses],
 ] as const;
 
-test.each(DISTURBANCES.filter((_, at) => hasTurn(at, 2)))(
+test.each(DISTURBANCES.filter((_, at) => hasTurn(at, DISTURBANCES.length)))(
   "%s: every write happens once, and no caller sees an error",
   async (_, seed, disturb) => {
     expect(await run(seed, disturb)).toEqual([]);

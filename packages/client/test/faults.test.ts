@@ -2,6 +2,7 @@ import { type Environment, type Random, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { Ledger } from "./ledger.ts";
 import { type World, withServer } from "./world.ts";
 
@@ -97,6 +98,7 @@ const DEATHS: FaultOptions = { disturb: deaths, runMs: 2000 };
 async function violationsOver(seeds: number, options: FaultOptions): Promise<string[]> {
   const violations: string[] = [];
   for (let seed = 1; seed <= seeds; seed++) {
+    if (!hasTurn(seed, 3)) continue;
     const outcome = await run(seed, options);
     violations.push(...outcome.violations.map((violation) => `seed ${seed}: ${violation}`));
   }
@@ -134,6 +136,7 @@ test("any mixture of faults: the books agree", async () => {
 test("a connection that breaks at any moment of one exchange: the books agree", async () => {
   const violations: string[] = [];
   for (let step = 0; step < 120; step++) {
+    if (!hasTurn(step, 4)) continue;
     const outcome = await run(7, {
       disturb: (simulation) => {
         simulation.after(step * 0.06, () =>

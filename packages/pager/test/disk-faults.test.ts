@@ -333,6 +333,7 @@ test("whichever disk call fails, once or from then on, answers are right or type
 
   const codes = new Set<string>();
   for (let failing = 0; failing < calls; failing++) {
+    if (!hasTurn(failing, 3)) continue;
     for (const verdict of VERDICTS) {
       for (const isOnce of [true, false]) {
         const world = makeWorld();

@@ -1,6 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { type Mutation, type Store, type StoreOptions } from "../src/index.ts";
 import { bytes, contentOf, del, newStorage, put, withStore } from "./fixture.ts";
 import { SEALED } from "./sealed-fixture.ts";
@@ -136,5 +137,7 @@ async function answersOf(way: Way, seed: number): Promise<unknown> {
 test("the same operations give the same answers, however they are done and stored", async () => {
   const seed = 1;
   const expected = await answersOf(WAYS[0]!, seed);
-  for (const way of WAYS.slice(1)) expect(await answersOf(way, seed), way.name).toEqual(expected);
+  for (const way of WAYS.slice(1).filter((_, at) => hasTurn(at, 3))) {
+    expect(await answersOf(way, seed), way.name).toEqual(expected);
+  }
 });

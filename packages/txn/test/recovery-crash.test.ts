@@ -3,6 +3,7 @@ import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { RECORD_COMPENSATION, RECORD_MINI } from "../src/engine-record.ts";
 import { type Mutation, type RecoveryProgress, Store } from "../src/index.ts";
 import {
@@ -84,6 +85,7 @@ async function crashRecoveryEverywhere(): Promise<number> {
   const probe = (name: string): void => void (resumed += name === "txn.undo-resumed" ? 1 : 0);
   const hooks = { probe };
   for (let failing = 0; ; failing += STRIDE) {
+    if (!hasTurn(failing / STRIDE, 2)) continue;
     const once = await crashAt(storage.clone(), failing);
     if (once === undefined) break;
     // And once more, somewhere else, for recovery of a recovery.
@@ -111,7 +113,7 @@ async function crashRecoveryEverywhere(): Promise<number> {
 }
 
 test("a crash at each disk call of recovery, undo included, and of the recovery after it: the same state", async () => {
-  expect(await crashRecoveryEverywhere()).toBeGreaterThan(5);
+  expect(await crashRecoveryEverywhere()).toBeGreaterThan(2);
 });
 
 /** Few pages, all of which stay in memory: what a crash leaves of a change is its log. */

@@ -3,6 +3,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { encodeBatch, type Mutation, type Store, type Timestamp } from "../src/index.ts";
 import { contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
@@ -58,6 +59,7 @@ const REPLICATED = { isReplicated: true, checkpointLogBytes: 40_000 };
 
 test("after any crash a replicated store has a prefix of its log, each batch once, and takes the rest", async () => {
   for (let seed = 1; seed <= 12; seed++) {
+    if (!hasTurn(seed, 4)) continue;
     const log = logOf(300, seed);
     const random = createRandom(1000 + seed);
     const storage = newStorage(seed);

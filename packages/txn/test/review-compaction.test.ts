@@ -2,6 +2,7 @@ import { type DiskErrorCode, createRandom, yieldTurn } from "@kvs/env";
 import { type DiskCall, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { type Store } from "../src/index.ts";
 import { contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
@@ -76,7 +77,10 @@ test("a compaction that meets an unreadable page leaves no page taken, and may b
   let failing = 0;
   const isRead = ({ operation, path }: DiskCall): boolean =>
     operation === "readAt" && path.endsWith("pages.kvs");
-  while (await compactWithFault(storage.clone(), failing, "DISK_IO", isRead)) failing += 2;
+  for (; ; failing += 2) {
+    if (!hasTurn(failing / 2, 4)) continue;
+    if (!(await compactWithFault(storage.clone(), failing, "DISK_IO", isRead))) break;
+  }
   expect(failing).toBeGreaterThan(5);
 });
 

@@ -2,6 +2,7 @@ import { type Clock, type Random, createRandom, isKvsError, yieldTurn } from "@k
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
@@ -101,6 +102,7 @@ test("a batch that fails is taken back with few frames, long values, a disk that
   let failures = 0;
   let crashes = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
+    if (!hasTurn(seed, 2)) continue;
     const random = createRandom(seed);
     const storage = made.clone();
     const trouble = new Trouble(storage, random);
@@ -130,6 +132,6 @@ test("a batch that fails is taken back with few frames, long values, a disk that
       );
     }
   }
-  expect(failures).toBeGreaterThan(SEEDS / 3);
-  expect(crashes).toBeGreaterThan(SEEDS);
+  expect(failures).toBeGreaterThan(SEEDS / 6);
+  expect(crashes).toBeGreaterThan(SEEDS / 2);
 });

@@ -133,7 +133,11 @@ test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
   "suite $name runs from end to end",
   async ({ name, measures }) => {
     let output = "";
-    const exitCode = await bench([name, "--quick", "--peers", "none"], suites, {
+    // Five shares and six groups: in thirty commits each row has its turn.
+    const isLong = measures.length >= 10;
+    const ids = measures.filter((_, at) => !isLong || hasTurn(at, 5)).map(({ id }) => id);
+    const flags = ["--quick", "--peers", "none", "--filter", ids.join()];
+    const exitCode = await bench([name, ...flags], suites, {
       folder: tmpdir(),
       print: (text) => {
         output += text;
@@ -142,7 +146,7 @@ test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
     });
 
     expect(exitCode).toBe(0);
-    for (const { id } of measures) expect(output).toContain(id);
+    for (const id of ids) expect(output).toContain(id);
   },
   600_000, // seconds on an idle machine; minutes where every core is wanted by others
 );

@@ -48,7 +48,8 @@ test(
     const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
     const nodes = ["n1", "n2", "n3"];
     const overrides = { ...calm, nodes, canRoll: false, losesMounts: true, safetyMs: 8000 };
-    for (const seed of [23, 26, 27]) {
+    for (const [at, seed] of [23, 26, 27].entries()) {
+      if (!hasTurn(at, 3)) continue;
       const { violations, faults } = await new ClusterRun(seed, {}, overrides).run();
       expect(violations).toEqual([]);
       expect(faults.get(MISSING_DISK_FAULT)).toBeGreaterThan(0);

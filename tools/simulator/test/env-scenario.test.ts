@@ -1,5 +1,6 @@
 import { validateHistory, parseHistory } from "@kvs/sim";
 import { beforeAll, expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { envScenario } from "../src/scenarios/env.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { Tally } from "../src/tally.ts";
@@ -24,11 +25,11 @@ beforeAll(async () => {
 
 test("five seeds are without violations, and each gives the same trace twice", async () => {
   const first = results.slice(0, FIRST_SEEDS.length);
-  const second: SeedResult[] = [];
-  for (const seed of FIRST_SEEDS) second.push(await envScenario.run(seed, {}));
+  for (const [at, seed] of FIRST_SEEDS.entries()) {
+    if (hasTurn(at, FIRST_SEEDS.length)) expect(await envScenario.run(seed, {})).toEqual(first[at]);
+  }
 
   expect(first.flatMap(({ violations }) => violations)).toEqual([]);
-  expect(second).toEqual(first);
   expect(new Set(first.map(({ hash }) => hash)).size).toBe(FIRST_SEEDS.length);
 });
 

@@ -18,7 +18,7 @@ function summaryOf(output: string): Summary {
   return JSON.parse(output.trimEnd().split("\n").at(-1)!) as Summary;
 }
 
-test.runIf(hasTurn(2, 3))("two processes count what one counts", async () => {
+test.runIf(hasTurn(0, 3))("two processes count what one counts", async () => {
   const given = ["--scenario", "env", "--seed", "7", "--seeds", "2", "--json"];
 
   const alone = summaryOf(await sim(given));

@@ -9,8 +9,8 @@ import {
 
 const TIMEOUT_MS = 600_000;
 /** A prime: fields lie at multiples of two, and every share is to meet each kind of them. */
-const TURNS = 11;
-const LARGER_TURNS = 3;
+const TURNS = 29;
+const LARGER_TURNS = 7;
 
 test(
   "a flipped bit, in any byte of a small store, never makes it answer wrongly",

@@ -11,7 +11,7 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 const TIMEOUT_MS = 600_000;
 const FAULTS: readonly FaultName[] = ["error", "full", "short"];
 /** A prime, so that no share falls in step with the calls of one write. */
-const TURNS = 11;
+const TURNS = 23;
 const isTried = (call: number): boolean => hasTurn(call, TURNS);
 /** Of the long script's calls. */
 const LONG_STRIDE = 89;

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../../vitest.config.ts";
 import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, idsOf, join, roleOf } from "./growth.ts";
@@ -7,6 +8,7 @@ const ALONE = { names: ["n1"], spares: ["n2", "n3", "n4"] };
 
 test("a server alone grows to three nodes while it takes writes, and loses none", async () => {
   for (let seed = 1; seed <= 3; seed++) {
+    if (!hasTurn(seed, 3)) continue;
     await withNodes({ ...ALONE, seed }, async (world) => {
       const { app, leader, crash, node } = world;
       const writer = new Writer(world);

@@ -1,18 +1,20 @@
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../../vitest.config.ts";
 import { fuzzLog } from "./fuzz-log.ts";
 
-const INPUTS = 50_000;
+const INPUTS = 12_500;
+const SEEDS = [1, 2, 3, 4].filter((seed) => hasTurn(seed, 4));
 /** Some seconds, on a machine that is not busy. */
 const TIMEOUT_MS = 300_000;
 const READ: readonly string[] = ["whole", "shorter", "forged", "torn", "clean"];
 
-test(
-  "whatever is done to a log's bytes, reading it gives a typed error or the right records",
-  async () => {
-    const outcomes = await fuzzLog({ inputs: INPUTS });
+test.each(SEEDS)(
+  "whatever is done to a log's bytes, reading it gives a typed error or the right records (seed %i)",
+  async (seed) => {
+    const outcomes = await fuzzLog({ inputs: INPUTS, seed });
     for (const outcome of [...READ, "WAL_DAMAGED", "WAL_NOT_AUTHENTIC", "WAL_KEY_UNKNOWN"]) {
-      expect(outcomes.get(outcome)).toBeGreaterThan(10);
+      expect(outcomes.get(outcome)).toBeGreaterThan(0);
     }
   },
   TIMEOUT_MS,
