@@ -72,7 +72,7 @@ export const ARRAY_OPERATORS: Operators = {
   $setUnion: (call) => joining(call, 17_043, (elements, run) => setOf(elements, call, run)),
   $setIntersection: intersection,
   $setDifference: binary(difference),
-  $setEquals: variadic(2, Infinity, areEqualSets, 17_045),
+  $setEquals: areEqualSets,
   $setIsSubset: binary((left, right, call, run) => {
     const [part, whole] = [call.array(left, 17_046), setOf(call.array(right, 17_042), call, run)];
     return part.every((element) => positionIn(whole, element, call, run) >= 0);
@@ -345,10 +345,13 @@ function difference(left: Value, right: Value, call: Call, run: Evaluation): Val
   });
 }
 
-function areEqualSets(values: readonly Value[], call: Call, run: Evaluation): boolean {
-  const first = setOf(call.array(values[0], 5_887_502), call, run);
-  return values.slice(1).every((value) => {
-    const other = setOf(call.array(value, 5_887_502), call, run);
-    return call.compiler.compare(first, other, run) === 0;
+function areEqualSets(call: Call): Evaluator {
+  const sets = call.list(2, Infinity, 17_045).map((argument) => {
+    const mongoCode = call.compiler.constantOf(argument) === undefined ? 17_044 : 5_887_502;
+    return (run: Evaluation) => setOf(call.array(argument(run), mongoCode), call, run);
   });
+  return (run) => {
+    const first = sets[0]!(run);
+    return sets.slice(1).every((other) => call.compiler.compare(first, other(run), run) === 0);
+  };
 }

@@ -27,7 +27,7 @@ import {
   zoneOf,
 } from "./calendar.ts";
 import { ISO_FORMAT, formatDate, parseDate, unknownSpecifier } from "./date-text.ts";
-import { type Evaluation, type Evaluator, type Value, isNullish } from "./evaluation.ts";
+import { type Evaluation, type Evaluator, type Value, isArray, isNullish } from "./evaluation.ts";
 import { type Call, type Operator, type Operators, unaryOrNull } from "./operator.ts";
 
 export const DATE_OPERATORS: Operators = {
@@ -123,6 +123,8 @@ function datePart(name: string, read: (local: Date) => number): Operator {
   return (call) => {
     const isNamed =
       isDocument(call.operand) && entriesOf(call.operand)[0]?.[0].startsWith("$") !== true;
+    if (isArray(call.operand) && call.operand.length !== 1)
+      throw call.malformed(`the number of arguments is ${call.operand.length}; give 1`, 40_536);
     call.compiler.addSteps(4);
     return isNamed ? zoned(call) : plain(call);
   };

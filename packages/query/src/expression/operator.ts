@@ -204,10 +204,9 @@ export function variadic(
   min: number,
   max: number,
   apply: (values: readonly Value[], call: Call, run: Evaluation) => Value,
-  mongoCode?: number,
 ): Operator {
   return (call) => {
-    const list = call.list(min, max, mongoCode);
+    const list = call.list(min, max);
     return (run) =>
       apply(
         list.map((argument) => argument(run)),
