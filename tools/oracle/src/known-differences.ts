@@ -146,6 +146,15 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       }),
   },
   {
+    name: "greatest-of-equals",
+    reason: "MongoDB keeps the last of equal values in a moving window, and the first elsewhere",
+    documented: ["aggregation.md", "`$max` keeps the first of equal values"],
+    explains: ({ call, ours, theirs }, kind) =>
+      kind === "result" &&
+      show(call).includes("w: {$max:") &&
+      areEqual(ours.value!, theirs.value!, call.options?.["collation"]),
+  },
+  {
     name: "deviation-of-decimals",
     reason:
       "MongoDB computes the deviation of a window in decimals, which reach further than doubles",
@@ -185,6 +194,18 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
         (form) =>
           /\$setWindowFields:.*\$setWindowFields:/.test(show(call)) && form.test(show(call)),
       ),
+  },
+  {
+    name: "filter-before-join",
+    reason:
+      "MongoDB moves a filter on a.b before a $lookup into a.c, although that replaces an array at a by an object",
+    documented: ["aggregation.md", "A filter after a `$lookup` sees the object"],
+    explains: ({ call, before }, kind) => {
+      const field = /as: "(\w+)\..*\$match: .*"\$?\1\./.exec(show(call))?.[1];
+      const hasArray = (document: DocumentValue): boolean =>
+        Array.isArray(memberOf(document as never, field!));
+      return kind === "result" && field !== undefined && before.some(hasArray);
+    },
   },
   {
     name: "failed-optimization",
