@@ -23,7 +23,7 @@ import { timestampFromMs, timestampToMs } from "@kvs/txn";
 import { decodeAggregation, surroundingsOf } from "../aggregate/aggregate.ts";
 import { type PipelineRun, resultTooLarge } from "../aggregate/pipeline-run.ts";
 import { checkStageName, compilePipeline } from "../aggregate/pipeline.ts";
-import { givenStages } from "../aggregate/stage.ts";
+import { type GivenStage, givenStages } from "../aggregate/stage.ts";
 import { type DocumentRows } from "../database/document-rows.ts";
 import { decodeValueRow, keyOfRow, storedDocument } from "../database/rows.ts";
 import { wholeBytes } from "../database/write-operation.ts";
@@ -54,10 +54,7 @@ export async function tellerOf(
     ? await decodeAggregation(request.selection.bytes, run)
     : { pipeline: [] };
   const stages = givenStages(query.pipeline as never, "pipeline");
-  for (const each of stages) checkStageName(each);
-  const other = stages.find(({ name }) => !STAGES.has(name));
-  if (other !== undefined)
-    throw errorAt("QUERY_BAD_OPERAND", other.at, "this stage cannot follow $changeStream", 20);
+  for (const each of stages) checkStage(each);
   const isOfCollection =
     collection !== undefined && query.stream === undefined && stages.length > 0;
   const own = isOfCollection
@@ -80,6 +77,12 @@ export async function tellerOf(
   };
   if (query.stream === undefined) return new Teller(scope, pass);
   return new EventTeller(scope, pass, toPlain(query.stream as never) as never, documentsOf);
+}
+
+function checkStage(stage: GivenStage): void {
+  checkStageName(stage);
+  if (!STAGES.has(stage.name))
+    throw errorAt("QUERY_BAD_OPERAND", stage.at, "this stage cannot follow $changeStream", 20);
 }
 
 /** What a reader watches. An absent name stands for all. */
