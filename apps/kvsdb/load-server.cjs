@@ -4,12 +4,14 @@
  *
  * Node's compile cache has only what is compiled when a file is loaded, and hashes the whole text each time. This one is
  * written when the first server stops, so it also has the functions that a start calls. It lies beside the code and not in
- * the temporary folder, where other users could replace it. V8 rejects that of another version or of other flags.
+ * the temporary folder, where other users could replace it. V8 rejects that of another version or of other flags,
+ * but runs damaged bytecode, or ends the process at it. So the file ends with its CRC-32.
  */
 const { readFileSync, renameSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { Script } = require("node:vm");
 const { parentPort, threadId } = require("node:worker_threads");
+const { crc32 } = require("node:zlib");
 
 const filename = join(__dirname, "server.js");
 // V8 compares only the length of the text, so the build puts its hash into the name.
@@ -32,10 +34,16 @@ function requireLazily(name) {
 
 function readCache() {
   try {
-    return readFileSync(cache);
+    const file = readFileSync(cache);
+    const bytecode = file.subarray(0, -4);
+    return checksumOf(bytecode).equals(file.subarray(-4)) ? bytecode : undefined;
   } catch {
     return undefined;
   }
+}
+
+function checksumOf(bytes) {
+  return Buffer.from(Uint32Array.of(crc32(bytes)).buffer);
 }
 
 function writeCache({ type }) {
@@ -43,7 +51,8 @@ function writeCache({ type }) {
   (parentPort ?? process).off("message", writeCache);
   const partial = `${cache}.${process.pid}-${threadId}`;
   try {
-    writeFileSync(partial, script.createCachedData(), { flush: true });
+    const bytecode = script.createCachedData();
+    writeFileSync(partial, Buffer.concat([bytecode, checksumOf(bytecode)]), { flush: true });
     renameSync(partial, cache);
   } catch {
     // The folder is read-only, and each start compiles.
