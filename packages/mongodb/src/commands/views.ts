@@ -102,11 +102,6 @@ export function watchingNoView(scope: Scope): Scope {
 /** Refuses a definition that could not be read: a wrong stage, a cycle, another collation than that of a view below. */
 export async function checkView(scope: Scope, name: string, options: Options): Promise<void> {
   if (options.viewOn === "") throw mongoError("BadValue", "viewOn names a collection or a view");
-  for (const stage of (options.pipeline ?? []) as Stages) {
-    if (!isDocument(stage)) throw mongoError("TypeMismatch", "a stage must be a document");
-    if (FOREIGN_STAGES.has(nameOf(stage)))
-      throw mongoError("OptionNotSupportedOnView", `a view cannot have ${nameOf(stage)}`);
-  }
   const expansion = new Expansion(scope, new Map([[name, options]]));
   const collation = (expansion.collation = options.collation ?? SIMPLE);
   const { collection, stages } = await expansion.source(name, []);
@@ -116,6 +111,15 @@ export async function checkView(scope: Scope, name: string, options: Options): P
   const request = aggregateRequest(collection, { pipeline, collation } as Aggregation);
   const batches = await scope.executor.execute(request as RequestOf<"aggregate">, scope.context);
   await batches.next(1, 1).finally(() => batches.close());
+}
+
+/** Also at each read: KVS's own protocol stores any definition, and an `$out` in one would have the rights of its reader. */
+function checkStages(stages: Stages): void {
+  for (const stage of stages) {
+    if (!isDocument(stage)) throw mongoError("TypeMismatch", "a stage must be a document");
+    if (FOREIGN_STAGES.has(nameOf(stage)))
+      throw mongoError("OptionNotSupportedOnView", `a view cannot have ${nameOf(stage)}`);
+  }
 }
 
 /** Puts definitions into one pipeline. Each method takes the views that it is within, the outermost first. */
@@ -147,6 +151,7 @@ class Expansion {
       collation = SIMPLE,
     } = (name && (await this.optionsOf(name))) || {};
     if (viewOn === undefined) return { collection: name, stages: [] };
+    checkStages(pipeline as Stages);
     const path = [...within, name];
     if (within.includes(name))
       throw mongoError("GraphContainsCycle", `a view reads itself: ${path.join(" => ")}`);

@@ -1,3 +1,4 @@
+import { encodeCatalogOptions, hostedExecutor } from "@kvs/protocol";
 import type { BSON, Db, MongoClient } from "mongodb";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startWithAccounts } from "../raw-client.ts";
@@ -135,4 +136,16 @@ test("a view gives no access to a collection that the roles leave out", async ()
 
   await expect(ann.db("shop").collection("adults").findOne()).rejects.toMatchObject({ code: 13 });
   expect(await root.db("shop").collection("adults").countDocuments()).toBe(2);
+});
+
+test("reading a view never writes, even if KVS's own protocol has stored its definition", async () => {
+  const own = await withViews(client.db("unchecked"));
+  const options = encodeCatalogOptions({ viewOn: "none", pipeline: [{ $out: "people" }] });
+  const executor = hostedExecutor(await world.databases.open("unchecked"));
+  await executor.execute({ type: "createCollection", collection: "odd", options }, {});
+
+  const answer = await run(own, "odd").catch((error: unknown) => error);
+
+  expect(await own.collection("people").countDocuments()).toBe(3);
+  expect(answer).toMatchObject({ codeName: "OptionNotSupportedOnView" });
 });
