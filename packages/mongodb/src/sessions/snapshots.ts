@@ -3,7 +3,7 @@
  * answers with a time that names it. A driver sends that as `atClusterTime` with the further reads of its session.
  *
  * 1. Drivers never say that they are done with one. It ends after `LIFETIME_MS`, or earlier to make room if no command
- *    or cursor uses it.
+ *    or cursor uses it. When all places are taken, the owner who has the most gives one up.
  * 2. A time that names none is `SnapshotTooOld`. No read is answered from another moment.
  * 3. A snapshot serves only the owner that began it.
  */
@@ -105,9 +105,12 @@ export class Snapshots {
 
   #makeRoom(owner: string): void {
     if (this.#open.size < OWNER_OPEN_MAX) return;
-    const owned = [...this.#open.values()].filter((each) => each.owner === owner);
+    const byOwner = Map.groupBy(this.#open.values(), (each) => each.owner);
+    const owned = byOwner.get(owner) ?? [];
     if (this.#open.size < OPEN_MAX && owned.length < OWNER_OPEN_MAX) return;
-    const unused = owned.find(({ users }) => users === 0);
+    const larger = [...byOwner.values()].filter(({ length }) => length > owned.length);
+    const givers = [...larger.toSorted((left, right) => right.length - left.length), owned];
+    const unused = givers.flat().find(({ users }) => users === 0);
     if (unused === undefined)
       throw mongoError(
         "TemporarilyUnavailable",

@@ -68,7 +68,9 @@ export class TransactionParts {
     });
     await Promise.all(commits);
     if (errors.length === 0) return;
-    throw errors.find((error) => !isKvsError(error) || error.outcome !== "none") ?? errors[0];
+    const uncertain = errors.find((error) => !isKvsError(error) || error.outcome !== "none");
+    // The parts that waited learn first, and only that it has ended. The cause may be that another copy was committed.
+    throw uncertain ?? errors.find((error) => !isKvsError(error, "TXN_ENDED")) ?? errors[0];
   }
 
   /** Takes effect in this turn. */

@@ -5,6 +5,7 @@ import { EngineDatabases } from "@kvs/server/testing";
 import { type Document, Long, Timestamp } from "bson";
 import { expect, test } from "vitest";
 import type { Command } from "../../src/command.ts";
+import { Snapshots } from "../../src/sessions/snapshots.ts";
 import { Transactions } from "../../src/sessions/transactions.ts";
 import { type Cluster, NODES, withCluster } from "./cluster.ts";
 
@@ -197,6 +198,25 @@ test("a transaction over several databases takes effect in all of them, or in no
     expect(names.slice(-2)).toEqual([undefined, "TransactionTooLarge"]);
   }));
 
+test.each(["app", "other"])(
+  "a late copy of a transaction that went on in %s is answered as committed, and does nothing",
+  ($db) =>
+    withNode(async (ask, cluster) => {
+      const session = cluster.session();
+      const add = { update: "things", updates: [{ q: {}, u: { $inc: { n: 1 } }, upsert: true }] };
+      const copy: [Document, Document][] = [
+        [{ ...FIND, ...session.start(1) }, OK],
+        [{ ...add, ...session.within(1), $db }, OK],
+        [session.commit(1), OK],
+        [{ endSessions: [session.lsid] }, OK], // the node forgets it, as a new leader has
+      ];
+
+      await play(ask, [...copy, ...copy]);
+
+      expect(await ask({ ...FIND, $db })).toMatchObject({ cursor: { firstBatch: [{ n: 1 }] } });
+    }),
+);
+
 test("the reads of a snapshot see one moment in every database, until it is too old", () =>
   withNode(async (ask, cluster) => {
     const other = { $db: "other" };
@@ -240,6 +260,23 @@ test("an owner's 501st snapshot takes the place of the oldest that no cursor rea
       [at(1), "SnapshotTooOld"],
       [at(2), found(1)],
     ]);
+  }));
+
+test("idle snapshots of other owners make room for an owner who has fewer", () =>
+  withCluster({ names: [] }, async ({ environment }) => {
+    const snapshots = new Snapshots(environment);
+    const database = await new EngineDatabases(environment).open("app");
+    const use = { executor: hostedExecutor(database), release: () => undefined };
+    const read = async (owner: string, at?: unknown): Promise<unknown> => {
+      const command = { owner, database: "app", open: () => use } as unknown as Command;
+      return (await snapshots.read(command, at as never, () => OK))["atClusterTime"];
+    };
+    const oldest = await read("few");
+    for (let at = 1; at < 2000; at++) await read(`busy ${at % 4}`);
+
+    const times = [await read("new"), await read("new")];
+
+    expect([await read("new", times[0]), await read("few", oldest)]).toEqual([times[0], oldest]);
   }));
 
 test("an owner has at most 1000 open transactions", () =>
