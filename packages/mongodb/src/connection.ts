@@ -93,21 +93,27 @@ export class Connection {
 
   /** Resolves when the connection is over. It rejects only for a bug. */
   async serve(): Promise<void> {
-    const { environment } = this.#parts;
-    const [client, reader] = [this.#client, this.#reader];
-    const turns = TurnBudget.of(environment.clock);
     try {
-      for (let bytes = await this.#read(); bytes !== undefined; bytes = await this.#read()) {
-        await turns.begin();
-        const request = await readRequest(environment, bytes, reader.maxBytes);
-        if (request.wantsAnswer && client.signal.aborted) return;
-        await this.#handle(request);
-        this.#hasSpoken = true;
-      }
+      while (await this.#serveOne()) this.#hasSpoken = true;
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
-      client.end(toKvsError(error, "none"));
+      this.#client.end(toKvsError(error, "none"));
     }
+  }
+
+  /**
+   * Returns whether more may follow. It is a function of its own because a loop keeps its variables while it waits, and
+   * each idle connection would keep its last message.
+   */
+  async #serveOne(): Promise<boolean> {
+    const { environment } = this.#parts;
+    const bytes = await this.#read();
+    if (bytes === undefined) return false;
+    await TurnBudget.of(environment.clock).begin();
+    const request = await readRequest(environment, bytes, this.#reader.maxBytes);
+    if (request.wantsAnswer && this.#client.signal.aborted) return false;
+    await this.#handle(request);
+    return true;
   }
 
   /** The next message, with its memory; `undefined` at the end. @throws {KvsError} `MONGODB_MESSAGE`, `MEMORY_LIMIT`. */

@@ -5,7 +5,8 @@
  * 2. It ends with its last document, an error, `killCursors`, its transaction, the gateway, or after `IDLE_MS`. It also
  *    ends if a connection closes while a batch is made for it, since that batch is lost.
  * 3. A cursor that was ended early fails. It never passes for complete.
- * 4. A batch counts as request memory while it grows. Once that is exceeded, it ends at the size of KVS's own batches.
+ * 4. A batch counts as request memory while it grows. Once that is short, it ends at the size of KVS's own batches. A
+ *    single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import {
@@ -38,6 +39,10 @@ const CURSORS_MAX = 10_000;
 const OWNER_CURSORS_MAX = 1000;
 /** What the cursors of an owner may have read ahead. As request memory, idle cursors would make everybody wait. */
 const OWNER_AHEAD_BYTES_MAX: number = 256 << 20;
+/** On a small server the bound is half of the request memory, but it has room for two of the longest documents. */
+const OWNER_AHEAD_BYTES_MIN: number = 2 * DOCUMENT_MAX_BYTES;
+/** The engine reads at least so many documents at once, up to the bytes of a batch, and keeps those not asked for. */
+const ENGINE_AHEAD_DOCUMENTS = 16;
 /** What an element of an array takes beside its value: its type and its index. */
 const ELEMENT_BYTES = 10;
 
@@ -185,9 +190,11 @@ export class Cursors {
 
   /** A cursor within its own share always passes. */
   #holdsTooMuch({ aheadBytes, isEnded, facts: { owner } }: Cursor): boolean {
-    if (isEnded || aheadBytes <= OWNER_AHEAD_BYTES_MAX / OWNER_CURSORS_MAX) return false;
+    const halfBytes = (this.#environment.memory?.limitBytes ?? Infinity) / 2;
+    const bytesMax = Math.min(OWNER_AHEAD_BYTES_MAX, Math.max(OWNER_AHEAD_BYTES_MIN, halfBytes));
+    if (isEnded || aheadBytes <= bytesMax / OWNER_CURSORS_MAX) return false;
     const owned = [...this.#open.values()].filter(({ facts }) => facts.owner === owner);
-    return owned.reduce((bytes, each) => bytes + each.aheadBytes, 0) > OWNER_AHEAD_BYTES_MAX;
+    return owned.reduce((bytes, each) => bytes + each.aheadBytes, 0) > bytesMax;
   }
 
   /** From 2^62 on: a driver makes a smaller long a number, and may send that back as another type. */
@@ -225,7 +232,7 @@ class Cursor {
   readonly facts: CursorFacts;
   isBusy = false;
   isEnded = false;
-  /** Of the documents that it keeps for the next batch. */
+  /** Of the documents that it keeps for the next batch, with an estimate of those that the engine keeps. */
   aheadBytes = 0;
   /** Gives back the database that it reads. */
   release: (() => void) | undefined;
@@ -236,6 +243,8 @@ class Cursor {
   #used = 0;
   /** Of the batch that is being made. */
   #batchBytes = 0;
+  /** What a long document of the latest step is charged with. */
+  #stepBytes = 0;
   #idle: Timer | undefined;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
@@ -258,9 +267,7 @@ class Cursor {
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
     try {
       const batch = await (this.facts.stream ? this.#takeStep(count) : this.#fill(count));
-      const items = this.#step.items.slice(this.#used);
-      [this.#step, this.#used] = [{ ...this.#step, items }, 0];
-      this.aheadBytes = items.reduce((bytes, { data }) => bytes + data.length, 0);
+      this.#keepUnused();
       if (this.isComplete) await this.end();
       if (!this.isEnded) {
         const idleMs = this.facts.isLongLived === true ? LONG_IDLE_MS : IDLE_MS;
@@ -274,6 +281,7 @@ class Cursor {
       this.isBusy = false;
       this.#environment.memory?.give(this.#batchBytes);
       this.#batchBytes = 0;
+      this.#chargeStep(0);
       lost.removeEventListener("abort", this.#stop);
     }
   }
@@ -297,14 +305,10 @@ class Cursor {
     for (let pauseAt = SLICE_BYTES; !this.isEnded;) {
       const document = this.#step.items[this.#used];
       if (document === undefined) {
-        if (this.#step.isEnd) return batch;
-        const wanted = Math.min(count - batch.length + 1, CURSOR_BATCH_DEFAULT);
-        this.#step = await this.#batches.next(wanted, CURSOR_BATCH_BYTES);
-        this.#used = 0;
-        if (!this.#step.isEnd) await turns.wait();
+        if (this.#step.isEnd || !(await this.#readStep(count, batch.length))) return batch;
         continue;
       }
-      if (batch.length === count || this.#lacksMemory) return batch;
+      if (batch.length === count || this.#mustEndBatch()) return batch;
       const converting = foundInTurns(document, turns);
       const found = converting instanceof Promise ? await converting : converting;
       const bytes = found.bson.length + ELEMENT_BYTES;
@@ -334,11 +338,47 @@ class Cursor {
     return batch;
   }
 
-  /** A single batch is never cut: its rest would be lost. */
-  get #lacksMemory(): boolean {
+  /** Returns false, and reads nothing, if a batch that has `length` of `count` documents must end here. */
+  async #readStep(count: number, length: number): Promise<boolean> {
+    this.#chargeStep(0);
+    if (length > 1 && this.#mustEndBatch()) return false;
+    const wanted = Math.min(count - length + 1, CURSOR_BATCH_DEFAULT);
+    this.#step = await this.#batches.next(wanted, CURSOR_BATCH_BYTES);
+    this.#used = 0;
+    // Only the last document of a step can be long. Its conversion takes many turns, and as much memory again.
+    const lastBytes = this.#step.items.at(-1)?.data.length ?? 0;
+    if (lastBytes >= CURSOR_BATCH_BYTES) this.#chargeStep(2 * lastBytes);
+    if (!this.#step.isEnd) await TurnBudget.of(this.#environment.clock).wait();
+    return true;
+  }
+
+  #chargeStep(bytes: number): void {
     const { memory } = this.#environment;
-    const mayEnd = this.#batchBytes >= CURSOR_BATCH_BYTES && this.facts.isSingleBatch !== true;
-    return mayEnd && memory !== undefined && memory.usedBytes > memory.limitBytes;
+    if (this.#stepBytes > 0) memory?.give(this.#stepBytes);
+    memory?.charge((this.#stepBytes = bytes));
+  }
+
+  #keepUnused(): void {
+    const { items, isEnd } = this.#step;
+    const eachBytes = isEnd || this.facts.stream ? 0 : (items.at(-1)?.data.length ?? 0);
+    [this.#step, this.#used] = [{ isEnd, items: items.slice(this.#used) }, 0];
+    const engineBytes = Math.min(ENGINE_AHEAD_DOCUMENTS * eachBytes, CURSOR_BATCH_BYTES);
+    this.aheadBytes = this.#step.items.reduce(
+      (bytes, { data }) => bytes + data.length,
+      engineBytes,
+    );
+  }
+
+  /** @throws {KvsError} for a single batch that others are in the way of: its rest would be lost. */
+  #mustEndBatch(): boolean {
+    const { memory } = this.#environment;
+    if (memory === undefined || this.#batchBytes < CURSOR_BATCH_BYTES) return false;
+    const isShort = memory.usedBytes > memory.limitBytes || memory.waitingCount > 0;
+    if (!isShort || this.facts.isSingleBatch !== true) return isShort;
+    const othersBytes = memory.usedBytes - this.#batchBytes - this.#stepBytes;
+    if (othersBytes <= memory.limitBytes / 2) return false;
+    const message = "the server is short of memory for so long a batch; try again, or use a cursor";
+    throw mongoError("TemporarilyUnavailable", message);
   }
 }
 

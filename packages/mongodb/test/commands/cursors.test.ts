@@ -33,10 +33,14 @@ class Fixture {
 
   async start(
     batches: Batches<FoundDocument>,
-    given: Partial<Command & Scope> & { batchSize?: number } = {},
+    given: Partial<Command & Scope> & { batchSize?: number; isSingleBatch?: boolean } = {},
   ): Promise<Page> {
     const close = async (): Promise<void> => void this.held--;
-    const options = { namespace: "db.c", batchSize: given.batchSize };
+    const options = {
+      namespace: "db.c",
+      batchSize: given.batchSize,
+      isSingleBatch: given.isSingleBatch,
+    };
     this.held++;
     const reply = await this.cursors.start(
       { ...command({ find: "c" }), ...given },
@@ -113,7 +117,25 @@ test("a batch counts as memory while it grows, and ends early once there is none
   expect(fixture.memory.usedBytes).toBe(others);
 });
 
-test("what the cursors of an owner have read ahead is bounded", async () => {
+test("a long single batch is refused while others hold the memory", async () => {
+  const fixture = new Fixture();
+  const items = Array.from({ length: 4 }, () => ({
+    data: encodeDocument({ text: "x".repeat(1 << 20) }),
+  }));
+  const alone = await fixture.start(batchesOf(items), { isSingleBatch: true });
+  fixture.memory.charge(fixture.memory.limitBytes);
+
+  const refused = await fixture.start(batchesOf(items), { isSingleBatch: true }).catch(nameOf);
+
+  expect([alone.firstBatch.length, refused, fixture.held]).toEqual([
+    4,
+    "TemporarilyUnavailable",
+    0,
+  ]);
+  expect(fixture.memory.usedBytes).toBe(fixture.memory.limitBytes);
+});
+
+test("what the cursors of an owner have read ahead is bounded by half of the memory", async () => {
   const fixture = new Fixture();
   const [short, long] = [{}, { text: "x".repeat(15 << 20) }].map((each) => ({
     data: encodeDocument(each),
@@ -121,14 +143,14 @@ test("what the cursors of an owner have read ahead is bounded", async () => {
   const start = (owner: string, ...items: FoundDocument[]): Promise<Page> =>
     fixture.start(batchesOf(items), { owner, batchSize: 0 });
   const { id } = await start("ada", short!, long!);
-  for (let count = 0; count < 17; count++) await start("ada", long!);
+  for (let count = 0; count < 2; count++) await start("ada", long!);
   const body = command({ getMore: id, collection: "c", batchSize: 1 }).body;
 
   const refusals = [await start("ada", long!).catch(nameOf), await fixture.more(id, { body })];
   await start("bob", long!);
 
   expect(refusals).toEqual(["ExceededMemoryLimit", "ExceededMemoryLimit"]);
-  expect([fixture.cursors.count, fixture.held]).toEqual([18, 36]);
+  expect([fixture.cursors.count, fixture.held]).toEqual([3, 6]);
 });
 
 test("a cursor serves only its owner, its collection and its transaction", async () => {
