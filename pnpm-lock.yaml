@@ -917,6 +917,9 @@ importers:
       '@kvs/txn':
         specifier: workspace:*
         version: link:../../packages/txn
+      bson:
+        specifier: 'catalog:'
+        version: 7.4.0
       commander:
         specifier: 'catalog:'
         version: 15.1.0

@@ -3,6 +3,7 @@ import { cluster } from "./scenarios/cluster.ts";
 import { decoders } from "./scenarios/decoders.ts";
 import { failedSync } from "./scenarios/failed-sync.ts";
 import { full } from "./scenarios/full.ts";
+import { gatewayMemoryScenarios } from "./scenarios/gateway-memory.ts";
 import { hostile } from "./scenarios/hostile.ts";
 import { imageOf } from "./scenarios/image.ts";
 import { kill } from "./scenarios/kill.ts";
@@ -22,4 +23,5 @@ export const scenarios: readonly Scenario[] = [
   cluster,
   imageOf("sources"),
   ...memoryScenarios("full"),
+  ...gatewayMemoryScenarios("full"),
 ];

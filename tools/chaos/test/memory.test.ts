@@ -1,13 +1,19 @@
 import { describe, expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { MemoryGroup } from "../src/memory-group.ts";
 import { Sandbox } from "../src/sandbox.ts";
+import { gatewayMemoryScenarios } from "../src/scenarios/gateway-memory.ts";
 import { memoryScenarios } from "../src/scenarios/memory.ts";
 import { runOneRound } from "./one-round.ts";
 
 const lack = whatIsLacking();
+const scenarios = [
+  ...memoryScenarios("least"),
+  ...(hasTurn(0, 8) ? gatewayMemoryScenarios("least") : []),
+];
 
 describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
-  test.each(memoryScenarios("least"))("a server lives through $name", async (scenario) => {
+  test.each(scenarios)("a server lives through $name", async (scenario) => {
     expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
   });
 });

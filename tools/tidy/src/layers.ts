@@ -118,7 +118,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "node:*",
     "ws",
   ],
-  "tools/chaos": ["commander", "node:*"],
+  "tools/chaos": ["bson", "commander", "node:*"],
   "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],

@@ -44,17 +44,21 @@ const REFUSALS = [
 export type LoadSize = "full" | "least";
 
 /** Something that clients may ask for, and that needs more memory than there is. */
-interface Load {
+export interface Load {
   readonly name: string;
   readonly description: string;
   /** At the least size it needs little of a server with a budget, and shares one with the others of its kind. */
   readonly isLight?: boolean;
+  /** Further flags of its server. */
+  readonly flags?: readonly string[];
   run(server: LoadedServer): Promise<void>;
 }
 
 /** What a load works with. */
-interface LoadedServer {
+export interface LoadedServer {
   readonly port: number;
+  /** If the flags of the load turn it on. */
+  readonly gatewayPort: number | undefined;
   readonly pid: number;
   /** The number for the size of this run. */
   size(numbers: Readonly<Record<LoadSize, number>>): number;
@@ -427,22 +431,26 @@ export function memoryScenarios(size: LoadSize): Scenario[] {
   const light = LOADS.filter(({ isLight }) => isLight === true);
   const loads =
     size === "full" ? LOADS : [...LOADS.filter((load) => !light.includes(load)), inTurn(light)];
-  return loads.map((load) => ({
+  return loads.map((load) => scenarioOf(load, size));
+}
+
+export function scenarioOf(load: Load, size: LoadSize): Scenario {
+  return {
     name: load.name,
     description: `${load.description}; a round is one server with 512 MB`,
     rounds: 1,
     run: async (context) => {
       const tally = emptyTally();
       while (context.wantsMore(tally.rounds)) {
-        await loadServer(context, load, size, tally);
+        await loadServer(context, { flags: [], ...load }, size, tally);
         tally.rounds++;
       }
       return tally satisfies ScenarioResult;
     },
-  }));
+  };
 }
 
-function inTurn(loads: readonly Load[]): Load {
+export function inTurn(loads: readonly Load[]): Load {
   return {
     name: loads.map(({ name }) => name).join(", "),
     description: "one after the other",
@@ -454,7 +462,7 @@ function inTurn(loads: readonly Load[]): Load {
 
 async function loadServer(
   context: ScenarioContext,
-  load: Load,
+  load: Load & Required<Pick<Load, "flags">>,
   size: LoadSize,
   tally: Tally,
 ): Promise<void> {
@@ -467,7 +475,7 @@ async function loadServer(
     dataDir: sandbox.makeFolder(`data-${tally.rounds}`),
     program: ["--max-semi-space-size=16", ...flags, SERVER_MAIN],
     ...(group !== undefined && { through: group.command }),
-    flags: ["--memory", "128MB", "--wal-segment-size", "64MB"],
+    flags: ["--memory", "128MB", "--wal-segment-size", "64MB", ...load.flags],
   });
   const peak = new PeakMemory(server.pid);
   const others = new SmallGets(server.url);
@@ -476,8 +484,10 @@ async function loadServer(
   const unexpected = new Set<string>();
   let hasEnded = false;
   const ended = server.ended.then(() => void (hasEnded = true));
+  const ready = server.log.find(({ message }) => message === "ready")!;
   const loaded: LoadedServer = {
     port: server.port,
+    gatewayPort: (ready["context"] as { mongodb_port?: number }).mongodb_port,
     pid: server.pid,
     size: (numbers) => numbers[size],
     client: async (options) => {
