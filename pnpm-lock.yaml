@@ -111,6 +111,9 @@ catalogs:
     pino:
       specifier: 10.4.0
       version: 10.4.0
+    porter2:
+      specifier: 1.1.0
+      version: 1.1.0
     publint:
       specifier: 0.3.25
       version: 0.3.25
@@ -184,6 +187,9 @@ importers:
       pino:
         specifier: 10.4.0
         version: 10.4.0
+      porter2:
+        specifier: 1.1.0
+        version: 1.1.0
       re2js:
         specifier: 2.10.0
         version: 2.10.0
@@ -655,6 +661,9 @@ importers:
       decimal.js:
         specifier: 'catalog:'
         version: 10.6.0
+      porter2:
+        specifier: 'catalog:'
+        version: 1.1.0
       re2js:
         specifier: 'catalog:'
         version: 2.10.0
@@ -3594,6 +3603,9 @@ packages:
     resolution: {integrity: sha512-bk1ZMTwG/Vymx+zPoa28MhNzucFvXJWp3csrSuxuHPSMeUettaCoQ5Jvg07mtC4JGNpcfTwz41oVCnNgBK9+vA==}
     hasBin: true
 
+  porter2@1.1.0:
+    resolution: {integrity: sha512-Io2cLEdZn0O1dH60pRsjmr/cH/qJJ/j6Cjubz8wQWi0b6vPdQIUxSBQKyx9d+8CN7fSnY+5uOU3rErMFjNqcLw==}
+
   possible-typed-array-names@1.1.0:
     resolution: {integrity: sha512-/+5VFTchJDoVj3bhoqi6UeymcD00DAwb1nJwamzPvHEszJ4FpF6SNNbUbOS8yI56qHzdV8eK0qEfOSiodkTdxg==}
     engines: {node: '>= 0.4'}
@@ -6383,6 +6395,8 @@ snapshots:
       safe-stable-stringify: 2.5.0
       sonic-boom: 4.2.1
       thread-stream: 4.2.1
+
+  porter2@1.1.0: {}
 
   possible-typed-array-names@1.1.0: {}
 

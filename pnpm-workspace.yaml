@@ -60,6 +60,7 @@ catalog:
   oxfmt: 0.79.0
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
+  porter2: 1.1.0
   publint: 0.3.25
   re2js: 2.10.0
   rolldown: 1.2.19

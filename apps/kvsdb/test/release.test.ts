@@ -22,6 +22,7 @@ const registry = createServer((request, response) => {
 const LIBRARIES = [
   "node/node_modules/ws",
   "query/node_modules/decimal.js",
+  "query/node_modules/porter2",
   "query/node_modules/re2js",
   "server/node_modules/ipaddr.js",
   "server/node_modules/jose",

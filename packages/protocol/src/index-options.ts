@@ -3,8 +3,8 @@ import { KnownOptions } from "./known-options.ts";
 import { protocolError } from "./protocol-error.ts";
 import { queryDocument } from "./query-document.ts";
 
-/** 1 ascends, -1 descends. A hashed field serves only equality. */
-export type IndexOrder = 1 | -1 | "hashed";
+/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`. */
+export type IndexOrder = 1 | -1 | "hashed" | "text";
 
 /**
  * The fields of an index, the most significant first: `{ country: 1, size: -1 }`, `"email"`, or a list or `Map` of
@@ -33,6 +33,12 @@ export interface IndexOptions {
   readonly collation?: object;
   /** Writes maintain it, and queries do not use it. `changeCollection` changes this. Default: false. */
   readonly hidden?: boolean;
+  /** Of a text index: how much a word counts in each field, from 1 to 99,999. Default: 1. */
+  readonly weights?: Readonly<Record<string, number>>;
+  /** Of a text index: `english` or `none`. Default: `english`. */
+  readonly default_language?: string;
+  /** Of a text index: the member in which a document names its own language. Default: `language`. */
+  readonly language_override?: string;
   /** Has no effect: every index is built while writes go on. */
   readonly background?: boolean;
 }
@@ -64,6 +70,9 @@ const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex"
   expireAfterSeconds: true,
   collation: true,
   hidden: true,
+  weights: true,
+  default_language: true,
+  language_override: true,
   background: true,
 });
 

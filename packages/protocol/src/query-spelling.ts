@@ -2,7 +2,15 @@
 import { type DocumentValue, adviceAgainst } from "@kvs/codec";
 import { KvsError, describeValue } from "@kvs/env";
 
-export type SortDirection = 1 | -1 | "asc" | "desc" | "ascending" | "descending";
+/** `{$meta: "textScore"}` gives the best matches of `$text` first, whatever the name of the field. */
+export type SortDirection =
+  | 1
+  | -1
+  | "asc"
+  | "desc"
+  | "ascending"
+  | "descending"
+  | { readonly $meta: "textScore" };
 
 /** Fields to sort by, the first one first, in any spelling of MongoDB's driver. A name alone ascends. */
 export type Sort =
@@ -65,7 +73,9 @@ const DIRECTIONS: ReadonlyMap<string, 1 | -1> = new Map([
  *
  * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_UNSUPPORTED`.
  */
-export function sortPairs(sort: unknown): readonly (readonly [name: string, direction: 1 | -1])[] {
+export function sortPairs(
+  sort: unknown,
+): readonly (readonly [name: string, direction: Exclude<SortDirection, string>])[] {
   return sortMembers(sort).map(([name, given]) => {
     const direction = directionOf(given);
     if (direction !== undefined) return [name, direction];
@@ -76,7 +86,7 @@ export function sortPairs(sort: unknown): readonly (readonly [name: string, dire
         `${describeValue(given)} is no direction; write 1 to ascend, -1 to descend`,
       );
     }
-    const message = `at ${at}: a sort by an expression, such as $meta, is not supported; sort by a field`;
+    const message = `at ${at}: a sort by an expression is not supported; sort by a field, or by {$meta: "textScore"}`;
     throw new KvsError("QUERY_UNSUPPORTED", message, { outcome: "none" });
   });
 }
@@ -101,7 +111,10 @@ function sortMembers(sort: unknown): readonly GivenMember[] {
 }
 
 /** Like the driver, it goes by the text of a value, so numbers of every type count. */
-function directionOf(given: unknown): 1 | -1 | undefined {
+function directionOf(given: unknown): Exclude<SortDirection, string> | undefined {
+  const [first, second] = givenMembers(given) ?? [];
+  if (first?.[0] === "$meta" && first[1] === "textScore" && second === undefined)
+    return { $meta: "textScore" };
   const hasText =
     typeof given === "object" ? given !== null && "_bsontype" in given : given !== undefined;
   return hasText

@@ -150,6 +150,12 @@ interface FilterOperators<T> {
   readonly $nor?: readonly Filter<T>[];
   readonly $expr?: unknown;
   readonly $jsonSchema?: object;
+  readonly $text?: {
+    readonly $search: string;
+    readonly $language?: string;
+    readonly $caseSensitive?: boolean;
+    readonly $diacriticSensitive?: boolean;
+  };
   readonly $comment?: unknown;
 }
 

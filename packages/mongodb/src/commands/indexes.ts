@@ -19,8 +19,12 @@ import { batchSizeOf } from "./reads.ts";
 /** The last four have no effect in MongoDB either. */
 const SPECIFIED: ReadonlySet<string> = new Set([
   ..."key name unique sparse partialFilterExpression expireAfterSeconds collation".split(" "),
+  ..."weights default_language language_override textIndexVersion".split(" "),
   ..."hidden prepareUnique storageEngine background v ns".split(" "),
 ]);
+
+/** The version of MongoDB's rules for words that text indexes follow. */
+const TEXT_INDEX_VERSION = 3;
 
 const OF_CLUSTERED: ReadonlySet<string> = new Set(["key", "unique", "name", "v"]);
 
@@ -80,12 +84,7 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
   const members = Members.within(specification, "createIndexes.indexes");
   if (members.document("key") === undefined) members.missing("key");
   const key = keyOf(members.value("key") as AnyDocument);
-  for (const [path, order] of key) {
-    if (path.endsWith("$**")) throw unsupported("wildcard indexes");
-    if (typeof order === "string" && order !== "hashed")
-      throw unsupported(`${quote(order)} indexes`);
-  }
-  members.refuse("prepareUnique");
+  refuseUnsupported(key, members);
   const other = members.names.find((name) => !SPECIFIED.has(name));
   if (other !== undefined && !isLenient) {
     const message = `KVS knows no option ${quote(other)} of an index`;
@@ -102,8 +101,23 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
       members.document("partialFilterExpression") && members.value("partialFilterExpression"),
     expireAfterSeconds: seconds === undefined ? undefined : (numberIn(seconds) ?? seconds),
     collation: members.value("collation"),
+    weights: members.value("weights"),
+    default_language: members.text("default_language"),
+    language_override: members.text("language_override"),
   };
   return new Encoded(encodeDocument(definition));
+}
+
+function refuseUnsupported(key: readonly [string, DocumentValue][], members: Members): void {
+  for (const [path, order] of key) {
+    if (order === "text") continue;
+    if (path.endsWith("$**")) throw unsupported("wildcard indexes");
+    if (typeof order === "string" && order !== "hashed")
+      throw unsupported(`${quote(order)} indexes`);
+  }
+  members.refuse("prepareUnique");
+  const version = members.integer("textIndexVersion") ?? TEXT_INDEX_VERSION;
+  if (version !== TEXT_INDEX_VERSION) throw unsupported(`textIndexVersion ${version}`);
 }
 
 /** Of a number, only the sign counts. */
@@ -139,7 +153,16 @@ export async function listIndexes(
   const items = (await existingIndexes(command, scope)).map((index) => {
     const { key, name, partialFilter: partialFilterExpression, state: _state, ...options } = index;
     const collation = options.collation && withDefaults(options.collation);
-    const described = { v: 2, key, name, ...options, partialFilterExpression, collation };
+    const textIndexVersion = options.weights && TEXT_INDEX_VERSION;
+    const described = {
+      v: 2,
+      key,
+      name,
+      ...options,
+      partialFilterExpression,
+      collation,
+      textIndexVersion,
+    };
     return { data: encodeDocument(described as DocumentObject) };
   });
   const options = {

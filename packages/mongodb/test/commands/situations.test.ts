@@ -47,7 +47,7 @@ for (const [at, line] of LINES.entries()) {
   if (at >= SHARED.length || hasTurn(at, 8)) test(name, () => run(line, client.db(`case${at}`)));
 }
 
-test("only the situations with text or geographic indexes are left out", () => {
+test("only the situations with geographic indexes are left out", () => {
   const leftOut = JSON.parse(read("left-out.json")) as Record<string, string[]>;
   const names = new Set(OF_GATEWAY.map((line) => (JSON.parse(line) as Situation).name));
 
@@ -55,7 +55,7 @@ test("only the situations with text or geographic indexes are left out", () => {
     leftOut[key]!.some((name) => !names.has(name)),
   );
 
-  expect(reasons).toEqual(["it needs a text index", "it needs geography"]);
+  expect(reasons).toEqual(["it needs geography"]);
 });
 
 test("a situation fails if it expects another type", async () => {

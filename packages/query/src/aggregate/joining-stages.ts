@@ -36,6 +36,7 @@ import {
   heapBytes,
 } from "./stage.ts";
 import { filterOf, matching, unwindOptions } from "./stream-stages.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 export const JOINING_STAGES: Stages = {
   $lookup: lookup,
@@ -85,7 +86,8 @@ function joining(
     try {
       for await (const documents of input) {
         for (const document of documents)
-          for await (const result of joined(document)) if (output.add(result)) yield output.take();
+          for await (const result of joined(document))
+            if (output.add(withScore(result, scoreOf(document)))) yield output.take();
         if (!output.isEmpty) yield output.take();
       }
     } finally {

@@ -29,6 +29,7 @@ import { type UpdateContext, finish } from "../update/effort.ts";
 import { writeInTurns } from "../update/pipeline-update.ts";
 import { Rewrite } from "../update/rewrite.ts";
 import { PipelineMemory } from "./pipeline-memory.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** A value, or a promise of it if something had to be waited for. */
 export type Soon<T> = T | Promise<T>;
@@ -162,7 +163,8 @@ export class PipelineRun implements Turns {
     const { data } = document;
     if (data.length > SHORT_DOCUMENT_BYTES) return this.#readInTurns(document, names, use);
     const head = headOf(document);
-    return use(names ? decodeExactMembers(data, names, head) : decodeExactInto(data, head));
+    const members = names ? decodeExactMembers(data, names, head) : decodeExactInto(data, head);
+    return use(withScore(members, scoreOf(document)));
   }
 
   async #readInTurns<T>(
@@ -174,9 +176,12 @@ export class PipelineRun implements Turns {
     const { decoding } = this.#space;
     const body = async (): Promise<T> =>
       use(
-        await (names === undefined
-          ? exactInTurns(document, this)
-          : decodeExactMembersInTurns(data, names, this, headOf(document))),
+        withScore(
+          await (names === undefined
+            ? exactInTurns(document, this)
+            : decodeExactMembersInTurns(data, names, this, headOf(document))),
+          scoreOf(document),
+        ),
       );
     if (decoding === undefined) return body();
     if (names === undefined) return decoding.run(await decodedSizeInTurns(data, this), body);

@@ -1,7 +1,7 @@
 /** Compiles a list of stages. Those at its start that a query can answer go to the planner. */
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
-import { type FindQuery, type StageExplanation } from "@kvs/protocol";
+import { type FindQuery, type SortDirection, type StageExplanation } from "@kvs/protocol";
 import { QueryExecution } from "../database/query-execution.ts";
 import { readExpression } from "../expression/expression-compiler.ts";
 import { errorAt } from "../expression/operator.ts";
@@ -21,6 +21,7 @@ import {
 } from "./stage.ts";
 import { RESHAPES, STREAM_STAGES, countOf, filterOf } from "./stream-stages.ts";
 import { WINDOW_STAGES } from "./windows.ts";
+import { type SortField, isByScore } from "../sort/sort-spec.ts";
 
 /** As in MongoDB, but those of sub-pipelines count. */
 const STAGES_MAX = 1000;
@@ -193,11 +194,11 @@ function takeQuery(
   const isNext = (name: string): boolean => stages[0]?.name === name;
   const take = (): StageCall => new StageCall(stages.shift()!, within);
   const filters: object[] = [];
-  let sort: (readonly [string, 1 | -1])[] | undefined;
-  while (isNext("$match") || (isNext("$sort") && sort === undefined)) {
+  let sort: ReturnType<typeof pairOf>[] = [];
+  while (isNext("$match") || (isNext("$sort") && sort.length === 0)) {
     const call = take();
     if (call.name === "$match") filters.push(filterOf(call));
-    else sort = call.order(call.operand).map(({ path, direction }) => [path.text, direction]);
+    else sort = call.order(call.operand).map(pairOf);
   }
   let [skip, end] = [0, Number.MAX_SAFE_INTEGER];
   while (isNext("$skip") || isNext("$limit")) {
@@ -208,9 +209,14 @@ function takeQuery(
   }
   const filter = filters.length > 1 ? { $and: filters } : (filters[0] ?? {});
   const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
-  const plan = { ...planWithin(within, { ...options, filter, sort: sort ?? [], skip }), limit };
+  const plan = { ...planWithin(within, { ...options, filter, sort, skip }), limit };
+  plan.text?.scoreFor(stages.map(({ operand }) => operand));
   const source = within.run.source(collection);
   return () => new QueryExecution(plan, source, false);
+}
+
+function pairOf(field: SortField): readonly [string, SortDirection] {
+  return isByScore(field) ? ["score", { $meta: "textScore" }] : [field.path.text, field.direction];
 }
 
 /** The query's own count, in place of a checked `$count`, or of a `$group` that only counts all documents. */

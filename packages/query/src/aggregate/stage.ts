@@ -41,6 +41,7 @@ import { sizeOf } from "../sort/external-sorter.ts";
 import { type SortSpec, parseSort } from "../sort/sort-spec.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type PipelineRun, type Soon } from "./pipeline-run.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
 export type Stream = AsyncIterable<readonly StoredDocument[]>;
@@ -140,7 +141,7 @@ export class StageCall extends Call {
         isNumber(direction) ? 15_975 : 15_974,
       );
     });
-    return parseSort(pairs, this.within.collation);
+    return parseSort(pairs, this.within.collation, this.name === "$sort");
   }
 
   /** A number of any type that is an integer of at least `min`. */
@@ -290,7 +291,7 @@ export class Output {
   }
 }
 
-/** A stream of what each item becomes; `undefined` drops it. */
+/** A stream of what each item becomes; `undefined` drops it. An item passes its text score on. */
 export async function* mapped<T>(
   input: AsyncIterable<Iterable<T>> | readonly Iterable<T>[],
   run: PipelineRun,
@@ -302,7 +303,8 @@ export async function* mapped<T>(
       for (const item of items) {
         const mapping = map(item);
         const result = mapping instanceof Promise ? await mapping : mapping;
-        if (result !== undefined && output.add(result)) yield output.take();
+        if (result !== undefined && output.add(withScore(result, scoreOf(item))))
+          yield output.take();
         const pause = run.wait();
         if (pause !== undefined) await pause;
       }

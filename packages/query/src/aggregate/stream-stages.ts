@@ -18,7 +18,7 @@ import { describe } from "../expression/operator.ts";
 import { compileReshape } from "../expression/reshape.ts";
 import { type ExternalSorter } from "../sort/external-sorter.ts";
 import { type SortKey, sortKeyOf } from "../sort/sort-key.ts";
-import { type SortField, type SortSpec } from "../sort/sort-spec.ts";
+import { type SortField, type SortSpec, withScores } from "../sort/sort-spec.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { EncodedPath } from "./encoded-parts.ts";
 import { type PipelineRun, type Soon } from "./pipeline-run.ts";
@@ -35,6 +35,7 @@ import {
   visitAll,
   wholeOf,
 } from "./stage.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** The stages that make one document of each. */
 export const RESHAPES: readonly string[] = [
@@ -72,8 +73,11 @@ export function countOf(call: StageCall): number {
   return call.count(call.operand, 1, exactLong(call.operand) === 0n ? 15_958 : 5_107_201);
 }
 
-export function matching({ within, run }: StageCall, filter: AnyDocument): Stage {
-  const execution = new QueryExecution(planWithin(within, { filter }), run.noSource, false);
+export function matching(call: StageCall, filter: AnyDocument): Stage {
+  const plan = planWithin(call.within, { filter });
+  if (plan.text !== undefined)
+    throw call.malformed("$text stands only in a $match that is the first stage; move it", 17_313);
+  const execution = new QueryExecution(plan, call.run.noSource, false);
   return async function* (input) {
     for await (const some of input) {
       const found = await execution.matching(some);
@@ -130,7 +134,9 @@ export async function* sorted(input: Stream, run: PipelineRun, sorting: Sorting)
 /** The documents in the order of a sort that `call.order` gave. */
 export function sortedBy(call: StageCall, order: SortSpec): Stage {
   const keyOf = (document: StoredDocument): Soon<SortKey> =>
-    call.read(document, ({ root }) => sortKeyOf(root as AnyDocument, order));
+    call.read(document, ({ root }) =>
+      withScores(sortKeyOf(root as AnyDocument, order), order, document),
+    );
   const limit = wantedBy(call.following);
   return (input) => sorted(input, call.run, { sort: order, keyOf, limit });
 }
@@ -212,16 +218,17 @@ function* unwound(
 ): Iterable<Unwound> {
   for (const stored of some) {
     const document = wholeBytes(stored);
+    const scored = (each: Unwound): Unwound => withScore(each, scoreOf(stored));
     const value = field.valueIn(document) ?? NULL;
     if (!isEncodedArray(value)) {
-      if (preserves || compareBytes(value, NULL) !== 0) yield [document, null];
+      if (preserves || compareBytes(value, NULL) !== 0) yield scored([document, null]);
       continue;
     }
     const walk = new MemberWalk(value);
-    if (walk.count === 0 && preserves) yield [field.removedFrom(document), null];
+    if (walk.count === 0 && preserves) yield scored([field.removedFrom(document), null]);
     const withElement = field.setterFor(document);
     for (let position = 0n; walk.find() === "found"; position++)
-      yield [withElement(value.subarray(walk.from, walk.to)), position];
+      yield scored([withElement(value.subarray(walk.from, walk.to)), position]);
   }
 }
 

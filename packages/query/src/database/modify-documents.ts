@@ -31,6 +31,7 @@ import { type SessionRow } from "./session-rows.ts";
 import { whileMoved } from "./space-list.ts";
 import { type StoredAnswers } from "./stored-answers.ts";
 import { WriteOperation, wholeBytes } from "./write-operation.ts";
+import { withScore } from "../text/text-score.ts";
 
 /** Documents that are evaluated together, and their bytes with those of the update. */
 const CHUNK_DOCUMENTS = 256;
@@ -498,10 +499,12 @@ export class ModifyDocuments {
     );
   }
 
-  async #returned({ projecting }: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
+  async #returned(operation: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
+    const { projecting } = operation;
     if (projecting === undefined) return wholeBytes(document);
     const { collection } = this.#request;
-    const source = { ...this.#source(this.#documents), byId: async () => document };
+    const scored = withScore({ ...document }, operation.plan.text?.lastScore);
+    const source = { ...this.#source(this.#documents), byId: async () => scored };
     const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
     const found = await QUERIES.find({ type: "find", collection, query }, source, {});
     try {

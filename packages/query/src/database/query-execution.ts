@@ -25,6 +25,7 @@ import { type SortKey, sortKeyInTurns, sortKeyOf } from "../sort/sort-key.ts";
 import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
 import { type DocumentSource } from "./collection-view.ts";
 import { type QueryPlan, isPlan, planOf } from "./query-plan.ts";
+import { withScores } from "../sort/sort-spec.ts";
 
 /** A document that matches, with what was decoded of it on the way. */
 export interface Match {
@@ -179,10 +180,12 @@ export class QueryExecution implements Turns {
 
   /** Whether the filter holds for a document, whatever sort, skip and limit say. The query must have a plan. */
   async matches(document: StoredDocument): Promise<boolean> {
-    return (await this.#test([document])).length > 0;
+    if ((await this.#test([document])).length === 0) return false;
+    const { text } = this.plan;
+    return !text || (await text.matching([document], this, this.#source.sortSpace)).length > 0;
   }
 
-  /** As `matches`, of many: those for which the filter holds. */
+  /** As `matches`, of many, for a query without `$text`: those for which the filter holds. */
   async matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
     return (await this.#test(documents)).map(documentOf);
   }
@@ -270,7 +273,8 @@ export class QueryExecution implements Turns {
     try {
       for (let step = await search.next(); step !== undefined; step = await search.next()) {
         for (const match of await this.#test(step.documents)) {
-          const spilled = sorter.add(documentOf(match), match.key ?? this.#keyOf(match));
+          const key = withScores(match.key ?? this.#keyOf(match), sort, match.document);
+          const spilled = sorter.add(documentOf(match), key);
           if (spilled !== undefined) await spilled;
         }
       }

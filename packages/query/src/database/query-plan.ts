@@ -15,7 +15,11 @@ import { parseFilterDeferring } from "../filter/parse-filter.ts";
 import { costOf } from "../filter/sliced-filter.ts";
 import { type Hint, parseHint } from "../plan/hint.ts";
 import { type Projection, parseProjection } from "../projection/parse-projection.ts";
-import { type SortSpec, parseSort } from "../sort/sort-spec.ts";
+import { type SortSpec, isByScore, parseSort } from "../sort/sort-spec.ts";
+import { queryError } from "../query-error.ts";
+import { type TextCondition } from "../text/parse-text.ts";
+import { TextQuery } from "../text/text-query.ts";
+import { noScore } from "../text/text-score.ts";
 
 /** A query that is parsed, checked and compiled. */
 export interface QueryPlan extends UnindexedFilter {
@@ -24,6 +28,8 @@ export interface QueryPlan extends UnindexedFilter {
   /** Which values the filter must be given. `whole`: exact ones of every member, whatever `names` says. */
   readonly decoding: "plain" | "exact" | "whole";
   readonly filter: FilterNode;
+  /** Documents must match this, too. */
+  readonly text: TextQuery | undefined;
   readonly collation: Collation | undefined;
   /** What its expressions know beside the document. The first execution fills it, so `$$NOW` is one moment. */
   readonly scope: { -readonly [Name in keyof ExpressionScope]: ExpressionScope[Name] };
@@ -48,34 +54,35 @@ export interface QueryPlan extends UnindexedFilter {
  * @param known Its filter, if that is parsed already.
  * @throws {KvsError} `QUERY_…`, `BAD_OPTION`.
  */
-export function planOf(query: FindQuery, known?: FilterNode): QueryPlan {
+export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
   const { filter, sort, skip, limit, projection, hint, maxTimeMS, comment, ...options } =
     FIND_QUERY.read(query);
   const collation = parseCollation(options.collation);
   const variables = variablesOf(options.let, collation);
-  const parsed = known ?? parseFilterDeferring(filter ?? {}, variables?.names);
-  const order = parseSort(sort ?? {}, collation);
+  const { filter: parsed, text } = known ?? parseConditions(filter, variables);
+  const order = parseSort(sort ?? {}, collation, true);
   const scope = { nowMs: Number.NaN };
   const names = new Set(order.map(({ path }) => path.names[0]!));
   const nested = new Set(order.flatMap(({ path }) => path.names.slice(1)));
   addNames(parsed, names, nested);
   const isExact = needsExactValues(parsed);
   const { matches, lists } = compileUnindexed(parsed, collation, scope);
-  return {
+  const plan: QueryPlan = {
     matches,
     lists,
     names: new MemberNames(names, nested),
     decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
     filter: parsed,
+    text,
     collation,
     scope,
     variables,
     under:
       options.collation === undefined
-        ? (own) => planOf({ ...query, collation: own } as FindQuery, parsed)
+        ? (own) => planOf({ ...query, collation: own } as FindQuery, plan)
         : undefined,
     testCost: costOf(parsed, lists, collation),
-    id: idIn(parsed, collation),
+    id: text === undefined ? idIn(parsed, collation) : undefined,
     sort: order,
     skip: countOf("skip", skip, 0),
     limit: countOf("limit", plainLimit(limit), Number.POSITIVE_INFINITY),
@@ -92,6 +99,29 @@ export function planOf(query: FindQuery, known?: FilterNode): QueryPlan {
     maxTimeMS: countOf("maxTimeMS", maxTimeMS, 0),
     comment,
   };
+  checkText(plan, [sort, projection]);
+  return plan;
+}
+
+type Conditions = Pick<QueryPlan, "filter" | "text">;
+
+function parseConditions(given: unknown, variables: Variables | undefined): Conditions {
+  const texts: TextCondition[] = [];
+  const filter = parseFilterDeferring(given ?? {}, variables?.names, texts);
+  return { filter, text: texts.length === 0 ? undefined : new TextQuery(texts[0]!) };
+}
+
+/** @param given The sort and the projection, as they were written. */
+function checkText({ text, sort, hint, projection }: QueryPlan, given: unknown): void {
+  if (text === undefined) {
+    if (sort.some(isByScore) || projection?.hasScore === true) throw noScore();
+    return;
+  }
+  if (hint !== undefined)
+    throw queryError("QUERY_BAD_HINT", "$text reads the text index; leave the hint out", {
+      mongoCode: 2,
+    });
+  text.scoreFor(given);
 }
 
 function variablesOf(given: unknown, collation: Collation | undefined): Variables | undefined {

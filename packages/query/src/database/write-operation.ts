@@ -90,7 +90,7 @@ export class WriteOperation {
     if (projection === undefined) return;
     // The positional `$` needs the filter, which only the document before the write is known to match.
     const { sort: _sort, hint: _hint, ...before } = finding;
-    const { filter: _filter, ...after } = before;
+    const after = { ...before, filter: plan.text === undefined ? {} : { $text: { $search: "" } } };
     const shared = { projection, ...(plan.variables && { let: plan.variables }) };
     this.projecting = planOf({ ...(returns === "before" ? before : after), ...shared });
   }

@@ -11,7 +11,9 @@ import { STATISTIC_OPERATORS } from "./statistic-operators.ts";
 import { TEXT_OPERATORS } from "./text-operators.ts";
 import { TYPE_OPERATORS } from "./type-operators.ts";
 import { VECTOR_OPERATORS } from "./vectors.ts";
-import { type Operator, errorAt } from "./operator.ts";
+import { type Evaluator } from "./evaluation.ts";
+import { type Call, type Operator, errorAt } from "./operator.ts";
+import { scoreValue } from "../text/text-score.ts";
 
 /** Every operator of expressions but `$literal`, which the compiler knows itself. */
 export const OPERATORS: ReadonlyMap<string, Operator> = new Map(
@@ -28,6 +30,7 @@ export const OPERATORS: ReadonlyMap<string, Operator> = new Map(
     ...TEXT_OPERATORS,
     ...TYPE_OPERATORS,
     ...VECTOR_OPERATORS,
+    $meta: meta,
   }),
 );
 
@@ -36,7 +39,6 @@ export const UNSUPPORTED_OPERATORS: ReadonlyMap<string, string> = new Map(
   (
     [
       ["$function $accumulator", "no JavaScript runs in the database; use other operators"],
-      ["$meta", "there is no search"],
       [
         "$encStrContains $encStrEndsWith $encStrNormalizedEq $encStrStartsWith",
         "fields are not encrypted one by one",
@@ -57,4 +59,9 @@ export function operatorNamed(name: string, at: string): Operator {
   const advice = nearest === undefined ? "see docs/expressions.md" : `did you mean ${nearest}?`;
   const problem = `${quote(name)} is no operator of expressions; ${advice}`;
   throw errorAt("QUERY_UNKNOWN_OPERATOR", at, problem, 168);
+}
+
+function meta({ operand, at }: Call): Evaluator {
+  if (operand === "textScore") return (run) => scoreValue(run.root);
+  throw errorAt("QUERY_UNSUPPORTED", at, 'of $meta, only "textScore" is supported', 17_308);
 }

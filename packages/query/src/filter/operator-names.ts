@@ -11,6 +11,7 @@ export const TOP_OPERATORS: readonly string[] = [
   "$expr",
   "$jsonSchema",
   "$sampleRate",
+  "$text",
 ];
 
 /** The members of a DBRef: names of fields, though they begin with `$`. */

@@ -14,6 +14,8 @@ import {
 import { type OperandContext, isReference, parseOperators } from "./parse-operand.ts";
 import { badOperand, QueryReader } from "./query-reader.ts";
 import { fromExpression, isExpression } from "./regular-expression.ts";
+import { errorAt } from "../expression/operator.ts";
+import { type TextCondition, parseText } from "../text/parse-text.ts";
 
 /**
  * Parses and checks a filter from outside, in MongoDB's query language: docs/query-language.md.
@@ -30,9 +32,19 @@ export function parseFilter(filter: unknown): FilterNode {
 /** Checking a regular expression compiles it, which takes from 20 µs to milliseconds. */
 const EXPRESSIONS_AT_ONCE = 4;
 
-/** As `parseFilter`, for `compileUnindexed`: all but the first regular expressions are checked when its lists are indexed. */
-export function parseFilterDeferring(filter: unknown, variables?: readonly string[]): FilterNode {
-  return parseDocumentFilter(new QueryReader(EXPRESSIONS_AT_ONCE, variables), filter, TOP);
+/**
+ * As `parseFilter`, for `compileUnindexed`: all but the first regular expressions are checked when its lists are indexed.
+ *
+ * @param texts Takes the `$text`, which the result leaves out.
+ */
+export function parseFilterDeferring(
+  filter: unknown,
+  variables?: readonly string[],
+  texts?: TextCondition[],
+): FilterNode {
+  const reader = new QueryReader(EXPRESSIONS_AT_ONCE, variables);
+  reader.texts = texts;
+  return parseDocumentFilter(reader, filter, TOP);
 }
 
 /** The operand of `$elemMatch` in a projection, as a test of an array. */
@@ -81,6 +93,7 @@ function parseDocumentFilter(
 
 function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
   if (!TOP_OPERATORS.includes(name)) throw unknownOperator(name, at, TOP_OPERATORS);
+  if (name === "$text") return takeText(reader, operand, at, isInElement);
   if (isInElement && name !== "$jsonSchema") {
     throw badOperand(
       at,
@@ -99,6 +112,23 @@ function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Mem
   const { fields } = compileExpression(value, at, { variables });
   const read = fields === "all" ? fields : [...fields];
   return { type: "expr", expression: value, fields: read, ...(variables && { variables }) };
+}
+
+function takeText(
+  reader: QueryReader,
+  operand: unknown,
+  at: string,
+  isInElement: boolean,
+): FilterNode {
+  const { texts } = reader;
+  if (texts === undefined || isInElement || !/^filter(?:\.\$and\[\d+\])*\.\$text$/.test(at)) {
+    const problem =
+      "$text is supported only at the top of a query's filter, or in $and; move it there";
+    throw errorAt("QUERY_UNSUPPORTED", at, problem, 2);
+  }
+  if (texts.push(parseText(reader.value(operand, at), at)) > 1)
+    throw errorAt("QUERY_BAD_OPERAND", at, "a query has one $text; join the searches", 2);
+  return conjunction([]);
 }
 
 /** The expression that `$sampleRate` is short for. */

@@ -20,6 +20,7 @@ import {
   type RegexTest,
 } from "./filter-node.ts";
 import { copyDate, isDate } from "./value-kind.ts";
+import type { TextCondition } from "../text/parse-text.ts";
 
 /** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
 const WHOLE_TESTS_MAX = 100;
@@ -28,6 +29,8 @@ const WHOLE_TESTS_MAX = 100;
 export class QueryReader {
   /** Names of those that `$expr` may use. */
   readonly variables: readonly string[] | undefined;
+  /** Takes the `$text` of a query. Absent where a filter can have none. */
+  texts: TextCondition[] | undefined;
   #tests = 0;
   #wholes = 0;
   #values = 0;

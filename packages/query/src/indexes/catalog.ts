@@ -1,4 +1,4 @@
-import { type DocumentObject, MemberNames, decodeExact, encodeDocument } from "@kvs/codec";
+import { type DocumentObject, type MemberNames, decodeExact, encodeDocument } from "@kvs/codec";
 import { type ErrorDetails, KvsError, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
@@ -13,7 +13,7 @@ import { type RowStore } from "../database/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../database/rows.ts";
 import { ChoiceCache } from "../plan/choice-cache.ts";
 import { CollectionSchema } from "../schema/collection-schema.ts";
-import { type Index, type NamedDefinition, compileIndex } from "./index-definition.ts";
+import { type Index, type NamedDefinition, compileIndex, namesOf } from "./index-definition.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -62,11 +62,13 @@ export class Catalog {
   readonly indexes: readonly Index[];
   /** The indexes that writes maintain, and the members of a document that these read. */
   readonly maintained: readonly Index[];
-  readonly members: MemberNames;
+  readonly members: MemberNames | "all";
   /** The indexes that are built. They are sorted by name, so the order of their creation decides no plan. */
   readonly ready: readonly Index[];
   /** Those of them that queries use. */
   readonly visible: readonly Index[];
+  /** The one that `$text` uses, and nothing else. */
+  readonly text: Index | undefined;
   /** The indexes that queries have chosen. */
   readonly choices: ChoiceCache = new ChoiceCache();
   /** The timestamp at which a query last found it. */
@@ -86,9 +88,11 @@ export class Catalog {
     this.ready = this.indexes
       .filter(({ state }) => state === "ready")
       .toSorted((left, right) => (left.name < right.name ? -1 : 1));
-    this.visible = this.ready.filter(({ definition }) => definition.hidden !== true);
+    const shown = this.ready.filter(({ definition }) => definition.hidden !== true);
+    this.visible = shown.filter(({ text }) => text === undefined);
+    this.text = shown.find(({ text }) => text !== undefined);
     this.maintained = this.indexes.filter(({ state }) => state !== "dropping");
-    this.members = new MemberNames(new Set(this.maintained.flatMap(({ members }) => [...members])));
+    this.members = namesOf(this.maintained);
   }
 
   /** Its schema and its validator. They are compiled at the first write: queries do not need them. */

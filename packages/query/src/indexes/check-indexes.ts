@@ -1,13 +1,14 @@
-import { MemberNames, compareBytes, decodeExactMembers } from "@kvs/codec";
+import { compareBytes } from "@kvs/codec";
 import { type Snapshot, type Store } from "@kvs/txn";
-import { describeIdOf, idOf } from "../database/document-id.ts";
+import { describeIdOf } from "../database/document-id.ts";
 import { SPACE_CATALOG, keyOfRow, rowRange, spaceOfRow, storedDocument } from "../database/rows.ts";
 import { showValue } from "../show-value.ts";
 import { Catalog } from "./catalog.ts";
 import { markerKeys } from "./index-changes.ts";
-import { type Index } from "./index-definition.ts";
-import { IndexKeys } from "./index-keys.ts";
+import { type Index, namesOf } from "./index-definition.ts";
+import { IndexKeys, PAUSE } from "./index-keys.ts";
 import { FIRST_ENTRY } from "./index-rows.ts";
+import { indexedMembers } from "./indexed-members.ts";
 
 /**
  * Compares each index that is ready with the documents of its collection, as of one moment. Writes may go on.
@@ -42,14 +43,15 @@ async function firstProblem(
   space: number,
   index: Index,
 ): Promise<string | undefined> {
-  const [keys, names] = [new IndexKeys(), new MemberNames(index.members)];
+  const [keys, names] = [new IndexKeys(), namesOf([index])];
   const markers = { arrays: 0, isCut: false };
   let surplus = 0;
   for await (const row of store.scan({ ...rowRange(space, undefined, undefined), snapshot })) {
     const document = storedDocument(row.key, row.value);
-    const members = decodeExactMembers(document.data, names, { _id: idOf(document) });
+    const members = indexedMembers(document, names);
     const distinct = new Set<string>();
     for (const { key, value } of keys.entries(index, members, keyOfRow(row.key), markers)) {
+      if (key === PAUSE.key) continue;
       const stored = await store.getEntry(key, { snapshot });
       if (stored === undefined || compareBytes(stored.value, value) !== 0) {
         return `lacks an entry of the document ${describeIdOf(document)}`;

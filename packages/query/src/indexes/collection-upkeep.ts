@@ -1,4 +1,4 @@
-import { ByteWriter, DATE_MAX_MS, MemberNames, toDate } from "@kvs/codec";
+import { ByteWriter, DATE_MAX_MS, toDate } from "@kvs/codec";
 import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
 import {
   type Entry,
@@ -14,7 +14,7 @@ import { keyOfRow, rowKey, rowRange } from "../database/rows.ts";
 import { behindKey } from "../plan/range-reader.ts";
 import { type BuildFailure, type Catalog, type Catalogs, withState } from "./catalog.ts";
 import { type DocumentChange, IndexChanges } from "./index-changes.ts";
-import { type Index } from "./index-definition.ts";
+import { type Index, namesOf } from "./index-definition.ts";
 import { progressKey, rowKeyOfEntry, writeFieldKey } from "./index-rows.ts";
 
 /** The rows of one step. Their documents are locked for one commit: some 10 ms. */
@@ -167,7 +167,7 @@ export class CollectionUpkeep {
     ): Promise<Entry[] | undefined> => {
       const slice = await this.#slice(rest, limit);
       if (slice.length === 0) return slice;
-      const entries = new IndexChanges(rows, [index], new MemberNames(index.members));
+      const entries = new IndexChanges(rows, [index], namesOf([index]));
       await entries.find(
         slice.map(({ key, value }) => ({ type: "put", key, value, before: undefined })),
       );
@@ -209,7 +209,7 @@ export class CollectionUpkeep {
         if (row !== undefined)
           documents.push({ type: "put", key, value: row.value, before: undefined });
       }
-      const further = new IndexChanges(rows, [index], new MemberNames(index.members));
+      const further = new IndexChanges(rows, [index], namesOf([index]));
       await further.find(documents);
       return { basis, mutations: [progressAt(index, keys.at(-1)!)], further };
     });

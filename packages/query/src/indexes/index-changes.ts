@@ -1,24 +1,15 @@
-import {
-  type DocumentObject,
-  type MemberNames,
-  MemberWalk,
-  SHORT_DOCUMENT_BYTES,
-  compareBytes,
-  decodeExactMembers,
-  decodeExactMembersInTurns,
-  decodedSizeInTurns,
-} from "@kvs/codec";
+import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES, compareBytes } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { type FurtherRows, type Mutation } from "@kvs/txn";
-import { describeIdOf, idOf, keyDetails } from "../database/document-id.ts";
+import { describeIdOf, keyDetails } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../database/rows.ts";
 import { showValue } from "../show-value.ts";
-import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type Index } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
-import { IndexKeys, type KeyedEntry, type Markers } from "./index-keys.ts";
+import { IndexKeys, type KeyedEntry, type Markers, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, arrayMarker, cutMarker, idKeyOfEntry } from "./index-rows.ts";
+import { indexedMembers, withIndexedMembers } from "./indexed-members.ts";
 
 /** The mutation of a document's row, with what the row held before; `undefined`: nothing. */
 export type DocumentChange = Mutation & { readonly before: Uint8Array | undefined };
@@ -46,7 +37,7 @@ export class IndexChanges implements FurtherRows {
   readonly keys: Uint8Array[] = [];
   readonly #rows: RowAccess;
   readonly #indexes: readonly Index[];
-  readonly #names: MemberNames;
+  readonly #names: MemberNames | "all";
   readonly #entries = new IndexKeys();
   readonly #markers: Markers[];
   readonly #mutations: Mutation[] = [];
@@ -54,7 +45,7 @@ export class IndexChanges implements FurtherRows {
   readonly #claimed: Claim[] = [];
 
   /** @param names The members that the indexes read. */
-  constructor(rows: RowAccess, indexes: readonly Index[], names: MemberNames) {
+  constructor(rows: RowAccess, indexes: readonly Index[], names: MemberNames | "all") {
     this.#rows = rows;
     this.#indexes = indexes;
     this.#names = names;
@@ -92,32 +83,21 @@ export class IndexChanges implements FurtherRows {
   #membersOf(
     key: Uint8Array,
     row: Uint8Array | undefined,
-  ): DocumentObject | undefined | Promise<DocumentObject> {
+  ): AnyDocument | undefined | Promise<AnyDocument> {
     if (row === undefined) return undefined;
     const document = storedDocument(key, row);
-    if (document.data.length > SHORT_DOCUMENT_BYTES) return this.#membersOfLong(document);
-    return decodeExactMembers(document.data, this.#names, { _id: idOf(document) });
+    if (document.data.length <= SHORT_DOCUMENT_BYTES) return indexedMembers(document, this.#names);
+    const { budget: turns, sortSpace } = this.#rows;
+    const means = { turns, decoding: sortSpace.decoding };
+    return withIndexedMembers(document, this.#names, means, (members) => members);
   }
 
-  async #membersOfLong(document: StoredDocument): Promise<DocumentObject> {
-    const { budget, sortSpace } = this.#rows;
-    const { data } = document;
-    const decode = (): Promise<DocumentObject> =>
-      decodeExactMembersInTurns(data, this.#names, budget, { _id: idOf(document) });
-    if (sortSpace.decoding === undefined) return decode();
-    let bytes = 0;
-    for (const walk = new MemberWalk(data, this.#names); await walk.findInTurns(budget);) {
-      bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), budget);
-    }
-    return sortSpace.decoding.run(bytes, decode);
-  }
-
-  /** Returns a promise only for a document with arrays. */
+  /** Returns a promise only for a document with arrays, and for a text index. */
   #compare(
     place: number,
     change: DocumentChange,
-    before: DocumentObject | undefined,
-    after: DocumentObject | undefined,
+    before: AnyDocument | undefined,
+    after: AnyDocument | undefined,
   ): Promise<void> | undefined {
     const index = this.#indexes[place]!;
     const idKey = keyOfRow(change.key);
@@ -170,8 +150,8 @@ export class IndexChanges implements FurtherRows {
     const named = new Map<string, KeyedEntry>();
     let count = 0;
     for (const entry of entries) {
-      if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
-      named.set(nameOf(entry.key), entry);
+      if (entry === PAUSE || ++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+      if (entry !== PAUSE) named.set(nameOf(entry.key), entry);
     }
     return named;
   }

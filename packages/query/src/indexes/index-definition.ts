@@ -1,4 +1,10 @@
-import { type DocumentObject, type DocumentValue, compareValues, utf8Length } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  MemberNames,
+  compareValues,
+  utf8Length,
+} from "@kvs/codec";
 import { type IndexDefinition, type IndexOrder, type IndexState } from "@kvs/protocol";
 import { type Collation, parseCollation } from "../collation/collation.ts";
 import { type DocumentPath, type DocumentQuestion, parsePath } from "../document-path.ts";
@@ -7,6 +13,8 @@ import { type FilterNode } from "../filter/filter-node.ts";
 import { parseFilter } from "../filter/parse-filter.ts";
 import { showValue } from "../show-value.ts";
 import { indexError } from "./index-error.ts";
+import { TEXT_OPTIONS, WILDCARD, checkTextDefinition } from "../text/text-definition.ts";
+import { TextFields } from "../text/text-fields.ts";
 
 /** An index of a collection, checked and compiled. */
 export interface Index {
@@ -26,14 +34,19 @@ export interface Index {
   readonly keepsValues: boolean;
   /** The top-level members that its fields and its filter read. */
   readonly members: ReadonlySet<string>;
+  /** Of a text index. `TERM_FIELD` stands among its `fields`. */
+  readonly text: TextFields | undefined;
   /** As the catalog stores it. */
   readonly definition: NamedDefinition;
 }
 
 export interface IndexField {
   readonly path: DocumentPath;
-  readonly order: IndexOrder;
+  readonly order: Exclude<IndexOrder, "text">;
 }
+
+/** Where the keys of a text index hold a term; in a unique one its score follows. No filter can name its path. */
+export const TERM_FIELD: IndexField = { path: parsePath("$text"), order: 1 };
 
 export interface NamedDefinition extends IndexDefinition {
   readonly name: string;
@@ -50,7 +63,10 @@ export const ID_INDEX: NamedDefinition = { name: "_id_", key: [["_id", 1]] };
 
 export function compileIndex(definition: NamedDefinition, space: number, state: IndexState): Index {
   const { name, key, unique = false, sparse = false, partialFilter } = definition;
-  const fields = key.map(([path, order]) => ({ path: parsePath(path), order }));
+  const text = definition.weights && new TextFields(definition);
+  const fields = key
+    .filter(([path]) => text === undefined || unique || path !== "_ftsx")
+    .map(([path, order]) => (order === "text" ? TERM_FIELD : { path: parsePath(path), order }));
   const collation = parseCollation(definition.collation);
   const filter = partialFilter && parseFilter(partialFilter);
   const paths = [...fields.map(({ path }) => path), ...(filter ? pathsOf(filter) : [])];
@@ -60,13 +76,20 @@ export function compileIndex(definition: NamedDefinition, space: number, state: 
     state,
     fields,
     isUnique: unique,
-    isSparse: sparse,
+    isSparse: sparse && text === undefined,
     partial: filter && { filter, matches: compileFilter(filter, collation) },
     collation,
     keepsValues: collation === undefined && fields.every(({ order }) => order !== "hashed"),
-    members: new Set(paths.map(({ names }) => names[0]!)),
+    members: new Set([...paths.map(({ names }) => names[0]!), ...(text?.members ?? [])]),
+    text,
     definition,
   };
+}
+
+/** The top-level members that these indexes read. */
+export function namesOf(indexes: readonly Index[]): MemberNames | "all" {
+  if (indexes.some(({ text }) => text?.isWildcard)) return "all";
+  return new MemberNames(new Set(indexes.flatMap(({ members }) => [...members])));
 }
 
 /**
@@ -86,6 +109,7 @@ export function checkDefinition(given: DocumentObject): NamedDefinition {
   return {
     name,
     key,
+    ...checkTextDefinition(key, given),
     ...(unique && { unique }),
     ...(sparse && { sparse }),
     ...(partialFilter !== undefined && { partialFilter: partialFilter as object }),
@@ -97,9 +121,9 @@ export function checkDefinition(given: DocumentObject): NamedDefinition {
 
 /** Whether two definitions give the same rows. Name, expiry and `hidden` may differ. */
 export function haveSameRows(left: IndexDefinition, right: IndexDefinition): boolean {
-  return (["key", "unique", "sparse", "partialFilter", "collation"] as const).every(
-    (name) => compareValues(left[name] as DocumentValue, right[name] as DocumentValue) === 0,
-  );
+  return (
+    ["key", "unique", "sparse", "partialFilter", "collation", ...TEXT_OPTIONS] as const
+  ).every((name) => compareValues(left[name] as DocumentValue, right[name] as DocumentValue) === 0);
 }
 
 function checkName(name: DocumentValue): string {
@@ -126,11 +150,14 @@ function checkKey(key: DocumentValue | undefined): [string, IndexOrder][] {
 function checkField(field: DocumentValue): [string, IndexOrder] {
   const [path, order] = Array.isArray(field) ? (field as DocumentValue[]) : [];
   if (typeof path !== "string") throw bad(`${showValue(field)} is no field of an index`);
+  if (path === WILDCARD && order === "text") return [path, order];
   if (parsePath(path, "the index").names.some((name) => name.startsWith("$"))) {
     throw bad(`a name in the path ${showValue(path)} begins with $; there are no wildcard indexes`);
   }
-  if (order === 1 || order === -1 || order === "hashed") return [path, order];
-  throw bad(`the order of ${showValue(path)} is 1, -1 or "hashed", not ${showValue(order)}`);
+  if (order === 1 || order === -1 || order === "hashed" || order === "text") return [path, order];
+  throw bad(
+    `the order of ${showValue(path)} is 1, -1, "hashed" or "text", not ${showValue(order)}`,
+  );
 }
 
 function isSet(given: DocumentObject, name: string): boolean {

@@ -1,7 +1,7 @@
 import {
   ByteSlabs,
   ByteWriter,
-  type DocumentObject,
+  type AnyDocument,
   type DocumentValue,
   SHORT_LIVED_SLAB_BYTES,
   isDocument,
@@ -10,7 +10,7 @@ import {
 } from "@kvs/codec";
 import { type DocumentPath, compilePath, indexOfName } from "../document-path.ts";
 import { showValue } from "../show-value.ts";
-import { type Index } from "./index-definition.ts";
+import { type Index, TERM_FIELD } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
 import {
   EMPTY_ARRAY,
@@ -22,6 +22,9 @@ import {
   writeFieldKey,
 } from "./index-rows.ts";
 import { SPACE_BYTES } from "../database/rows.ts";
+import { INSENSITIVE, isStopWord, termOf, wordsOf } from "../text/words.ts";
+import { addScores } from "../text/text-matcher.ts";
+import { type WeightedText } from "../text/text-fields.ts";
 
 /**
  * Finds the entries that an index has for a document. Where paths meet arrays, the rules are MongoDB's:
@@ -43,7 +46,7 @@ export class IndexKeys {
   readonly #copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
 
   /**
-   * The entries of a document; the same one may come twice.
+   * The entries of a document; the same one may come twice. Among those of a text index is `PAUSE`.
    *
    * @param members Exact values of at least the index's `members`.
    * @param markers Learns which markers they need.
@@ -51,20 +54,45 @@ export class IndexKeys {
    */
   entries(
     index: Index,
-    members: DocumentObject,
+    members: AnyDocument,
     idKey: Uint8Array,
     markers: Markers,
   ): Iterable<KeyedEntry> {
     if (index.partial?.matches(members) === false) return [];
+    if (index.text !== undefined) return this.#entriesOfTexts(index, members, idKey, markers);
     const values = index.fields.map(({ path }) => follow(members, path.names, 0).value);
     if (values.some(isArray)) return this.#entriesOfArrays(index, members, idKey, markers);
     if (index.isSparse && values.every(isMissing)) return [];
     return [this.#entry(index, values, idKey, markers, values.every(isCovered))];
   }
 
+  /** One for each term. */
+  *#entriesOfTexts(
+    index: Index,
+    members: AnyDocument,
+    idKey: Uint8Array,
+    markers: Markers,
+  ): Iterable<KeyedEntry> {
+    const place = index.fields.indexOf(TERM_FIELD);
+    const values = index.fields.map(({ path }) => follow(members, path.names, 0).value);
+    values.fill(undefined, place, place + (index.isUnique ? 2 : 1));
+    if (values.some(isArray))
+      throw refused(index, members, "a field beside the text fields meets an array", 201);
+    const scores = new Map<string, number>();
+    for (const each of index.text!.textsOf(members)) {
+      yield PAUSE;
+      if (each !== undefined) yield* addTerms(scores, each, index, members);
+    }
+    for (const [term, score] of scores) {
+      const own = values.with(place, term);
+      if (index.isUnique) own[place + 1] = score;
+      yield this.#entry(index, own, idKey, markers, false);
+    }
+  }
+
   *#entriesOfArrays(
     index: Index,
-    members: DocumentObject,
+    members: AnyDocument,
     idKey: Uint8Array,
     markers: Markers,
   ): Iterable<KeyedEntry> {
@@ -101,6 +129,9 @@ export interface KeyedEntry extends IndexEntry {
   readonly values: readonly FieldValue[];
 }
 
+/** No entry, but a place to let others have their turn: a long text may have few terms. */
+export const PAUSE: KeyedEntry = { key: new Uint8Array(0), value: new Uint8Array(0), values: [] };
+
 /** The markers that some entries of an index need. */
 export interface Markers {
   /** A bit for each field that has met an array. */
@@ -110,6 +141,28 @@ export interface Markers {
 
 /** Entries of one document in one index, as in MongoDB: their keys take some 20 MB and half a second. */
 const ENTRIES_MAX = 100_000;
+
+/** Adds the terms of a text, and gives `PAUSE` meanwhile. Only a unique index needs their scores. */
+function* addTerms(
+  scores: Map<string, number>,
+  each: WeightedText,
+  index: Index,
+  members: AnyDocument,
+): Iterable<KeyedEntry> {
+  const counts = new Map<string, number>();
+  let total = 0;
+  for (const word of wordsOf(each.text, each.language)) {
+    if (word === undefined) yield PAUSE;
+    if (word === undefined || isStopWord(word, each.language)) continue;
+    const term = termOf(word, each.language, INSENSITIVE);
+    if (term === "") continue;
+    total++;
+    counts.set(term, (counts.get(term) ?? 0) + 1);
+    if (!scores.has(term)) scores.set(term, 0);
+    if (scores.size > ENTRIES_MAX) throw tooMany(index, members);
+  }
+  if (index.isUnique) addScores(scores, each, counts, total);
+}
 
 /** Where a path stops: at its end, or at an array. */
 interface Stop {
@@ -135,10 +188,10 @@ const NO_ELEMENT: readonly FieldValue[] = [EMPTY_ARRAY];
 /** The values of the entries of a document that has arrays. */
 class Expansion {
   readonly #index: Index;
-  readonly #members: DocumentObject;
+  readonly #members: AnyDocument;
   readonly #markers: Markers;
 
-  constructor(index: Index, members: DocumentObject, markers: Markers) {
+  constructor(index: Index, members: AnyDocument, markers: Markers) {
     this.#index = index;
     this.#members = members;
     this.#markers = markers;
@@ -258,11 +311,11 @@ function isCovered(value: DocumentValue | undefined): boolean {
   return value !== undefined && isReadableKey(value);
 }
 
-function tooMany(index: Index, members: DocumentObject): Error {
+function tooMany(index: Index, members: AnyDocument): Error {
   return refused(index, members, `it has more than ${ENTRIES_MAX} keys`, 384);
 }
 
-function refused({ name }: Index, members: DocumentObject, why: string, mongoCode: number): Error {
-  const message = `the index ${showValue(name)} cannot hold the document ${showValue(members["_id"])}: ${why}`;
+function refused({ name }: Index, members: AnyDocument, why: string, mongoCode: number): Error {
+  const message = `the index ${showValue(name)} cannot hold the document ${showValue(memberOf(members, "_id"))}: ${why}`;
   return indexError("INDEX_BAD_DOCUMENT", message, { index: name, mongoCode });
 }

@@ -225,7 +225,9 @@ export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
 
 function withOwnCollation({ options }: CatalogEntry, definition: NamedDefinition): NamedDefinition {
   const collation = options?.collation;
-  return collation === undefined ? definition : { ...definition, collation };
+  return collation === undefined || definition.weights !== undefined
+    ? definition
+    : { ...definition, collation };
 }
 
 /** Of the index that an earlier copy of a request has made; 0 if it is gone. */
@@ -286,6 +288,9 @@ function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | und
   if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
   const named = living(entry).find(({ definition }) => definition.name === wanted.name);
   const index = named ?? living(entry).find(({ definition }) => haveSameRows(definition, wanted));
+  const text = wanted.weights && living(entry).find(({ definition }) => definition.weights);
+  if (text !== undefined && !haveSameRows(text.definition, wanted))
+    throw conflict(text.definition, "text fields, and can have only one such index", 85);
   if (index === undefined) return undefined;
   const { definition } = index;
   if (named === undefined) throw conflict(definition, "the same fields and options", 85);

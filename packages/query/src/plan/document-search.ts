@@ -11,6 +11,7 @@ import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
+import { type TextQuery, noTextIndex } from "../text/text-query.ts";
 
 /** What the caller of a query reads of each document: all, what the projection leaves, nothing, or the values at a path. */
 export type Need = "whole" | "projected" | "count" | { readonly distinct: string };
@@ -71,7 +72,9 @@ export class DocumentSearch {
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
   async choose(explains: boolean): Promise<void> {
     const view = this.#view;
+    const { text, hint } = this.#query;
     if (view === undefined) {
+      if (text !== undefined && !this.#isById) throw noTextIndex();
       if (explains)
         this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
       return;
@@ -79,7 +82,10 @@ export class DocumentSearch {
     const { source, meter, turns } = this.#parts;
     const query = plannedQuery(this.#query, this.#need);
     const planner = new Planner(view, query, turns);
-    const choice = await planner.choose(this.#query.hint);
+    const choice: Choice =
+      text === undefined
+        ? await planner.choose(hint)
+        : { plans: [await text.plan(await view.catalog(), query, turns)], isCached: false };
     const { plans, isCached } = choice;
     this.#choice = choice;
     this.isSorted = plans[0]!.isSorted;
@@ -93,7 +99,7 @@ export class DocumentSearch {
     meter.stop();
     const plan = describePlan({ ...choice, ...(await planner.estimate(plans)) });
     const all =
-      this.#query.hint === undefined ? (await planner.alternatives()).map(describePlan) : [];
+      (hint ?? text) === undefined ? (await planner.alternatives()).map(describePlan) : [];
     this.explained = {
       plan,
       rejectedPlans: all.filter((other) => summaryOf(other) !== summaryOf(plan)),
@@ -108,11 +114,23 @@ export class DocumentSearch {
     if (reader !== undefined) {
       if (reader.isAtEnd) return undefined;
       const waiting = this.#steps++ > 0 ? this.#parts.turns.wait() : undefined;
-      return waiting === undefined ? reader.next() : waiting.then(() => reader.next());
+      const step = waiting === undefined ? reader.next() : waiting.then(() => reader.next());
+      const { text } = this.#query;
+      return text === undefined ? step : this.#searched(step, text);
     }
     const only = this.#only;
     this.#only = undefined;
     return only && { documents: [only], isDecided: false };
+  }
+
+  async #searched(
+    reading: ReturnType<PlanReader["next"]>,
+    text: TextQuery,
+  ): Promise<Step | undefined> {
+    const step = await reading;
+    if (step === undefined || (text.isDecidedByPlan && !this.#reader!.isScanning)) return step;
+    const { turns, source } = this.#parts;
+    return { ...step, documents: await text.matching(step.documents, turns, source.sortSpace) };
   }
 
   /** A second call does nothing. */

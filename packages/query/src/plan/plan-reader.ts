@@ -80,6 +80,11 @@ export class PlanReader {
     if (entries !== undefined) this.#entries = entries;
   }
 
+  /** Whether the latest step came from the documents themselves, and not through an index. */
+  get isScanning(): boolean {
+    return isIdIndex(this.#plan.index);
+  }
+
   /** Whether `next` is known to have nothing to do. */
   get isAtEnd(): boolean {
     return (

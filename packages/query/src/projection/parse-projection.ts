@@ -21,6 +21,8 @@ export interface Projection {
   readonly members: ProjectionTree;
   /** Present with `$slice`, `$elemMatch`, the positional `$` or an expression. */
   readonly computed?: ComputedFields;
+  /** Whether a field is `{$meta: "textScore"}`. */
+  readonly hasScore?: boolean;
 }
 
 /** Names, and beneath each "all of it" or the names that follow it in a path. */
@@ -37,7 +39,7 @@ export const PROJECTION_FIELDS_MAX = 1000;
  * a list of names, or one with operators and expressions. `_id` is given unless it is set to 0. Nothing named: everything.
  *
  * @throws {KvsError} `QUERY_BAD_PROJECTION` for inclusion beside exclusion, or a path within another;
- *   `QUERY_UNSUPPORTED` for `$meta`; the errors of `parseFilter` and `compileExpression`.
+ *   the errors of `parseFilter` and `compileExpression`.
  */
 export function parseProjection(projection: unknown, context: ProjectionContext = {}): Projection {
   const members = Array.isArray(projection) ? listedMembers(projection) : givenMembers(projection);
@@ -69,6 +71,7 @@ class ProjectionReader {
   readonly #rules: FieldRule[] = [];
   readonly #values = new QueryReader();
   #fields = 0;
+  #hasScore = false;
   #type: "include" | "exclude" | undefined;
   #id: boolean | undefined;
 
@@ -110,6 +113,7 @@ class ProjectionReader {
     return {
       ...selection,
       type: "compute",
+      hasScore: this.#hasScore,
       computed: new ComputedFields(selection, this.#rules, context),
     };
   }
@@ -135,10 +139,11 @@ class ProjectionReader {
   /** @returns Whether it is an operator of projections, and not one of expressions. */
   #readOperator([operator, operand]: GivenMember, names: readonly string[], at: string): boolean {
     if (operator === "$meta") {
-      throw queryError(
-        "QUERY_UNSUPPORTED",
-        `at ${at}: $meta is not supported; leave the field out`,
-      );
+      // Unlike other expressions, it makes no inclusion.
+      const expression = { $meta: this.#values.value(operand, at) };
+      this.#addRule({ type: "expression", names, expression, at }, at);
+      this.#hasScore = true;
+      return true;
     }
     if (operator === "$elemMatch") {
       if (names.length > 1)

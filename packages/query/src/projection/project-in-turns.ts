@@ -18,6 +18,7 @@ import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.t
 import { applyProjection, isKept, projectValue } from "./apply-projection.ts";
 import { type ComputedFields } from "./computed-fields.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** The encoded projection of a stored document, with the widths of its numbers and the order of its names. A promise only for a long one. */
 export function projectStored(
@@ -27,9 +28,8 @@ export function projectStored(
 ): Uint8Array | Promise<Uint8Array> {
   if (document.data.length > SHORT_DOCUMENT_BYTES)
     return projectInTurns(projection, document, turns);
-  return encodeDocument(
-    applyProjection(projection, decodeExactInto(document.data, headOf(document))),
-  );
+  const whole = withScore(decodeExactInto(document.data, headOf(document)), scoreOf(document));
+  return encodeDocument(applyProjection(projection, whole));
 }
 
 /**
@@ -38,11 +38,12 @@ export function projectStored(
  */
 export async function projectInTurns(
   projection: Projection,
-  { id, data }: StoredDocument,
+  document: StoredDocument,
   turns: Turns,
 ): Promise<Uint8Array> {
+  const { id, data } = document;
   if (projection.computed !== undefined)
-    return computeInTurns(projection.computed, { id, data }, turns);
+    return computeInTurns(projection.computed, document, turns);
   const writer = new ByteWriter({ initialBytes: data.length });
   const projector = new Projector(writer, projection.type === "include", turns);
   const count = await projector.members(data, projection.members, projection.includesId);
@@ -66,6 +67,7 @@ async function computeInTurns(
           turns,
           headOf(document),
         );
+  withScore(original, scoreOf(document));
   const names = new MemberNames(writes);
   const before = new Map(entriesOf(await decodeExactMembersInTurns(selected, names, turns)));
   const changed = new Map(entriesOf(await computed.applyInTurns(original, before, turns)));

@@ -16,6 +16,7 @@ import {
   mergeRuns,
 } from "./sorted-runs.ts";
 import { type Comparator, TopK } from "./top-k.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** What sorts may use. */
 export interface SortSpace {
@@ -136,6 +137,7 @@ export class ExternalSorter {
       if (last !== entry) entry.document = { id: document.id, data: document.data.slice() };
       this.#heldBytes -= last?.bytes ?? 0;
     }
+    withScore(entry.document, scoreOf(document));
     this.#heldBytes += bytes;
     return this.#reserveMemory() ? undefined : this.#spill();
   }

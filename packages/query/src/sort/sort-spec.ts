@@ -2,6 +2,8 @@ import { sortPairs } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentPath, parsePath } from "../document-path.ts";
 import { queryError } from "../query-error.ts";
+import { scoreValue } from "../text/text-score.ts";
+import type { SortKey } from "./sort-key.ts";
 
 /** One field to sort by. */
 export interface SortField {
@@ -24,9 +26,10 @@ export const SORT_FIELDS_MAX = 32;
  * Use the list where a name could be an integer: JavaScript moves such members of an object to the
  * front, `{ b: 1, 7: 1 }` sorts by "7" first.
  *
+ * @param takesScore Whether the caller uses `withScores`.
  * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_PATH`, `QUERY_UNSUPPORTED`, `QUERY_TOO_LARGE`.
  */
-export function parseSort(sort: unknown, collation?: Collation): SortSpec {
+export function parseSort(sort: unknown, collation?: Collation, takesScore = false): SortSpec {
   const members = sortPairs(sort);
   if (members.length > SORT_FIELDS_MAX) {
     throw queryError(
@@ -39,11 +42,31 @@ export function parseSort(sort: unknown, collation?: Collation): SortSpec {
   return members.map(([name, direction]) => {
     const at = `sort.${name.slice(0, 100)}`;
     if (name.startsWith("$")) throw badSort(at, "a name begins with $", "name a field");
+    if (typeof direction === "object") {
+      if (takesScore) return BY_SCORE;
+      throw queryError(
+        "QUERY_UNSUPPORTED",
+        `at ${at}: $meta is not supported in this sort; sort by a field`,
+      );
+    }
     if (seen.has(name)) throw badSort(at, "the field stands twice", "name it once");
     seen.add(name);
     const path = parsePath(name, at);
     return collation === undefined ? { path, direction } : { path, direction, collation };
   });
+}
+
+/** No other field of a sort has such a path. */
+const BY_SCORE: SortField = { path: parsePath("$meta"), direction: -1 };
+
+export function isByScore(field: SortField): boolean {
+  return field === BY_SCORE;
+}
+
+/** The key of a document, with its text score where the sort asks for that. */
+export function withScores(key: SortKey, sort: SortSpec, document: object): SortKey {
+  if (!sort.includes(BY_SCORE)) return key;
+  return key.map((value, at) => (sort[at] === BY_SCORE ? scoreValue(document) : value));
 }
 
 function badSort(at: string, problem: string, advice: string): Error {

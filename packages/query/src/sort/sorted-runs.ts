@@ -19,6 +19,7 @@ import { queryError } from "../query-error.ts";
 import { type SortPlace } from "./document-sorter.ts";
 import { type SortKey } from "./sort-key.ts";
 import { type Comparator } from "./top-k.ts";
+import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** A document as it is stored. */
 export interface StoredDocument {
@@ -58,7 +59,7 @@ export interface SortEntry extends SortPlace {
  * Runs of sorted entries in a temporary file, one behind the other.
  *
  *   entry   key bytes (4), sequence (8), id bytes (4), data bytes (4), key, id, data
- *   key     a list with one list for each field: its value, or nothing for an empty array
+ *   key     a list with one list for each field: its value, or nothing for an empty array; then the text score, if any
  */
 export class SortedRuns {
   readonly #file: TemporaryFile;
@@ -84,7 +85,7 @@ export class SortedRuns {
     writer.reset();
     for await (const { key, sequence, document } of entries) {
       const { id = "", data } = document;
-      const encodedKey = encodeKey(key);
+      const encodedKey = encodeKey(key, scoreOf(document));
       if (encodedKey.length >= WRITE_BYTES) await turns.wait();
       writer.u32(encodedKey.length);
       writer.u64(sequence);
@@ -125,9 +126,10 @@ const HEAD_BYTES = 20;
 const KEY_LIMITS = { depthMax: 200, maxBytes: 64 << 20 };
 
 /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` if the fields of one document are too long to sort by. */
-function encodeKey(key: SortKey): Uint8Array {
+function encodeKey(key: SortKey, score: number | undefined): Uint8Array {
   try {
-    return encodeDocument(key.map(toList), KEY_LIMITS);
+    const lists = key.map(toList);
+    return encodeDocument(score === undefined ? lists : [...lists, score], KEY_LIMITS);
   } catch (error) {
     if (!isKvsError(error, "CODEC_TOO_LARGE")) throw error;
     const { maxBytes } = KEY_LIMITS;
@@ -159,6 +161,7 @@ export class RunReader implements EntrySource {
   #position: number;
   #idBytes = 0;
   #dataBytes = 0;
+  #score: number | undefined;
   head: SortPlace | undefined;
 
   constructor(file: TemporaryFile, from: number, to: number, turns: Turns) {
@@ -179,8 +182,9 @@ export class RunReader implements EntrySource {
     const { head } = this;
     const id = this.#idBytes === 0 ? undefined : decodeUtf8(await this.#read(this.#idBytes));
     const data = (await this.#read(this.#dataBytes)).slice();
+    const document = withScore({ id, data }, this.#score);
     await this.#next();
-    return { ...head, document: { id, data } };
+    return { ...head, document };
   }
 
   async skip(): Promise<void> {
@@ -202,7 +206,11 @@ export class RunReader implements EntrySource {
       keyBytes <= SHORT_DOCUMENT_BYTES
         ? decodeExact(encoded, KEY_LIMITS)
         : await decodeExactListedInTurns(encoded, this.#turns);
-    const key = (lists as DocumentValue[][]).map(([value]) => value);
+    const last = (lists as DocumentValue[]).at(-1);
+    this.#score = typeof last === "number" ? last : undefined;
+    const key = (lists as DocumentValue[][])
+      .filter(Array.isArray)
+      .map(([value]) => value as DocumentValue);
     this.head = { key, first: key[0], sequence };
   }
 

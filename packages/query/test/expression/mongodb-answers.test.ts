@@ -64,6 +64,7 @@ test("the answers hold a value of every operator that has the same one each time
     "$createUUID",
     "$currentDate",
     "$expr",
+    "$meta",
     "$rand",
   ]);
 });

@@ -30,7 +30,7 @@ test("an operator that is misspelt is named, with what was meant", () => {
   expect(errorOf({ a: { $ni: [] } })).toContain("did you mean $in?");
   expect(errorOf({ $ro: [] })).toContain("did you mean $or?");
   expect(errorOf({ $where: "1" })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.$where: "$where" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate"`,
+    `"QUERY_UNKNOWN_OPERATOR: at filter.$where: "$where" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate, $text"`,
   );
   expect(errorOf({ $gt: 1 })).toMatchInlineSnapshot(
     `"QUERY_UNKNOWN_OPERATOR: at filter.$gt: "$gt" is no operator here; it stands beside a field: {field: {$gt: …}}"`,

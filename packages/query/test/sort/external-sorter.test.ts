@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { ExternalSorter } from "../../src/sort/external-sorter.ts";
 import { compareDocuments, sortKeyOf } from "../../src/sort/sort-key.ts";
 import { parseSort } from "../../src/sort/sort-spec.ts";
+import { scoreOf, withScore } from "../../src/text/text-score.ts";
 
 interface Sorting {
   readonly sort?: object;
@@ -42,11 +43,16 @@ async function sorted(
     const ids: number[] = [];
     try {
       for (const [id, document] of documents.entries()) {
-        const stored = { id: String(id), data: encodeDocument(document) };
+        const stored = withScore(
+          { id: String(id), data: encodeDocument(document) },
+          id % 2 === 0 ? id / 4 : undefined,
+        );
         await sorter.add(stored, sortKeyOf(document, spec));
       }
       for await (const batch of sorter.sorted()) {
-        for (const { id, data } of batch) {
+        for (const document of batch) {
+          const { id, data } = document;
+          expect(scoreOf(document)).toBe(Number(id) % 2 === 0 ? Number(id) / 4 : undefined);
           expect(decodeDocument(data)).toEqual(documents[Number(id)]);
           ids.push(Number(id));
         }
