@@ -25,7 +25,12 @@ type Step = (prepared: Server, places: readonly Place[]) => Promise<number>;
 
 const run = promisify(execFile);
 const BUILD = join(import.meta.dirname, "../../../../apps/kvsdb/build-memory-server.mjs");
-const START = join(import.meta.dirname, "../servers/memory-server-start.ts");
+/** Plain JavaScript: in a program of TypeScript, Node.js would still be compiling its stripper of types beside the start. */
+const START = `const startMs = performance.now();
+  require(process.argv[1]).MongoMemoryServer.create().then((server) => {
+    process.stdout.write(String(performance.now() - startMs));
+    return server.stop();
+  });`;
 const FIXTURES = 100_000;
 /** Forks or resets of which a sample is the median. */
 const STEPS = 9;
@@ -88,7 +93,8 @@ function starts(find: Find, variables: Record<string, string>): Contender {
     },
     run: async () => {
       const env = { ...process.env, ...variables };
-      return { value: Number((await run(process.execPath, [START, entry], { env })).stdout) };
+      const { stdout } = await run(process.execPath, ["-e", START, entry], { env });
+      return { value: Number(stdout) };
     },
   };
 }

@@ -3,13 +3,16 @@ import { openKvsGateway, openMongodb } from "../documents/document-stores.ts";
 import * as workloads from "../documents/workloads.ts";
 import { type Workload } from "../documents/workloads.ts";
 import { memoryServerMeasures } from "../measures/memory-server.ts";
-import { type Measure, type RunContext, type Suite } from "../suite.ts";
+import { type Measure, type Suite } from "../suite.ts";
 
 /** The driver sends both servers the same commands: either both get retryable writes, or neither does. */
 const PLAIN = { ours: openKvsGateway(false), theirs: openMongodb(false) };
 const RETRYABLE = { ours: openKvsGateway(true), theirs: openMongodb(true) };
-/** Of the operations of a sample of `documents`: this driver is several times slower than the client of KVS. */
-const SHARE = 0.4;
+/** Fewer than in `documents`: this driver is several times slower than the client of KVS. */
+const CALL_SIZES = { places: 50_000, operations: 2500 };
+const GROUP_SIZES = { places: Infinity, operations: 3 };
+/** A warm-up is twice a sample and not a quarter, for both the driver and the server have much to compile. */
+const WARM_UP_FACTOR = 8;
 /** The driver's work does not depend on the size of the collection. */
 const FEW_PLACES = 2000;
 
@@ -26,7 +29,7 @@ export const mongodbSuite: Suite = {
     ...memoryServerMeasures,
     ...CALLS.map(([name, workload]) => compared(name, "1/s", shortened(workload), PLAIN)),
     compared("retryable-insert.64", "1/s", shortened(workloads.inserts), RETRYABLE),
-    compared("group", "docs/s", shortened(workloads.groups), PLAIN),
+    compared("group", "docs/s", shortened(workloads.groups, GROUP_SIZES), PLAIN),
     ...CALLS.map(([name, workload]): Measure => ({
       id: `mongodb.driver-${name}`,
       unit: "1/s",
@@ -45,14 +48,12 @@ function compared(name: string, unit: string, workload: Workload, open: typeof P
   };
 }
 
-/** The warm-up stays as long as a sample, for both the driver and the server have much to compile. */
-function shortened(workload: Workload): Workload {
+function shortened(workload: Workload, sizes = CALL_SIZES): Workload {
   return async (store, places) => {
-    const sample = await workload(store, places);
+    const sample = await workload(store, places.slice(0, sizes.places));
     return (context) => {
-      const share = context.isWarmUp ? 4 * SHARE : SHARE;
-      const operations: RunContext["operations"] = (full) => context.operations(full * share);
-      return sample({ ...context, operations });
+      const full = sizes.operations * (context.isWarmUp ? WARM_UP_FACTOR : 1);
+      return sample({ ...context, operations: () => context.operations(full) });
     };
   };
 }
