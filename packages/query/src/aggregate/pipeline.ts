@@ -250,6 +250,8 @@ function counts([, given]: readonly [string, DocumentValue]): boolean {
 
 /** Counts what a stage gives, and holds the memory of each batch until the next is asked for. */
 async function* accounted(stream: Stream, { run, report, at }: StageCall): Stream {
+  // Without a pause, the first step of the last stage calls those of all others: a thousand overflow the stack.
+  await Promise.resolve();
   const memory = run.memory.reserve(at);
   try {
     for await (const documents of stream) {

@@ -156,7 +156,7 @@ export function parseDate(
 }
 
 function readSpelling(text: string): Fields | undefined {
-  const spaced = text.replaceAll(/[\s\0]/g, " ");
+  const spaced = text.replaceAll(/[\t\n\u00A0\0]/g, " ");
   const groups = SPELLINGS.find((spelling) => spelling.test(spaced))?.exec(spaced)?.groups;
   return groups && { ...groups, d: groups["d"] ?? "1" };
 }

@@ -393,3 +393,12 @@ test("a direction in a hint may be a double", () =>
 
     expect(await things.aggregate([{ $limit: 1 }], { hint }).first()).toMatchObject({ _id: 99 });
   }));
+
+test("a pipeline of as many stages as are allowed does not overflow the stack", () =>
+  withThings(async ({ things }) => {
+    const stages = Array.from({ length: 499 }, () => [{ $match: {} }, { $set: { a: 1 } }]).flat();
+
+    const found = await things.aggregate([{ $limit: 1 }, ...stages, { $count: "n" }]).toArray();
+
+    expect(found).toEqual([{ n: 1 }]);
+  }));
