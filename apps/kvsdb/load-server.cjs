@@ -61,5 +61,6 @@ function writeCache({ type }) {
 
 const cachedData = isCached ? readCache() : undefined;
 const script = new Script(readFileSync(filename, "latin1"), { filename, cachedData });
-if (isCached && script.cachedDataRejected !== false) (parentPort ?? process).on("message", writeCache);
+if (isCached && script.cachedDataRejected !== false)
+  (parentPort ?? process).on("message", writeCache);
 script.runInThisContext()(requireLazily, {}, filename, __dirname);

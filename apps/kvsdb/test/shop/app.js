@@ -1,3 +1,4 @@
+// oxlint-disable oxc/no-async-endpoint-handlers -- Express 5 passes rejections to the error handler.
 import express from "express";
 import mongoose from "mongoose";
 import { Customer, Order, Product } from "./models.js";
@@ -14,7 +15,7 @@ app.post("/products", async (request, response) => {
   response.status(201).json(await Product.create(request.body));
 });
 
-app.get("/products", async ({ query: { tag, skip = 0 } }, response) => {
+app.get("/products", async ({ query: { tag, skip = "0" } }, response) => {
   const products = Product.find(tag ? { tags: String(tag) } : {});
   response.json(await products.sort("-cents").skip(Number(skip)).limit(2));
 });
