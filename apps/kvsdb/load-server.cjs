@@ -8,14 +8,14 @@
  * but runs damaged bytecode, or ends the process at it. So the file ends with its CRC-32.
  */
 const { readFileSync, renameSync, writeFileSync } = require("node:fs");
-const { join } = require("node:path");
+const path = require("node:path");
 const { Script } = require("node:vm");
 const { parentPort, threadId } = require("node:worker_threads");
 const { crc32 } = require("node:zlib");
 
-const filename = join(__dirname, "server.js");
+const filename = path.join(__dirname, "server.js");
 // V8 compares only the length of the text, so the build puts its hash into the name.
-const cache = join(__dirname, `server-HASH-${process.version}-${process.arch}.cache`);
+const cache = path.join(__dirname, `server-HASH-${process.version}-${process.arch}.cache`);
 const isCached = !process.env.NODE_DISABLE_COMPILE_CACHE;
 
 /** Modules that a start does not need, and where they are. No hot path uses them. */

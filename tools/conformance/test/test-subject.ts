@@ -52,13 +52,22 @@ export function testSubject(subject: Subject): void {
           await runCase(each, store);
           return;
         } catch (error) {
-          if (subject.term === undefined || tries === TRIES_MAX) throw error;
-          const isDoubt = isKvsError(error) && error.outcome === "unknown";
-          if (!isDoubt && (term === undefined || term === (await subject.term()))) throw error;
+          if (tries === TRIES_MAX || !(await wasDisturbed(subject, error, term))) throw error;
         }
       }
     });
   }
+}
+
+/** @param term That before a case which relies on order. */
+async function wasDisturbed(
+  subject: Subject,
+  error: unknown,
+  term: number | undefined,
+): Promise<boolean> {
+  if (subject.term === undefined) return false;
+  if (isKvsError(error) && error.outcome === "unknown") return true;
+  return term !== undefined && term !== (await subject.term());
 }
 
 async function runCase(each: ConformanceCase, store: SubjectStore): Promise<void> {

@@ -43,20 +43,20 @@ function order(...wanted) {
 
 const stockOf = async (product) => (await Product.findById(product.id)).stock;
 
-test("an address belongs to one customer", async () => {
+void test("an address belongs to one customer", async () => {
   const answer = await call("/customers", { name: "Another", email: "ADA@example.com" });
 
   deepEqual(answer, { status: 409, body: { taken: { email: "ada@example.com" } } });
 });
 
-test("an invalid product is not stored", async () => {
+void test("an invalid product is not stored", async () => {
   const answer = await call("/products", { cents: 0 });
 
   deepEqual(answer, { status: 422, body: { invalid: ["cents", "name"] } });
   equal(await Product.countDocuments(), 2);
 });
 
-test("products are listed by tag, in pages", async () => {
+void test("products are listed by tag, in pages", async () => {
   await call("/products", { name: "cup", cents: 800, tags: ["kitchen"] });
   await call("/products", { name: "rake", cents: 1500, tags: ["garden"] });
 
@@ -65,7 +65,7 @@ test("products are listed by tag, in pages", async () => {
   equal(body.map(({ name }) => name).join(), "cup,tea");
 });
 
-test("an order is shown with its customer and its products", async () => {
+void test("an order is shown with its customer and its products", async () => {
   const placed = await order([tea, 2]);
 
   const { body } = await call(`/orders/${placed.body._id}`);
@@ -75,20 +75,20 @@ test("an order is shown with its customer and its products", async () => {
   equal(await stockOf(tea), 8);
 });
 
-test("an order that cannot be filled takes nothing", async () => {
+void test("an order that cannot be filled takes nothing", async () => {
   const { status } = await order([tea, 2], [pot, 3]);
 
   deepEqual([status, await stockOf(tea), await Order.countDocuments()], [409, 10, 0]);
 });
 
-test("of five orders at once for two pots, two are filled", async () => {
+void test("of five orders at once for two pots, two are filled", async () => {
   const answers = await Promise.all(Array.from({ length: 5 }, () => order([tea, 1], [pot, 1])));
 
   const filled = answers.filter(({ status }) => status === 201);
   deepEqual([filled.length, await stockOf(tea), await stockOf(pot)], [2, 8, 0]);
 });
 
-test("the revenue is summed for each product", async () => {
+void test("the revenue is summed for each product", async () => {
   await order([tea, 2], [pot, 1]);
   await order([tea, 5]);
 

@@ -177,7 +177,7 @@ export const CATALOG_CASES: readonly ConformanceCase[] = [
   {
     name: "the time after which an index expires documents can be changed",
     async run(database) {
-      const change = (index: object) => database.changeCollection("log", { index: index as never });
+      const change = (index: object) => database.changeCollection("log", { index });
       await database.collection("log").createIndex("at", { expireAfterSeconds: 60 });
 
       assert.equal(await change({ keyPattern: { at: 1 }, expireAfterSeconds: 120 }), true);
