@@ -12,6 +12,9 @@ catalogs:
     '@keyv/test-suite':
       specifier: 2.1.2
       version: 2.1.2
+    '@noble/hashes':
+      specifier: 2.5.1
+      version: 2.5.1
     '@peculiar/x509':
       specifier: 3.1.0
       version: 3.1.0
@@ -157,6 +160,9 @@ importers:
 
   .:
     devDependencies:
+      '@noble/hashes':
+        specifier: 2.5.1
+        version: 2.5.1
       '@peculiar/x509':
         specifier: 3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
@@ -658,6 +664,9 @@ importers:
       '@kvs/txn':
         specifier: workspace:*
         version: link:../txn
+      '@noble/hashes':
+        specifier: 'catalog:'
+        version: 2.5.1
       decimal.js:
         specifier: 'catalog:'
         version: 10.6.0
@@ -1645,6 +1654,10 @@ packages:
     peerDependencies:
       '@emnapi/core': ^1.7.1 || 2.0.0-beta.2 || 2.0.0-beta.3
       '@emnapi/runtime': ^1.7.1 || 2.0.0-beta.2 || 2.0.0-beta.3
+
+  '@noble/hashes@2.5.1':
+    resolution: {integrity: sha512-mhnBGOEFngMqupzVZ3fN0kiDrb5SMM9mXnG3FE4FlUSR+wRlaUr1P5GGvTc7aaiZfW5ZtDwPMILuy7IyNpIE4g==}
+    engines: {node: '>= 20.19.0'}
 
   '@oxc-parser/binding-android-arm-eabi@0.156.0':
     resolution: {integrity: sha512-RMq7DKNzEp1T51QKNLTn0NryNEt2IYfh7mZBlIdi2Ju52ltOEDMeIXv0XBpA6dL7j7ChjlcovtGcc1Jv4qMipg==}
@@ -4622,6 +4635,8 @@ snapshots:
       '@emnapi/runtime': 1.11.2
       '@tybys/wasm-util': 0.10.5
     optional: true
+
+  '@noble/hashes@2.5.1': {}
 
   '@oxc-parser/binding-android-arm-eabi@0.156.0':
     optional: true

@@ -51,7 +51,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
   query: pure(["env", "codec", "txn", "protocol"], {
-    externals: ["zod", "decimal.js", "porter2", "re2js"],
+    externals: [
+      "zod",
+      "decimal.js",
+      "porter2",
+      "re2js",
+      "@noble/hashes/legacy.js",
+      "@noble/hashes/sha2.js",
+    ],
     areas: [wiring("env", "codec", "txn", "protocol")],
   }),
   server: pure(["env", "codec", "txn", "raft", "query", "protocol"], {

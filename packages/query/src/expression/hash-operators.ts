@@ -14,12 +14,14 @@ import {
   toExact,
 } from "@kvs/codec";
 import { type Random } from "@kvs/env";
+import { md5 } from "@noble/hashes/legacy.js";
+import { sha256 } from "@noble/hashes/sha2.js";
 import { type NumberValue, isNumber, roundedLong, toDouble } from "./arithmetic.ts";
 import { bytesToText, textToBytes } from "./binary-text.ts";
 import { binaryFrom } from "./conversions.ts";
-import { md5, sha256, xxh64 } from "./digests.ts";
 import { type Evaluation, type Evaluator, type Value, isArray, isNullish } from "./evaluation.ts";
 import { type Call, type Operator, type Operators } from "./operator.ts";
+import { xxh64 } from "./xxh64.ts";
 
 export const HASH_OPERATORS: Operators = {
   $hash: hashing((digest) => digest),
