@@ -116,6 +116,7 @@ export {
   DocumentBuilder,
   bsonTypeOf,
   documentOf,
+  entriesIn,
   entriesOf,
   isDocument,
   memberOf,

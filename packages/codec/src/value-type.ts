@@ -55,6 +55,11 @@ export function entriesOf(document: AnyDocument): [string, DocumentValue][] {
   return entries.every(isPresent) ? entries : entries.filter(isPresent);
 }
 
+/** As `entriesOf`. A value that is no document has none. */
+export function entriesIn(value: unknown): [string, DocumentValue][] {
+  return isDocument(value) ? entriesOf(value) : [];
+}
+
 function isPresent(entry: [string, DocumentValue | undefined]): entry is [string, DocumentValue] {
   return entry[1] !== undefined;
 }

@@ -290,6 +290,7 @@ export {
   type WatchOptions,
   encodeWatch,
 } from "./change-feed.ts";
+export { VERSIONS_PER_MS, clusterTimeOf } from "./cluster-time.ts";
 export {
   CHANGES_WAIT_MS,
   type ChangeLogStatus,

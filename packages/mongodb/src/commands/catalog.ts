@@ -7,8 +7,8 @@ import {
   compareValues,
   decodeExact,
   encodeDocument,
+  entriesIn,
   entriesOf,
-  isDocument,
 } from "@kvs/codec";
 import { type KvsError, isKvsError, quote } from "@kvs/env";
 import {
@@ -182,7 +182,7 @@ function refuseIntegerType(schema: DocumentValue): void {
 
 /** Of a document, or of the documents in a list. */
 function membersIn(value: DocumentValue | undefined): [string, DocumentValue][] {
-  return [value].flat().flatMap((each) => (isDocument(each) ? entriesOf(each) : []));
+  return [value].flat().flatMap(entriesIn);
 }
 
 function present(options: DocumentObject): object {

@@ -9,6 +9,7 @@ import {
   type DocumentValue,
   compareValues,
   encodeDocument,
+  entriesIn,
   entriesOf,
   isDocument,
   memberOf,
@@ -169,7 +170,7 @@ class Expansion {
   async stages(stages: Stages, within: readonly string[]): Promise<Stages> {
     const expanded: DocumentValue[] = [];
     for (const stage of stages) {
-      const [[name, operand] = [], other] = membersOf(stage);
+      const [[name, operand] = [], other] = entriesIn(stage);
       const isStage = name !== undefined && other === undefined;
       expanded.push(
         isStage ? new Map([[name, await this.#operand(name, operand!, within)]]) : stage,
@@ -230,13 +231,13 @@ function restrictGraph(join: Map<string, DocumentValue>, stages: Stages): void {
 
 /** Whether a stage treats each document by itself, and leaves this top-level member as it is. */
 function keeps(stage: DocumentValue, member: string): boolean {
-  const [name, operand] = membersOf(stage)[0] ?? [];
+  const [name, operand] = entriesIn(stage)[0] ?? [];
   const isOther = (path: DocumentValue | undefined): boolean =>
     typeof path === "string" && topOf(path) !== member;
   if (name === "$match" || name === "$sort") return true;
   if (name === "$unset") return [operand].flat().every(isOther);
   if (name === "$lookup") return isOther(memberOf(operand as AnyDocument, "as"));
-  const fields = membersOf(operand);
+  const fields = entriesIn(operand);
   if (name === "$set" || name === "$addFields") return fields.every(([path]) => isOther(path));
   return name === "$project" && projects(fields, member);
 }
@@ -263,12 +264,8 @@ function settingsOf(collation: object): DocumentValue[] {
   return Object.entries(COLLATION_DEFAULTS).map(([name, usual]) => given.get(name) ?? usual);
 }
 
-function membersOf(value: DocumentValue | undefined): [string, DocumentValue][] {
-  return isDocument(value) ? entriesOf(value) : [];
-}
-
 function nameOf(stage: DocumentValue): string {
-  return membersOf(stage)[0]?.[0] ?? "";
+  return entriesIn(stage)[0]?.[0] ?? "";
 }
 
 function topOf(path: string): string {

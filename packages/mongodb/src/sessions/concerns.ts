@@ -8,7 +8,12 @@
  */
 import { type DocumentValue, Timestamp, isDocument } from "@kvs/codec";
 import { type Clock, quote } from "@kvs/env";
-import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
+import {
+  type GatewayCluster,
+  type ReadConsistency,
+  VERSIONS_PER_MS,
+  clusterTimeOf,
+} from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";
 import { errorReply, mongoError, unsupported } from "../commands/errors.ts";
 import { Members, membersOf, numberIn } from "../commands/members.ts";
@@ -39,7 +44,6 @@ const PROVENANCES =
 const W_MAX = 50;
 /** Versions count from 2025 on: docs/formats/changes.md. */
 const FIRST_VERSION_SECONDS = 1_735_689_600;
-export const VERSIONS_PER_MS = 4096;
 const LOCAL: ReadConsistency = { consistency: "local" };
 
 export interface ReadConcern {
@@ -164,16 +168,11 @@ export class ClusterTimes {
   now(): Reply {
     const ms = Math.max(this.#clock.wallMs(), 0);
     if (ms <= this.#latestMs) return this.#times;
-    const time = timeOf((this.#latestMs = ms));
+    const time = clusterTimeOf((this.#latestMs = ms));
     this.#writer.members(Object.entries({ clusterTime: time, signature: this.#signature }));
     const $clusterTime = new BsonDocument(this.#writer.output.take());
     return (this.#times = { $clusterTime, operationTime: time });
   }
-}
-
-/** The first of the `VERSIONS_PER_MS` times of a millisecond. */
-export function timeOf(wallMs: number): Timestamp {
-  return new Timestamp(Math.floor(wallMs / 1000) >>> 0, 1 + (wallMs % 1000) * VERSIONS_PER_MS);
 }
 
 /** The version of a commit at a time, as `ClusterTimes` and the events of change streams give it. */

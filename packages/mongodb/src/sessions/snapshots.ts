@@ -9,9 +9,9 @@
  */
 import { Timestamp } from "@kvs/codec";
 import { type Environment, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
+import { VERSIONS_PER_MS, clusterTimeOf } from "@kvs/protocol";
 import type { Command, Handler, Reply } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
-import { VERSIONS_PER_MS, timeOf } from "./concerns.ts";
 import { TransactionParts } from "./transaction-parts.ts";
 
 /** MongoDB's `minSnapshotHistoryWindowInSeconds`. */
@@ -85,7 +85,7 @@ export class Snapshots {
   #begin(owner: string): Snapshot {
     const { clock, random } = this.#environment;
     this.#makeRoom(owner);
-    const { t, i } = timeOf(clock.wallMs());
+    const { t, i } = clusterTimeOf(clock.wallMs());
     let time: Timestamp;
     // At random within its millisecond, so that another leader is unlikely to give out the same one.
     do time = new Timestamp(t, i + random.below(VERSIONS_PER_MS));

@@ -9,7 +9,7 @@
  *
  * Libraries for JavaScript do a message in one step, which for 48 MB would outlast an election timeout. This takes turns.
  */
-import { ByteWriter, type Turns } from "@kvs/codec";
+import { ByteWriter, type Turns, varintLength, writeVarint } from "@kvs/codec";
 import type { StandardCompressor } from "@kvs/env";
 import { readInt32 } from "./bson-element.ts";
 import { messageError } from "./message-body.ts";
@@ -28,7 +28,7 @@ export function snappy(turns: Turns): StandardCompressor {
 
 async function compress(plain: Uint8Array, turns: Turns): Promise<Uint8Array> {
   const output = new ByteWriter({ initialBytes: 64 + (plain.length >> 1) });
-  output.bytes(varint(plain.length));
+  output.varint(plain.length);
   for (let from = 0; from < plain.length; from += BLOCK_BYTES) {
     if (from > 0) await turns.wait();
     compressBlock(plain.subarray(from, from + BLOCK_BYTES), output);
@@ -71,20 +71,14 @@ function writeElement(tag: number, number: number, output: ByteWriter): void {
   output.u8(number >> 8);
 }
 
-function varint(number: number): Uint8Array {
-  const bytes: number[] = [];
-  let rest = number;
-  for (; rest >= 0x80; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
-  return Uint8Array.from([...bytes, rest]);
-}
-
 /** @throws {KvsError} `MONGODB_MESSAGE` unless the stream is whole, and gives exactly `plainBytes`. */
 async function decompress(
   packed: Uint8Array,
   plainBytes: number,
   turns: Turns,
 ): Promise<Uint8Array> {
-  const head = varint(plainBytes);
+  const head = new Uint8Array(varintLength(plainBytes));
+  writeVarint(head, 0, plainBytes);
   // No element gives more than 64 bytes for 3.
   check(head.every((byte, at) => packed[at] === byte) && plainBytes <= 22 * packed.length);
   const place = { at: head.length, filled: 0 };

@@ -4,7 +4,6 @@ import {
   Decimal128,
   type DocumentValue,
   MinKey,
-  Timestamp,
   compareStrings,
   compareValues,
   documentOf,
@@ -16,6 +15,7 @@ import {
   valueRank,
 } from "@kvs/codec";
 import { closestName, isKvsError, quote } from "@kvs/env";
+import { clusterTimeOf } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
 import { emptyNameCode, parsePath } from "../document-path.ts";
 import {
@@ -192,7 +192,7 @@ export class ExpressionCompiler implements Compiler {
     if (this.#outerVariables.includes(name)) return (run) => run.scope.variables?.get(name);
     if (name === "REMOVE") return this.#constant(undefined);
     if (name === "NOW") return (run) => toDate(run.scope.nowMs);
-    if (name === "CLUSTER_TIME") return (run) => timestampAt(run.scope.nowMs);
+    if (name === "CLUSTER_TIME") return (run) => clusterTimeOf(run.scope.nowMs);
     if (UNSUPPORTED_VARIABLES.has(name)) {
       throw errorAt(
         "QUERY_UNSUPPORTED",
@@ -215,11 +215,6 @@ export class ExpressionCompiler implements Compiler {
       /^[A-Za-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name) ? 17_276 : 9,
     );
   }
-}
-
-/** In the scale of the gateway's `operationTime`: 4096 increments for each millisecond. */
-function timestampAt(ms: number): Timestamp {
-  return new Timestamp(Math.floor(ms / 1000) >>> 0, 1 + Math.floor(ms % 1000) * 4096);
 }
 
 /** Unlike the path of a filter, this one maps over arrays, and takes no name for an index. */

@@ -6,7 +6,7 @@ import {
   documentOf,
   encodeBase64,
   encodeDocument,
-  entriesOf,
+  entriesIn,
   isDocument,
   memberOf,
 } from "@kvs/codec";
@@ -42,7 +42,7 @@ export function errInfoOf(id: DocumentValue, validator: object, broken: SchemaVi
 }
 
 function describeValidator(validator: DocumentValue, violation: SchemaViolation): DocumentObject {
-  const clauses = membersOf(validator);
+  const clauses = entriesIn(validator);
   const isOfSchema = violation.schemaPath.startsWith(ROOT);
   const index = clauses.findIndex(
     ([name]) => name === (isOfSchema ? "$jsonSchema" : violation.path),
@@ -61,7 +61,7 @@ function describeValidator(validator: DocumentValue, violation: SchemaViolation)
 }
 
 function describeCondition(path: string, operand: DocumentValue): DocumentObject {
-  const [first = "", second] = membersOf(operand).map(([name]) => name);
+  const [first = "", second] = entriesIn(operand).map(([name]) => name);
   const operatorName = first.startsWith("$") ? (second === undefined ? first : "$and") : "$eq";
   return { operatorName, specifiedAs: documentOf([[path, operand]]) };
 }
@@ -89,7 +89,7 @@ function describeRule(
   const operand = isDocument(schema) ? memberOf(schema, operatorName) : undefined;
   if (operatorName === "properties") {
     // A name may have dots, so the longest that fits is meant.
-    const fitting = membersOf(operand).filter(([name]) => rest.startsWith(`${name}.`));
+    const fitting = entriesIn(operand).filter(([name]) => rest.startsWith(`${name}.`));
     const [name, part] = fitting.toSorted(([a], [b]) => b.length - a.length)[0] ?? [];
     if (name === undefined) return { operatorName };
     const details = [describeRule(part!, after(name, rest), after(name, path), violation)];
@@ -125,12 +125,8 @@ function findingsOf(
 
 function annotationsOf(schema: DocumentValue): DocumentObject {
   return Object.fromEntries(
-    membersOf(schema).filter(([name]) => /^(?:title|description)$/u.test(name)),
+    entriesIn(schema).filter(([name]) => /^(?:title|description)$/u.test(name)),
   );
-}
-
-function membersOf(value: DocumentValue | undefined): [string, DocumentValue][] {
-  return isDocument(value) ? entriesOf(value) : [];
 }
 
 function after(name: string, path: string): string {
