@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /** The `id` of the line that mongod logs when it listens. */
 const LISTENING_LOG_ID = 23_016;
@@ -49,6 +50,15 @@ export class Mongod {
 
   get pid(): number {
     return this.#process.pid!;
+  }
+
+  /** Makes a server that was started with `--replSet` the only member, and waits until it leads. */
+  async initiateReplicaSet(): Promise<void> {
+    const { MongoClient } = await import("mongodb"); // it takes long to load
+    await using client = new MongoClient(this.url, { directConnection: true });
+    const admin = client.db("admin");
+    await admin.command({ replSetInitiate: {} });
+    while ((await admin.command({ hello: 1 }))["isWritablePrimary"] !== true) await sleep(50);
   }
 
   /** Ends it and waits until it is gone. `SIGKILL` is for data that nobody needs again. */

@@ -93,6 +93,11 @@ export class ServerProcess {
     return this.#port;
   }
 
+  /** If its flags turn the gateway on. */
+  get mongodbPort(): number | undefined {
+    return this.#ready?.mongodb_port;
+  }
+
   get pid(): number {
     return this.#child.pid!;
   }
@@ -124,12 +129,16 @@ export class ServerProcess {
     return this.#ended;
   }
 
+  get #ready(): { readonly port: number; readonly mongodb_port?: number } | undefined {
+    return this.log.find(({ message }) => message === "ready")?.["context"] as never;
+  }
+
   async #whenReady(): Promise<number> {
     let hasEnded = false;
     void this.#ended.then(() => (hasEnded = true));
     for (;;) {
-      const ready = this.log.find(({ message }) => message === "ready");
-      if (ready !== undefined) return (ready["context"] as { port: number }).port;
+      const ready = this.#ready;
+      if (ready !== undefined) return ready.port;
       if (hasEnded) throw new Error(`the server did not start: ${this.#written.stderr}`);
       await Promise.race([once(this.#child.stdout!, "data"), this.#ended]);
     }

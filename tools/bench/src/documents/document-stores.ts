@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@kvs/client";
 import { Mongod } from "@kvs/oracle-tool/mongod";
 import { type Database } from "@kvs/protocol";
@@ -119,20 +118,25 @@ export function openKvsGateway(retryWrites: boolean): OpenDocuments {
   });
 }
 
+/** A debug build, such as conda-forge's, would send every group to disk, to test that. Other builds do not. */
+const NO_EARLY_SPILLS = [
+  "--setParameter",
+  "internalQuerySlotBasedExecutionHashAggIncreasedSpilling=never",
+];
+
 /** Only a replica set takes retryable writes, so for them the server is a set of one. */
 export function openMongodb(retryWrites: boolean): OpenDocuments {
   return inNewFolder(async (folder) => {
-    const server = await Mongod.start(folder, ...(retryWrites ? ["--replSet", "bench"] : []));
+    const flags = [...NO_EARLY_SPILLS, ...(retryWrites ? ["--replSet", "bench"] : [])];
+    const server = await Mongod.start(folder, ...flags);
     if (typeof server === "string") return server;
+    if (retryWrites) await server.initiateReplicaSet();
     const client = await connectDriver(server.url, { retryWrites, directConnection: true });
-    if (retryWrites) {
-      const admin = client.db("admin");
-      await admin.command({ replSetInitiate: {} });
-      while ((await admin.command({ hello: 1 }))["isWritablePrimary"] !== true) await sleep(50);
-    }
+    const { debug } = await client.db("admin").command({ buildInfo: 1 });
+    const kind = `${retryWrites ? " as a replica set of one" : ""}${debug === true ? ", a debug build" : ""}`;
     return {
       pid: server.pid,
-      note: `MongoDB ${server.version}${retryWrites ? " as a replica set of one" : ""}, j: true`,
+      note: `MongoDB ${server.version}${kind}, j: true`,
       create: withNewNames((name) => driverPlaces(client.db("app"), name)),
       close: () => client.close().then(() => server.stop("SIGKILL")),
     };

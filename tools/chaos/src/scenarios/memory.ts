@@ -484,10 +484,9 @@ async function loadServer(
   const unexpected = new Set<string>();
   let hasEnded = false;
   const ended = server.ended.then(() => void (hasEnded = true));
-  const ready = server.log.find(({ message }) => message === "ready")!;
   const loaded: LoadedServer = {
     port: server.port,
-    gatewayPort: (ready["context"] as { mongodb_port?: number }).mongodb_port,
+    gatewayPort: server.mongodbPort,
     pid: server.pid,
     size: (numbers) => numbers[size],
     client: async (options) => {
