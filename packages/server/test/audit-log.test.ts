@@ -177,8 +177,8 @@ test("through power cuts, kills and failing disks the chain holds, and has every
   };
   const options: Partial<AuditOptions> = { sync: "answer", fileBytes: 6000, keepBytes: 1 << 20 };
   let [tornCount, answeredCount] = [0, 0];
-  for (const seed of range(25)) {
-    if (!hasTurn(seed, 3)) continue;
+  const seeds = range(25).filter((seed) => hasTurn(seed, 3));
+  for (const seed of seeds) {
     const answered: number[] = [];
     let next = 0;
     const serve = async (environment: Environment): Promise<void> => {
@@ -216,8 +216,8 @@ test("through power cuts, kills and failing disks the chain holds, and has every
     answeredCount += answered.length;
   }
 
-  expect(tornCount).toBeGreaterThan(2);
-  expect(answeredCount).toBeGreaterThan(300);
+  expect(tornCount).toBeGreaterThan(0.4 * seeds.length);
+  expect(answeredCount).toBeGreaterThan(40 * seeds.length);
 });
 
 test("a follower reads each record once, across files and a line that is half written", () =>

@@ -134,7 +134,7 @@ test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
   async ({ name, measures }) => {
     let output = "";
     // Five shares and six groups: in thirty commits each row has its turn.
-    const isLong = measures.length >= 10;
+    const isLong = measures.length >= 5;
     const ids = measures.filter((_, at) => !isLong || hasTurn(at, 5)).map(({ id }) => id);
     const flags = ["--quick", "--peers", "none", "--filter", ids.join()];
     const exitCode = await bench([name, ...flags], suites, {

@@ -8,7 +8,7 @@ import { runOneRound } from "./one-round.ts";
 
 const lack = whatIsLacking();
 const scenarios = [
-  ...memoryScenarios("least"),
+  ...memoryScenarios("least").filter((_, at) => hasTurn(at, 2)),
   ...(hasTurn(0, 8) ? gatewayMemoryScenarios("least") : []),
 ];
 

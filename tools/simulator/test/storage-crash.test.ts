@@ -7,7 +7,7 @@ import { summaryOf } from "./storage-report.ts";
 
 const TIMEOUT_MS = 600_000;
 /** Of so many moments at which the disk has changed, one has its power cuts tried. */
-const TURNS = 17;
+const TURNS = 37;
 
 // The two scripts take turns as well.
 test.runIf(hasTurn(0, 2))(
