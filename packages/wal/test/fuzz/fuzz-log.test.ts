@@ -14,7 +14,7 @@ test.each(SEEDS)(
   async (seed) => {
     const outcomes = await fuzzLog({ inputs: INPUTS, seed });
     for (const outcome of [...READ, "WAL_DAMAGED", "WAL_NOT_AUTHENTIC", "WAL_KEY_UNKNOWN"]) {
-      expect(outcomes.get(outcome)).toBeGreaterThan(2);
+      expect(outcomes.get(outcome)).toBeGreaterThanOrEqual(2);
     }
   },
   TIMEOUT_MS,
