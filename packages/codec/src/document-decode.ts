@@ -272,6 +272,17 @@ export class CheckedDecoder {
 /** V8 lists the names of an object of this size in about 0.2 ms. */
 const PLAIN_MEMBERS_MAX = 2048;
 
+/** Text that is not ASCII takes about 2 ms for so many bytes. */
+const TEXT_SLICE_BYTES: number = 512 << 10;
+
+/** A long text that is being decoded. Its rest is in [from, to). */
+interface UnfinishedText {
+  readonly name: string;
+  text: string;
+  from: number;
+  readonly to: number;
+}
+
 /** An array or object that is being decoded. */
 interface Unfinished {
   readonly value:
@@ -296,6 +307,7 @@ export class SlicedDecoder {
   #readNames: ReadonlySet<string> | undefined;
   /** The innermost last. */
   readonly #open: Unfinished[] = [];
+  #text: UnfinishedText | undefined;
   #result: DocumentValue | undefined;
 
   /**
@@ -321,6 +333,7 @@ export class SlicedDecoder {
   #run(valuesMax: number): boolean {
     for (let left = valuesMax; this.#result === undefined; left--) {
       if (left <= 0) return false;
+      if (this.#text !== undefined) return this.#goOnWith(this.#text);
       const around = this.#open.at(-1);
       if (around === undefined) this.#next("");
       else if (around.left === 0) this.#close();
@@ -337,9 +350,26 @@ export class SlicedDecoder {
       const isArray = shape === Shape.ARRAY;
       const value = isArray ? this.#newArray(count) : this.#newObject(count);
       this.#open.push({ value, isArray, left: count, name, offset });
+    } else if (shape === Shape.STRING && readLength(this.#bytes, offset) > TEXT_SLICE_BYTES) {
+      const length = this.#decoder.length();
+      const from = this.#decoder.position;
+      this.#text = { name, text: "", from, to: from + length };
     } else {
       this.#add(name, this.#decoder.value());
     }
+  }
+
+  /** Decodes one slice of it; returns whether that was all of the value. */
+  #goOnWith(open: UnfinishedText): boolean {
+    let to = Math.min(open.from + TEXT_SLICE_BYTES, open.to);
+    while (to < open.to && (this.#bytes[to]! & 0xc0) === 0x80) to++; // to the end of a character
+    open.text += decodeUtf8(this.#bytes, open.from, to);
+    open.from = to;
+    if (to < open.to) return false;
+    this.#text = undefined;
+    this.#decoder = new CheckedDecoder(this.#bytes, to, this.#isExact);
+    this.#add(open.name, open.text);
+    return this.#result !== undefined;
   }
 
   #newArray(count: number): Unfinished["value"] {

@@ -10,6 +10,7 @@ import {
   appendMembers,
   joinMembers,
   decodeMembers,
+  decodeExactMembersInTurns,
   decodeMembersInTurns,
   prependMember,
   decodedSizeInTurns,
@@ -170,3 +171,19 @@ test.each(["", "a".repeat(31), "a".repeat(32), "zoë", "\u0141", 7])(
     expect(writer.view()).toEqual(encodeDocument({ _id: id, a: 1 }));
   },
 );
+
+test("a long text is decoded in slices, which end between characters", async () => {
+  const value = { a: [`x${"\uFEFF😀".repeat(300_000)}`, 1n], b: "y" };
+  let pauses = 0;
+
+  const decoded = await decodeExactMembersInTurns(
+    encodeDocument(value),
+    new MemberNames(new Set(["a", "b"])),
+    {
+      wait: () => void pauses++,
+    },
+  );
+
+  expect(decoded).toEqual(value);
+  expect(pauses).toBeGreaterThanOrEqual(4);
+});
