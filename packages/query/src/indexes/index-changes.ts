@@ -5,11 +5,11 @@ import { describeIdOf, keyDetails } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../database/rows.ts";
 import { showValue } from "../show-value.ts";
-import { type Index } from "./index-definition.ts";
+import { type Index, namesOf } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type Markers, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, arrayMarker, cutMarker, idKeyOfEntry } from "./index-rows.ts";
-import { indexedMembers, withIndexedMembers } from "./indexed-members.ts";
+import { haveSameMembers, indexedMembers, withIndexedMembers } from "./indexed-members.ts";
 
 /** The mutation of a document's row, with what the row held before; `undefined`: nothing. */
 export type DocumentChange = Mutation & { readonly before: Uint8Array | undefined };
@@ -92,6 +92,14 @@ export class IndexChanges implements FurtherRows {
     return withIndexedMembers(document, this.#names, means, (members) => members);
   }
 
+  async #keepsMembers(index: Index, change: DocumentChange): Promise<boolean> {
+    if (change.type !== "put" || change.before === undefined) return false;
+    const [before, after] = [change.before, change.value].map(
+      (row) => storedDocument(change.key, row).data,
+    );
+    return haveSameMembers(before!, after!, namesOf([index]), this.#rows.budget);
+  }
+
   /** Returns a promise only for a document with arrays, and for a text index. */
   #compare(
     place: number,
@@ -124,6 +132,8 @@ export class IndexChanges implements FurtherRows {
     old: Iterable<KeyedEntry>,
     fresh: Iterable<KeyedEntry>,
   ): Promise<void> {
+    // Finding the terms of a text takes many times as long as comparing its bytes.
+    if (index.text !== undefined && (await this.#keepsMembers(index, change))) return;
     const are = await this.#byName(fresh);
     const were = await this.#byName(old).catch((error: unknown) => {
       // The build has not come to this document, or it would have failed. Changing the document is the remedy.

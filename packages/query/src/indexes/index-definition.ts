@@ -109,7 +109,7 @@ export function checkDefinition(given: DocumentObject): NamedDefinition {
   return {
     name,
     key,
-    ...checkTextDefinition(key, given),
+    ...checkText(key, given),
     ...(unique && { unique }),
     ...(sparse && { sparse }),
     ...(partialFilter !== undefined && { partialFilter: partialFilter as object }),
@@ -124,6 +124,14 @@ export function haveSameRows(left: IndexDefinition, right: IndexDefinition): boo
   return (
     ["key", "unique", "sparse", "partialFilter", "collation", ...TEXT_OPTIONS] as const
   ).every((name) => compareValues(left[name] as DocumentValue, right[name] as DocumentValue) === 0);
+}
+
+/** The stored form has two fields for the texts, and is checked again when the index is changed. */
+function checkText(key: IndexDefinition["key"], given: DocumentObject): object | undefined {
+  const text = checkTextDefinition(key, given);
+  if (text !== undefined && text.key.length > FIELDS_MAX)
+    throw bad(`a text index has at most ${FIELDS_MAX - 2} fields beside its text fields`);
+  return text;
 }
 
 function checkName(name: DocumentValue): string {

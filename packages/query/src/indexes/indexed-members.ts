@@ -4,6 +4,7 @@ import {
   MemberWalk,
   SHORT_DOCUMENT_BYTES,
   type Turns,
+  compareBytes,
   decodeExactInto,
   decodeExactMembers,
   decodeExactMembersInTurns,
@@ -29,6 +30,7 @@ export async function withIndexedMembers<T>(
 ): Promise<T> {
   const { data } = document;
   if (data.length <= SHORT_DOCUMENT_BYTES) return use(indexedMembers(document, names));
+  await turns.wait();
   const body = async (): Promise<T> =>
     use(
       await (names === "all"
@@ -41,4 +43,27 @@ export async function withIndexedMembers<T>(
   for (const walk = new MemberWalk(data, names); await walk.findInTurns(turns);)
     bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), turns);
   return decoding.run(bytes, body);
+}
+
+/** Whether two encoded documents have the same bytes in these members, in the same order. */
+export async function haveSameMembers(
+  left: Uint8Array,
+  right: Uint8Array,
+  names: MemberNames | "all",
+  turns: Turns,
+): Promise<boolean> {
+  if (names === "all") return false;
+  const [ofLeft, ofRight] = [new MemberWalk(left, names), new MemberWalk(right, names)];
+  while (await ofLeft.findInTurns(turns)) {
+    if (!(await ofRight.findInTurns(turns))) return false;
+    const own = left.subarray(ofLeft.memberFrom, ofLeft.to);
+    const other = right.subarray(ofRight.memberFrom, ofRight.to);
+    if (own.length !== other.length) return false;
+    for (let at = 0; at < own.length; at += SHORT_DOCUMENT_BYTES) {
+      const to = at + SHORT_DOCUMENT_BYTES;
+      if (compareBytes(own.subarray(at, to), other.subarray(at, to)) !== 0) return false;
+      await turns.wait();
+    }
+  }
+  return !(await ofRight.findInTurns(turns));
 }

@@ -133,6 +133,8 @@ function named(object: AnyDocument, { beneath }: Branch): Member[] {
 /** A list of all members of a long object would not be made within a turn. */
 function* membersOf(object: AnyDocument): Iterable<Member> {
   const lists = ListedObject.listsOf(object);
-  if (lists === undefined) yield* object instanceof Map ? object : entriesOf(object);
-  else for (const [at, name] of lists.names.entries()) yield [name, lists.values[at]];
+  if (lists !== undefined)
+    for (const [at, name] of lists.names.entries()) yield [name, lists.values[at]];
+  else if (object instanceof Map) yield* object;
+  else for (const name of Object.keys(object)) yield [name, memberOf(object, name)];
 }

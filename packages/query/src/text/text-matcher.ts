@@ -36,6 +36,8 @@ export class TextMatcher {
   readonly #negated: ReadonlySet<string>;
   readonly #phrases: ReadonlySet<string>;
   readonly #negatedPhrases: ReadonlySet<string>;
+  readonly #allPhrases: readonly string[];
+  readonly #phraseLengthMax: number;
 
   constructor(condition: TextCondition, fields: TextFields) {
     const { words, sensitivity, language = fields.language } = condition;
@@ -49,9 +51,10 @@ export class TextMatcher {
     this.#negated = termsOf(condition.negatedWords, language, sensitivity);
     this.#phrases = foldedAll(condition.phrases);
     this.#negatedPhrases = foldedAll(condition.negatedPhrases);
+    this.#allPhrases = [...this.#phrases, ...this.#negatedPhrases];
+    this.#phraseLengthMax = Math.max(1, ...this.#allPhrases.map(({ length }) => length));
     this.isDecidedByTerms =
-      !this.#isSensitive &&
-      this.#negated.size + this.#phrases.size + this.#negatedPhrases.size === 0;
+      !this.#isSensitive && this.#negated.size + this.#allPhrases.length === 0;
   }
 
   /** `undefined` if the document does not match. */
@@ -66,13 +69,8 @@ export class TextMatcher {
       yield;
       if (each === undefined) continue;
       yield* this.#readWords(each, found);
-      for (const phrase of this.#negatedPhrases)
-        found.isExcluded ||= yield* this.#holds(each.text, phrase);
+      yield* this.#readPhrases(each.text, found);
       if (found.isExcluded) return undefined;
-      for (const phrase of this.#phrases) {
-        if (!found.phrases.has(phrase) && (yield* this.#holds(each.text, phrase)))
-          found.phrases.add(phrase);
-      }
     }
     if (found.scores.size === 0 || !found.hasWord || found.phrases.size < this.#phrases.size)
       return undefined;
@@ -100,16 +98,21 @@ export class TextMatcher {
     addScores(found.scores, each, counts, total);
   }
 
-  /** A phrase may begin and end within words. */
-  *#holds(text: string, phrase: string): Sliced<boolean> {
+  /** A phrase may begin and end within words. Each slice is folded once, for all phrases. */
+  *#readPhrases(text: string, found: Findings): Sliced<void> {
+    const isOpen = (): boolean => !found.isExcluded && found.phrases.size < this.#allPhrases.length;
     let window = "";
-    for (let at = 0; at === 0 || at < text.length; at += SLICE_CHARACTERS) {
-      const slice = folded(text.slice(at, at + SLICE_CHARACTERS), this.#sensitivity);
-      window = window.slice(-phrase.length) + slice;
-      if (window.includes(phrase)) return true;
-      yield;
+    for (let at = 0; (at === 0 || at < text.length) && isOpen(); at += SLICE_CHARACTERS) {
+      const kept = window.slice(-this.#phraseLengthMax);
+      window = kept + folded(text.slice(at, at + SLICE_CHARACTERS), this.#sensitivity);
+      for (const phrase of this.#allPhrases) {
+        if (window.includes(phrase, kept.length - phrase.length)) {
+          found.isExcluded ||= this.#negatedPhrases.has(phrase);
+          found.phrases.add(phrase);
+        }
+        yield;
+      }
     }
-    return false;
   }
 }
 

@@ -1,9 +1,10 @@
-import { MemberNames, type Turns } from "@kvs/codec";
+import { MemberNames, type Turns, isDocument } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { type FilterNode } from "../filter/filter-node.ts";
 import { type Catalog } from "../indexes/catalog.ts";
 import { type Index, TERM_FIELD } from "../indexes/index-definition.ts";
 import { withIndexedMembers } from "../indexes/indexed-members.ts";
+import { conditionsOf } from "../plan/field-bounds.ts";
 import { type IndexPlan } from "../plan/index-plan.ts";
 import { PlanSearch, type PlannedQuery } from "../plan/plan-search.ts";
 import { queryError } from "../query-error.ts";
@@ -48,7 +49,10 @@ export class TextQuery {
       names: index.text!.isWildcard ? "all" : new MemberNames(index.members),
     };
     const plan = await planOn(index, [...matcher.terms], query, turns);
-    const hasTerms = plan.rangeFields > index.fields.indexOf(TERM_FIELD);
+    const place = index.fields.indexOf(TERM_FIELD);
+    // A term that is too long for a key is cut, and stands for all that begin alike.
+    const hasTerms =
+      plan.rangeFields > place && plan.bounds[place]!.every(({ isPoint }) => isPoint);
     this.isDecidedByPlan = hasTerms && matcher.isDecidedByTerms && !this.#isScored;
     return {
       ...plan,
@@ -94,7 +98,9 @@ async function planOn(
   const test = { type: "in", values: terms, expressions: [] } as const;
   const ofTerms: FilterNode = { type: "field", path: TERM_FIELD.path.text, test };
   // Under a collation the filter says nothing about the bytes of texts, which is what the index holds.
-  const filters = query.collation === undefined ? [ofTerms, query.filter] : [ofTerms];
+  const filters = [ofTerms, ...conditionsOf(query.filter)].filter(
+    (each) => query.collation === undefined || each === ofTerms || isBeyondCollations(each),
+  );
   const search = new PlanSearch({
     ...query,
     filter: { type: "and", filters },
@@ -112,8 +118,15 @@ async function planOn(
   if (plan !== undefined) return plan;
   const message =
     `the text index ${showValue(index.name)} does not serve this filter; give values for the fields before its ` +
-    "text fields, and the conditions of its partial filter, without a collation";
+    "text fields, and the conditions of its partial filter; a collation allows no texts there";
   throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 291 });
+}
+
+/** Whether a condition means the same under every collation. */
+function isBeyondCollations(node: FilterNode): boolean {
+  if (node.type !== "field" || node.test.type !== "compare") return false;
+  const { value } = node.test;
+  return typeof value !== "string" && !isDocument(value) && !Array.isArray(value);
 }
 
 export function noTextIndex(): Error {

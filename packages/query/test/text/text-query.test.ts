@@ -1,6 +1,7 @@
 /** The expected documents and scores are the answers of MongoDB 8.3. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { checkIndexes } from "../../src/indexes/check-indexes.ts";
+import { TextFields } from "../../src/text/text-fields.ts";
 import { newStorage } from "../database/fixture.ts";
 import { type Opened, type Things, withThings } from "../indexes/fixture.ts";
 
@@ -44,6 +45,7 @@ test("a search has words, phrases and negations", () =>
       ['"ed bik" sale', [1]],
       ['"red" "a bike"', []],
       ['bike -"red bikes"', [2, 4]],
+      ['"bike" -"bike"', []],
       ["bike -x-red", [2, 4]],
       ["bike - red", [1, 2, 4]],
       ["-red", []],
@@ -141,10 +143,12 @@ test("a unique text index refuses a term that another document has with the same
 test("what a text search cannot do is refused", () =>
   withBikes(async ({ things, database }) => {
     const words = Array.from({ length: 100_001 }, (_, at) => at).join(" ");
+    const fields = Array.from({ length: 31 }, (_, at) => [`f${at}`, 1] as const);
     for (const [mongoCode, call] of [
       [27, () => database.collection("absent").count(BIKE)],
       [85, () => things.createIndex({ other: "text" })],
       [67, () => things.createIndex({ t: "text" }, { default_language: "french" })],
+      [67, () => things.createIndex([...fields, ["t", "text"]], { name: "wide" })],
       [17_262, () => things.insert({ language: "french" })],
       [384, () => things.insert({ t: words })],
       [2, () => things.count({ $text: { $search: "vélo", $language: "french" } })],
@@ -156,4 +160,47 @@ test("what a text search cannot do is refused", () =>
       [27, () => things.dropIndex("t_text").then(() => things.count(BIKE))],
     ] as const)
       await expect((async () => call())(), String(call)).rejects.toMatchObject(refusal(mongoCode));
+  }));
+
+test("a term that is too long for a key finds its documents and no others", () =>
+  withThings(newStorage(), async ({ things }) => {
+    const start = "\u0958".repeat(199); // each becomes six bytes
+    await things.createIndex({ t: "text" });
+    await things.insertMany(["x", "z"].map((end, _id) => ({ _id, t: start + end })));
+
+    expect(await idsOf(things, `${start}z`)).toEqual([1]);
+  }));
+
+test("a field before the text fields takes a long text, and under a collation a number", () =>
+  withThings(newStorage(), async ({ things }) => {
+    const long = "x".repeat(800);
+    await things.createIndex({ x: 1, t: "text" });
+    await things.insertMany([long, 1].flatMap((x) => ["red bike", "car"].map((t) => ({ x, t }))));
+
+    const collated = things.find({ filter: { ...BIKE, x: 1 }, collation: { locale: "en" } });
+
+    expect(await things.count({ ...BIKE, x: long })).toBe(1);
+    expect(await collated.explain()).toMatchObject({ keysExamined: 1, documentsReturned: 1 });
+  }));
+
+test("an update finds terms again only if it changes a member that the index reads", () =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await things.createIndex({ t: "text", y: 1 }, { partialFilter: { x: { $type: "int" } } });
+    await things.insert({ _id: 1, t: "the bikes", x: 1 });
+    using reading = vi.spyOn(TextFields.prototype, "textsOf");
+
+    await things.updateOne({ _id: 1 }, { $inc: { views: 1 } });
+
+    expect(reading.mock.calls.length).toBe(0);
+    for (const update of [
+      { $set: { language: "none" } },
+      { $unset: { language: 1 } },
+      { $set: { y: 2 } },
+      { $rename: { y: "z" } },
+      { $set: { t: "the cars" } },
+      { $set: { x: 1n } },
+    ]) {
+      await things.updateOne({ _id: 1 }, update);
+      expect(await checkIndexes(store)).toEqual([]);
+    }
   }));
