@@ -116,6 +116,8 @@ export interface Batch<T> {
   readonly items: readonly T[];
   /** Whether there are no more. */
   readonly isEnd: boolean;
+  /** Bytes of stored documents that a query in this process holds until the next step, whatever it gives of them. */
+  readonly heldBytes?: number;
 }
 
 /** Wraps a promise of batches, so that callers can use them before it resolves. */

@@ -2,8 +2,8 @@
  * Results that a driver fetches in batches.
  *
  * 1. A cursor serves any connection of its owner. To everybody else it does not exist.
- * 2. It ends with its last document, an error, `killCursors`, its transaction, the gateway, or after `IDLE_MS`. It also
- *    ends if a connection closes while a batch is made for it, since that batch is lost.
+ * 2. It ends with its last document, an error, `killCursors`, its transaction, its database, the gateway, or after
+ *    `IDLE_MS`. It also ends if a connection closes while a batch is made for it, since that batch is lost.
  * 3. A cursor that was ended early fails. It never passes for complete.
  * 4. A batch counts as request memory while it grows. Once that is short, it ends at the size of KVS's own batches. A
  *    single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
@@ -17,6 +17,7 @@ import {
   scheduleUpkeep,
 } from "@kvs/env";
 import {
+  type Batch,
   type Batches,
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
@@ -41,8 +42,6 @@ const OWNER_CURSORS_MAX = 1000;
 const OWNER_AHEAD_BYTES_MAX: number = 256 << 20;
 /** On a small server the bound is half of the request memory, but it has room for two of the longest documents. */
 const OWNER_AHEAD_BYTES_MIN: number = 2 * DOCUMENT_MAX_BYTES;
-/** The engine reads at least so many documents at once, up to the bytes of a batch, and keeps those not asked for. */
-const ENGINE_AHEAD_DOCUMENTS = 16;
 /** What an element of an array takes beside its value: its type and its index. */
 const ELEMENT_BYTES = 10;
 
@@ -95,6 +94,7 @@ export class Cursors {
     const cursor = new Cursor(this.#environment, batches, {
       ...options,
       owner: command.owner,
+      database: command.database,
       transactionEnd: scope.transactionEnd,
       onEnd: () => this.#open.delete(id),
     });
@@ -168,6 +168,17 @@ export class Cursors {
     return { cursorsKilled, cursorsNotFound, cursorsAlive: [], cursorsUnknown: [] };
   }
 
+  /** Runs `drop`, then ends the cursors that were open in the database. A change stream has yet to report the drop. */
+  async dropping(database: string, drop: () => Promise<Reply>): Promise<Reply> {
+    const doomed = [...this.#open.values()].filter(
+      ({ facts }) =>
+        facts.database === database && (facts.stream ?? facts.transactionEnd) === undefined,
+    );
+    const reply = await drop();
+    await Promise.all(doomed.map((cursor) => cursor.end()));
+    return reply;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(Array.from(this.#open.values(), (cursor) => cursor.end()));
@@ -224,6 +235,7 @@ function cursorId(value: unknown): bigint {
 
 interface CursorFacts extends CursorOptions {
   readonly owner: string;
+  readonly database: string;
   readonly transactionEnd: CancelSignal | undefined;
   readonly onEnd: () => void;
 }
@@ -232,14 +244,14 @@ class Cursor {
   readonly facts: CursorFacts;
   isBusy = false;
   isEnded = false;
-  /** Of the documents that it keeps for the next batch, with an estimate of those that the engine keeps. */
+  /** Of the documents that it keeps for the next batch, or of those that the engine keeps: without a projection they are the same. */
   aheadBytes = 0;
   /** Gives back the database that it reads. */
   release: (() => void) | undefined;
   readonly #environment: Environment;
   readonly #batches: Batches<FoundDocument>;
   /** The latest step of `#batches`, and how many of its documents were given out. */
-  #step = { items: [] as readonly FoundDocument[], isEnd: false };
+  #step: Batch<FoundDocument> = { items: [], isEnd: false };
   #used = 0;
   /** Of the batch that is being made. */
   #batchBytes = 0;
@@ -359,14 +371,10 @@ class Cursor {
   }
 
   #keepUnused(): void {
-    const { items, isEnd } = this.#step;
-    const eachBytes = isEnd || this.facts.stream ? 0 : (items.at(-1)?.data.length ?? 0);
-    [this.#step, this.#used] = [{ isEnd, items: items.slice(this.#used) }, 0];
-    const engineBytes = Math.min(ENGINE_AHEAD_DOCUMENTS * eachBytes, CURSOR_BATCH_BYTES);
-    this.aheadBytes = this.#step.items.reduce(
-      (bytes, { data }) => bytes + data.length,
-      engineBytes,
-    );
+    const { items, heldBytes = 0 } = this.#step;
+    [this.#step, this.#used] = [{ ...this.#step, items: items.slice(this.#used) }, 0];
+    const ownBytes = this.#step.items.reduce((bytes, { data }) => bytes + data.length, 0);
+    this.aheadBytes = Math.max(ownBytes, heldBytes);
   }
 
   /** @throws {KvsError} for a single batch that others are in the way of: its rest would be lost. */

@@ -126,7 +126,9 @@ export class Handlers {
       dbStats: (command, scope) => dbStats(command, scope, turns),
       collStats: (command, scope) => collStats(command, scope, turns),
     });
-    const { create, collMod, drop, dropDatabase, renameCollection } = catalog;
+    const { create, collMod, drop, renameCollection } = catalog;
+    const dropDatabase: Handler = (command, scope) =>
+      cursors.dropping(command.database, () => catalog.dropDatabase(command, scope));
     this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
     this.#add(ADMIN, { createIndexes, dropIndexes });
     this.#add(FACT, {

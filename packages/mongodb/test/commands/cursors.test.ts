@@ -153,6 +153,17 @@ test("what the cursors of an owner have read ahead is bounded by half of the mem
   expect([fixture.cursors.count, fixture.held]).toEqual([3, 6]);
 });
 
+test("the documents behind a projection count as read ahead", async () => {
+  const fixture = new Fixture();
+  const step = { ...(await documents(2).next(1, 1)), heldBytes: 15 << 20 };
+  const start = (): Promise<Page> =>
+    fixture.start({ ...documents(0), next: async () => step }, { batchSize: 0 });
+
+  const ids = [(await start()).id, (await start()).id, await start().catch(nameOf)];
+
+  expect(ids).toEqual([expect.any(BigInt), expect.any(BigInt), "ExceededMemoryLimit"]);
+});
+
 test("a cursor serves only its owner, its collection and its transaction", async () => {
   const fixture = new Fixture();
   const { id } = await fixture.start(documents(2), { batchSize: 1 });

@@ -421,3 +421,29 @@ test("findOne by _id finds what the general way finds, also under a collation an
   expect(await things.findOne({ _id: "ADA" as never })).toEqual({ _id: "ada", n: 0 });
   expect(await things.findOne({ _id: "ada" as never, n: 1 })).toBe(null);
 });
+
+test("dropDatabase ends the cursors of its database, which would keep it in use", async () => {
+  const [dropped, other] = [await filled(), await filled()];
+  const cursors = [dropped, other].map((db) => db.collection("c").find({}, { batchSize: 1 }));
+  for (const cursor of cursors) await cursor.next();
+
+  await dropped.dropDatabase();
+
+  await expect(cursors[0]!.next()).rejects.toMatchObject({ codeName: "CursorNotFound" });
+  expect(await cursors[1]!.toArray()).toHaveLength(2);
+});
+
+test("an upsert that inserts may write a top-level field that begins with $", async () => {
+  const things = (await filled(1)).collection<{ _id: number }>("c");
+  const upsert = (_id: number, operator: string): Promise<unknown> =>
+    things.updateOne({ _id }, { [operator]: { $a: 1 } }, { upsert: true });
+
+  await upsert(1, "$set");
+  await upsert(0, "$setOnInsert");
+
+  await expect(upsert(0, "$set")).rejects.toMatchObject({ code: 52 });
+  expect(await things.find().toArray()).toEqual([
+    { _id: 0, n: 0 },
+    { _id: 1, $a: 1 },
+  ]);
+});

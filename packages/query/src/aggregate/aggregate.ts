@@ -21,7 +21,7 @@ import { type DocumentRows } from "../database/document-rows.ts";
 import { ModifyDocuments } from "../database/modify-documents.ts";
 import { type StoredAnswers } from "../database/stored-answers.ts";
 import { queryError } from "../query-error.ts";
-import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { type StoredDocument, bytesOfAll } from "../sort/sorted-runs.ts";
 import { PipelineRun } from "./pipeline-run.ts";
 import { type Pipeline, compilePipeline } from "./pipeline.ts";
 import { NO_INPUT, StageCall, type Surroundings, givenStages } from "./stage.ts";
@@ -58,7 +58,8 @@ export class PipelineResults implements Batches<FoundDocument> {
         if (step.done === true) return { items, isEnd: true };
         [this.#found, this.#used] = [step.value, 0];
       }
-      return { items, isEnd: false };
+      const heldBytes = Math.max(this.#run.heldBytes, bytesOfAll(this.#found));
+      return { items, isEnd: false, heldBytes };
     } finally {
       this.#run.meter.stop();
     }

@@ -60,6 +60,8 @@ export class PipelineRun implements Turns {
   readonly #space: SortSpace;
   readonly #sources = new Map<string, DocumentSource>();
   readonly #sorters = new Set<ExternalSorter>();
+  /** Its first query, and the latest of a sub-pipeline. */
+  readonly #queries: { readonly heldBytes: number }[] = [];
   #view: RowView | undefined;
   #isClosed = false;
 
@@ -78,6 +80,17 @@ export class PipelineRun implements Turns {
 
   get database(): string {
     return this.#documents.database;
+  }
+
+  /** Of the stored documents that its queries hold between two steps. */
+  get heldBytes(): number {
+    return this.#queries.reduce((bytes, { heldBytes }) => bytes + heldBytes, 0);
+  }
+
+  /** Has `heldBytes` count a query that begins. */
+  counting<T extends { readonly heldBytes: number }>(query: T): T {
+    this.#queries[Math.min(this.#queries.length, 1)] = query;
+    return query;
   }
 
   /** Takes the moment that the pipeline sees. @throws {KvsError} `QUERY_BAD_NAME`. */

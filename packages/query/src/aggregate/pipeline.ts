@@ -105,7 +105,7 @@ export async function compilePipeline(
   const stage: Stage = (input) =>
     stages.reduce(
       (stream, each, position) => accounted(each(stream), calls[position]!),
-      query === undefined || counted !== undefined ? input : query().found(),
+      query === undefined || counted !== undefined ? input : within.run.counting(query()).found(),
     );
   return { stage, query, reports: calls.map(({ report }) => report) };
 }

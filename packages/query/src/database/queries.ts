@@ -33,7 +33,7 @@ import type { Projection } from "../projection/parse-projection.ts";
 import { projectStored } from "../projection/project-in-turns.ts";
 import { queryError } from "../query-error.ts";
 import { ExternalSorter, type SortSpace } from "../sort/external-sorter.ts";
-import { type StoredDocument, headOf } from "../sort/sorted-runs.ts";
+import { type StoredDocument, bytesOfAll, headOf } from "../sort/sorted-runs.ts";
 import { type DocumentSource } from "./collection-view.ts";
 import { describeIdOf } from "./document-id.ts";
 import { OneById, isOneById } from "./one-by-id.ts";
@@ -119,7 +119,8 @@ class FoundDocuments implements Batches<FoundDocument> {
       items.push(document);
       bytes += document.data.length;
     }
-    return { items, isEnd: false };
+    const heldBytes = Math.max(this.#execution.heldBytes, bytesOfAll(this.#found));
+    return { items, isEnd: false, heldBytes };
   }
 
   async close(): Promise<void> {

@@ -86,6 +86,11 @@ export class QueryExecution implements Turns {
     return this.#plan;
   }
 
+  /** Of the stored documents that it holds between two steps. A sort counts its own as request memory. */
+  get heldBytes(): number {
+    return this.#search?.heldBytes ?? 0;
+  }
+
   /** Nobody waits for it any more. */
   cancel(): void {
     this.#isCanceled = true;

@@ -163,6 +163,7 @@ export class WriteOperation {
       const arrayFilters = memberOf(content, "arrayFilters");
       const update = compileUpdate(memberOf(content, "change"), {
         ...this.#selection,
+        isUpsert: this.given.upsert,
         arrayFilters,
       });
       const variables = this.#plan?.variables;

@@ -39,6 +39,7 @@ export class DocumentSearch {
   #reader: PlanReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
+  #onlyBytes = 0;
   #steps = 0;
 
   constructor(query: QueryPlan, need: Need, parts: DocumentSearchParts) {
@@ -50,6 +51,11 @@ export class DocumentSearch {
   /** As `PlanReader.counted`. */
   get counted(): number {
     return this.#reader?.counted ?? 0;
+  }
+
+  /** As `PlanReader.heldBytes`. */
+  get heldBytes(): number {
+    return this.#reader?.heldBytes ?? this.#onlyBytes;
   }
 
   get #isById(): boolean {
@@ -64,6 +70,7 @@ export class DocumentSearch {
       return;
     }
     this.#only = await source.byId(this.#query.id!);
+    this.#onlyBytes = this.#only?.data.length ?? 0;
     meter.documentsExamined += Number(this.#only !== undefined);
     // The sort finds what is wrong with the document, such as parallel arrays.
     this.isSorted = this.#query.sort.length === 0;
@@ -113,9 +120,11 @@ export class DocumentSearch {
     const reader = this.#reader;
     if (reader !== undefined) {
       if (reader.isAtEnd) return undefined;
-      const waiting = this.#steps++ > 0 ? this.#parts.turns.wait() : undefined;
-      const step = waiting === undefined ? reader.next() : waiting.then(() => reader.next());
       const { text } = this.#query;
+      // A turn counts from the first look at the clock, and reading a long text takes all of one.
+      const looks = this.#steps++ > 0 || text !== undefined;
+      const waiting = looks ? this.#parts.turns.wait() : undefined;
+      const step = waiting === undefined ? reader.next() : waiting.then(() => reader.next());
       return text === undefined ? step : this.#searched(step, text);
     }
     const only = this.#only;

@@ -85,6 +85,12 @@ export class PlanReader {
     return isIdIndex(this.#plan.index);
   }
 
+  /** Of the rows and the documents that it has read last. */
+  get heldBytes(): number {
+    const ofRows = this.#entries.reduce((bytes, { value }) => bytes + value.length, 0);
+    return this.isScanning ? ofRows : ofRows + this.#stepBytes;
+  }
+
   /** Whether `next` is known to have nothing to do. */
   get isAtEnd(): boolean {
     return (

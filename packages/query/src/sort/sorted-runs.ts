@@ -301,3 +301,7 @@ function sink(
 function toList(value: DocumentValue | undefined): DocumentValue[] {
   return value === undefined ? [] : [value];
 }
+
+export function bytesOfAll(documents: readonly StoredDocument[]): number {
+  return documents.reduce((bytes, { data }) => bytes + data.length, 0);
+}

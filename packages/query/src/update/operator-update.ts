@@ -56,6 +56,8 @@ const POSITION_WORK_MAX = 8192;
 export interface UpdateOptions {
   /** The filter that selects the documents. It gives `$` its position, and an upsert its first fields. */
   readonly filter: FilterNode;
+  /** An upsert may insert top-level fields that begin with `$`, as in MongoDB. */
+  readonly isUpsert?: boolean | undefined;
   readonly arrayFilters?: unknown;
   readonly collation?: Collation | undefined;
   /** Names of those that a pipeline finds in its context. */
@@ -95,6 +97,8 @@ export class OperatorUpdate {
   /** The paths before a `$`. */
   readonly #positionalPaths: string[] = [];
   readonly #usedFilters: string[] = [];
+  /** Writes a top-level field that begins with `$`. */
+  #onlyForInsert: Operation | undefined;
   #names = 0;
   #finder: PositionFinder | undefined;
 
@@ -156,7 +160,10 @@ export class OperatorUpdate {
 
   #add(names: readonly string[], operation: Operation): void {
     // Such a field is mostly a misplaced operator, as in `{$set: {$inc: {n: 1}}}`.
-    if (operation.effect === "write" && names[0]!.startsWith("$")) throw dollarField(operation);
+    if (operation.effect === "write" && names[0]!.startsWith("$")) {
+      if (this.#options.isUpsert !== true) throw dollarField(operation);
+      if (operation.operator !== "$setOnInsert") this.#onlyForInsert ??= operation;
+    }
     const other = addOperation(this.#tree, names, operation);
     if (other !== undefined) throw conflict(other, operation);
   }
@@ -168,6 +175,8 @@ export class OperatorUpdate {
         `$rename takes the new path as a text, not ${describeGiven(value)}; write a text`,
       );
     }
+    if (value.includes("\0"))
+      throw source.malformed("the new path has the character U+0000; leave it out", 9_867_600);
     const target = this.#parsePath(value, operator);
     if (source.names.some(isDynamic) || target.some(isDynamic)) {
       throw source.malformed("$rename cannot reach into arrays; use a pipeline with $map");
@@ -207,6 +216,7 @@ export class OperatorUpdate {
     yield* walk.write(this.#tree, document);
     if (!rewrite.isModified) return rewrite.discard();
     const result = rewrite.take();
+    if (this.#onlyForInsert !== undefined && !isInsert) throw dollarField(this.#onlyForInsert);
     if (this.#tree.children.has("_id")) yield* refuseOtherId(rewrite, document, result);
     if (this.#renames.some(({ source, target }) => target.length > source.names.length)) {
       yield* checkDepth(result, context);

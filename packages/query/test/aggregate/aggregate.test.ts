@@ -217,6 +217,20 @@ test("a cursor streams, and one that is left gives back what it holds", () =>
     }
   }));
 
+test("a step tells what its query holds of the documents, whatever it gives of them", () =>
+  withThings(async ({ executor }) => {
+    const projection = { _id: 1 };
+    const pipeline = [{ $project: projection }];
+
+    for (const found of [
+      await executor.execute({ type: "find", collection: "things", query: { projection } }, {}),
+      await executor.execute(aggregateRequest("things", { pipeline }) as AggregateRequest, {}),
+    ]) {
+      const { heldBytes } = await found.next(1, MB).finally(() => found.close());
+      expect(heldBytes).toBeGreaterThan(LONG.length);
+    }
+  }, LONG));
+
 test("a pipeline ends when it is given up or out of time, and has then written nothing", () =>
   withThings(async ({ database, executor, things, slowDown }) => {
     const pipeline = [

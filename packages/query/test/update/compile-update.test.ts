@@ -359,6 +359,7 @@ const MALFORMED: readonly Refusal[] = [
   [{ $rename: { a: "b", b: "c" } }, "UPDATE_PATH_CONFLICT", 40, '"b"'],
   [{ $rename: { a: "a.b" } }, "QUERY_BAD_OPERAND", 2, "overlap"],
   [{ $rename: { "a.$[]": "b" } }, "QUERY_BAD_OPERAND", 2, "arrays"],
+  [{ $rename: { a: "b\0" } }, "QUERY_BAD_OPERAND", 9_867_600, "U+0000"],
   [{ $rename: { a: 1 } }, "QUERY_BAD_OPERAND", 2, "not a number"],
   [
     { $inc: { a: "1" } },
