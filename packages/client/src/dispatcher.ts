@@ -331,6 +331,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
       const pacer = this.#pacers.get(channel);
       if (pacer === undefined) this.#send(channel, frame, nowMs);
       else pacer.hold(frame.requests);
+      if (frame.session !== undefined) this.session.keepRoom(channel);
     }
   }
 

@@ -179,8 +179,11 @@ function isDue({ isSettled, deadlineMs }: PendingRequest, nowMs: number): boolea
   return !isSettled && deadlineMs > nowMs;
 }
 
-/** Moves a copied write to the current session, unless it is in doubt: only its own session knows its outcome. */
+/** Moves a copied write out of an expired session, unless it is in doubt: only its own session knows its outcome. */
 function renumber(writer: FrameWriter, request: PendingRequest, session: WriteSession): void {
   if (!request.isNumbered) return;
-  writer.renumber(request.isInDoubt, request.isInDoubt ? undefined : session.id);
+  writer.renumber(
+    request.isInDoubt,
+    request.isInDoubt ? undefined : session.idOf(request.sequence),
+  );
 }

@@ -17,12 +17,29 @@ export interface WriteSessionParts {
 
 /** Writes that may be left in the list after they settled. */
 const SETTLED_MAX = 1024;
+/**
+ * Writes from the oldest unanswered one on, after which the client changes sessions. A server refuses at four times as
+ * many, and counts up to twice as many as there are.
+ */
+const SPAN_MAX = 32_768;
 /** The pause after a failure to open a session. */
 const RETRY_MS = 20;
+
+/** A session that takes no new writes. It has those with the numbers [from, to). */
+interface RestingSession {
+  readonly id: number;
+  readonly from: number;
+  readonly to: number;
+  unanswered: readonly Unanswered[];
+}
 
 /**
  * Numbers a client's writes, so that the cluster can tell a retry from a new write. The first write opens the session;
  * if it expires, the client opens another. Numbers only grow.
+ *
+ * The cluster remembers all writes of a session from the oldest unanswered one on, and only so many. One write that
+ * waits long for a lock would stop all others. So they go on in another session, and the first rests until its writes
+ * are answered. Then it is used again, which lets the cluster forget them.
  */
 export class WriteSession {
   readonly #environment: Environment;
@@ -34,6 +51,9 @@ export class WriteSession {
   /** In the order of their numbers; those before `#head` are settled. */
   #unanswered: Unanswered[] = [];
   #head = 0;
+  /** The lowest number that belongs to the session in use. */
+  #firstSequence = 1;
+  #resting: RestingSession[] = [];
 
   constructor(environment: Environment, parts: WriteSessionParts) {
     this.#environment = environment;
@@ -66,6 +86,22 @@ export class WriteSession {
     return this.#opening;
   }
 
+  /** The session of the write with this number. */
+  idOf(sequence: number): number {
+    if (sequence >= this.#firstSequence) return this.#id;
+    return this.#resting.find(({ from, to }) => from <= sequence && sequence < to)?.id ?? this.#id;
+  }
+
+  /** Changes to another session if this one has gone far ahead of its oldest unanswered write. */
+  keepRoom(channel: Channel): void {
+    if (!this.isOpen || this.#opening !== undefined) return;
+    if (this.#lastSequence - this.#floor() < SPAN_MAX) return;
+    for (const each of this.#resting) each.unanswered = each.unanswered.filter(isWaiting);
+    const at = this.#resting.findIndex(({ unanswered }) => unanswered.length === 0);
+    if (at < 0) void this.open(channel);
+    else this.#changeTo(this.#resting.splice(at, 1)[0]!.id);
+  }
+
   /** Forgets the session with this id, which has expired in the cluster. */
   expired(id: unknown): void {
     if (id === this.#id) this.#id = 0;
@@ -93,14 +129,33 @@ export class WriteSession {
   async #open(channel: Channel): Promise<void> {
     const { ask, opened } = this.#parts;
     const { clock } = this.#environment;
+    let id = 0;
     try {
-      this.#id = await ask(channel);
+      id = await ask(channel);
+      this.#changeTo(id);
     } catch (error) {
       if (!isKvsError(error)) throw error; // otherwise the queued writes retry at the next leader
       clock.schedule(RETRY_MS, opened);
     }
     this.#opening = undefined;
-    if (this.isOpen) opened();
+    if (id !== 0) opened();
+  }
+
+  /** Writes that have no session, or one that has expired, move to the new one. */
+  #changeTo(id: number): void {
+    if (this.isOpen) {
+      const [from, to] = [this.#firstSequence, this.#lastSequence + 1];
+      this.#resting.push({
+        id: this.#id,
+        from,
+        to,
+        unanswered: this.#unanswered.filter(isWaiting),
+      });
+      this.#firstSequence = to;
+      this.#unanswered = [];
+      this.#head = 0;
+    }
+    this.#id = id;
   }
 
   /** The number below which all writes have settled. */
@@ -114,4 +169,8 @@ export class WriteSession {
     }
     return floor;
   }
+}
+
+function isWaiting({ isSettled }: Unanswered): boolean {
+  return !isSettled;
 }

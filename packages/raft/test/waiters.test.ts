@@ -3,8 +3,9 @@ import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
 import { type EntryBatch, packPayloads } from "../src/core/entry.ts";
+import { notLeader } from "../src/core/raft-error.ts";
 import { EntryMemory } from "../src/driver/entry-memory.ts";
-import { Proposals, Waiters } from "../src/driver/waiters.ts";
+import { type ProposalLink, Proposals, Waiters } from "../src/driver/waiters.ts";
 import { Stage } from "./stage.ts";
 
 function bytes(count: number): Uint8Array[] {
@@ -142,4 +143,26 @@ test("a change of members that a snapshot skipped has an unknown outcome", async
   waiters.applied([entries(2, 6, 1)], 6);
 
   await expect(promise).rejects.toMatchObject({ code: "RAFT_UNDECIDED", outcome: "unknown" });
+});
+
+test("a command that follows a refused one is refused, though the log would take it", async () => {
+  const proposals = new Proposals(new EntryMemory(Infinity));
+  const refusal = notLeader(1);
+  const outcomes: Promise<unknown>[] = [];
+  const add = (...after: ProposalLink[]): ProposalLink => {
+    const link = { after, refusal: undefined };
+    outcomes.push(proposals.add(bytes(1), false, link).catch((error: unknown) => error));
+    return link;
+  };
+  const first = add();
+  proposals.flush(() => {
+    throw refusal;
+  }, 10);
+
+  add(add(first));
+  add(add());
+  proposals.flush(() => ({ firstIndex: 1, lastIndex: 2, term: 1 }), 10);
+  proposals.applied(entries(1, 1, 2));
+
+  expect(await Promise.all(outcomes)).toEqual([refusal, refusal, refusal, 1, 2]);
 });

@@ -1,3 +1,4 @@
+import { type KvsError } from "@kvs/env";
 import { type Timestamp } from "./timestamp.ts";
 
 /**
@@ -48,6 +49,21 @@ export interface BatchWriter {
    * read with `isNewest`. Only a failure that ends all writing takes it back.
    */
   onPlaced(): void;
+  /** For a pipe that tells no places, because it applies a batch only once that is durable. */
+  readonly link?: BatchLink | undefined;
+}
+
+/**
+ * Lets writes of one key be on their way together. A pipe that calls `onProposed` promises that a batch takes effect only
+ * if all in its `after` do.
+ */
+export interface BatchLink {
+  /** The batches whose rows it has read before they were decided. */
+  readonly after: readonly BatchLink[] | undefined;
+  /** The pipe's own. */
+  refusal: KvsError | undefined;
+  /** All later batches come after this one, which has this version if it takes effect. */
+  onProposed(version: Timestamp): void;
 }
 
 /**

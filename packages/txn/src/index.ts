@@ -11,7 +11,7 @@ export {
   takeHeadroom,
 } from "./batch-format.ts";
 export { type StoreFinding } from "./check.ts";
-export { type BatchWriter, type CommitPipe } from "./commit-pipe.ts";
+export { type BatchLink, type BatchWriter, type CommitPipe } from "./commit-pipe.ts";
 export { type CompactionReport } from "./compactor.ts";
 export { recordKindName } from "./engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";

@@ -1,7 +1,13 @@
 /** Tells from the mutations of a batch what it changes. */
 import { decodeKey, decodeUtf8 } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
-import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Mutation } from "@kvs/txn";
+import {
+  BatchReader,
+  MAIN_TREE,
+  MUTATION_DELETE,
+  type Mutation,
+  type Transactions,
+} from "@kvs/txn";
 import { type RowSource } from "../database/row-store.ts";
 import {
   SPACE_BYTES,
@@ -17,7 +23,6 @@ import { type LoggedChange, Tag } from "./log-rows.ts";
 
 /** Mutations between two looks at the clock. */
 const SLICE_MUTATIONS = 256;
-const NEWEST = { isNewest: true };
 
 /** A row of the list of spaces. */
 interface Name {
@@ -75,23 +80,25 @@ function namesIn(key: Uint8Array, value: Uint8Array): Name[] {
  * what a drop has left.
  */
 export class BatchChanges {
-  readonly #source: RowSource;
+  readonly #readNewest: Transactions["readNewest"];
   readonly #turns: TurnBudget;
   readonly #unlogged: string | undefined;
   readonly #bySpace = new Map<number, Name>();
   readonly #byName = new Map<string, Name>();
 
-  constructor(source: RowSource, turns: TurnBudget, unlogged: string | undefined) {
-    this.#source = source;
+  constructor(
+    readNewest: Transactions["readNewest"],
+    turns: TurnBudget,
+    unlogged: string | undefined,
+  ) {
+    this.#readNewest = readNewest;
     this.#turns = turns;
     this.#unlogged = unlogged;
   }
 
   /** Reads the list of spaces. No change of it may be under way. */
-  async load(): Promise<this> {
-    for await (const { key, value } of this.#source.scan(
-      rowRange(SPACE_LIST, undefined, undefined),
-    )) {
+  async load(source: RowSource): Promise<this> {
+    for await (const { key, value } of source.scan(rowRange(SPACE_LIST, undefined, undefined))) {
       this.follow(namesIn(key, value));
       await this.#turns.wait();
     }
@@ -118,7 +125,7 @@ export class BatchChanges {
       const name = tree === MAIN_TREE ? this.#bySpace.get(spaceOfRow(key)) : undefined;
       if (name === undefined) continue;
       await this.#turns.wait();
-      const previous = (await this.#source.read(key, NEWEST))?.value;
+      const previous = (await this.#readNewest(key))?.value;
       const value = mutation.type === "put" ? mutation.value : undefined;
       if ((value ?? previous) === undefined) continue;
       const { database, collection } = name;

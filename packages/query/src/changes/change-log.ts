@@ -19,6 +19,7 @@ import {
   type BatchWriter,
   type CommitPipe,
   type Mutation,
+  type Transactions,
   encodeDistinctInTurns,
 } from "@kvs/txn";
 import { type EnginePipe, type RowSource } from "../database/row-store.ts";
@@ -58,6 +59,7 @@ interface Sent {
 export interface ChangeLogParts {
   readonly clock: Clock;
   readonly source: RowSource;
+  readonly readNewest: Transactions["readNewest"];
   readonly pipe: EnginePipe;
   readonly unloggedDatabase: string | undefined;
 }
@@ -201,7 +203,10 @@ export class ChangeLog {
       placed.resolve();
       writer?.onPlaced();
     };
-    const decided = send(await this.#encode([...batch.mutations, ...rows]), { onPlaced });
+    const decided = send(await this.#encode([...batch.mutations, ...rows]), {
+      onPlaced,
+      link: writer?.link,
+    });
     this.onChange?.();
     if (batch.names.length > 0) {
       const changes = this.#changes!;
@@ -240,9 +245,9 @@ export class ChangeLog {
   }
 
   async #loadNames(): Promise<BatchChanges> {
-    const { source, pipe, unloggedDatabase } = this.#parts;
+    const { source, readNewest, pipe, unloggedDatabase } = this.#parts;
     await pipe.sync?.(); // a full disk may have left a change of them in doubt
-    return new BatchChanges(source, this.#turns, unloggedDatabase).load();
+    return new BatchChanges(readNewest, this.#turns, unloggedDatabase).load(source);
   }
 
   async #write(mutations: readonly Mutation[]): Promise<void> {

@@ -22,7 +22,7 @@ import {
   decodeOptions,
   protocolError,
 } from "@kvs/protocol";
-import { type Mutation } from "@kvs/txn";
+import { type Mutation, UNORDERED } from "@kvs/txn";
 import { droppedMark } from "../changes/log-rows.ts";
 import { parseCollation } from "../collation/collation.ts";
 import { type CatalogEntry, type StoredIndex, droppedEntry } from "../indexes/catalog.ts";
@@ -213,7 +213,7 @@ export class CollectionService {
       // No commit has the number yet. This one leaves its row as it is.
       const [key, value] = [listKey(this.#database, "kv", ""), encodeDocument({ space })];
       const mutations: Mutation[] = [{ type: "put", key, value }, ...this.#droppedMarks()];
-      await this.#rows.write([key], () => mutations, number);
+      await this.#rows.write([key], () => mutations, number, UNORDERED);
       return true;
     });
   }

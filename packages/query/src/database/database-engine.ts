@@ -110,13 +110,20 @@ export class DatabaseEngine implements DatabaseProvider {
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
   static async open(environment: Environment, parts: EngineParts): Promise<DatabaseEngine> {
     const { rows: source, pipe, preparedTree, unloggedDatabase } = parts;
-    const log = new ChangeLog({ clock: environment.clock, source, pipe, unloggedDatabase });
+    const readNewest: Transactions["readNewest"] = (key) => transactions.readNewest(key);
+    const log = new ChangeLog({
+      clock: environment.clock,
+      source,
+      readNewest,
+      pipe,
+      unloggedDatabase,
+    });
     const prepared = preparedTree === undefined ? {} : { preparedTree };
     let engine: DatabaseEngine | undefined = undefined;
     const transactions = await Transactions.open(environment, {
       source,
       pipe: log.pipe,
-      callSite: userCallSite,
+      ...(pipe.tellsPlaces === true && { callSite: userCallSite }), // a server runs no code of users
       readsNewest: true,
       describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
       ...prepared,

@@ -46,8 +46,6 @@ export interface EnginePipe extends CommitPipe {
   isLogging?(): boolean;
 }
 
-const NEWEST = { isNewest: true };
-
 export interface RowStoreParts {
   readonly clock: Clock;
   readonly random: Random;
@@ -156,7 +154,7 @@ export class RowStore implements RowAccess {
   }
 
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
-    return this.#rows.read(row, NEWEST);
+    return this.transactions.readNewest(row);
   }
 
   /** A view of the rows as they are now; close it. */

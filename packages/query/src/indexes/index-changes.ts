@@ -68,7 +68,9 @@ export class IndexChanges implements FurtherRows {
       }
     }
     for (const key of this.#indexes.flatMap((index, at) => markerKeys(index, this.#markers[at]!))) {
-      if ((await this.#rows.readForWrite(key)) === undefined)
+      // A marker is read without its lock, so one that is still on its way may fail while this write succeeds.
+      const marker = await this.#rows.readForWrite(key);
+      if (marker === undefined || marker.version > this.#rows.publishedTs)
         this.#note({ type: "put", key, value: NOTHING });
     }
   }

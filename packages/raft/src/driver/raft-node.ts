@@ -32,7 +32,7 @@ import { LogFlusher } from "./log-flusher.ts";
 import { LogShortener } from "./log-shortener.ts";
 import { type NodeHost } from "./node-host.ts";
 import { Snapshots } from "./snapshots.ts";
-import { Waiters } from "./waiters.ts";
+import { type ProposalLink, Waiters } from "./waiters.ts";
 
 export interface RaftNodeStats {
   readonly role: Role;
@@ -85,10 +85,11 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    * applied: `undefined`, if it returned nothing. It does so too if another node leads by then.
    *
    * @param payload Belongs to the group from now on.
+   * @param link Of a command that makes sense only behind others, or that others may follow.
    * @throws {KvsError} as `propose`.
    */
-  submit(payload: Uint8Array): Promise<Result | undefined> {
-    return this.#propose([payload], true) as Promise<Result | undefined>;
+  submit(payload: Uint8Array, link?: ProposalLink): Promise<Result | undefined> {
+    return this.#propose([payload], true, link) as Promise<Result | undefined>;
   }
 
   /**
@@ -349,10 +350,14 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
   }
 
-  #propose(payloads: readonly Uint8Array[], wantsResult: boolean): Promise<unknown> {
+  #propose(
+    payloads: readonly Uint8Array[],
+    wantsResult: boolean,
+    link?: ProposalLink,
+  ): Promise<unknown> {
     if (this.isStopped) return Promise.reject(stopped(this.failure));
     this.wake();
-    return this.#waiting().propose(payloads, wantsResult);
+    return this.#waiting().propose(payloads, wantsResult, link);
   }
 
   /** Calls into the core for somebody who waits; a refusal rejects. */

@@ -20,6 +20,17 @@ import { type Results } from "./state-machine.ts";
 type Resolve<T> = (value: T) => void;
 type Reject = (error: unknown) => void;
 
+/**
+ * Ties a command to earlier ones whose effect it takes for granted. A leader may refuse one command for want of memory
+ * and take the next, and its proposer hears of the refusal too late to hold the next one back.
+ */
+export interface ProposalLink {
+  /** The command is refused if one of these was. */
+  readonly after: readonly ProposalLink[] | undefined;
+  /** The driver sets it when it keeps the command out of the log that this node goes on leading. */
+  refusal: KvsError | undefined;
+}
+
 export class Waiters {
   readonly #core: RaftCore;
   readonly #timeoutTicks: number;
@@ -55,10 +66,14 @@ export class Waiters {
    *
    * @returns The index of the last one, or if `wantsResult`, the state machine's result for it.
    */
-  propose(payloads: readonly Uint8Array[], wantsResult: boolean): Promise<unknown> {
+  propose(
+    payloads: readonly Uint8Array[],
+    wantsResult: boolean,
+    link?: ProposalLink,
+  ): Promise<unknown> {
     const { role, leader } = this.#core;
     if (role !== "leader") return Promise.reject(notLeader(leader ?? NOBODY));
-    return this.#proposals.add(payloads, wantsResult);
+    return this.#proposals.add(payloads, wantsResult, link);
   }
 
   /** @throws {KvsError} as `RaftCore.readIndex`. */
@@ -170,6 +185,7 @@ interface Proposal {
   readonly bytes: number;
   /** Whether it resolves with the state machine's result for the last command, or with its index. */
   readonly wantsResult: boolean;
+  readonly link: ProposalLink | undefined;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** Where its entries stand, once they are in the log. */
@@ -180,6 +196,11 @@ interface Proposal {
 }
 
 const NO_PAYLOADS: readonly Uint8Array[] = [];
+
+function refused(link: ProposalLink | undefined, error: KvsError): KvsError {
+  if (link !== undefined) link.refusal = error;
+  return error;
+}
 
 /**
  * What was proposed, and is not decided.
@@ -208,9 +229,13 @@ export class Proposals {
   }
 
   /** Holds it until `flush`, unless it would be refused anyway. */
-  add(payloads: readonly Uint8Array[], wantsResult: boolean): Promise<unknown> {
-    if (this.count >= PROPOSALS_MAX) return Promise.reject(tooManyProposals());
-    if (this.#memory.isFull) return Promise.reject(this.#memory.refusal());
+  add(
+    payloads: readonly Uint8Array[],
+    wantsResult: boolean,
+    link?: ProposalLink,
+  ): Promise<unknown> {
+    if (this.count >= PROPOSALS_MAX) return Promise.reject(refused(link, tooManyProposals()));
+    if (this.#memory.isFull) return Promise.reject(refused(link, this.#memory.refusal()));
     let bytes = 0;
     for (const payload of payloads) bytes += payload.length;
     this.#memory.queued(bytes);
@@ -219,6 +244,7 @@ export class Proposals {
         payloads,
         bytes,
         wantsResult,
+        link,
         resolve,
         reject,
         firstIndex: 0,
@@ -246,10 +272,16 @@ export class Proposals {
   }
 
   #append(
-    group: readonly Proposal[],
+    parked: readonly Proposal[],
     append: (payloads: Payloads) => Proposed,
     deadlineTick: number,
   ): void {
+    const group = parked.filter(({ link, reject }) => {
+      const refusal = link?.after?.find((earlier) => earlier.refusal !== undefined)?.refusal;
+      if (refusal !== undefined) reject(refused(link, refusal));
+      return refusal === undefined;
+    });
+    if (group.length === 0) return;
     try {
       const isOne = group.length === 1;
       const all = isOne ? group[0]!.payloads : group.flatMap(({ payloads }) => payloads);
@@ -266,7 +298,7 @@ export class Proposals {
       }
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      for (const { reject } of group) reject(error);
+      for (const { link, reject } of group) reject(refused(link, error));
     }
   }
 

@@ -1,4 +1,10 @@
-import { type CommitPipe, HybridClock, type Timestamp } from "@kvs/txn";
+import {
+  type BatchLink,
+  type BatchWriter,
+  type CommitPipe,
+  HybridClock,
+  type Timestamp,
+} from "@kvs/txn";
 import { type Clock, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Term } from "@kvs/raft";
@@ -54,13 +60,19 @@ export class RaftPipe implements EnginePipe {
   }
 
   /** @throws {KvsError} also `DISK_FULL` (retryable): nothing happened; for a numbered write, as `WriteClaims.claim`. */
-  propose(batch: Uint8Array): Promise<{ readonly version: Timestamp }> {
-    return this.#reserveAndPropose(batch);
+  propose(
+    batch: Uint8Array,
+    _origin?: object,
+    writer?: BatchWriter,
+  ): Promise<{ readonly version: Timestamp }> {
+    return this.#reserveAndPropose(batch, undefined, writer?.link);
   }
 
   /** The pipe for one numbered write: its batch takes effect at most once. */
   numbered(write: NumberedWrite): CommitPipe {
-    return { propose: (batch) => this.#reserveAndPropose(batch, write) };
+    return {
+      propose: (batch, _origin, writer) => this.#reserveAndPropose(batch, write, writer?.link),
+    };
   }
 
   requireNew(write: NumberedWrite): void {
@@ -69,14 +81,19 @@ export class RaftPipe implements EnginePipe {
 
   #reserveAndPropose(
     batch: Uint8Array,
-    write?: NumberedWrite,
+    write: NumberedWrite | undefined,
+    link: BatchLink | undefined,
   ): Promise<{ readonly version: Timestamp }> {
     const { diskSpace } = this.#parts;
-    if (diskSpace.tryTake(batch)) return this.#propose(batch, write);
-    return diskSpace.takeLater(batch, () => this.#propose(batch, write));
+    if (diskSpace.tryTake(batch)) return this.#propose(batch, write, link);
+    return diskSpace.takeLater(batch, () => this.#propose(batch, write, link));
   }
 
-  #propose(batch: Uint8Array, write?: NumberedWrite): Promise<{ readonly version: Timestamp }> {
+  #propose(
+    batch: Uint8Array,
+    write: NumberedWrite | undefined,
+    link: BatchLink | undefined,
+  ): Promise<{ readonly version: Timestamp }> {
     const { diskSpace } = this.#parts;
     const { length } = batch;
     let timestamp: Timestamp;
@@ -89,7 +106,8 @@ export class RaftPipe implements EnginePipe {
     }
     this.#barrier = undefined;
     const { node, term, leader } = this.#parts;
-    const submitted = node.submit(this.#encoder.encode({ term, timestamp }, batch, write));
+    const submitted = node.submit(this.#encoder.encode({ term, timestamp }, batch, write), link);
+    if (link?.refusal === undefined) link?.onProposed(timestamp);
     return submitted.then(
       (result) => {
         diskSpace.release(length);

@@ -3,7 +3,7 @@ import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { type SessionState, type SessionTable } from "./session-table.ts";
 
-/** The most executed writes that are remembered for one session: 16 bytes each. */
+/** How far a session may write ahead of its floor: each executed write is remembered, in 16 bytes. */
 const RECORDS_MAX: number = 1 << 17;
 const PRUNE_CLAIMS = 64;
 /** Beyond this many sessions, twice the table's limit, the claims of expired ones are dropped. */
@@ -45,7 +45,9 @@ export class WriteClaims {
     if (sequence <= claims.highest || sequence <= session.highest) {
       if (this.#isKnown(claims, sequence)) throw writeKnown(write);
     }
-    if (session.recordCount >= RECORDS_MAX) throw tooManyRecords();
+    // Only a write that is executed moves the floor, so the count alone would refuse a session for ever.
+    const isFarAhead = sequence - write.floor >= RECORDS_MAX;
+    if (isFarAhead && session.recordCount >= RECORDS_MAX) throw tooManyRecords();
     this.#note(claims, sequence);
   }
 

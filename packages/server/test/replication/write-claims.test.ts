@@ -70,3 +70,12 @@ test("a session that was idle for an hour makes no more writes", () => {
   claims.claim(write(1), late - 1);
   expect(() => claims.claim(write(2), late)).toThrow("SESSION_EXPIRED");
 });
+
+test("a session that is too far ahead of its floor takes the write that holds it, and goes on after that", () => {
+  const far = 2 + (1 << 17);
+  for (let sequence = 2; sequence < far; sequence++) execute(sequence);
+
+  expect(() => claim(far)).toThrow("OVERLOADED");
+  expect(() => claim(1)).not.toThrow();
+  expect(() => claims.claim(write(far, far), table.lastTs + 1)).not.toThrow();
+});

@@ -7,6 +7,9 @@ const LOCK_WAITS_MAX = 100_000;
 /** A waiter that holds more keys than this is looked for in the graph without a glance at them. */
 const GLANCE_KEYS_MAX = 64;
 
+/** Only the first waits at a key note their call sites: each takes as long as ten writes. */
+const SITES_PER_KEY_MAX = 8;
+
 /** A new set needs so many keys for each that is there: every set costs a look-up for each key that others lock. */
 const KEYS_PER_OTHER_SET = 1024;
 
@@ -385,7 +388,8 @@ export class LockTable {
   }
 
   #wait(lock: Lock, request: LockRequest): Promise<void> {
-    const { owner, site } = request;
+    const { owner } = request;
+    const site = lock.queue.length < SITES_PER_KEY_MAX ? request.site : undefined;
     if (this.#waitCount >= LOCK_WAITS_MAX) {
       if (lock.isGuarded && lock.queue.length === 0) this.#dropGuarded(lock);
       return Promise.reject(tooManyWaits(owner.id, LOCK_WAITS_MAX));

@@ -1,7 +1,8 @@
 import { type Clock, type KvsError, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
 import { MAIN_TREE, type Mutation, encodeBatchInTurns } from "../batch-format.ts";
-import { type CommitPipe } from "../commit-pipe.ts";
+import { type BatchLink, type CommitPipe } from "../commit-pipe.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
+import { type Proposal, type ProposedRows } from "./proposed-rows.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { withoutEffect } from "../txn-error.ts";
 import { SEPARATE_NAMES_MAX, SLICE_NAMES, keyName } from "./key-name.ts";
@@ -55,6 +56,7 @@ export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 export interface SingleWritesParts {
   readonly clock: Clock;
   readonly locks: LockTable;
+  readonly proposed: ProposedRows;
   /** `undefined` if the pipe tells no places. */
   readonly order: WriteOrder | undefined;
   readonly callSite: (() => string | undefined) | undefined;
@@ -105,7 +107,7 @@ export class SingleWrites {
     pipe: CommitPipe,
     call: WriteCall | undefined,
   ): Promise<Timestamp | undefined> {
-    const { locks, callSite: site, nextAge, underWay, readsNewest } = this.#parts;
+    const { locks, proposed, callSite: site, nextAge, underWay, readsNewest } = this.#parts;
     const order = call === UNORDERED ? undefined : this.#parts.order;
     const distinct = call?.nameSet ?? (keys.length === 1 ? undefined : new Set(keys.map(nameOf)));
     const names = distinct === undefined ? [nameOf(keys[0]!)] : [...distinct];
@@ -113,7 +115,19 @@ export class SingleWrites {
     const isCounted = underWay.begin();
     const isOrdered = order !== undefined;
     const age = nextAge();
-    const owner = { locks, age, names, nameSet, site, isCounted, isOrdered, readsNewest };
+    const mayLead = call !== UNORDERED;
+    const owner = {
+      locks,
+      proposed,
+      age,
+      names,
+      nameSet,
+      site,
+      isCounted,
+      isOrdered,
+      mayLead,
+      readsNewest,
+    };
     const write = new SingleWrite(owner);
     if (isOrdered && (call !== undefined || !order.isEmpty)) {
       const place = call?.place ?? order.come();
@@ -354,6 +368,7 @@ const TRIES_MAX = 10;
 
 export interface SingleWriteParts {
   readonly locks: LockTable;
+  readonly proposed: ProposedRows;
   readonly age: number;
   /** The keys that it reads and writes, each once. */
   readonly names: readonly string[];
@@ -365,6 +380,8 @@ export interface SingleWriteParts {
   readonly isCounted: boolean;
   /** Whether it has a place in `WriteOrder`. */
   readonly isOrdered: boolean;
+  /** Whether others may follow it while it can still fail by itself. Not if its rows are read without locks, as names are. */
+  readonly mayLead: boolean;
   /** See `TransactionsOptions`. */
   readonly readsNewest: boolean;
 }
@@ -374,7 +391,7 @@ export interface SingleWriteParts {
  * published. One that only waits for the disk passes its locks on to the next single write, if that reads
  * what it wrote; others wait until it is published.
  */
-export class SingleWrite implements LockOwner {
+export class SingleWrite implements LockOwner, BatchLink, Proposal {
   readonly isSingle = true;
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
@@ -382,6 +399,11 @@ export class SingleWrite implements LockOwner {
   isDecided = false;
   endsByItself: boolean;
   decided: Promise<unknown> | undefined = undefined;
+  /** From when it is submitted until it ends. */
+  batch: Uint8Array | undefined = undefined;
+  version: Timestamp = 0;
+  shownNames: string[] | undefined = undefined;
+  refusal: KvsError | undefined = undefined;
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
   /** The keys that its batch may write: with the further ones, if it has any. */
@@ -429,6 +451,24 @@ export class SingleWrite implements LockOwner {
 
   follow(key: string, holder: LockOwner): void {
     (this.#followed ??= new Map()).set(key, holder);
+    if (holder instanceof SingleWrite && holder.version !== 0) this.#parts.proposed.show(holder);
+  }
+
+  get link(): BatchLink {
+    return this;
+  }
+
+  get after(): readonly BatchLink[] | undefined {
+    return (
+      this.#followed && [...this.#followed.values()].filter((each) => each instanceof SingleWrite)
+    );
+  }
+
+  /** Those who follow a large one would take too long to find its rows. */
+  onProposed(version: Timestamp): void {
+    if (!this.#parts.mayLead || this.written.names.length > TURN_KEYS_MAX) return;
+    this.version = version;
+    this.onPlaced();
   }
 
   followedOn(key: string): LockOwner | undefined {
@@ -446,9 +486,20 @@ export class SingleWrite implements LockOwner {
     await Promise.all(followed.map(async ({ decided }) => decided));
   }
 
+  /**
+   * Waits until all that it has followed are decided, however. One that has failed before them keeps its locks for so
+   * long: those who followed it know of nobody else to give the locks back to.
+   */
+  untilLast(): Promise<unknown> | undefined {
+    if (this.#followed === undefined || this.version === 0) return undefined;
+    return Promise.allSettled(Array.from(this.#followed.values(), async ({ decided }) => decided));
+  }
+
   /** It is over, and keeps nobody in memory. */
   end(): void {
     this.isDecided = true;
+    if (this.shownNames !== undefined) this.#parts.proposed.hide(this);
+    this.batch = undefined;
     this.#parts.locks.releaseAll(this);
     this.#followed = undefined;
   }

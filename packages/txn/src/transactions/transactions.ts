@@ -12,6 +12,7 @@ import {
 import { MAIN_TREE, encodeBatch } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
 import { LockTable } from "./lock-table.ts";
+import { type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import {
   CallsUnderWay,
@@ -31,6 +32,7 @@ import {
   treeOfName,
 } from "./key-name.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
+import { ProposedRows } from "./proposed-rows.ts";
 import {
   type Isolation,
   Transaction,
@@ -63,6 +65,7 @@ const SNAPSHOT_AGE_MS_MAX = 600_000;
 const ENDS_PER_TRIM = 32;
 /** How long a favoured transaction waits for the holders of locks: they may be waiting for it. */
 const FAVOUR_WAIT_MS = 200;
+const NEWEST = { isNewest: true };
 
 /** Keys of the main tree. */
 interface KeyRange {
@@ -93,7 +96,7 @@ export interface TransactionsOptions {
   /** The tree for prepared transactions; without it there are none. */
   readonly preparedTree?: number;
   /**
-   * Whether all that is given to `write` reads its keys with `isNewest`. Then writes of one key do not wait for the
+   * Whether all that is given to `write` reads its keys with `readNewest`. Then writes of one key do not wait for the
    * disk in between. Default: false; it would miss what is not durable yet.
    */
   readonly readsNewest?: boolean;
@@ -121,6 +124,7 @@ export class Transactions {
   readonly #locks: LockTable;
   readonly #order: WriteOrder | undefined;
   readonly #window: ConflictWindow;
+  readonly #proposed = new ProposedRows();
   /** By age. */
   readonly #open = new FreshMap<number, Transaction>();
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
@@ -160,6 +164,7 @@ export class Transactions {
     this.#singleWrites = new SingleWrites({
       clock,
       locks: this.#locks,
+      proposed: this.#proposed,
       order: this.#order,
       callSite: options.callSite,
       nextAge: () => ++this.#lastAge,
@@ -249,6 +254,15 @@ export class Transactions {
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {
     return this.#singleWrites.run(keys, evaluate, pipeVia(this.#options.pipe, via), call);
+  }
+
+  /** A row of the main tree as the write before has left it, durable or not: for a write that holds its lock. */
+  readNewest(key: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
+    const { source } = this.#options;
+    const row = this.#proposed.find(key);
+    // A batch is applied a moment before its writer hears of it, and by then a later one may be applied, too.
+    if (row === undefined || row.version <= source.publishedTs) return source.read(key, NEWEST);
+    return row.value && { value: row.value, version: row.version };
   }
 
   /**
@@ -408,6 +422,7 @@ export class Transactions {
 
   #submitSingle(write: SingleWrite, batch: Uint8Array, pipe: CommitPipe): Promise<Timestamp> {
     write.endsByItself = true;
+    write.batch = batch;
     const { names, nameSet } = write.written;
     const decided = this.#submit(names, batch, { pipe, nameSet, writer: write, write });
     write.decided = decided;
@@ -435,8 +450,10 @@ export class Transactions {
         if (write !== undefined) this.#endWrite(write);
         return version;
       },
-      (error: unknown) => {
+      async (error: unknown) => {
         this.#settleFailed(entry, error);
+        const isLast = write?.untilLast();
+        if (isLast !== undefined) await isLast;
         if (write !== undefined) this.#endWrite(write);
         throw error;
       },

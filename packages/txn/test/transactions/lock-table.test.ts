@@ -482,3 +482,13 @@ test.each([2, 200])(
     expect(edges).toBeLessThan(10 * keys.length);
   },
 );
+
+test("of many that wait for one key only the first few look for their call sites", () => {
+  const [table] = makeTable();
+  const site = vi.fn(() => "shop.ts:1");
+
+  for (let age = 0; age < 100; age++)
+    void table.acquire({ owner: new TestOwner(table, age), key: "hot", timeoutMs: 1000, site });
+
+  expect(site).toHaveBeenCalledTimes(8);
+});

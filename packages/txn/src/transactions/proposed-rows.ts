@@ -1,0 +1,52 @@
+import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
+import { type Timestamp } from "../timestamp.ts";
+import { keyName } from "./key-name.ts";
+
+/** A batch that has its place in a pipe, and is neither applied nor decided. */
+export interface Proposal {
+  readonly batch: Uint8Array | undefined;
+  readonly version: Timestamp;
+  /** Of `ProposedRows`: the names of its rows, once they are shown. */
+  shownNames: string[] | undefined;
+}
+
+export interface ProposedRow {
+  /** A view of the batch; `undefined`: the row is deleted. */
+  readonly value: Uint8Array | undefined;
+  readonly version: Timestamp;
+}
+
+/**
+ * Rows as the batches on their way will leave them, for the writes that follow these batches. A replicated store applies
+ * a batch when a majority has it. Writes of one key that waited for that would take a round of disks and network each.
+ *
+ * Cost: a batch is looked into only when somebody follows it.
+ */
+export class ProposedRows {
+  readonly #rows = new Map<string, ProposedRow>();
+
+  /** The row of the main tree in the newest batch that is shown; `undefined` if none of them has it. */
+  find(key: Uint8Array): ProposedRow | undefined {
+    return this.#rows.size === 0 ? undefined : this.#rows.get(keyName(MAIN_TREE, key));
+  }
+
+  show(proposal: Proposal): void {
+    const { batch, version } = proposal;
+    if (proposal.shownNames !== undefined || batch === undefined) return;
+    proposal.shownNames = [];
+    for (const reader = new BatchReader().reset(batch); reader.next();) {
+      const name = keyName(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo));
+      const isDeleted = reader.type === MUTATION_DELETE;
+      const value = isDeleted ? undefined : batch.subarray(reader.valueFrom, reader.valueTo);
+      this.#rows.set(name, { value, version });
+      proposal.shownNames.push(name);
+    }
+  }
+
+  /** Call it when the batch is decided. */
+  hide({ shownNames = [], version }: Proposal): void {
+    for (const name of shownNames) {
+      if (this.#rows.get(name)?.version === version) this.#rows.delete(name);
+    }
+  }
+}
