@@ -25,6 +25,12 @@ export interface Accumulation {
   start(id: DocumentValue): Accumulator;
 }
 
+/** An accumulation whose `input` pays for the size of its value. */
+export interface WeighedAccumulation extends Accumulation {
+  /** The input as the stage's compiler knows it. */
+  readonly given: Evaluator;
+}
+
 /** The state of one field in one group. */
 export interface Accumulator {
   /** @returns By how many bytes its memory has grown. */
@@ -37,7 +43,7 @@ export interface Accumulator {
 }
 
 /** @throws {KvsError} `QUERY_UNKNOWN_OPERATOR`, `QUERY_UNSUPPORTED`; what expressions throw. */
-export function compileAccumulation(call: Call, stage: StageCall): Accumulation {
+export function compileAccumulation(call: Call, stage: StageCall): WeighedAccumulation {
   const { name, at } = call;
   const compile = ACCUMULATORS.get(name);
   if (name === "$accumulator")
@@ -59,7 +65,8 @@ export function compileAccumulation(call: Call, stage: StageCall): Accumulation 
     );
   }
   const accumulation = compile(call, stage);
-  return { ...accumulation, input: (run) => run.weigh(accumulation.input(run)) };
+  const given = accumulation.input;
+  return { ...accumulation, given, input: (run) => run.weigh(given(run)) };
 }
 
 type Compile = (call: Call, stage: StageCall) => Accumulation;
@@ -95,7 +102,7 @@ function plain(start: (call: Call, stage: StageCall) => Accumulator): Compile {
 function count(call: Call): Accumulation {
   if (!isDocument(call.operand) || entriesOf(call.operand).length > 0)
     throw call.malformed("$count takes no arguments; give {}", 14);
-  return { input: () => 1, start: () => new Total(false) };
+  return { input: call.compiler.compile(1, call.at), start: () => new Total(false) };
 }
 
 class Total extends Sum implements Accumulator {

@@ -11,7 +11,8 @@ import { type Evaluation, type Evaluator, type Value, isArray } from "../express
 import { Call, describe } from "../expression/operator.ts";
 import { type ExternalSorter } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { type Accumulation, type Accumulator, compileAccumulation } from "./accumulators.ts";
+import { type Accumulator, type WeighedAccumulation, compileAccumulation } from "./accumulators.ts";
+import { compilePageValues } from "./page-values.ts";
 import { type Reservation } from "./pipeline-memory.ts";
 import { type Soon } from "./pipeline-run.ts";
 import {
@@ -116,7 +117,7 @@ export interface Group {
 export class Grouping {
   readonly call: StageCall;
   readonly #names: readonly string[];
-  readonly #fields: readonly Accumulation[];
+  readonly #fields: readonly WeighedAccumulation[];
 
   constructor(call: StageCall, fields: readonly (readonly [string, DocumentValue])[]) {
     this.call = call;
@@ -149,6 +150,11 @@ export class Grouping {
     return this.#fields.map(({ input }) => input(evaluation));
   }
 
+  /** The expressions of `inputsOf`. */
+  get inputs(): Evaluator[] {
+    return this.#fields.map(({ given }) => given);
+  }
+
   start(id: DocumentValue): Group {
     return { id, accumulators: this.#fields.map((field) => field.start(id)) };
   }
@@ -156,7 +162,7 @@ export class Grouping {
   /** @returns By how many bytes the group has grown. */
   add({ accumulators }: Group, inputs: readonly Value[]): number {
     let bytes = 0;
-    for (let at = 0; at < inputs.length; at++) bytes += accumulators[at]!.add(inputs[at]);
+    for (let at = 0; at < accumulators.length; at++) bytes += accumulators[at]!.add(inputs[at]);
     return bytes;
   }
 
@@ -168,8 +174,19 @@ export class Grouping {
 
 export function grouping(fields: Grouping, id: Evaluator): Stage {
   const { call } = fields;
+  // A collation's key of a text takes too long for a step that cannot pause.
+  const inPage = call.within.collation
+    ? undefined
+    : compilePageValues([...fields.inputs, id], call.compiler);
   return async function* (input) {
     const table = new GroupTable(fields);
+    if (inPage !== undefined) {
+      input.offerTo?.((bytes, at) => {
+        const values = table.isFull ? undefined : inPage(bytes, at);
+        if (values !== undefined) table.addInMemory(values.at(-1) ?? null, values);
+        return values !== undefined;
+      });
+    }
     const add = (evaluation: Evaluation): Promise<void> | undefined =>
       table.add(evaluation.weigh(id(evaluation)) ?? null, fields.inputsOf(evaluation));
     try {
@@ -189,6 +206,8 @@ type Spilled = {
 };
 
 class GroupTable {
+  /** Whether its groups have outgrown their memory. */
+  isFull = false;
   readonly #fields: Grouping;
   readonly #call: StageCall;
   readonly #memory: Reservation;
@@ -202,22 +221,28 @@ class GroupTable {
   }
 
   add(id: DocumentValue, inputs: readonly Value[]): Promise<void> | undefined {
-    if (this.#sorter !== undefined) {
-      const lists = inputs.map((input) => (input === undefined ? [] : [input]));
-      return this.#spill({ id, isState: false, lists });
+    if (!this.isFull) {
+      this.addInMemory(id, inputs);
+      return this.isFull ? this.#spillAll() : undefined;
     }
+    if (this.#sorter === undefined) return this.#spillAll().then(() => this.add(id, inputs));
+    const lists = inputs.map((input) => (input === undefined ? [] : [input]));
+    return this.#spill({ id, isState: false, lists });
+  }
+
+  /** The table must not be full. @param inputs It may have more than the accumulators take. */
+  addInMemory(id: DocumentValue, inputs: readonly Value[]): void {
     const key = keyOf(id, this.#call.within.collation);
     let found = this.#groups.get(key);
     let bytes = 0;
     if (found === undefined) {
       this.#groups.set(key, (found = this.#fields.start(id)));
-      bytes = keyBytes(key) + heapBytes(id) + (inputs.length + 1) * ACCUMULATOR_BYTES;
+      bytes = keyBytes(key) + heapBytes(id) + (found.accumulators.length + 1) * ACCUMULATOR_BYTES;
     }
     bytes += this.#fields.add(found, inputs);
-    if (bytes === 0 || this.#memory.tryAdd(bytes)) return undefined;
-    if (this.#groups.size > 1) return this.#spillAll();
-    this.#memory.add(bytes); // the disk does not help one group, which has to be in memory at the end
-    return undefined;
+    if (bytes === 0 || this.#memory.tryAdd(bytes)) return;
+    if (this.#groups.size > 1) this.isFull = true;
+    else this.#memory.add(bytes); // the disk does not help one group, which has to be in memory at the end
   }
 
   async #spillAll(): Promise<void> {

@@ -105,9 +105,16 @@ export async function compilePipeline(
   const stage: Stage = (input) =>
     stages.reduce(
       (stream, each, position) => accounted(each(stream), calls[position]!),
-      query === undefined || counted !== undefined ? input : within.run.counting(query()).found(),
+      query === undefined || counted !== undefined ? input : streamOf(within.run.counting(query())),
     );
   return { stage, query, reports: calls.map(({ report }) => report) };
+}
+
+function streamOf(query: QueryExecution): Stream {
+  return {
+    [Symbol.asyncIterator]: () => query.found(),
+    offerTo: (taker) => query.offerTo(taker),
+  };
 }
 
 /** MongoDB's numbers for `$out` and `$merge` within these stages. */

@@ -37,6 +37,7 @@ import {
   readExpression,
 } from "../expression/expression-compiler.ts";
 import { Call, describe, errorAt } from "../expression/operator.ts";
+import { type Taker } from "../plan/plan-reader.ts";
 import { sizeOf } from "../sort/external-sorter.ts";
 import { type SortSpec, parseSort } from "../sort/sort-spec.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -44,7 +45,10 @@ import { type PipelineRun, type Soon } from "./pipeline-run.ts";
 import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
-export type Stream = AsyncIterable<readonly StoredDocument[]>;
+export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
+  /** Of the query at the start of a pipeline. Call it before reading. */
+  readonly offerTo?: (taker: Taker) => void;
+}
 
 /** A compiled stage or pipeline. In a sub-pipeline it is called again for each document, after the last stream has ended. */
 export type Stage = (input: Stream) => Stream;

@@ -19,6 +19,7 @@ import { isChangedByPlain } from "../filter/filter-node.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { NO_COLLECTION } from "../plan/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plan/document-search.ts";
+import { type Taker } from "../plan/plan-reader.ts";
 import { QueryMeter } from "../plan/query-meter.ts";
 import { ExternalSorter } from "../sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../sort/sort-key.ts";
@@ -51,6 +52,7 @@ export class QueryExecution implements Turns {
   readonly #decodesMatches: boolean;
   readonly #meter: QueryMeter;
   #search: DocumentSearch | undefined;
+  #taker: Taker | undefined;
   #explains = false;
   #sliced: SlicedFilter | undefined;
   #isCanceled = false;
@@ -89,6 +91,12 @@ export class QueryExecution implements Turns {
   /** Of the stored documents that it holds between two steps. A sort counts its own as request memory. */
   get heldBytes(): number {
     return this.#search?.heldBytes ?? 0;
+  }
+
+  /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
+  offerTo(taker: Taker): void {
+    const { text, sort, skip, limit } = this.plan;
+    if (!text && sort.length === 0 && skip === 0 && limit === Infinity) this.#taker = taker;
   }
 
   /** Nobody waits for it any more. */
@@ -225,6 +233,7 @@ export class QueryExecution implements Turns {
       source: this.#source,
       meter: this.#meter,
       turns: this,
+      taker: this.#taker,
     });
     this.#search = search;
     if (this.plan.limit > 0) await search.open();

@@ -51,6 +51,7 @@ export class ExpressionCompiler implements Compiler {
   /** The variables that are bound here, innermost last. */
   readonly #bindings: ReadonlyMap<string, number>[] = [];
   readonly #constants = new Map<Evaluator, { readonly value: Value }>();
+  readonly #paths = new Map<Evaluator, readonly string[]>();
   #fields: Set<string> | "all" = new Set();
   #slots = 0;
   #steps = 0;
@@ -95,6 +96,10 @@ export class ExpressionCompiler implements Compiler {
 
   constantOf(evaluator: Evaluator): { readonly value: Value } | undefined {
     return this.#constants.get(evaluator);
+  }
+
+  pathOf(evaluator: Evaluator): readonly string[] | undefined {
+    return this.#paths.get(evaluator);
   }
 
   compare(left: Value, right: Value, run: Evaluation): number {
@@ -183,9 +188,15 @@ export class ExpressionCompiler implements Compiler {
       const start = this.#outerVariable(variable, at);
       return names.length === 0 ? start : (run) => follow(start(run), names, 0, run);
     }
+    return this.#field(names);
+  }
+
+  #field(names: readonly string[]): Evaluator {
+    const evaluator: Evaluator = (run) => follow(run.root, names, 0, run);
     if (names.length === 0) this.#fields = "all";
     else if (this.#fields !== "all") this.#fields.add(names[0]!);
-    return (run) => follow(run.root, names, 0, run);
+    if (names.length > 0) this.#paths.set(evaluator, names);
+    return evaluator;
   }
 
   #outerVariable(name: string, at: string): Evaluator {

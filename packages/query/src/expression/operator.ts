@@ -19,6 +19,8 @@ export interface Compiler {
   bind(names: readonly string[], expression: DocumentValue, at: string): Binding;
   /** The value of a part that is the same for every document. */
   constantOf(evaluator: Evaluator): { readonly value: Value } | undefined;
+  /** The names of a part that is only the path of a field. */
+  pathOf(evaluator: Evaluator): readonly string[] | undefined;
   /** The order of values under the collation; a missing value comes before `null`. */
   compare(left: Value, right: Value, run: Evaluation): number;
   /** Notes that an operator costs more than one step on small values. */

@@ -145,16 +145,29 @@ function isAllUnknown(tests: readonly ByteTest[]): boolean {
 /** A path through an array is left to the compiled filter. */
 function atPath(names: readonly Uint8Array[], test: ByteTest, missing: number): ByteTest {
   return (bytes, from) => {
-    let at = from;
-    for (let step = 0; step < names.length; step++) {
-      const token = bytes[at]!;
-      if (token >>> 4 !== 8 && token !== 0xde)
-        return isArray(token) || token === 0xdf ? MAYBE : missing;
-      at = memberAt(bytes, at, names[step]!);
-      if (at < 0) return missing;
-    }
-    return test(bytes, at);
+    const at = offsetOfPath(bytes, from, names);
+    if (at >= 0) return test(bytes, at);
+    return at === MISSING ? missing : MAYBE;
   };
+}
+
+export const MISSING = -1;
+const UNKNOWN = -2;
+
+/** Where the value at a path begins, or `MISSING`. Less than that if the path leads through an array or a huge object. */
+export function offsetOfPath(
+  bytes: Uint8Array,
+  from: number,
+  names: readonly Uint8Array[],
+): number {
+  let at = from;
+  for (let step = 0; step < names.length && at >= 0; step++) {
+    const token = bytes[at]!;
+    if (token >>> 4 !== 8 && token !== 0xde)
+      return isArray(token) || token === 0xdf ? UNKNOWN : MISSING;
+    at = memberAt(bytes, at, names[step]!);
+  }
+  return at;
 }
 
 function orElements(test: ByteTest): ByteTest {
@@ -175,7 +188,7 @@ function isArray(token: number): boolean {
   return token >>> 4 === 9 || token === 0xdc || token === 0xdd;
 }
 
-/** Where the value of a member begins, or -1. The object has fewer than 65,536 members. */
+/** Where the value of a member begins, or `MISSING`. The object has fewer than 65,536 members. */
 function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): number {
   const isShort = bytes[from]! < 0x90;
   let left = isShort ? bytes[from]! & 0x0f : (bytes[from + 1]! << 8) | bytes[from + 2]!;
@@ -185,7 +198,7 @@ function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): number {
     if (end - start === name.length && compareAt(bytes, start, end, name) === 0) return end;
     at = valueEnd(bytes, end);
   }
-  return -1;
+  return MISSING;
 }
 
 /** The length of a value by its first byte, where that tells it; else 0. */

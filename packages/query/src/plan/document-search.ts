@@ -6,7 +6,7 @@ import { type Projection, type ProjectionTree } from "../projection/parse-projec
 import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
-import { PlanReader, type Step } from "./plan-reader.ts";
+import { PlanReader, type Step, type Taker } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
@@ -20,6 +20,7 @@ export interface DocumentSearchParts {
   readonly source: DocumentSource;
   readonly meter: QueryMeter;
   readonly turns: Turns;
+  readonly taker?: Taker | undefined;
 }
 
 /** Of a comment in the log. */
@@ -86,7 +87,7 @@ export class DocumentSearch {
         this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
       return;
     }
-    const { source, meter, turns } = this.#parts;
+    const { source, meter, turns, taker } = this.#parts;
     const query = plannedQuery(this.#query, this.#need);
     const planner = new Planner(view, query, turns);
     const choice: Choice =
@@ -101,6 +102,7 @@ export class DocumentSearch {
       query,
       examined: meter,
       sortSpace: source.sortSpace,
+      taker,
     });
     if (!explains) return;
     meter.stop();

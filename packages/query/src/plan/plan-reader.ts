@@ -29,11 +29,19 @@ export interface Examined {
   documentsExamined: number;
 }
 
+/**
+ * Is offered a match where it lies in its page, once all earlier matches have reached it, and keeps no reference to the
+ * bytes. What it does not take comes in a step.
+ */
+export type Taker = (bytes: Uint8Array, at: number) => boolean;
+
 export interface PlanReaderParts {
   readonly view: CollectionView;
   readonly query: PlannedQuery;
   readonly examined: Examined;
   readonly sortSpace: SortSpace;
+  /** For a query that has no sort, skip or limit. */
+  readonly taker?: Taker | undefined;
 }
 
 /** Rows of the first step: more than most equalities find, and soon read. */
@@ -47,6 +55,8 @@ const BYTE_TEST_BYTES_MAX = 1024;
 const RETURN_ROWS = 2048;
 /** A count does so with the rows of one leaf in so many. */
 const RETURN_LEAVES = 256;
+/** The same for a taker. It is offered nothing in the rest of that step. */
+const RETURN_TAKEN_ROWS = 32_768;
 
 const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
 
@@ -68,6 +78,8 @@ export class PlanReader {
   readonly #sieve: IdSieve | undefined;
   /** Whether there is one plan. */
   readonly #isAlone: boolean;
+  /** Rows that a taker's scan has copied, and that no step has had yet. */
+  #rowsUnderWay = 0;
 
   constructor({ plans, entries, sieve }: Choice, parts: PlanReaderParts) {
     this.#parts = parts;
@@ -117,6 +129,7 @@ export class PlanReader {
 
   #enter(entries: Rows, step: Step): Step | undefined | Promise<Step> {
     if (entries === undefined) return this.#beginNext() ? step : undefined;
+    this.#rowsUnderWay -= entries.length;
     this.#entries = entries;
     this.#at = 0;
     return this.#gather(step);
@@ -185,7 +198,6 @@ export class PlanReader {
     const counts =
       query.isCount && query.wanted === Infinity && !view.rows.hasWrites && !this.#seen;
     const isDocument = isIdIndex(index);
-    const test = this.#test;
     if (isExact && counts && !testsKeys) {
       let leaves = 0;
       return {
@@ -198,7 +210,30 @@ export class PlanReader {
         },
       };
     }
-    if (!isDocument || test === undefined) return undefined;
+    return isDocument ? (this.#takeInPage() ?? this.#dropInPage(counts)) : undefined;
+  }
+
+  #takeInPage(): InPage | undefined {
+    const { view, examined, taker } = this.#parts;
+    const test = this.#plan.isExact ? () => YES : this.#test;
+    if (!taker || !test || view.rows.hasWrites || this.#seen) return undefined;
+    let rows = 0;
+    const keeps: ScanRange["keeps"] = (bytes, from, to) => {
+      const start =
+        from === to || ++rows % RETURN_TAKEN_ROWS === 0 ? -1 : documentStart(bytes, from);
+      const answer = start < 0 ? MAYBE : test(bytes, start);
+      const isDone =
+        answer === NO || (answer === YES && this.#rowsUnderWay === 0 && taker(bytes, start));
+      if (isDone) examined.documentsExamined++;
+      else this.#rowsUnderWay++;
+      return !isDone;
+    };
+    return { keeps };
+  }
+
+  #dropInPage(counts: boolean): InPage | undefined {
+    const [{ examined }, test] = [this.#parts, this.#test];
+    if (test === undefined) return undefined;
     let rows = 0;
     const keeps: ScanRange["keeps"] = (bytes, from, to) => {
       const start = from === to || ++rows % RETURN_ROWS === 0 ? -1 : documentStart(bytes, from);

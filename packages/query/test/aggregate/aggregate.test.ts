@@ -12,6 +12,7 @@ import {
 } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
+import { PipelineRun } from "../../src/aggregate/pipeline-run.ts";
 import { openDatabase } from "../../src/index.ts";
 import { newStorage } from "../database/fixture.ts";
 
@@ -98,6 +99,54 @@ test("groups that do not fit in memory give the same results, with every accumul
     );
     expect(onDisk.documentsReturned).toBe(7);
   }, LONG));
+
+test("a group of plain fields takes documents in their pages, in the order of all others", () =>
+  withThings(async ({ database, things, cramped }) => {
+    // Every 900th is long, has an array on a path, or cannot be filtered by its bytes.
+    const odd = [{ text: LONG }, { at: [{ x: 1 }] }, { n: Decimal128.fromString("7") }];
+    await things.insertMany(
+      Array.from({ length: 3000 }, (_, n) => ({
+        _id: 100 + n,
+        group: [n % 7, new Double(n % 7), `text ${n % 5}`, null, undefined, { n: n % 2 }][n % 6],
+        at: n % 11 === 0 ? "nowhere" : { x: n / 10 },
+        n,
+        ...(n % 900 === 500 && odd[Math.floor(n / 900)]),
+      })),
+    );
+    const fields = { all: { $push: "$n" }, sum: { $sum: "$at.x" }, last: { $last: "$at.x" } };
+    const read = vi.spyOn(PipelineRun.prototype, "read");
+    const compare = async (from: typeof things, first: object[], _id: string): Promise<number> => {
+      const run = (...stages: object[]): Promise<unknown[]> =>
+        from
+          .aggregate([...first, ...stages, { $group: { _id, ...fields, count: { $count: {} } } }], {
+            exact: true,
+          })
+          .toArray();
+      const expected = await run({ $unset: "other" });
+      read.mockClear();
+      expect(new Set(await run())).toStrictEqual(new Set(expected));
+      return read.mock.calls.length;
+    };
+
+    expect(await compare(things, [], "$group")).toBeLessThan(2000);
+    expect(await compare(things, [{ $match: { n: { $gt: 5 } } }], "$group")).toBeLessThan(2500);
+    for (const stage of [{ $skip: 9 }, { $limit: 200 }, { $sort: { n: -1 } }])
+      await compare(things, [stage], "$group");
+    const byNumber = [{ $group: { _id: "$n", ...fields } }, { $sort: { _id: 1 } }];
+    expect((await cramped.aggregate(byNumber).explain()).stages[0]!.hasSpilled).toBe(true);
+    expect(await cramped.aggregate(byNumber).toArray()).toEqual(
+      await things.aggregate(byNumber).toArray(),
+    );
+    await database.transaction(async (transaction) => {
+      const own = transaction.collection("things") as never as typeof things;
+      await own.updateOne({ _id: 150 }, { $set: { group: "own" } });
+      await compare(own, [], "$group");
+    });
+    await expect(
+      things.aggregate([{ $group: { _id: null, all: { $concatArrays: "$n" } } }]).toArray(),
+    ).rejects.toMatchObject({ details: { mongoCode: 14 } });
+    read.mockRestore();
+  }));
 
 test("a join uses an index, a table if that fits, and else scans", () =>
   withThings(async ({ things, cramped }) => {
