@@ -39,6 +39,9 @@ test(
 
     let isChanged = false;
     const leader = world.leader(1)!;
+    await world.runUntil("the new leader knows that a learner keeps up", () => {
+      return leader.core.state.leading!.peers.get(8)!.isCaughtUp;
+    });
     void leader
       .changeMembership([
         { type: "add-voter", node: 8 },

@@ -34,8 +34,8 @@ import {
   sliceBatch,
   weightOf,
 } from "./entry.ts";
-import { type LogIndex } from "./ids.ts";
-import { leadershipOf, matchOf, type Progress } from "./leadership.ts";
+import { type LogIndex, type NodeId } from "./ids.ts";
+import { LEARNER_RATION, leadershipOf, matchOf, type Progress } from "./leadership.ts";
 import { UNKNOWN_TERM } from "./log.ts";
 import { type AppendRequest, type AppendResponse } from "./message.ts";
 import { logDiffers } from "./raft-error.ts";
@@ -91,7 +91,35 @@ export function appendTermStart(state: RaftState): void {
 export function broadcastAppends(state: RaftState): void {
   const leading = leadershipOf(state);
   leading.isBroadcastDue = false;
-  for (const progress of leading.others) sendAppends(state, progress);
+  for (const progress of leading.otherVoters) sendAppends(state, progress);
+  serveLearners(state);
+}
+
+/** Serves learners in turn while the tick's ration lasts. The others get more entries at once, some ticks later. */
+function serveLearners(state: RaftState): void {
+  const leading = leadershipOf(state);
+  const { learners } = leading;
+  const { messages } = state.nextReady;
+  for (let left = learners.length; left > 0 && leading.learnerRation > 0; left--) {
+    const sentCount = messages.length;
+    sendAppends(state, learners[leading.learnerTurn++ % learners.length]!);
+    if (messages.length > sentCount) leading.learnerRation--;
+  }
+}
+
+/** A new tick: learners that had to wait are served. */
+export function renewLearnerRation(state: RaftState): void {
+  const leading = leadershipOf(state);
+  if (leading.learnerRation === 0) leading.isBroadcastDue = true;
+  leading.learnerRation = LEARNER_RATION;
+}
+
+/** A read on a peer waits for the entries up to `index`: it does not wait for a ration, too. */
+export function serveReader(state: RaftState, peer: NodeId, index: LogIndex): void {
+  const leading = leadershipOf(state);
+  if (leading.learnerRation > 0) return;
+  const progress = leading.peers.get(peer);
+  if (progress !== undefined && progress.sentCommit < index) sendAppends(state, progress);
 }
 
 /** Fills the window of one peer. */

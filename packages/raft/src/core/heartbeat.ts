@@ -10,7 +10,7 @@
 import { assert } from "@kvs/env";
 
 import { commitTo, noteStable } from "./append.ts";
-import { leadershipOf } from "./leadership.ts";
+import { leadershipOf, type Progress } from "./leadership.ts";
 import { type HeartbeatRequest, type HeartbeatResponse } from "./message.ts";
 import { logDiffers } from "./raft-error.ts";
 import { type RaftState } from "./raft-state.ts";
@@ -20,6 +20,18 @@ import { sendNow, sendWithTerm } from "./ready.ts";
 export function broadcastHeartbeat(state: RaftState): void {
   const leading = leadershipOf(state);
   leading.heartbeatElapsed = 0;
+  sendRound(state, leading.others);
+}
+
+/** Sends a round for reads. Learners are left out: their answers confirm nothing. */
+export function askVoters(state: RaftState): void {
+  const { learners, otherVoters } = leadershipOf(state);
+  if (learners.length === 0) broadcastHeartbeat(state);
+  else sendRound(state, otherVoters);
+}
+
+function sendRound(state: RaftState, peers: readonly Progress[]): void {
+  const leading = leadershipOf(state);
   leading.round++;
   leading.own.ackedRound = leading.round;
   leading.own.promisedRound = leading.round;
@@ -27,7 +39,7 @@ export function broadcastHeartbeat(state: RaftState): void {
     leading.roundTimes.push({ round: leading.round, sentMs: state.nowMs });
   }
   const { current: format } = state.formats;
-  for (const progress of leading.others) {
+  for (const progress of peers) {
     const commitIndex = Math.min(state.commitIndex, progress.matchIndex);
     sendNow(state, {
       type: "heartbeat-request",

@@ -4,11 +4,17 @@
  */
 import { assert } from "@kvs/env";
 
-import { isWitness, membersOf } from "./configuration.ts";
+import { isVoter, isWitness, membersOf } from "./configuration.ts";
 import { type LogIndex, type NodeId } from "./ids.ts";
 import { type SnapshotMetadata } from "./message.ts";
 import { VoterSet } from "./quorum.ts";
 import { type RaftState } from "./raft-state.ts";
+
+/**
+ * How often in a tick a leader serves a learner. Were each turn's entries sent to each of 97 learners, it would spend
+ * most of its time on nodes that no write waits for.
+ */
+export const LEARNER_RATION = 25;
 
 export class Leadership {
   /** Every member, this node included; it stays itself even if it is no member any more. */
@@ -16,6 +22,12 @@ export class Leadership {
   readonly own: Progress;
   /** All but this node, ascending. */
   others: readonly Progress[] = [];
+  /** Those of them that vote, and those that do not. */
+  otherVoters: readonly Progress[] = [];
+  learners: readonly Progress[] = [];
+  /** What is left of `LEARNER_RATION` in this tick, and which learner is next. */
+  learnerRation: number = LEARNER_RATION;
+  learnerTurn = 0;
   voters: VoterSet<Progress>;
   /** Voters that hold data. */
   dataVoters: readonly Progress[] = [];
@@ -89,6 +101,12 @@ export class Leadership {
     }
     const find = (id: NodeId): Progress => this.peers.get(id)!;
     this.others = [...members].filter((id) => id !== state.self).map(find);
+    this.otherVoters = this.others;
+    this.learners = NO_PEERS;
+    if (configuration.learners.length > 0) {
+      this.otherVoters = this.others.filter(({ id }) => isVoter(configuration, id));
+      this.learners = this.others.filter(({ id }) => !isVoter(configuration, id));
+    }
     const { incoming, outgoing } = configuration;
     this.voters = new VoterSet(incoming.map(find), outgoing.map(find));
     const dataVoters = [...incoming, ...outgoing].filter((id) => !isWitness(configuration, id));
@@ -98,6 +116,9 @@ export class Leadership {
     if (this.transfer !== undefined && !members.has(this.transfer.to)) this.transfer = undefined;
   }
 }
+
+/** Most groups have no learner, and groups are many. */
+const NO_PEERS: readonly Progress[] = [];
 
 function newProgress(state: RaftState, id: NodeId): Progress {
   const { inflightMessagesMax, inflightMaxBytes } = state.settings;

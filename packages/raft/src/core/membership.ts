@@ -140,6 +140,8 @@ export function tickLearners(state: RaftState): void {
     const progress = leading.peers.get(id)!;
     progress.roundTicks++;
     if (progress.roundEnd === 0) progress.roundEnd = state.log.lastIndex; // the first round
+    // A learner that died ends no round any more.
+    if (progress.roundTicks > state.settings.electionTicksMax) progress.isCaughtUp = false;
     if (progress.matchIndex < progress.roundEnd) continue;
     // Ongaro's dissertation §4.2.1: a round brings what was there when it began; a short one is close.
     progress.isCaughtUp =

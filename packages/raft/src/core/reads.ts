@@ -14,7 +14,8 @@
  */
 import { assert } from "@kvs/env";
 
-import { broadcastHeartbeat } from "./heartbeat.ts";
+import { serveReader } from "./append.ts";
+import { askVoters } from "./heartbeat.ts";
 import { type LogIndex, NOBODY, type Term } from "./ids.ts";
 import {
   ackedRoundOf,
@@ -82,7 +83,7 @@ export function flushReads(state: RaftState): void {
     leading.pendingReads.push({ from, context, index, round });
   }
   leading.openRemoteReads.length = 0;
-  broadcastHeartbeat(state);
+  askVoters(state);
   assert(leading.round >= round, "the round that confirms a read is sent");
   confirmReads(state); // a group of one needs no answer
 }
@@ -134,6 +135,7 @@ function release(state: RaftState, read: PendingRead): void {
   }
   const { group, self: from, term } = state;
   const { from: to, context, index } = read;
+  serveReader(state, to, index);
   sendNow(state, { type: "read-response", group, from, to, term, context, index });
 }
 

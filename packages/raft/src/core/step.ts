@@ -11,7 +11,7 @@
  *   equal            the handler of the message
  *   below            answer with the own term where that helps the sender; else drop
  */
-import { stepAppendRequest, stepAppendResponse } from "./append.ts";
+import { renewLearnerRation, stepAppendRequest, stepAppendResponse } from "./append.ts";
 import {
   becomeFollower,
   handOver,
@@ -257,6 +257,7 @@ function tickLeader(state: RaftState): void {
 
 function tickHeartbeat(state: RaftState, count: number): void {
   const leading = leadershipOf(state);
+  renewLearnerRation(state);
   leading.heartbeatElapsed += count;
   if (leading.heartbeatElapsed < state.settings.heartbeatTicks) return;
   if (leading.asksToHibernate) broadcastHibernate(state);
