@@ -27,6 +27,8 @@ export interface PoolOptions {
   readonly dialer: Dialer;
   readonly settings: ClientSettings;
   readonly notify: ClientNotifier;
+  /** An attempt to reconnect begins. The returned function is called when it ends. */
+  readonly watchDial: (address: HostAddress) => () => void;
 }
 
 /** One of the connections that the pool keeps: open, being opened, or waiting to be. */
@@ -197,7 +199,9 @@ export class ConnectionPool {
     slot.timer = scheduleUpkeep(this.#environment.clock, delayMs, () => {
       slot.timer = undefined;
       const address = this.#topology.next();
-      this.#openOnce(slot, address).catch((error: unknown) => this.#failed(slot, address, error));
+      this.#openOnce(slot, address)
+        .catch((error: unknown) => this.#failed(slot, address, error))
+        .finally(this.#options.watchDial(address));
     });
   }
 

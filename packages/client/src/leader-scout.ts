@@ -9,6 +9,8 @@
  *
  * 1. Only a report of a later term proves that leadership has moved.
  * 2. A connection on which bytes move is not dead.
+ * 3. While the node is silent, the others are asked at each look: their first answer may come before the election ends.
+ * 4. They are also asked while an attempt to connect hangs, as one to a silent former leader does.
  */
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import {
@@ -39,6 +41,10 @@ const LOOK_MS = 150;
 const ANSWER_MS = 1000;
 /** That interval grows to this share of the time already waited, since the request may be a long count. */
 const ASK_SHARE = 0.25;
+/** While a node is silent, the interval is only this share of the time waited. */
+const SILENT_ASK_SHARE = 0.1;
+/** An attempt to connect that takes longer may hang. */
+const DIAL_LATE_MS = 100;
 /** The most nodes to ask. Any 4 of 7 nodes include a member of every majority. */
 const ASKED_MAX = 4;
 const STATUS_ID = 1;
@@ -62,8 +68,9 @@ export class LeaderScout {
   readonly #options: ScoutOptions;
   readonly #muteMs: number;
   readonly #watched = new Set<Channel>();
-  /** Nodes that were asked recently. */
-  readonly #resting = new Set<string>();
+  readonly #dials = new Set<{ readonly address: HostAddress; readonly sinceMs: number }>();
+  /** When nodes were asked, of those that were recently. */
+  readonly #askedMs = new Map<string, number>();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -77,7 +84,18 @@ export class LeaderScout {
   watch(channel: Channel): void {
     if (this.#isClosed) return;
     this.#watched.add(channel);
-    this.#timer ??= scheduleUpkeep(this.#environment.clock, LOOK_MS, () => this.#look());
+    this.#lookSoon();
+  }
+
+  /** Watches an attempt to connect, until the returned function is called. */
+  watchDial(address: HostAddress): () => void {
+    const dial = { address, sinceMs: this.#environment.clock.monotonicMs() };
+    // The client may be unable to reach the reported addresses, and must not be sent there from one that it does reach.
+    if (!this.#isClosed && this.#options.topology.members.some((each) => isSame(each, address))) {
+      this.#dials.add(dial);
+      this.#lookSoon();
+    }
+    return () => void this.#dials.delete(dial);
   }
 
   close(): void {
@@ -85,26 +103,48 @@ export class LeaderScout {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#watched.clear();
+    this.#dials.clear();
   }
 
   #look(): void {
     this.#timer = undefined;
     const nowMs = this.#environment.clock.monotonicMs();
     const late = this.#findLate(nowMs);
-    if (this.#watched.size === 0) return;
-    this.#timer = scheduleUpkeep(this.#environment.clock, LOOK_MS, () => this.#look());
-    if (late.size === 0) return;
-    for (const channel of late.keys()) channel.ask(nowMs);
+    if (this.#watched.size > 0 || this.#dials.size > 0) this.#lookSoon();
+    const { topology } = this.#options;
+    for (const { address, sinceMs } of this.#dials) {
+      const waitedMs = nowMs - sinceMs;
+      if (waitedMs < DIAL_LATE_MS) continue;
+      this.#askOthers(topology.members, [address], waitedMs * SILENT_ASK_SHARE);
+    }
+    if (late.size === 0) {
+      for (const [name, atMs] of this.#askedMs) {
+        if (nowMs - atMs >= ANSWER_MS) this.#askedMs.delete(name);
+      }
+      return;
+    }
+    const channels = [...late.keys()];
+    const isSilent = channels.some((channel) => channel.silentMs(nowMs) >= LATE_MS);
+    for (const channel of channels) channel.ask(nowMs);
     this.#leaveDeposed(nowMs);
-    const restMs = Math.max(ANSWER_MS, Math.max(...late.values()) * ASK_SHARE);
-    const lateAt = new Set([...late.keys()].map(({ address }) => describeHost(address)));
-    const others = this.#options.topology.addresses.filter(
-      (each) => !lateAt.has(describeHost(each)),
+    const waitedMs = Math.max(...late.values());
+    this.#askOthers(
+      topology.addresses,
+      channels.map(({ address }) => address),
+      isSilent ? waitedMs * SILENT_ASK_SHARE : Math.max(ANSWER_MS, waitedMs * ASK_SHARE),
     );
-    for (const address of others.slice(0, ASKED_MAX)) this.#ask(address, restMs);
-    for (const channel of late.keys()) {
+    for (const channel of channels) {
       if (this.#isMute(channel, nowMs)) this.#ask(channel.address, ANSWER_MS);
     }
+  }
+
+  #lookSoon(): void {
+    this.#timer ??= scheduleUpkeep(this.#environment.clock, LOOK_MS, () => this.#look());
+  }
+
+  #askOthers(all: readonly HostAddress[], late: readonly HostAddress[], restMs: number): void {
+    const others = all.filter((each) => !late.some((address) => isSame(each, address)));
+    for (const address of others.slice(0, ASKED_MAX)) this.#ask(address, restMs);
   }
 
   /** The late channels and their delays. Stops watching channels without pending requests. */
@@ -136,9 +176,9 @@ export class LeaderScout {
   /** Requests a node's status over a new connection, at most once in `restMs`. */
   #ask(address: HostAddress, restMs: number): void {
     const name = describeHost(address);
-    if (this.#resting.has(name)) return;
-    this.#resting.add(name);
-    scheduleUpkeep(this.#environment.clock, restMs, () => this.#resting.delete(name));
+    const nowMs = this.#environment.clock.monotonicMs();
+    if (nowMs - (this.#askedMs.get(name) ?? -Infinity) < restMs) return;
+    this.#askedMs.set(name, nowMs);
     this.#askOnce(address).catch((error: unknown) => {
       if (!isKvsError(error)) throw error; // otherwise the node is unreachable, or refuses
     });

@@ -59,8 +59,10 @@ export class NodeConnections {
     const dialer = new Dialer(environment, database, settings.name, options);
     this.#topology = topology;
     this.#handlers = handlers;
-    this.pool = new ConnectionPool(environment, { topology, dialer, settings, notify }, handlers);
-    this.members = new MemberChannels(environment, { topology, dialer, settings }, handlers);
+    const shared = { topology, dialer, settings };
+    const watchDial = (address: HostAddress): (() => void) => this.#scout.watchDial(address);
+    this.pool = new ConnectionPool(environment, { ...shared, notify, watchDial }, handlers);
+    this.members = new MemberChannels(environment, shared, handlers);
     this.#scout = new LeaderScout(environment, {
       topology,
       dialer,

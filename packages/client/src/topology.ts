@@ -27,7 +27,7 @@ export class Topology {
     this.#addresses = seeds;
   }
 
-  /** The reported members; empty before the first report. */
+  /** The reported members, voters first: most of those are up. Empty before the first report. */
   get members(): readonly HostAddress[] {
     return this.#members;
   }
@@ -91,7 +91,9 @@ export class Topology {
     const { clusterId, appliedIndex } = status;
     if (clusterId !== this.#toldBy.clusterId || appliedIndex >= this.#toldBy.appliedIndex) {
       this.#toldBy = { clusterId, appliedIndex };
-      this.#members = members.flatMap(({ address }) => parseAddress(address) ?? []);
+      this.#members = members
+        .toSorted((one, other) => Number(one.role === "learner") - Number(other.role === "learner"))
+        .flatMap(({ address }) => parseAddress(address) ?? []);
       this.#list();
     }
     const leads = members.find(({ name }) => name === status.leaderName);

@@ -80,6 +80,39 @@ test("a connection that opens into nothing is given up for one to another node",
   });
 });
 
+test("a client that asked for the leader before the election ended soon asks again", async () => {
+  await withCluster({}, async (world) => {
+    const db = await world.connect();
+    await db.kv.put("a", 1);
+    await world.sleep(1500);
+    world.simulation.host("n1").pause(60_000);
+    world.simulation.after(600, () => world.lead("n3"));
+    const beforeMs = world.environment.clock.monotonicMs();
+
+    await db.kv.get("a");
+
+    expect(world.environment.clock.monotonicMs() - beforeMs).toBeLessThan(800);
+    await db.close();
+  });
+});
+
+test("a client that is sent to a silent node does not wait for that connection", async () => {
+  await withCluster({}, async (world) => {
+    const db = await world.connect();
+    await db.kv.put("a", 1);
+    await world.sleep(1500);
+    world.simulation.host("n2").pause(60_000);
+    world.lead("n2");
+    world.simulation.after(100, () => world.lead("n3"));
+    const beforeMs = world.environment.clock.monotonicMs();
+
+    await db.kv.put("a", 2);
+
+    expect(world.environment.clock.monotonicMs() - beforeMs).toBeLessThan(500);
+    await db.close();
+  });
+});
+
 /** Leadership moves, nodes die, stand still and come back, at any moment. */
 async function disturb(world: ClusterWorld, random: Random, runMs: number): Promise<void> {
   const order = ["n1", "n2", "n3"] as const;

@@ -18,6 +18,16 @@ function statusOf(nodeName: string, leaderName: string | undefined, term: number
   return { ...known, commitIndex: 0, appliedIndex: 0, nextId: 4, members };
 }
 
+test("voters come before learners, most of which may be gone", () => {
+  const topology = new Topology([at("n1:1")]);
+  const status = statusOf("n2", "n2", 1);
+  const members = status.members.with(0, { ...status.members[0]!, role: "learner" });
+
+  topology.learn({ ...status, members }, at("n2:1"));
+
+  expect(topology.addresses.map(({ host }) => host)).toEqual(["n2", "n3", "n1"]);
+});
+
 test("hosts of the URL come in turn until one leads", () => {
   const topology = new Topology([at("a:1"), at("b:1")]);
 
