@@ -24,6 +24,15 @@ const LOOK_MS = 200;
 /** After this many checks without a leader, five seconds, a node asks whether it is still a member. */
 const LEADERLESS_LOOKS = 25;
 
+/** It asks so many members, voters first. */
+const ASKED_MAX = 9;
+
+/**
+ * A voter that is silent for so long gives its vote to a learner. Otherwise the loss of two nodes, hours apart, would stop
+ * a cluster of a hundred. Most restarts are over sooner.
+ */
+const SILENT_VOTER_MS = 10_000;
+
 /** A member list and its version. */
 export interface VersionedList {
   readonly value: MemberList;
@@ -55,6 +64,8 @@ export interface MemberKeeperParts {
  * Brings the Raft configuration in line with the book, one change at a time. Every node reads the book; only the leader
  * acts. The next check, on this leader or another, finishes a change that was interrupted.
  *
+ *                                          ┌────────silent for long──────────┐
+ *                                          ▼                                 │
  *   invited ──answers at its address──▶ learner ──caught up, and wanted──▶ voter ──leaving──▶ gone
  *      └──────────(as witness)──────────────────────────────────────────▶ witness ─────┘
  */
@@ -110,7 +121,13 @@ export class MemberKeeper {
     const { environment, node, roster } = this.#parts;
     this.#leaderless = node.leader === undefined ? this.#leaderless + 1 : 0;
     if (this.#leaderless !== LEADERLESS_LOOKS) return;
-    const seeds = roster.members.filter(({ id }) => id !== roster.self).map((each) => each.address);
+    const isVoter = ({ id }: { readonly id: NodeId }): number =>
+      Number(node.configuration.incoming.includes(id));
+    const seeds = roster.members
+      .filter(({ id }) => id !== roster.self)
+      .toSorted((one, other) => isVoter(other) - isVoter(one))
+      .slice(0, ASKED_MAX)
+      .map(({ address }) => address);
     const reason = await whyStranger(environment, roster, seeds);
     if (reason === undefined) return;
     const message = "this node belongs to no cluster any more; stop it";
@@ -174,41 +191,53 @@ export class MemberKeeper {
     return true;
   }
 
-  /** Starts replicating to an invited node once it answers at its address. */
+  /** Starts replicating to the invited nodes that answer at their addresses: to a witness alone, to learners all at once. */
   async #takeIn({ members }: MemberList, configuration: Configuration): Promise<boolean> {
-    const { environment, node, roster } = this.#parts;
-    for (const member of members) {
-      if (member.isLeaving || isMember(configuration, member.id)) continue;
-      const found = await askNode(environment, member.address);
-      const isThere = found?.members.some(
-        ({ id, name }) => id === member.id && name === found.nodeName,
-      );
-      if (found?.clusterId !== roster.clusterId || isThere !== true) continue;
-      const type = member.isWitness ? "add-witness" : "add-learner";
-      const operations: MembershipOperation[] = [{ type, node: member.id }];
-      const before = members.find(({ successor }) => successor === member.id);
-      if (member.isWitness && before !== undefined && isMember(configuration, before.id)) {
-        operations.push({ type: "remove", node: before.id });
-      }
-      await node.changeMembership(operations, { allowLagging: member.isWitness });
-      this.#tell("a node joins", member);
-      return true;
+    const invited = members.filter(
+      ({ id, isLeaving }) => !isLeaving && !isMember(configuration, id),
+    );
+    const areThere = await Promise.all(invited.map((member) => this.#isThere(member)));
+    const present = invited.filter((_, at) => areThere[at]);
+    if (present.length === 0) return false;
+    const witness = present.find(({ isWitness }) => isWitness);
+    const taken = witness === undefined ? present : [witness];
+    const type = witness === undefined ? "add-learner" : "add-witness";
+    const operations = taken.map(({ id }): MembershipOperation => ({ type, node: id }));
+    const before = witness && members.find(({ successor }) => successor === witness.id);
+    if (before !== undefined && isMember(configuration, before.id)) {
+      operations.push({ type: "remove", node: before.id });
     }
-    return false;
+    await this.#parts.node.changeMembership(operations, { allowLagging: witness !== undefined });
+    for (const member of taken) this.#tell("a node joins", member);
+    return true;
   }
 
-  /** Promotes a learner if a voter is needed. Raft refuses one that has not caught up. */
+  async #isThere(member: MemberEntry): Promise<boolean> {
+    const { environment, roster } = this.#parts;
+    const found = await askNode(environment, member.address);
+    if (found?.clusterId !== roster.clusterId) return false;
+    return found.members.some(({ id, name }) => id === member.id && name === found.nodeName);
+  }
+
+  /** Promotes a learner if a voter is needed, or in exchange for a silent one. Raft refuses one that has not caught up. */
   async #promote({ members }: MemberList, configuration: Configuration): Promise<boolean> {
-    const { node, settings } = this.#parts;
+    const { node, settings, quorum } = this.#parts;
     const { incoming, witnesses, learners } = configuration;
     const hasRoom = incoming.length - witnesses.length < settings.replicationFactor;
+    const silentIds = quorum.silentFor(SILENT_VOTER_MS);
+    const silent = members.find(({ id, isWitness, isLeaving }) => {
+      return silentIds.includes(id) && incoming.includes(id) && !isWitness && !isLeaving;
+    });
     for (const member of members) {
       if (member.isLeaving || !learners.includes(member.id)) continue;
       const before = members.find(({ successor }) => successor === member.id);
       const isSuccessor = before !== undefined && incoming.includes(before.id);
-      if (!hasRoom && !isSuccessor) continue;
       const operations: MembershipOperation[] = [{ type: "add-voter", node: member.id }];
       if (isSuccessor) operations.push({ type: "remove", node: before.id });
+      else if (!hasRoom) {
+        if (silent === undefined) continue;
+        operations.push({ type: "add-learner", node: silent.id });
+      }
       try {
         await node.changeMembership(operations);
       } catch (error) {
@@ -216,6 +245,7 @@ export class MemberKeeper {
         throw error;
       }
       this.#tell("a node votes from now on", member);
+      if (!isSuccessor && !hasRoom) this.#tell("a silent node votes no more", silent!);
       return true;
     }
     return false;

@@ -23,7 +23,7 @@ export interface MemberServiceParts {
   readonly replica: ReplicaAccess;
   readonly state: ReplicaState;
   readonly file: NodeFile;
-  readonly transport: Pick<NetworkTransport, "reaches">;
+  readonly transport: Pick<NetworkTransport, "reaches" | "send">;
   /** What the node was told at its start. */
   readonly options: {
     readonly cluster: ClusterOptions;
@@ -66,6 +66,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
     roster,
     quorum,
     reaches: (id) => transport.reaches(id),
+    greet: (id) => transport.send(id, []),
     founders: () => file.founders,
     told: [...told.values(), ...seeds],
   });

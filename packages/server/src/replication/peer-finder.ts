@@ -1,4 +1,4 @@
-import { type Environment, type Timer } from "@kvs/env";
+import { type Environment, type Timer, shuffle } from "@kvs/env";
 import { type ClusterStatus, type Founder } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode, idOf } from "./ask-node.ts";
@@ -14,6 +14,11 @@ const HINTS_MAX = 200;
 const ADDRESS = /^[\w.:[\]-]+:\d{1,5}$/;
 /** A node logs a warning after this many failed searches in a row, about five seconds. */
 const PATIENT_LOOKS = 4;
+/**
+ * A learner without a leader asks the voters, and so many others in case the voters have changed. Each answer lists all
+ * members: if a hundred nodes asked each other, one search would take 120 MB.
+ */
+const LEARNERS_ASKED_MAX = 2;
 
 export interface PeerFinderParts {
   readonly environment: Environment;
@@ -22,6 +27,8 @@ export interface PeerFinderParts {
   readonly quorum: Quorum;
   /** Whether this node's messages reach another node. */
   readonly reaches: (id: NodeId) => boolean;
+  /** Connects to another node, which learns from that where this one listens. */
+  readonly greet: (id: NodeId) => void;
   /** The disks with which the cluster began, if this node knows them. */
   readonly founders: () => readonly Founder[] | undefined;
   /** Addresses that this node was told at its start. */
@@ -133,7 +140,19 @@ export class PeerFinder {
     if (this.#isClosed) return;
     const hasMoved = this.#note(missing, answers);
     this.#delayMs = hasMoved ? LOOK_MS_MIN : Math.min(2 * this.#delayMs, LOOK_MS_MAX);
+    this.#greetLeader(answers);
     if (!hasMoved) this.#tell(missing, answers);
+  }
+
+  /** A voter that has moved tells its address as it campaigns. A learner or a witness would stay silent for ever. */
+  #greetLeader(answers: ReadonlyMap<string, ClusterStatus>): void {
+    const { node, roster, greet } = this.#parts;
+    const { learners, witnesses } = node.configuration;
+    if (node.leader !== undefined || ![...learners, ...witnesses].includes(roster.self)) return;
+    for (const status of answers.values()) {
+      const id = status.members.find(({ isLeader }) => isLeader)?.id;
+      if (id !== undefined && id !== roster.self) greet(id);
+    }
   }
 
   /** Whether the node that answered appears to belong to this cluster. */
@@ -149,14 +168,21 @@ export class PeerFinder {
    * leader. A follower may hear a leader that has moved while its answers still go to the old address.
    */
   #missing(): ReadonlySet<NodeId> {
-    const { node, roster, quorum, reaches } = this.#parts;
+    const { environment, node, roster, quorum, reaches } = this.#parts;
     const { leader } = node;
     const others = roster.members.map(({ id }) => id).filter((id) => id !== roster.self);
     if (node.role === "leader") {
       return new Set(others.filter((id) => !quorum.isActive(id) || !reaches(id)));
     }
-    if (leader === undefined) return new Set(others);
-    return new Set(reaches(leader) ? [] : [leader]);
+    // Only the others can tell of a leader that joined while this node was down.
+    const isKnown = leader !== undefined && roster.peer(leader) !== undefined;
+    if (isKnown) return new Set(reaches(leader) ? [] : [leader]);
+    const { incoming, outgoing } = node.configuration;
+    const isVoter = (id: NodeId): boolean => incoming.includes(id) || outgoing.includes(id);
+    if (isVoter(roster.self)) return new Set(others);
+    const rest = others.filter((id) => !isVoter(id));
+    const some = shuffle(environment.random, rest).slice(0, LEARNERS_ASKED_MAX);
+    return new Set([...others.filter(isVoter), ...some]);
   }
 
   /** Records which node answered at which address. @returns Whether a member has moved. */
@@ -199,7 +225,10 @@ export class PeerFinder {
     const { environment, node, roster } = this.#parts;
     if (node.leader !== undefined || this.#missedLooks < PATIENT_LOOKS) return;
     const there = new Set([...answers.values()].map(idOf));
-    const silent = roster.members.filter(({ id }) => missing.has(id) && !there.has(id));
+    const { learners } = node.configuration;
+    const silent = roster.members.filter(({ id }) => {
+      return missing.has(id) && !there.has(id) && !learners.includes(id);
+    });
     const unreached = silent.map(({ name, address }) => `${name} at ${address}`).join(", ");
     if (unreached === this.#told || unreached === "") return;
     this.#told = unreached;

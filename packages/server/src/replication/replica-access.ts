@@ -7,6 +7,7 @@ import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
 import { Leadership } from "./leadership.ts";
 import { CLUSTER_DATABASE } from "./member-book.ts";
+import { PacedQuestions } from "./paced-questions.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
 import { type WriteAnswers, repeatWrite } from "./repeat-write.ts";
@@ -20,11 +21,9 @@ import { type StoreMachine } from "./store-machine.ts";
 const CATCH_UP_MS = 2000;
 /**
  * How often a node checks the freshness of its data unasked, so that it can still answer reads with bounded staleness
- * just after it is cut off. Each check costs the leader a round of heartbeats, so nodes of a large cluster check less
- * often.
+ * just after it is cut off.
  */
 const CONTACT_MS = 1000;
-const CONTACT_MS_PER_NODE = 250;
 
 export interface ReplicaAccessParts {
   readonly environment: Environment;
@@ -46,6 +45,7 @@ export class ReplicaAccess {
   /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
   enable: EngineParts["enable"];
   readonly #parts: ReplicaAccessParts;
+  readonly #questions: PacedQuestions;
   #confirming: Promise<void> | undefined;
   /** The replica has every write that was acknowledged before this time. */
   #confirmed = { monotonicMs: -Infinity, wallMs: -Infinity };
@@ -59,6 +59,7 @@ export class ReplicaAccess {
     this.#parts = parts;
     this.#reader = reader;
     const { environment, node, machine, diskSpace, state } = parts;
+    this.#questions = new PacedQuestions(environment.clock, () => this.#readIndex());
     this.leadership = new Leadership({
       environment,
       node,
@@ -120,6 +121,8 @@ export class ReplicaAccess {
    */
   async confirm(freshness?: Freshness): Promise<void> {
     if (this.isFresh(freshness)) return;
+    const { node, roster } = this.#parts;
+    if (node.role !== "leader") return this.#questions.join(roster.members.length - 1);
     if (this.#confirming === undefined) {
       this.#confirming = this.#readIndex();
       // Reads that ask before the next microtask share this confirmation; later ones need their own.
@@ -212,8 +215,7 @@ export class ReplicaAccess {
   /** Asks again and again how new the data here are, so that a node that is cut off knows how old they can be. */
   #keepContact(): void {
     const { environment, node, roster } = this.#parts;
-    const delayMs = Math.max(CONTACT_MS, roster.members.length * CONTACT_MS_PER_NODE);
-    this.#contactTimer = environment.clock.schedule(delayMs, () => {
+    this.#contactTimer = environment.clock.schedule(CONTACT_MS, () => {
       const isAsked = !this.#isAlone && !node.configuration.witnesses.includes(roster.self);
       const asked = isAsked ? this.#readIndex() : Promise.resolve();
       void asked

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { hasTurn } from "../../../../vitest.config.ts";
 import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
@@ -77,6 +77,40 @@ test("nodes beyond the replication factor hold the data, serve reads, and take a
     await node(first).leaveCluster(lost);
     await until(() => roleOf(world, first, "n4") === "voter");
     expect(node(first).status().members).toHaveLength(3);
+  });
+});
+
+test("a voter that is silent for long gives its vote to a learner that answers, and comes back as a learner", async () => {
+  await withNodes({ spares: ["n4", "n5"] }, async (world) => {
+    const { leader, app, until, crash, restart, sleep } = world;
+    const first = await leader();
+    const [lost, other] = ["n1", "n2", "n3"].filter((name) => name !== first);
+    for (const name of ["n4", "n5"]) await join(world, name);
+    await sleep(1000);
+
+    crash("n4");
+    crash(lost!);
+    await (await app(first)).kv.put("a", 1);
+    await until(() => roleOf(world, first, lost!) === "learner");
+    crash(other!);
+
+    await (await app(first)).kv.put("a", 2);
+    expect(["n4", "n5"].map((name) => roleOf(world, first, name))).toEqual(["learner", "voter"]);
+    await restart(lost!);
+    await until(() => roleOf(world, lost!, lost!) === "learner");
+  });
+});
+
+test("nodes that join at once become learners by one change of members", async () => {
+  const spares = ["n4", "n5", "n6"];
+  await withNodes({ spares }, async (world) => {
+    const { raft } = world.node(await world.leader());
+    const change = vi.spyOn(raft, "changeMembership");
+
+    await Promise.all(spares.map((name) => join(world, name)));
+    await world.until(() => raft.configuration.learners.length === spares.length);
+
+    expect(change.mock.calls.length).toBeLessThan(spares.length);
   });
 });
 

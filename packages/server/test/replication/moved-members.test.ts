@@ -1,7 +1,7 @@
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
-import { grow } from "./growth.ts";
+import { grow, join, roleOf } from "./growth.ts";
 
 const NAMES = ["n1", "n2", "n3"];
 
@@ -59,6 +59,41 @@ test("a node that moves alone is found by those that were told nothing", async (
     await restart(moved);
     await until(() => node(moved).raft.leader !== undefined);
     await until(() => NAMES.every((name) => addressesOf(world, name).includes(`${moved}:6000`)));
+  });
+});
+
+test("a learner that moves is found, although it never campaigns", async () => {
+  await withNodes({ spares: ["n4"] }, async (world) => {
+    const { node, until, restart, crash, ports, sleep } = world;
+    await join(world, "n4");
+    await until(() => roleOf(world, "n4", "n4") === "learner");
+    await sleep(500);
+
+    crash("n4");
+    ports.set("n4", 6000);
+    await restart("n4");
+    node("n4").listensAt("n4:6000");
+
+    await until(() => node("n4").raft.leader !== undefined);
+    await until(() => addressesOf(world, "n1").includes("n4:6000"));
+  });
+});
+
+test("a node that comes back follows a leader that joined while it was down", async () => {
+  await withNodes({ spares: ["n4"], membership: { replicationFactor: 5 } }, async (world) => {
+    const { leader, app, node, until, restart, kill } = world;
+    const first = await leader();
+    const away = NAMES.find((name) => name !== first)!;
+    kill(away);
+    await join(world, "n4");
+    await until(() => node(first).raft.configuration.incoming.length === 4);
+    await until(() => node(first).raft.configuration.outgoing.length === 0);
+    await node(first).transferLeadership("n4");
+    const { version } = await (await app(await leader())).kv.put("a", 1);
+
+    await restart(away);
+
+    await until(() => node(away).store.publishedTs >= version);
   });
 });
 
