@@ -57,6 +57,7 @@ async function runRequest(
   const machine = describeMachine();
   const result = await runMeasures(measures, {
     isQuick,
+    losses: request.losses,
     wantsRow: (id) => matchesFilters(id, filters),
     wantsPeer: (name) => peers === undefined || peers.includes(name),
     progress: (id) => console.warn(`measuring ${id}\n`),

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { closestName } from "@kvs/env";
-import { Command, CommanderError } from "commander";
+import { Command, CommanderError, InvalidArgumentError } from "commander";
 
 /** What the user asked for, checked as far as it can be without running anything. */
 export interface BenchRequest {
@@ -10,6 +10,8 @@ export interface BenchRequest {
   /** Peers to measure against; `undefined` means all there are. */
   readonly peers: readonly string[] | undefined;
   readonly isQuick: boolean;
+  /** Of each kind, in the suite `failover`; `undefined` means its own number. */
+  readonly losses: number | undefined;
   /** Rows to run, as patterns; empty means all. */
   readonly filters: readonly string[];
 }
@@ -48,12 +50,19 @@ export function parseArguments(
   const suite = command.args[0] ?? "";
   const names = suites.map(({ name }) => name);
   if (!names.includes(suite)) throw new UsageError(unknownName("suite", suite, names));
-  const options = command.opts<{ json?: string; peers?: string; quick?: true; filter?: string }>();
+  const options = command.opts<{
+    json?: string;
+    peers?: string;
+    quick?: true;
+    losses?: number;
+    filter?: string;
+  }>();
   return {
     suite,
     jsonPath: options.json === undefined ? undefined : resolve(folder, options.json),
     peers: options.peers === undefined ? undefined : parsePeers(options.peers),
     isQuick: options.quick === true,
+    losses: options.losses,
     filters: splitList(options.filter ?? ""),
   };
 }
@@ -91,6 +100,7 @@ function describeCommand(
     .option("--json <file>", "write the figures to this file, as JSON")
     .option("--peers <list>", 'measure only against these peers, by name; "none" for KVS alone')
     .option("--quick", "small sizes and one pair: shows that it works, gives no figures to quote")
+    .option("--losses <count>", "failover: lose the leader so often in each way", parseCount)
     .option("--filter <ids>", "only these rows: ids, beginnings of ids, or patterns with *")
     .addHelpText("after", `\nSuites:\n${list.join("\n")}`)
     .showSuggestionAfterError()
@@ -104,6 +114,11 @@ function captureOutput(command: Command): string[] {
   };
   command.configureOutput({ writeOut: write, writeErr: write });
   return output;
+}
+
+function parseCount(text: string): number {
+  if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("It is an integer from 1 to 999999.");
 }
 
 function parsePeers(list: string): string[] {

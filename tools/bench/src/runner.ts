@@ -20,6 +20,7 @@ const FILES_FOLDER = join(import.meta.dirname, "../node_modules/.cache");
 /** What to run, and how thoroughly. */
 export interface RunOptions {
   readonly isQuick: boolean;
+  readonly losses?: number | undefined;
   /** Whether this row is wanted; `id` is complete, with the peer if there is one. */
   readonly wantsRow: (id: string) => boolean;
   /** Whether this peer is wanted at all. */
@@ -171,7 +172,8 @@ class MeasureRun {
   }
 
   #context(isWarmUp: boolean): RunContext {
-    return createContext({ isQuick: this.#options.isQuick, isWarmUp, ...this.#place });
+    const { isQuick, losses } = this.#options;
+    return createContext({ isQuick, losses, isWarmUp, ...this.#place });
   }
 }
 

@@ -56,6 +56,8 @@ export interface Peer extends Contender {
 export interface RunContext {
   /** Small sizes: the figures only show that everything works. */
   readonly isQuick: boolean;
+  /** How often a leader is lost in each way, if the user has said so. */
+  readonly losses?: number | undefined;
   /** A sample that is thrown away, so that code is compiled and caches are filled. */
   readonly isWarmUp: boolean;
   /** Opens what takes long to start. */
@@ -74,6 +76,7 @@ const WARM_UP_FRACTION = 1 / 4;
 /** Makes the context of one sample. */
 export function createContext(options: {
   readonly isQuick: boolean;
+  readonly losses?: number | undefined;
   readonly isWarmUp: boolean;
   readonly folder: string;
   readonly subjects?: Subjects;

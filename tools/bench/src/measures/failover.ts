@@ -63,7 +63,7 @@ export async function runFailovers(context: RunContext, loss: Loss): Promise<Fai
   const outagesMs: number[] = [];
   let falseElections = 0;
   let { term } = await untilWhole(database);
-  for (let run = 0; run < (context.isQuick ? 1 : RUNS); run++) {
+  for (let run = 0; run < (context.losses ?? (context.isQuick ? 1 : RUNS)); run++) {
     await sleep(peaceMs);
     const leader = await leaderOf(database);
     falseElections += (await termOf(database)) - term;
