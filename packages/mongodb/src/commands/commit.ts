@@ -26,9 +26,9 @@ import {
 import type { Scope } from "../command.ts";
 import { Members } from "./members.ts";
 
-/** A part leaves each document room for some hundred entries of indexes. */
+/** A commit has room for 500,000 entries of indexes: some hundred for each document, and one for each word of a text. */
 const PART_STATEMENTS = 1000;
-const PART_BYTES: number = 4 << 20;
+const PART_BYTES: number = 1 << 20;
 /** Errors that keep their message and key: 100,000 of these would not fit an answer. */
 const MESSAGES_MAX = 1000;
 
