@@ -90,6 +90,7 @@ test("the rows that others ask for by name are there", () => {
       "server.latency-put.1@redis",
       "server.cpu-micros-get",
       "server.cpu-micros-put",
+      "server.main-thread-micros-put",
       ...[
         "get.64",
         "equality.64",

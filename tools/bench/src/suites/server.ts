@@ -1,6 +1,7 @@
 import { connect } from "@kvs/client";
 import { assert } from "@kvs/env";
 import { type Transaction } from "@kvs/protocol";
+import { mainThreadMicrosOf } from "../cpu.ts";
 import { runCallers } from "../load.ts";
 import { keyValueLoad } from "../measures/key-value-load.ts";
 import { type Sample } from "../sample.ts";
@@ -20,7 +21,7 @@ import {
 import { type ImportRun, importRun, importedFolder, warmUpImport } from "../servers/import-runs.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
 import { waits } from "../servers/waits.ts";
-import { type Measure, type Suite } from "../suite.ts";
+import { type Measure, type RunContext, type Suite } from "../suite.ts";
 
 const openOneEtcd = openEtcd(1);
 const TRANSACTIONS = 20_000;
@@ -59,6 +60,7 @@ export const serverSuite: Suite = {
     latency("put", 1500),
     cpuMicros("get", 200_000),
     cpuMicros("put", 100_000),
+    mainThreadMicros(),
     transactions(),
     ...waits(),
   ],
@@ -211,30 +213,48 @@ function cpuMicros(operation: KeyLoad["operation"], operations: number): Measure
   });
 }
 
+/** The part of `server.cpu-micros-put` that the event loop's thread takes, which bounds the rate. */
+function mainThreadMicros(): Measure {
+  return onKvs("server.main-thread-micros-put", "µs", async (subject, context) => {
+    const operations = context.operations(100_000);
+    const before = mainThreadMicrosOf(subject.pid);
+    const sample = await subject.run({ operation: "put", callers: 512, operations });
+    return { ...sample, value: (mainThreadMicrosOf(subject.pid) - before) / operations };
+  });
+}
+
 /** Two reads and two writes in a transaction, each a question and an answer, 64 callers. */
 function transactions(): Measure {
+  return onKvs("server.txn-p99-ms.64", "ms", async ({ database, keys, pid }, context) => {
+    const sample = await runCallers(
+      64,
+      context.operations(TRANSACTIONS),
+      (index) =>
+        database.transaction((tx) =>
+          readAndWrite(tx, keyAt(2 * index, keys), keyAt(2 * index + 1, keys)),
+        ),
+      pid,
+    );
+    return { ...sample, value: sample.p99! };
+  });
+}
+
+/** A time of one server with the keys, without a peer. */
+function onKvs(
+  id: string,
+  unit: Measure["unit"],
+  run: (subject: KvsKeyValues, context: RunContext) => Promise<Sample>,
+): Measure {
   let subject: KvsKeyValues;
   return {
-    id: "server.txn-p99-ms.64",
-    unit: "ms",
+    id,
+    unit,
     better: "less",
     prepare: async (context) => {
       subject = await context.subjects.open(openKvs, context);
       return { type: "ready", dispose: () => context.subjects.release(subject) };
     },
-    run: async (context) => {
-      const { database, keys, pid } = subject;
-      const sample = await runCallers(
-        64,
-        context.operations(TRANSACTIONS),
-        (index) =>
-          database.transaction((tx) =>
-            readAndWrite(tx, keyAt(2 * index, keys), keyAt(2 * index + 1, keys)),
-          ),
-        pid,
-      );
-      return { ...sample, value: sample.p99! };
-    },
+    run: (context) => run(subject, context),
   };
 }
 
