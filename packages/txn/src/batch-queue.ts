@@ -4,6 +4,7 @@ import { PageMiss, type Pager } from "@kvs/pager";
 import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal";
 import { type ApplicationState, type BatchApplication } from "./batch-application.ts";
 import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "./batch-format.ts";
+import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "./space-reservation.ts";
 import { type BatchWriter } from "./commit-pipe.ts";
 import { type Forest } from "./forest.ts";
@@ -27,6 +28,7 @@ export interface BatchQueueParts {
   readonly guard: MutationGuard;
   readonly publisher: Publisher;
   readonly application: BatchApplication;
+  readonly run: BatchRun;
   readonly space: SpaceReservation;
   readonly logSync: LogSync;
   readonly liveUndo: LiveUndo;
@@ -79,6 +81,21 @@ export class BatchQueue {
       : this.#submitNow(batch, timestamp, writer);
   }
 
+  /** See `ReplicatedWrites.applyRun`. */
+  submitRun(batches: readonly StampedBatch[], from: number): number {
+    const to = endOfRun(batches, from);
+    if (to - from < 2 || this.#isBusy) return from;
+    let bytes = 0;
+    for (let at = from; at < to; at++) bytes += batches[at]!.batch.length;
+    if (this.#mustWait(bytes, to - from, 1)) return from;
+    const end = this.#parts.run.apply(batches, from, to);
+    if (end === from) return from;
+    const { timestamp } = batches[end - 1]!;
+    this.#parts.time.witness(timestamp);
+    void this.#publish(timestamp, undefined);
+    return end;
+  }
+
   /** What a batch asks for. */
   demandOf(batch: Uint8Array): Demand {
     return demandOf(batch, this.#counter);
@@ -119,11 +136,11 @@ export class BatchQueue {
   }
 
   /** Whether a batch of this size cannot be applied at once. */
-  #mustWait(batchBytes: number, rows: number): boolean {
+  #mustWait(batchBytes: number, rows: number, splits: number = rows): boolean {
     const { wal, guard, space, logSync, delayMs } = this.#parts;
     if (guard.isPoisoned || this.#budget.isSpent()) return true;
     if (wal.bufferedBytes >= BUFFERED_BYTES_MAX || logSync.stall !== undefined) return true;
-    return delayMs() > 0 || !space.isAvailable(batchBytes, rows);
+    return delayMs() > 0 || !space.isAvailable(batchBytes, rows, splits);
   }
 
   readonly #run = (): ApplicationState => this.#parts.application.run();

@@ -10,6 +10,7 @@ export {
   encodeDistinctInTurns,
   takeHeadroom,
 } from "./batch-format.ts";
+export { type StampedBatch } from "./batch-run.ts";
 export { type StoreFinding } from "./check.ts";
 export { type BatchLink, type BatchWriter, type CommitPipe } from "./commit-pipe.ts";
 export { type CompactionReport } from "./compactor.ts";

@@ -109,6 +109,15 @@ export class MiniTransaction implements PageWriter {
     this.#lastStart = NO_START;
   }
 
+  /** From here to `endBatch`, each row is a whole batch. Set `owner.timestamp` before each. */
+  beginRun(): void {
+    const { owner } = this;
+    this.beginBatch(0);
+    owner.isRun = true;
+    owner.isWhole = true;
+    owner.joinsRows = true;
+  }
+
   /**
    * From here to `endBatch`, changes take this batch back: they are compensations. It stays active,
    * so that checkpoints that begin meanwhile name it and keep its log.
@@ -133,6 +142,7 @@ export class MiniTransaction implements PageWriter {
     owner.isWhole = false;
     owner.isCompensation = false;
     owner.joinsRows = false;
+    owner.isRun = false;
     owner.tree = 0;
     owner.key = NO_KEY;
     owner.keyFrom = 0;
@@ -264,10 +274,10 @@ export class MiniTransaction implements PageWriter {
   closeRows(isLast: boolean = false): boolean {
     if (this.#rows.count === 0 || this.#rows.isInside) return false;
     this.#writeImages();
-    this.owner.isWhole = isLast;
+    this.owner.isWhole = isLast || this.owner.isRun;
     this.#isInBatch = true;
     this.#append(RECORD_MINI, this.#rows.finish(this.owner, this.#lastStart, this.ops));
-    this.owner.isWhole = false;
+    this.owner.isWhole = this.owner.isRun;
     return true;
   }
 
@@ -280,7 +290,7 @@ export class MiniTransaction implements PageWriter {
 
   #append(kind: number, record: ByteWriter): void {
     const lsn = toPageLsn(this.#wal.append(kind, record.buffer, record.position));
-    if (this.#isInBatch) this.#noteStart(this.#wal.lastStart);
+    if (this.#isInBatch && !this.owner.isRun) this.#noteStart(this.#wal.lastStart);
     for (const frame of this.#images) this.#pager.dirtied(frame, lsn);
     for (const frame of this.#changed) this.#pager.dirtied(frame, lsn);
     this.#images.length = 0;
@@ -377,6 +387,8 @@ export interface MiniOwner {
   isCompensation: boolean;
   /** Whether rows that follow each other go into one record: then `closeRows` ends it. */
   joinsRows: boolean;
+  /** Whether each row is a batch of its own, so that every record commits. */
+  isRun: boolean;
   /** The row under way: what undo removes. */
   tree: number;
   key: Uint8Array;
@@ -392,6 +404,7 @@ function noOwner(): MiniOwner {
     isWhole: false,
     isCompensation: false,
     joinsRows: false,
+    isRun: false,
     tree: 0,
     key: NO_KEY,
     keyFrom: 0,
@@ -416,6 +429,8 @@ class JoinedRows {
   count = 0;
   /** Whether one of them is being inserted. */
   isInside = false;
+  /** Of the latest row. In a run the owner has that of the next by the time the record ends. */
+  #timestamp: Timestamp = 0;
   readonly #countMax: number;
   readonly #keys = new ByteWriter();
   readonly #record = new ByteWriter({ initialBytes: 8192 });
@@ -431,7 +446,8 @@ class JoinedRows {
   /** Adds the owner's row. */
   add(owner: MiniOwner): void {
     if (this.count === 0) this.#keys.reset();
-    writeRowKey(this.#keys, owner);
+    if (!owner.isRun) writeRowKey(this.#keys, owner);
+    this.#timestamp = owner.timestamp;
     this.count++;
     this.isInside = true;
   }
@@ -442,7 +458,7 @@ class JoinedRows {
     record.reset();
     record.u8(MINI_IN_BATCH | (owner.isWhole ? MINI_COMMITS : 0));
     record.u8(owner.isWhole ? UNDO_NONE : UNDO_ROWS);
-    record.u64(owner.timestamp);
+    record.u64(this.#timestamp);
     record.u64(previousStart);
     if (!owner.isWhole) {
       record.varint(this.count);

@@ -80,6 +80,11 @@ export class Publisher {
     });
   }
 
+  /** Makes a batch of a run visible. `add` follows in the same synchronous call, for the last of the run. */
+  show(timestamp: Timestamp): void {
+    this.#publishedTs = timestamp;
+  }
+
   /** Publishes every batch whose records end at or before `lsn`. */
   advance(lsn: number): void {
     let head = this.#head;

@@ -1,5 +1,6 @@
 import { assert } from "@kvs/env";
 import { type BatchQueue } from "./batch-queue.ts";
+import { type StampedBatch } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "./space-reservation.ts";
 import { type CheckpointSchedule } from "./checkpoint.ts";
 import { type Janitor } from "./janitor.ts";
@@ -56,6 +57,22 @@ export class ReplicatedWrites {
     const applied = queue.submit(batch, timestamp);
     if (applied instanceof Promise) return applied.then(() => this.#applied(batch, timestamp));
     this.#applied(batch, timestamp);
+  }
+
+  /**
+   * Applies some of the batches from `from` on together, within this call: those of one short row each, for which nothing
+   * has to be waited for. Each keeps its timestamp, and readers see them when this returns.
+   *
+   * @returns The first that is not applied. If that is `from`, give it to `apply`.
+   * @throws {KvsError} `TXN_POISONED`, `TXN_CLOSED`.
+   */
+  applyRun(batches: readonly StampedBatch[], from: number): number {
+    const { queue, isReplicated, requireOpen } = this.#parts;
+    requireOpen();
+    assert(isReplicated, "only the batches of a log form runs");
+    const end = queue.submitRun(batches, from);
+    for (let at = from; at < end; at++) this.#applied(batches[at]!.batch, batches[at]!.timestamp);
+    return end;
   }
 
   /**

@@ -59,10 +59,14 @@ export class SpaceReservation {
       parts.environment.disk.overwritingTakesSpace?.(parts.path) ?? false;
   }
 
-  /** Whether a batch that is not urgent finds space without waiting. Cost: a few comparisons. */
-  isAvailable(batchBytes: number, rows: number): boolean {
+  /**
+   * Whether a batch that is not urgent finds space without waiting. Cost: a few comparisons.
+   *
+   * @param splits How many of its rows may split a leaf.
+   */
+  isAvailable(batchBytes: number, rows: number, splits: number = rows): boolean {
     const { pager, wal, isReplicated } = this.#parts;
-    if (pager.space.freePages < pagesFor(batchBytes, rows) + PAGES_URGENT) return false;
+    if (pager.space.freePages < pagesFor(batchBytes, splits) + PAGES_URGENT) return false;
     const logBytes = logBytesFor(batchBytes, rows);
     const mustAsk = this.#overwritingTakesSpace && !isReplicated;
     if (mustAsk && !this.#isOverwritable(logBytes)) return false;

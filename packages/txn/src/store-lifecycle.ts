@@ -2,6 +2,7 @@ import { type Environment, TurnBudget } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
 import { BatchApplication } from "./batch-application.ts";
 import { BatchQueue, LeafPrefetch } from "./batch-queue.ts";
+import { BatchRun } from "./batch-run.ts";
 import { SpaceReservation } from "./space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
 import { Compactor } from "./compactor.ts";
@@ -138,6 +139,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
     guard,
     publisher,
     application: new BatchApplication(applying),
+    run: new BatchRun({ ...applying, pager, publisher }),
     space,
     logSync,
     liveUndo,

@@ -201,4 +201,25 @@ export const mutants = [
     tests: { "tools/simulator/test/database-lives.test.ts": "a database keeps its promises" },
     seeds: { storage: 1 },
   },
+  {
+    id: "txn.run-names-next-batch",
+    breaks: "a record of a run commits a batch that is not in it",
+    file: "packages/txn/src/mini-transaction.ts",
+    find: "record.u64(this.#timestamp);",
+    replace: "record.u64(owner.timestamp);",
+    tests: {
+      "packages/txn/test/replicated-writes.test.ts":
+        "a record that a run ends for a split names the last batch in it",
+    },
+  },
+  {
+    id: "txn.run-does-not-commit",
+    breaks: "recovery takes the records of a run for undecided",
+    file: "packages/txn/src/mini-transaction.ts",
+    find: "isLast || this.owner.isRun;",
+    replace: "isLast;",
+    tests: {
+      "packages/txn/test/replicated-writes.test.ts": "wherever the log ends within runs",
+    },
+  },
 ];

@@ -1,11 +1,13 @@
 import { ByteWriter } from "@kvs/codec";
 import { createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { Wal } from "@kvs/wal";
+import { expect, test, vi } from "vitest";
 
 import { hasTurn } from "../../../vitest.config.ts";
+import { MINI_COMMITS, MINI_IN_BATCH, RECORD_MINI, readMiniHead } from "../src/engine-record.ts";
 import { encodeBatch, type Mutation, type Store, type Timestamp } from "../src/index.ts";
-import { contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
+import { bytes, contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
 interface Command {
   readonly timestamp: Timestamp;
@@ -28,6 +30,25 @@ function logOf(count: number, seed: number): Command[] {
     encodeBatch(writer, mutations);
     return { timestamp, mutations, batch: writer.toBytes() };
   });
+}
+
+/** A log of batches of one row each, whose values grow: leaves split, and some keys come again at once. */
+function rowLog(count: number, seed: number): Command[] {
+  const random = createRandom(seed);
+  return Array.from({ length: count }, (_, at) => {
+    const key = `key ${random.below(random.below(4) === 0 ? 2 : 200)}`;
+    const value = `${at} `.repeat(random.below(60) === 0 ? 600 : 1 + (at >> 3));
+    const mutations = [random.below(8) === 0 ? del(key) : put(key, value)];
+    return { timestamp: 1000 + 2 * at, mutations, batch: encodedAsIs(mutations) };
+  });
+}
+
+/** Applies a run of the log from `at` on, or else one batch. Returns the first that is left. */
+async function applyFrom(store: Store, log: readonly Command[], at: number): Promise<number> {
+  const end = store.replicated.applyRun(log, at);
+  if (end > at) return end;
+  await store.replicated.apply(log[at]!.batch, log[at]!.timestamp);
+  return at + 1;
 }
 
 /** Batches of rows all over the tree: they miss many pages. */
@@ -55,6 +76,8 @@ function contentAt(log: readonly Command[], timestamp: Timestamp): Record<string
   return Object.fromEntries([...content].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
+// oxlint-disable-next-line typescript/unbound-method -- called with its log
+const APPEND = Wal.prototype.append;
 const REPLICATED = { isReplicated: true, checkpointLogBytes: 40_000 };
 
 test("after any crash a replicated store has a prefix of its log, each batch once, and takes the rest", async () => {
@@ -224,4 +247,107 @@ test("a replicated store refuses batches that are not of its log, and timestamps
   await withStore(newStorage(), async (store) => {
     expect(() => store.replicated.apply(first!.batch, 5000)).toThrow("opened for that");
   });
+});
+
+test("batches of a run keep their versions, and take less log than one by one", async () => {
+  const log = Array.from({ length: 20 }, (_, at) => {
+    const mutations = [put(`key ${at}`, "value")];
+    return { timestamp: 1000 + 3 * at, mutations, batch: encodedAsIs(mutations) };
+  });
+  const options = { store: { isReplicated: true, memoryBytes: 1 << 20, segmentBytes: 1 << 20 } };
+  const logBytesOf = (isRun: boolean): Promise<number> =>
+    withStore(
+      newStorage(),
+      async (store) => {
+        await store.replicated.apply(log[0]!.batch, log[0]!.timestamp);
+        if (isRun) expect(store.replicated.applyRun(log, 1)).toBe(log.length);
+        else for (const each of log.slice(1)) await store.replicated.apply(each.batch, each.timestamp);
+        const entries = log.map(({ mutations }) => store.getEntry(mutations[0]!.key));
+        const versions = (await Promise.all(entries)).map((entry) => entry?.version);
+        expect(versions).toEqual(log.map(({ timestamp }) => timestamp));
+        return store.stats().logBytes;
+      },
+      options,
+    );
+
+  expect(await logBytesOf(true)).toBeLessThan(await logBytesOf(false));
+});
+
+test("a run keeps what a snapshot sees, and no other version of a key that comes again and again", async () => {
+  const log = Array.from({ length: 200 }, (_, at) => {
+    const mutations = [put("hot", `${at} `.repeat(100))];
+    return { timestamp: 1000 + at, mutations, batch: encodedAsIs(mutations) };
+  });
+  await withStore(
+    newStorage(),
+    async (store) => {
+      await store.replicated.apply(log[0]!.batch, log[0]!.timestamp);
+      using snapshot = store.snapshot();
+
+      for (let at = 1; at < log.length;) at = await applyFrom(store, log, at);
+
+      expect(await contentOf(store, { snapshot })).toEqual(contentAt(log, 1000));
+      expect(await contentOf(store)).toEqual(contentAt(log, Infinity));
+      expect(await store.estimateRows({ gte: bytes("a"), lt: bytes("z") })).toBeLessThanOrEqual(12);
+    },
+    { store: { isReplicated: true, memoryBytes: 1 << 20, segmentBytes: 1 << 20 } },
+  );
+});
+
+test("wherever the log ends within runs, a store has exactly the batches up to its timestamp", async () => {
+  let inRuns = 0;
+  for (const frames of [8, 256]) {
+    const log = rowLog(400, frames);
+    const storage = newStorage(frames);
+    const options = { ...REPLICATED, memoryBytes: frames * 4096, segmentBytes: 1 << 20 };
+    const images = await withStore(
+      storage,
+      async (store) => {
+        const found = [];
+        for (let at = 0, runs = 1; at < log.length; runs++) {
+          const end = await applyFrom(store, log, at);
+          if (end > at + 1) inRuns += end - at;
+          at = end;
+          expect(store.publishedTs).toBe(log[at - 1]!.timestamp);
+          if (runs % 7 !== 0 || found.length === 6) continue;
+          await store.sync();
+          found.push({ image: storage.worstCase(), durableTs: store.replicated.durableTs });
+        }
+        expect(await contentOf(store)).toEqual(contentAt(log, Infinity));
+        return found;
+      },
+      { store: options },
+    );
+
+    for (const { image, durableTs } of images) {
+      const look = async (store: Store): Promise<void> => {
+        expect(store.publishedTs).toBe(durableTs);
+        expect(await contentOf(store)).toEqual(contentAt(log, durableTs));
+      };
+      await withStore(image, look, { store: options });
+    }
+  }
+  expect(inRuns).toBeGreaterThan(400);
+});
+
+test("a record that a run ends for a split names the last batch in it, not the one that follows", async () => {
+  const log = rowLog(300, 3);
+  const options = { store: { isReplicated: true, memoryBytes: 1 << 20, segmentBytes: 1 << 20 } };
+  const append = vi.spyOn(Wal.prototype, "append");
+  const named: Timestamp[] = [];
+  await withStore(
+    newStorage(),
+    async (store) => {
+      append.mockImplementation(function (this: Wal, kind, payload, length) {
+        const head = kind === RECORD_MINI ? readMiniHead(payload) : undefined;
+        if (head?.flags === (MINI_IN_BATCH | MINI_COMMITS)) named.push(head.timestamp);
+        return APPEND.call(this, kind, payload, length);
+      });
+      for (let at = 0; at < log.length;) at = await applyFrom(store, log, at);
+    },
+    options,
+  ).finally(() => append.mockRestore());
+
+  expect(named.length).toBeLessThan(log.length / 2);
+  expect(named).toEqual([...new Set(named)]);
 });

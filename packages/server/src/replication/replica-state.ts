@@ -20,7 +20,7 @@ export interface ReplicaStateParts {
 export interface StoreCopy {
   /** Reads them from a store to which nothing is applied yet. The returned function puts them to use. */
   load(store: Store): Promise<() => void>;
-  /** Takes a batch just before the store does. */
+  /** Takes a batch before anybody can read it in the store. */
   follow(batch: Uint8Array): void;
 }
 

@@ -89,6 +89,7 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   /** @returns One result for each command, or nothing if all took effect. */
   async apply(batch: EntryBatch, point: LogPoint): Promise<readonly CommandResult[] | undefined> {
     let results: CommandResult[] | undefined;
+    const commands: Command[] = [];
     if (batch.kind === "command") {
       const { data, offsets } = batch;
       for (let at = 0; at < countOf(batch); at++) {
@@ -96,15 +97,21 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
         if (command.term !== batch.term) {
           results ??= Array.from({ length: countOf(batch) });
           results[at] = "refused";
-        } else {
-          const hasBatch = command.batch.length > 0;
-          const isNew = command.timestamp > this.#replayedTs && hasBatch;
-          if (hasBatch) this.#follow(command.timestamp);
-          const applying = isNew ? this.#applyCommand(command) : undefined;
-          if (applying !== undefined) await applying;
-          this.sessions.apply(command);
-        }
+        } else commands.push(command);
       }
+    }
+    for (let at = 0; at < commands.length;) {
+      const command = commands[at]!;
+      const hasBatch = command.batch.length > 0;
+      const isNew = command.timestamp > this.#replayedTs && hasBatch;
+      if (hasBatch) this.#follow(command.timestamp);
+      const end = isNew ? this.#applyRun(commands, at) : at;
+      if (end === at) {
+        const applying = isNew ? this.#applyCommand(command) : undefined;
+        if (applying !== undefined) await applying;
+        this.sessions.apply(command);
+      }
+      at = Math.max(end, at + 1);
     }
     this.#applied = point;
     this.#mark(point);
@@ -162,6 +169,17 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
       if (this.#seenTs !== this.#replayedTs) throw dataDiffer(this.#state.path);
       this.#seenTs = undefined;
     }
+  }
+
+  /** Applies commands from `from` on together, if the store can. Returns the first that is left. */
+  #applyRun(commands: readonly Command[], from: number): number {
+    const { store, copy } = this.#state;
+    const end = store.replicated.applyRun(commands, from);
+    for (let at = from; at < end; at++) {
+      copy?.follow(commands[at]!.batch);
+      this.sessions.apply(commands[at]!);
+    }
+    return end;
   }
 
   /** Synchronous unless it has to wait for a page or for disk space. */
