@@ -82,7 +82,7 @@ export {
   type TransportStats,
 } from "./driver/network-transport.ts";
 export { type RaftNodeStats, RaftNode } from "./driver/raft-node.ts";
-export { type ProposalLink } from "./driver/waiters.ts";
+export { type ProposalLink, type Submitter } from "./driver/waiters.ts";
 export { readByLease } from "./driver/read-by-lease.ts";
 export { DiskSnapshotStore } from "./driver/disk-snapshot-store.ts";
 export { gatherSnapshot, type SnapshotStream, type StateMachine } from "./driver/state-machine.ts";

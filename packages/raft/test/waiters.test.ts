@@ -17,6 +17,12 @@ function entries(term: number, firstIndex: number, count: number): EntryBatch {
   return { kind: "command", term, firstIndex, ...packPayloads(bytes(count)) };
 }
 
+function added(proposals: Proposals, payloads: readonly Uint8Array[], link?: ProposalLink): Promise<unknown> {
+  const answer = Promise.withResolvers<unknown>();
+  proposals.add(payloads, false, { ...answer, link });
+  return answer.promise;
+}
+
 /** Proposals whose places in the log the test chooses. */
 class Watched {
   readonly memory = new EntryMemory(Infinity);
@@ -24,7 +30,7 @@ class Watched {
   readonly #outcomes: string[] = [];
 
   add(name: string, term: number, firstIndex: number, lastIndex = firstIndex): void {
-    this.proposals.add(bytes(lastIndex - firstIndex + 1), false).then(
+    added(this.proposals, bytes(lastIndex - firstIndex + 1)).then(
       (index) => this.#outcomes.push(`${name} at ${String(index)}`),
       (error: unknown) => {
         const text = isKvsError(error) ? `${error.code} ${error.outcome}` : String(error);
@@ -86,7 +92,7 @@ test("what a snapshot skipped, or took too long, or stopped, has an unknown outc
 
 test("what was never in the log is rejected with the reason of the stop", async () => {
   const { memory, proposals } = new Watched();
-  const parked = proposals.add(bytes(1), false).catch(String);
+  const parked = added(proposals, bytes(1)).catch(String);
   expect(memory.bytes).toBe(1);
   proposals.abort(new Error("it stopped"));
   expect(await parked).toBe("Error: it stopped");
@@ -117,7 +123,7 @@ test("many that are settled leave no trace, in whatever order they come", async 
 
 test("when a bug stops the replica as it appends, proposals are rejected and their memory is freed", async () => {
   const { memory, proposals } = new Watched();
-  const waiting = [1, 2, 3].map(() => proposals.add([new Uint8Array(1 << 20)], false));
+  const waiting = [1, 2, 3].map(() => added(proposals, [new Uint8Array(1 << 20)]));
   const bug = new Error("a bug");
 
   expect(() =>
@@ -151,7 +157,7 @@ test("a command that follows a refused one is refused, though the log would take
   const outcomes: Promise<unknown>[] = [];
   const add = (...after: ProposalLink[]): ProposalLink => {
     const link = { after, refusal: undefined };
-    outcomes.push(proposals.add(bytes(1), false, link).catch((error: unknown) => error));
+    outcomes.push(added(proposals, bytes(1), link).catch((error: unknown) => error));
     return link;
   };
   const first = add();

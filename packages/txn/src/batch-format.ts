@@ -1,4 +1,4 @@
-import { ByteReader, type ByteSlabs, ByteWriter, compareBytes } from "@kvs/codec";
+import { ByteReader, type ByteSlabs, ByteWriter, compareBytes, varintLength, writeVarint } from "@kvs/codec";
 import { type TurnBudget, assert } from "@kvs/env";
 import { txnError } from "./txn-error.ts";
 
@@ -36,6 +36,24 @@ export function encodeBatch(writer: ByteWriter, mutations: readonly Mutation[]):
   writer.reserve(weightOf(chosen));
   writer.varint(chosen.length);
   for (const mutation of chosen) append(writer, mutation);
+}
+
+/**
+ * A batch of one put into the main tree, whose value is its last `valueBytes` bytes. They are zero, and the caller
+ * fills them: so the value is copied once.
+ *
+ * @throws {KvsError} as `encodeBatch`.
+ */
+export function onePut(memory: ByteSlabs, key: Uint8Array, valueBytes: number): Uint8Array {
+  checkSizes(key.length, valueBytes);
+  const keyEnd = 3 + varintLength(key.length) + key.length;
+  const batch = memory.take(keyEnd + varintLength(valueBytes) + valueBytes);
+  batch[0] = 1;
+  batch[1] = MUTATION_PUT;
+  batch[2] = MAIN_TREE;
+  batch.set(key, writeVarint(batch, 3, key.length));
+  writeVarint(batch, keyEnd, valueBytes);
+  return batch;
 }
 
 /** Mutations, and bytes of them, that are dealt with between two looks at the clock. */

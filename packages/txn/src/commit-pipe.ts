@@ -31,6 +31,13 @@ export interface CommitPipe {
     origin?: object,
     writer?: BatchWriter,
   ): Promise<{ readonly version: Timestamp }>;
+  /** Whether `proposeBlind` may be called with this batch now. A pipe that tells places takes none. */
+  takesBlind?(batch: Uint8Array): boolean;
+  /**
+   * As `propose`, for a batch whose key nobody has locked: earlier batches of that key may still be under way. The
+   * outcome goes to `writer`, perhaps within this call.
+   */
+  proposeBlind?(batch: Uint8Array, origin: object, writer: BlindWriter): void;
   /**
    * Waits until all that was proposed is durable: for a reader that has seen writes whose outcome is unknown.
    * A pipe that tells places has it.
@@ -64,6 +71,14 @@ export interface BatchLink {
   refusal: KvsError | undefined;
   /** All later batches come after this one, which has this version if it takes effect. */
   onProposed(version: Timestamp): void;
+}
+
+/** The writer of a batch that has read nothing. It is told once that the batch is published, or has failed. */
+export interface BlindWriter {
+  /** The batch is durable, and every later read sees it. */
+  onPublished(version: Timestamp): void;
+  /** @param error As `CommitPipe.propose` throws it. */
+  onFailed(error: unknown): void;
 }
 
 /**

@@ -8,11 +8,12 @@ export {
   VALUE_BYTES_MAX,
   encodeBatch,
   encodeDistinctInTurns,
+  onePut,
   takeHeadroom,
 } from "./batch-format.ts";
 export { type StampedBatch } from "./batch-run.ts";
 export { type StoreFinding } from "./check.ts";
-export { type BatchLink, type BatchWriter, type CommitPipe } from "./commit-pipe.ts";
+export { type BatchLink, type BatchWriter, type BlindWriter, type CommitPipe } from "./commit-pipe.ts";
 export { type CompactionReport } from "./compactor.ts";
 export { recordKindName } from "./engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";

@@ -23,6 +23,7 @@ test("exported names change only on purpose", () => {
       "encodeDistinctInTurns",
       "listKeys",
       "makeDirectory",
+      "onePut",
       "recordKindName",
       "replaceFile",
       "restoreCopy",

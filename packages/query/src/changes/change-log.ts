@@ -94,6 +94,9 @@ export class ChangeLog {
       ...through(pipe),
       tellsPlaces: pipe.tellsPlaces === true,
       isLogging: () => this.isOn,
+      // The log reads the value before each write, so the writes of a key must wait for each other.
+      takesBlind: (batch) => !this.isOn && !this.#queue.isHeld && pipe.takesBlind?.(batch) === true,
+      proposeBlind: (batch, origin, writer) => pipe.proposeBlind!(batch, origin, writer),
       requireNew: (write) => pipe.requireNew?.(write),
       ...(pipe.numbered && { numbered: (write) => through(pipe.numbered!(write)) }),
       ...(pipe.nowMs && { nowMs: () => pipe.nowMs!() }),

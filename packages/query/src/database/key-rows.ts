@@ -13,14 +13,16 @@ import {
   type RawPutOptions,
   protocolError,
 } from "@kvs/protocol";
-import { type Mutation, type VersionedValue, type WriteCall } from "@kvs/txn";
+import { KEY_BYTES_MAX, type Mutation, type VersionedValue, type WriteCall } from "@kvs/txn";
 import { type Expiry } from "./expiry.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
-import { SPACE_BYTES, decodeValueRow, encodeValueRow, expiryKey, rowKey } from "./rows.ts";
+import { SPACE_BYTES, decodeValueRow, encodeValueRow, expiryKey, rowKey, valueBatch } from "./rows.ts";
 import { type SpaceList } from "./space-list.ts";
 import { type TransactionRows } from "./transaction-rows.ts";
 
 const NOTHING = new Uint8Array(0);
+/** A put of a longer value takes the long way: its time goes to its bytes. */
+const BLIND_BYTES_MAX: number = 2 << 10;
 /** The values of a longer batch are copied over several turns, */
 const SHORT_BYTES: number = 1 << 20;
 /** with a look at the clock after so many bytes. */
@@ -99,8 +101,31 @@ export class KeyRows {
 
   put(key: Uint8Array, value: Uint8Array, options: RawPutOptions): Promise<number> {
     const space = this.#ensureSpace();
-    if (typeof space === "number") return this.#put(rowKey(space, key), value, options);
-    return this.#whenFound(space, (found, call) =>
+    if (typeof space !== "number") return this.#putLater(space, key, value, options);
+    const row = rowKey(space, key);
+    return this.#putBlind(row, value, options) ?? this.#put(row, value, options);
+  }
+
+  /** The short way, for a client's put that needs nothing but its own bytes. `undefined` if that way is closed now. */
+  #putBlind(
+    row: Uint8Array,
+    value: Uint8Array,
+    { ifVersion, ttlMs, write: number }: RawPutOptions,
+  ): Promise<number> | undefined {
+    const rows = this.#rows;
+    if (number === undefined || ifVersion !== undefined || ttlMs !== undefined) return undefined;
+    if (value.length > BLIND_BYTES_MAX || row.length > KEY_BYTES_MAX) return undefined;
+    if (!rows.isEnabled(NEW_VALUES) && usesNewTypes(value)) return undefined;
+    return rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number);
+  }
+
+  #putLater(
+    looking: Promise<number>,
+    key: Uint8Array,
+    value: Uint8Array,
+    options: RawPutOptions,
+  ): Promise<number> {
+    return this.#whenFound(looking, (found, call) =>
       this.#put(rowKey(found!, key), value, options, call),
     );
   }

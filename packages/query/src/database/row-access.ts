@@ -77,6 +77,12 @@ export interface RowAccess {
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined>;
+  /** As `Transactions.writeBlind`. Absent within a transaction. */
+  writeBlind?(
+    row: Uint8Array,
+    batch: Uint8Array,
+    number: NumberedWrite,
+  ): Promise<Timestamp> | undefined;
   /**
    * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
    * caller's. It may be called more than once.

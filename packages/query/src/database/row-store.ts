@@ -220,6 +220,14 @@ export class RowStore implements RowAccess {
     );
   }
 
+  writeBlind(
+    row: Uint8Array,
+    batch: Uint8Array,
+    number: NumberedWrite,
+  ): Promise<Timestamp> | undefined {
+    return this.transactions.writeBlind(row, batch, number);
+  }
+
   atomically<T>(
     space: number,
     context: RequestContext,

@@ -8,7 +8,7 @@ import {
   writeVarint,
 } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { KEY_BYTES_MAX } from "@kvs/txn";
+import { KEY_BYTES_MAX, onePut } from "@kvs/txn";
 import { type QueryErrorCode } from "../query-error.ts";
 import type { StoredDocument } from "../sort/sorted-runs.ts";
 
@@ -94,6 +94,13 @@ export interface ValueRow {
   readonly value: Uint8Array;
   /** Milliseconds since 1970 from which it is expired; `undefined`: never. */
   readonly expiresAtMs: number | undefined;
+}
+
+/** The batch that puts a value which never expires. @throws {KvsError} `TXN_KEY_TOO_LARGE`. */
+export function valueBatch(row: Uint8Array, value: Uint8Array, memory: ByteSlabs): Uint8Array {
+  const batch = onePut(memory, row, 1 + value.length);
+  batch.set(value, batch.length - value.length); // behind the flags, which stay 0
+  return batch;
 }
 
 /** @param memory Where the row is to lie. */

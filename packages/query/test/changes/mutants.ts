@@ -28,4 +28,14 @@ export const mutants = [
     replace: "row !== undefined",
     tests: { [TESTS]: "a token outlives a crash" },
   },
+  {
+    id: "changes.blind-while-on",
+    breaks: "puts of one key do not wait for each other while the change log is on",
+    file: "packages/query/src/changes/change-log.ts",
+    find: "!this.isOn && !this.#queue.isHeld && pipe.takesBlind",
+    replace: "pipe.takesBlind",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts": "the change log has the value before each of several puts of one key",
+    },
+  },
 ];

@@ -32,7 +32,7 @@ import { LogFlusher } from "./log-flusher.ts";
 import { LogShortener } from "./log-shortener.ts";
 import { type NodeHost } from "./node-host.ts";
 import { Snapshots } from "./snapshots.ts";
-import { type ProposalLink, Waiters } from "./waiters.ts";
+import { type ProposalLink, type Submitter, Waiters } from "./waiters.ts";
 
 export interface RaftNodeStats {
   readonly role: Role;
@@ -90,6 +90,14 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    */
   submit(payload: Uint8Array, link?: ProposalLink): Promise<Result | undefined> {
     return this.#propose([payload], true, link) as Promise<Result | undefined>;
+  }
+
+  /**
+   * As `submit`, without a promise. A refusal may come within this call. The submitter must not call into the replica:
+   * it may be told in the middle of a turn.
+   */
+  submitFor(payload: Uint8Array, submitter: Submitter<Result>): void {
+    this.#proposeFor([payload], true, submitter);
   }
 
   /**
@@ -350,14 +358,16 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
   }
 
-  #propose(
-    payloads: readonly Uint8Array[],
-    wantsResult: boolean,
-    link?: ProposalLink,
-  ): Promise<unknown> {
-    if (this.isStopped) return Promise.reject(stopped(this.failure));
+  #propose(payloads: readonly Uint8Array[], wantsResult: boolean, link?: ProposalLink): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.#proposeFor(payloads, wantsResult, { resolve, reject, link });
+    });
+  }
+
+  #proposeFor(payloads: readonly Uint8Array[], wantsResult: boolean, submitter: Submitter): void {
+    if (this.isStopped) return submitter.reject(stopped(this.failure));
     this.wake();
-    return this.#waiting().propose(payloads, wantsResult, link);
+    this.#waiting().propose(payloads, wantsResult, submitter);
   }
 
   /** Calls into the core for somebody who waits; a refusal rejects. */

@@ -31,6 +31,16 @@ export interface ProposalLink {
   refusal: KvsError | undefined;
 }
 
+/** Learns what became of a command, in place of a promise: `resolve` or `reject` is called once. No method may throw. */
+export interface Submitter<Result = unknown> {
+  /** The command is applied, and this is what the state machine returned for it. */
+  resolve(result: Result | undefined): void;
+  /** @param error As `RaftNode.propose` throws it. */
+  reject(error: unknown): void;
+  /** Of a command that makes sense only behind others, or that others may follow. */
+  readonly link?: ProposalLink | undefined;
+}
+
 export class Waiters {
   readonly #core: RaftCore;
   readonly #timeoutTicks: number;
@@ -64,16 +74,12 @@ export class Waiters {
   /**
    * Takes commands that follow each other. They go on in `beginTurn`, with all others of this turn.
    *
-   * @returns The index of the last one, or if `wantsResult`, the state machine's result for it.
+   * @param submitter Gets the index of the last one, or if `wantsResult`, the state machine's result for it.
    */
-  propose(
-    payloads: readonly Uint8Array[],
-    wantsResult: boolean,
-    link?: ProposalLink,
-  ): Promise<unknown> {
+  propose(payloads: readonly Uint8Array[], wantsResult: boolean, submitter: Submitter): void {
     const { role, leader } = this.#core;
-    if (role !== "leader") return Promise.reject(notLeader(leader ?? NOBODY));
-    return this.#proposals.add(payloads, wantsResult, link);
+    if (role === "leader") this.#proposals.add(payloads, wantsResult, submitter);
+    else submitter.reject(notLeader(leader ?? NOBODY));
   }
 
   /** @throws {KvsError} as `RaftCore.readIndex`. */
@@ -185,9 +191,7 @@ interface Proposal {
   readonly bytes: number;
   /** Whether it resolves with the state machine's result for the last command, or with its index. */
   readonly wantsResult: boolean;
-  readonly link: ProposalLink | undefined;
-  readonly resolve: (value: unknown) => void;
-  readonly reject: (error: unknown) => void;
+  readonly submitter: Submitter;
   /** Where its entries stand, once they are in the log. */
   firstIndex: LogIndex;
   lastIndex: LogIndex;
@@ -197,9 +201,9 @@ interface Proposal {
 
 const NO_PAYLOADS: readonly Uint8Array[] = [];
 
-function refused(link: ProposalLink | undefined, error: KvsError): KvsError {
-  if (link !== undefined) link.refusal = error;
-  return error;
+function refuse(submitter: Submitter, error: KvsError): void {
+  if (submitter.link !== undefined) submitter.link.refusal = error;
+  submitter.reject(error);
 }
 
 /**
@@ -229,29 +233,21 @@ export class Proposals {
   }
 
   /** Holds it until `flush`, unless it would be refused anyway. */
-  add(
-    payloads: readonly Uint8Array[],
-    wantsResult: boolean,
-    link?: ProposalLink,
-  ): Promise<unknown> {
-    if (this.count >= PROPOSALS_MAX) return Promise.reject(refused(link, tooManyProposals()));
-    if (this.#memory.isFull) return Promise.reject(refused(link, this.#memory.refusal()));
+  add(payloads: readonly Uint8Array[], wantsResult: boolean, submitter: Submitter): void {
+    if (this.count >= PROPOSALS_MAX) return refuse(submitter, tooManyProposals());
+    if (this.#memory.isFull) return refuse(submitter, this.#memory.refusal());
     let bytes = 0;
     for (const payload of payloads) bytes += payload.length;
     this.#memory.queued(bytes);
-    return new Promise((resolve, reject) => {
-      this.#parked.push({
-        payloads,
-        bytes,
-        wantsResult,
-        link,
-        resolve,
-        reject,
-        firstIndex: 0,
-        lastIndex: 0,
-        term: 0,
-        deadlineTick: 0,
-      });
+    this.#parked.push({
+      payloads,
+      bytes,
+      wantsResult,
+      submitter,
+      firstIndex: 0,
+      lastIndex: 0,
+      term: 0,
+      deadlineTick: 0,
     });
   }
 
@@ -276,15 +272,15 @@ export class Proposals {
     append: (payloads: Payloads) => Proposed,
     deadlineTick: number,
   ): void {
-    const group = parked.filter(({ link, reject }) => {
-      const refusal = link?.after?.find((earlier) => earlier.refusal !== undefined)?.refusal;
-      if (refusal !== undefined) reject(refused(link, refusal));
+    const group = parked.filter(({ submitter }) => {
+      const refusal = submitter.link?.after?.find((earlier) => earlier.refusal !== undefined)?.refusal;
+      if (refusal !== undefined) refuse(submitter, refusal);
       return refusal === undefined;
     });
     if (group.length === 0) return;
     try {
-      const isOne = group.length === 1;
-      const all = isOne ? group[0]!.payloads : group.flatMap(({ payloads }) => payloads);
+      const all: Uint8Array[] = []; // V8 does not inline `flatMap`
+      for (const { payloads } of group) for (const payload of payloads) all.push(payload);
       const { firstIndex, term } = append(packPayloads(all));
       let index = firstIndex;
       for (const proposal of group) {
@@ -298,7 +294,7 @@ export class Proposals {
       }
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      for (const { link, reject } of group) reject(refused(link, error));
+      for (const { submitter } of group) refuse(submitter, error);
     }
   }
 
@@ -310,16 +306,16 @@ export class Proposals {
       if (next === undefined || next.term > batch.term || next.firstIndex > last) break;
       if (next.term < batch.term) {
         this.#head++;
-        next.reject(dropped(batch.firstIndex, batch.firstIndex > next.firstIndex));
+        next.submitter.reject(dropped(batch.firstIndex, batch.firstIndex > next.firstIndex));
       } else if (next.lastIndex <= last) {
         this.#head++;
-        next.resolve(answerTo(next, batch, results));
+        next.submitter.resolve(answerTo(next, batch, results));
       } else break;
     }
     // A later term before what they wait for: none of them will ever be committed.
     while ((this.#logged[this.#head]?.term ?? Infinity) < batch.term) {
       const next = this.#logged[this.#head++]!;
-      next.reject(dropped(next.firstIndex, false));
+      next.submitter.reject(dropped(next.firstIndex, false));
     }
     this.#compact();
   }
@@ -350,9 +346,9 @@ export class Proposals {
   /** Gives everything up. What was never in the log has had no effect. */
   abort(error: unknown): void {
     this.#rejectWhile(() => true, "the replica stopped");
-    for (const { bytes, reject } of this.#parked.splice(0)) {
+    for (const { bytes, submitter } of this.#parked.splice(0)) {
       this.#memory.unqueued(bytes);
-      reject(error);
+      submitter.reject(error);
     }
   }
 
@@ -361,7 +357,7 @@ export class Proposals {
       const next = this.#logged[this.#head];
       if (next === undefined || !isOver(next)) break;
       this.#head++;
-      next.reject(undecided(next.lastIndex, why));
+      next.submitter.reject(undecided(next.lastIndex, why));
     }
     this.#compact();
   }

@@ -85,9 +85,20 @@ export class DiskSpace {
 
   /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
   tryTake(batch: Uint8Array): boolean {
-    if (this.#waiting.isHeld || !this.#hasSpace(batch)) return false;
-    this.#note(batch.length);
+    if (!this.canTake(batch)) return false;
+    this.take(batch.length);
     return true;
+  }
+
+  /** Whether `tryTake` would succeed. */
+  canTake(batch: Uint8Array): boolean {
+    return !this.#waiting.isHeld && this.#hasSpace(batch);
+  }
+
+  /** Takes the space that was just found. */
+  take(bytes: number): void {
+    this.#pendingBytes += bytes;
+    this.#recentBytes += bytes;
   }
 
   /**
@@ -100,7 +111,7 @@ export class DiskSpace {
     const untilMs = this.#parts.environment.clock.monotonicMs() + PATIENCE_MS;
     const { proposed } = await this.#waiting.run(async () => {
       if (!this.#hasSpace(batch)) await this.#untilFits(batch, untilMs);
-      this.#note(batch.length);
+      this.take(batch.length);
       return { proposed: propose() };
     });
     return proposed;
@@ -171,11 +182,6 @@ export class DiskSpace {
     const message = `the disk with "${path}" is full: writes are refused, reads go on; free space there, or delete what is not needed`;
     const options = { outcome: "none", retryable: true, details: { path } } as const;
     return new KvsError("DISK_FULL", message, options);
-  }
-
-  #note(bytes: number): void {
-    this.#pendingBytes += bytes;
-    this.#recentBytes += bytes;
   }
 
   #missingFor(batch: Uint8Array): number {

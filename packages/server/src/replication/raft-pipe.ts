@@ -1,18 +1,12 @@
-import {
-  type BatchLink,
-  type BatchWriter,
-  type CommitPipe,
-  HybridClock,
-  type Timestamp,
-} from "@kvs/txn";
+import { type BatchLink, type BatchWriter, type BlindWriter, type CommitPipe, HybridClock, type Timestamp } from "@kvs/txn";
 import { type Clock, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
-import { type RaftNode, type Term } from "@kvs/raft";
+import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { type EnginePipe } from "@kvs/query/engine";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { toClientError } from "./replication-error.ts";
-import { type StoreMachine } from "./store-machine.ts";
+import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./write-claims.ts";
 
 export interface RaftPipeParts {
@@ -79,6 +73,16 @@ export class RaftPipe implements EnginePipe {
     this.claims.requireNew(write);
   }
 
+  takesBlind(batch: Uint8Array): boolean {
+    return this.#parts.diskSpace.canTake(batch);
+  }
+
+  /** @param origin The number of the write. */
+  proposeBlind(batch: Uint8Array, origin: object, writer: BlindWriter): void {
+    this.#parts.diskSpace.take(batch.length);
+    this.#submit(batch, origin as NumberedWrite, writer);
+  }
+
   #reserveAndPropose(
     batch: Uint8Array,
     write: NumberedWrite | undefined,
@@ -89,37 +93,28 @@ export class RaftPipe implements EnginePipe {
     return diskSpace.takeLater(batch, () => this.#propose(batch, write, link));
   }
 
-  #propose(
-    batch: Uint8Array,
-    write: NumberedWrite | undefined,
-    link: BatchLink | undefined,
-  ): Promise<{ readonly version: Timestamp }> {
-    const { diskSpace } = this.#parts;
-    const { length } = batch;
+  #propose(batch: Uint8Array, write: NumberedWrite | undefined, link: BatchLink | undefined): Promise<{ readonly version: Timestamp }> {
+    return new Promise((resolve, onFailed) => {
+      this.#submit(batch, write, { onPublished: (version) => resolve({ version }), onFailed }, link);
+    });
+  }
+
+  /** Makes a batch, whose space is taken, a command of the log. */
+  #submit(batch: Uint8Array, write: NumberedWrite | undefined, writer: BlindWriter, link?: BatchLink): void {
+    const { node, term, diskSpace } = this.#parts;
     let timestamp: Timestamp;
     try {
       timestamp = this.#next();
       if (write !== undefined) this.claims.claim(write, timestamp);
     } catch (error) {
-      diskSpace.release(length);
-      return Promise.reject(error);
+      diskSpace.release(batch.length);
+      writer.onFailed(error);
+      return;
     }
     this.#barrier = undefined;
-    const { node, term, leader } = this.#parts;
-    const submitted = node.submit(this.#encoder.encode({ term, timestamp }, batch, write), link);
+    const submission = new Submission(this.#parts, this.claims, { timestamp, write, writer, batch, link });
+    node.submitFor(this.#encoder.encode({ term, timestamp }, batch, write), submission);
     if (link?.refusal === undefined) link?.onProposed(timestamp);
-    return submitted.then(
-      (result) => {
-        diskSpace.release(length);
-        // Leadership may have moved and come back before the entry was made: then it had no effect.
-        if (result === "refused") throw this.#failed(notLeader(leader()), write);
-        return { version: timestamp };
-      },
-      (error: unknown) => {
-        diskSpace.release(length);
-        throw this.#failed(error, write);
-      },
-    );
   }
 
   /** Begins a session. Returns its id. @param owner As `NumberedWrite.owner`. */
@@ -145,13 +140,6 @@ export class RaftPipe implements EnginePipe {
     await this.#barrier;
   }
 
-  /** Returns the error for the caller. A write that certainly had no effect may be repeated. */
-  #failed(error: unknown, write: NumberedWrite | undefined): unknown {
-    const isOver = isKvsError(error) && error.outcome === "none";
-    if (write !== undefined && isOver) this.claims.release(write);
-    return toClientError(error, this.#parts.leader());
-  }
-
   #next(): Timestamp {
     const { node, term, leader } = this.#parts;
     if (node.role !== "leader" || node.core.term !== term) throw notLeader(leader());
@@ -165,5 +153,50 @@ export class RaftPipe implements EnginePipe {
     } catch (error) {
       throw toClientError(error, leader());
     }
+  }
+}
+
+interface Submitted {
+  readonly timestamp: Timestamp;
+  readonly write: NumberedWrite | undefined;
+  readonly writer: BlindWriter;
+  readonly batch: Uint8Array;
+  readonly link: BatchLink | undefined;
+}
+
+/** One batch from its proposal until it is decided. */
+class Submission implements Submitter<CommandResult> {
+  readonly link: BatchLink | undefined;
+  readonly #parts: RaftPipeParts;
+  readonly #claims: WriteClaims;
+  readonly #timestamp: Timestamp;
+  readonly #write: NumberedWrite | undefined;
+  readonly #writer: BlindWriter;
+  readonly #bytes: number;
+
+  constructor(parts: RaftPipeParts, claims: WriteClaims, submitted: Submitted) {
+    this.#parts = parts;
+    this.link = submitted.link;
+    this.#claims = claims;
+    this.#timestamp = submitted.timestamp;
+    this.#write = submitted.write;
+    this.#writer = submitted.writer;
+    this.#bytes = submitted.batch.length;
+  }
+
+  resolve(result: CommandResult): void {
+    // Leadership may have moved and come back before the entry was made: then it had no effect.
+    if (result === "refused") return this.reject(notLeader(this.#parts.leader()));
+    this.#parts.diskSpace.release(this.#bytes);
+    this.#writer.onPublished(this.#timestamp);
+  }
+
+  /** A write that certainly had no effect may be repeated. */
+  reject(error: unknown): void {
+    const { diskSpace, leader } = this.#parts;
+    diskSpace.release(this.#bytes);
+    const isOver = isKvsError(error) && error.outcome === "none";
+    if (this.#write !== undefined && isOver) this.#claims.release(this.#write);
+    this.#writer.onFailed(toClientError(error, leader()));
   }
 }

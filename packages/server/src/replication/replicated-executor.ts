@@ -50,6 +50,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (request.type === "put") return this.#put(request, context) as Promise<AnswerTo<R>>;
     if (request.type !== "get") return this.#answer(request, context) as AnswerTo<R>;
     // No closure here: its variables would be allocated for each get.
     if (this.#replica.isFresh(freshnessOf(context.consistency))) {
@@ -97,6 +98,13 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       const found = await this.#local().execute(request, context);
       return found && { ...found, value: found.value.slice() };
     });
+  }
+
+  /** As `#write`, without what only other writes need. */
+  #put(request: RequestOf<"put">, context: RequestContext): Promise<Timestamp> {
+    const evaluate = (): Promise<Timestamp> =>
+      this.#local().execute(request, context) as Promise<Timestamp>;
+    return this.#replica.write(evaluate, VERSION, context.write);
   }
 
   #write(request: DataRequest, context: RequestContext): Promise<unknown> {

@@ -1,5 +1,5 @@
 import { type Environment, sleep } from "@kvs/env";
-import { type RaftNode } from "@kvs/raft";
+import { type RaftNode, type Submitter } from "@kvs/raft";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { decodeCommand } from "../../src/replication/command.ts";
@@ -17,7 +17,10 @@ async function proposeOnFullDisk(isFreed: boolean) {
     role: "leader",
     core: { term: 1 },
     shortenLog: () => undefined,
-    submit: async (command: Uint8Array) => void logged.push(decodeCommand(command).batch.length),
+    submitFor: (command: Uint8Array, submitter: Submitter) => {
+      logged.push(decodeCommand(command).batch.length);
+      submitter.resolve(undefined);
+    },
   } as unknown as RaftNode;
   const main = async (environment: Environment): Promise<void> => {
     const { clock } = environment;

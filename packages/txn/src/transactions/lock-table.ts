@@ -65,6 +65,8 @@ export interface LockTableOptions {
   readonly clock: Clock;
   /** A key's name for people; default: as text in quotes. */
   readonly describeKey?: (key: string) => string;
+  /** Called before anybody asks for keys or guards them. It may lock keys for those who came earlier. */
+  readonly beforeAsking?: () => void;
 }
 
 /** One that waits for one key. */
@@ -158,6 +160,16 @@ export class LockTable {
     return this.#deadlockCount;
   }
 
+  /** Whether no key is held, asked for or guarded. */
+  get isEmpty(): boolean {
+    return this.#locks.size === 0 && this.#sets.length === 0 && this.#guards.isEmpty;
+  }
+
+  /** Whether nobody holds this key, has asked for it or guards it. */
+  isFree(key: string): boolean {
+    return this.#find(key) === undefined && this.#guards.guardianOf(key, undefined) === undefined;
+  }
+
   holds(owner: LockOwner, key: string): boolean {
     return holderOf(this.#find(key)) === owner;
   }
@@ -170,6 +182,7 @@ export class LockTable {
    *   none): through the promise.
    */
   acquire(request: LockRequest): Promise<void> | undefined {
+    this.#options.beforeAsking?.();
     const hasSets = this.#sets.length > 0 || this.takesSet(request.owner.heldKeys?.length ?? 0);
     const waiting = hasSets ? this.#askAmongSets(request) : this.#ask(request);
     if (this.#newWaits.length === 0) return waiting;
@@ -194,6 +207,7 @@ export class LockTable {
    * @throws {KvsError} as `acquire`. Call `releaseAll` then, too.
    */
   async acquireSet(request: LockSet["request"], keys: NameSet, onWait?: () => void): Promise<void> {
+    this.#options.beforeAsking?.();
     const turns = TurnBudget.of(this.#options.clock);
     const set: LockSet = { request, keys, entered: new Set(), waits: [] };
     this.#sets.push(set);
@@ -245,6 +259,7 @@ export class LockTable {
    */
   guard(owner: LockOwner, keys: GuardedKeys): void {
     assert(!this.#waits.has(owner), "who guards keys does not wait");
+    this.#options.beforeAsking?.();
     this.#guards.add(owner, keys);
   }
 
@@ -665,6 +680,10 @@ class LockGuards {
   /** Those that keep ranges. */
   readonly #ranged = new Map<LockOwner, (key: string) => boolean>();
 
+  get isEmpty(): boolean {
+    return this.#guards.size === 0;
+  }
+
   /** An owner guards once. */
   add(owner: LockOwner, keys: GuardedKeys): void {
     const { points, covers } = keys;
@@ -699,7 +718,7 @@ class LockGuards {
   }
 
   /** One who keeps this key from being written, and is not the one who asks. */
-  guardianOf(key: string, asking: LockOwner): LockOwner | undefined {
+  guardianOf(key: string, asking: LockOwner | undefined): LockOwner | undefined {
     if (this.#guards.size === 0) return undefined;
     for (const owner of this.#owners.get(key) ?? []) if (owner !== asking) return owner;
     for (const [owner, covers] of this.#ranged) if (owner !== asking && covers(key)) return owner;

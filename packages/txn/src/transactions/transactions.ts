@@ -22,6 +22,7 @@ import {
   type TreeKey,
   type WriteCall,
 } from "./single-writes.ts";
+import { BlindWrites } from "./blind-writes.ts";
 import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
 import {
   type NameRange,
@@ -132,6 +133,7 @@ export class Transactions {
   readonly #writeMemory: WriteMemory | undefined;
   readonly #context: TransactionContext;
   readonly #singleWrites: SingleWrites;
+  readonly #blindWrites: BlindWrites;
   readonly #prepared: PreparedTransactions | undefined;
   /** Where the calls of `watching` began. */
   readonly #watches = new Set<{ readonly timestamp: Timestamp }>();
@@ -155,7 +157,9 @@ export class Transactions {
     this.#locks = new LockTable({
       clock,
       describeKey: (name) => this.#describe(name),
+      beforeAsking: () => this.#blindWrites.lockAll(),
     });
+    this.#blindWrites = this.#makeBlindWrites();
     this.#order = options.pipe.tellsPlaces === true ? new WriteOrder() : undefined;
     const { memory } = environment;
     this.#writeMemory =
@@ -223,6 +227,7 @@ export class Transactions {
       const message = `${openMax} transactions are open already; begin this one again later`;
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
+    this.#blindWrites.lockAll();
     const transaction = new Transaction(this.#context, resolveTransactionOptions(options));
     this.#open.set(transaction.age, transaction);
     this.#scheduleSweep();
@@ -263,6 +268,19 @@ export class Transactions {
     // A batch is applied a moment before its writer hears of it, and by then a later one may be applied, too.
     if (row === undefined || row.version <= source.publishedTs) return source.read(key, NEWEST);
     return row.value && { value: row.value, version: row.version };
+  }
+
+  /**
+   * Commits a put that has read nothing the short way, if it can: see blind-writes.ts. Others see no difference to `write`.
+   *
+   * @param key In the main tree; must stay unchanged until the promise settles.
+   * @param batch Writes that key alone.
+   * @param origin For `CommitPipe.proposeBlind`.
+   * @returns The commit timestamp. `undefined`: nothing happened, call `write`.
+   * @throws {KvsError} as `CommitPipe.propose`, through the promise.
+   */
+  writeBlind(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
+    return this.#blindWrites.run(key, batch, origin);
   }
 
   /**
@@ -320,6 +338,7 @@ export class Transactions {
   async watching<T>(body: (isUnwritten: (range: KeyRange) => boolean) => Promise<T>): Promise<T> {
     const window = this.#window;
     const watch = { timestamp: this.#options.source.publishedTs };
+    this.#blindWrites.lockAll();
     this.#watches.add(watch);
     try {
       return await body(
@@ -372,6 +391,19 @@ export class Transactions {
       const error = reason ?? transactionError("TXN_ENDED", message);
       if (!transaction.isCommitting && !transaction.isCommitDue) transaction.giveUp(error);
     }
+  }
+
+  #makeBlindWrites(): BlindWrites {
+    return new BlindWrites({
+      pipe: this.#options.pipe,
+      locks: this.#locks,
+      window: this.#window,
+      underWay: this.underWay,
+      nextAge: () => ++this.#lastAge,
+      isUnobserved: () => this.#open.size + this.#watches.size + (this.#prepared?.count ?? 0) === 0,
+      settleFailed: (entry, error) => this.#settleFailed(entry, error),
+      settled: () => this.#trimSometimes(),
+    });
   }
 
   #makeContext(): TransactionContext {
@@ -442,6 +474,7 @@ export class Transactions {
     { pipe, nameSet, writer, write }: Proposal,
   ): Promise<Timestamp> {
     const batch = typeof given === "function" ? this.#encode(given) : given;
+    this.#blindWrites.lockAll();
     const entry = this.#window.note(names, nameSet);
     const proposed = pipe.propose(batch, undefined, writer);
     return proposed.then(

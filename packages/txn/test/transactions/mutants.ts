@@ -296,4 +296,54 @@ export const mutants = [
         "a write whose basis changes while it waits for its turn",
     },
   },
+  {
+    id: "txn.blind-write-never-locks",
+    breaks: "a write reads a key whose blind writes are under way",
+    file: "packages/txn/src/transactions/transactions.ts",
+    find: "beforeAsking: () => this.#blindWrites.lockAll(),",
+    replace: "",
+    tests: {
+      "packages/txn/test/transactions/blind-writes.test.ts": "a write that reads a key waits for all its blind writes",
+    },
+  },
+  {
+    id: "txn.blind-write-unlocks-early",
+    breaks: "the first blind write of a key that ends unlocks it for all",
+    file: "packages/txn/src/transactions/blind-writes.ts",
+    find: "if (--locked.holder.writeCount === 0) locks",
+    replace: "locks",
+    tests: {
+      "packages/txn/test/transactions/blind-writes.test.ts": "a write that reads a key waits for all its blind writes",
+    },
+  },
+  {
+    id: "txn.blind-write-unseen",
+    breaks: "a transaction is not validated against blind writes that were under way when it began",
+    file: "packages/txn/src/transactions/transactions.ts",
+    find: "this.#blindWrites.lockAll();\n    const transaction =",
+    replace: "const transaction =",
+    tests: {
+      "packages/txn/test/transactions/blind-writes.test.ts": "a transaction that begins while a blind write is under way conflicts with it",
+    },
+  },
+  {
+    id: "txn.blind-write-noted-late",
+    breaks: "a blind write enters the window behind a later batch",
+    file: "packages/txn/src/transactions/transactions.ts",
+    find: "this.#blindWrites.lockAll();\n    const entry =",
+    replace: "const entry =",
+    tests: {
+      "packages/txn/test/transactions/blind-writes.test.ts": "a blind write comes before a later proposal in the window",
+    },
+  },
+  {
+    id: "txn.blind-write-of-locked-key",
+    breaks: "a blind write ignores the lock of its key",
+    file: "packages/txn/src/transactions/blind-writes.ts",
+    find: "if (!locks.isEmpty && !locks.isFree(keyName(MAIN_TREE, key))) return undefined;",
+    replace: "",
+    tests: {
+      "packages/txn/test/transactions/blind-writes.test.ts": "a key that somebody holds takes no blind write",
+    },
+  },
 ];

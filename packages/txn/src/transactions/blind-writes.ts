@@ -1,0 +1,159 @@
+/**
+ * Blind writes: puts of one key that have read nothing. Two of them cannot conflict, and the pipe keeps their order. So
+ * while they are among themselves they need neither a lock nor an entry in the conflict window, and get both only when
+ * somebody comes who could tell.
+ *
+ *   proposed ──────────────────────────────────────────────────────────────▶ published
+ *       └── another asks for a lock, proposes, begins or watches ──▶ locked ──┘
+ *
+ * 1. One begins only while no transaction is open or prepared, nothing is watched, and nobody holds or guards its key.
+ * 2. `lockAll` comes before every request for a lock, every entry of the window, and every new reader of the window. So
+ *    their keys are still free then, the window stays in the order of the proposals, and all others find what they
+ *    would have found had these writes locked from the start.
+ * 3. A key stays locked until every blind write of it is decided.
+ */
+import { type KvsError, assert } from "@kvs/env";
+import { MAIN_TREE } from "../batch-format.ts";
+import { type BlindWriter, type CommitPipe } from "../commit-pipe.ts";
+import { type Timestamp } from "../timestamp.ts";
+import { type ConflictWindow, type WindowEntry } from "./conflict-window.ts";
+import { keyName } from "./key-name.ts";
+import { type LockOwner, type LockTable } from "./lock-table.ts";
+import { type CallsUnderWay } from "./single-writes.ts";
+
+export interface BlindWritesParts {
+  readonly pipe: CommitPipe;
+  readonly locks: LockTable;
+  readonly window: ConflictWindow;
+  readonly underWay: CallsUnderWay;
+  readonly nextAge: () => number;
+  /** Whether no transaction is open or prepared, and nothing is watched. */
+  readonly isUnobserved: () => boolean;
+  /** Tells the window what became of a batch that failed. */
+  readonly settleFailed: (entry: WindowEntry, error: unknown) => void;
+  /** An entry of the window is settled. */
+  readonly settled: () => void;
+}
+
+export class BlindWrites {
+  readonly #parts: BlindWritesParts;
+  /** In the order of their proposals. `#endedCount` of them are over. */
+  #unlocked: BlindWrite[] = [];
+  #endedCount = 0;
+
+  constructor(parts: BlindWritesParts) {
+    this.#parts = parts;
+  }
+
+  /** See `Transactions.writeBlind`. */
+  run(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
+    const { pipe, locks, underWay, isUnobserved } = this.#parts;
+    if (pipe.takesBlind?.(batch) !== true || !isUnobserved()) return undefined;
+    if (!locks.isEmpty && !locks.isFree(keyName(MAIN_TREE, key))) return undefined;
+    const write = new BlindWrite(this, key, underWay.begin());
+    this.#unlocked.push(write);
+    pipe.proposeBlind!(batch, origin, write);
+    return write.answer.promise;
+  }
+
+  /** Gives those under way their locks and their entries in the window. */
+  lockAll(): void {
+    if (this.#unlocked.length === 0) return;
+    const { locks, window, nextAge } = this.#parts;
+    const writes = this.#unlocked;
+    this.#unlocked = []; // first: asking for a lock calls this again
+    this.#endedCount = 0;
+    const holders = new Map<string, KeyHolder>();
+    for (const write of writes) {
+      if (write.isEnded) continue;
+      const name = keyName(MAIN_TREE, write.key);
+      let holder = holders.get(name);
+      if (holder === undefined) {
+        holders.set(name, (holder = new KeyHolder(nextAge())));
+        const waiting = locks.acquire({ owner: holder, key: name, timeoutMs: 0 });
+        assert(waiting === undefined, "the key of a blind write is free until it is locked");
+      }
+      holder.writeCount++;
+      write.locked = { holder, entry: window.note([name]) };
+    }
+  }
+
+  /** For its writes alone. */
+  published(write: BlindWrite, version: Timestamp): void {
+    if (write.locked !== undefined) this.#parts.window.settle(write.locked.entry, version);
+    this.#end(write);
+  }
+
+  /** For its writes alone. One whose outcome is unknown stays in the window, as any other. */
+  failed(write: BlindWrite, error: unknown): void {
+    this.lockAll();
+    this.#parts.settleFailed(write.locked!.entry, error);
+    this.#end(write);
+  }
+
+  #end(write: BlindWrite): void {
+    const { locks, underWay, settled } = this.#parts;
+    const { locked } = write;
+    write.isEnded = true;
+    underWay.end(write.isCounted);
+    if (locked !== undefined) {
+      if (--locked.holder.writeCount === 0) locks.releaseAll(locked.holder);
+      settled();
+    } else if (2 * ++this.#endedCount > this.#unlocked.length) {
+      this.#unlocked = this.#unlocked.filter(isUnderWay);
+      this.#endedCount = 0;
+    }
+  }
+}
+
+class BlindWrite implements BlindWriter {
+  readonly answer: PromiseWithResolvers<Timestamp> = Promise.withResolvers();
+  readonly key: Uint8Array;
+  /** See `CallsUnderWay.begin`. */
+  readonly isCounted: boolean;
+  locked: { readonly holder: KeyHolder; readonly entry: WindowEntry } | undefined = undefined;
+  isEnded = false;
+  readonly #writes: BlindWrites;
+
+  constructor(writes: BlindWrites, key: Uint8Array, isCounted: boolean) {
+    this.#writes = writes;
+    this.key = key;
+    this.isCounted = isCounted;
+  }
+
+  onPublished(version: Timestamp): void {
+    this.#writes.published(this, version);
+    this.answer.resolve(version);
+  }
+
+  onFailed(error: unknown): void {
+    this.#writes.failed(this, error);
+    this.answer.reject(error);
+  }
+}
+
+function isUnderWay({ isEnded }: BlindWrite): boolean {
+  return !isEnded;
+}
+
+/** Holds one key for its blind writes. */
+class KeyHolder implements LockOwner {
+  readonly isSingle = true;
+  readonly endsByItself = true;
+  readonly age: number;
+  heldKeys: string[] | undefined = undefined;
+  /** Those that are not decided. */
+  writeCount = 0;
+
+  constructor(age: number) {
+    this.age = age;
+  }
+
+  get id(): string {
+    return `write ${this.age}`;
+  }
+
+  onVictim(_error: KvsError): void {
+    assert(false, "an owner that waits for nobody is in no deadlock");
+  }
+}
