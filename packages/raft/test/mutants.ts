@@ -549,4 +549,14 @@ export const mutants = [
       "  if (recovery.awaited !== undefined) recovery.loseAwaited();\n  return recovery.groups;",
     tests: { "packages/raft/test/wal-crash.test.ts": "after a crash at any disk call" },
   },
+  {
+    id: "raft.told-commit-of-other-term",
+    breaks: "a command counts as committed because another entry at its index is",
+    file: "packages/raft/src/driver/waiters.ts",
+    find: "if (next.term !== term || next.lastIndex > index) break;",
+    replace: "if (next.lastIndex > index) break;",
+    tests: {
+      "packages/raft/test/waiters.test.ts": "submitters hear of their commit once",
+    },
+  },
 ];

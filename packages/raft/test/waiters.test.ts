@@ -172,3 +172,20 @@ test("a command that follows a refused one is refused, though the log would take
 
   expect(await Promise.all(outcomes)).toEqual([refusal, refusal, refusal, 1, 2]);
 });
+
+test("submitters hear of their commit once, in order, and only of the term that is led", () => {
+  const { proposals } = new Watched();
+  const told: number[] = [];
+  const add = (index: number, term: number): void => {
+    const committed = (): boolean => told.push(index) > 0;
+    proposals.add(bytes(1), true, { ...Promise.withResolvers(), committed });
+    proposals.flush(() => ({ firstIndex: index, lastIndex: index, term }), Infinity);
+  };
+  for (const index of [1, 2, 3]) add(index, 1);
+
+  proposals.committed(1, 1);
+  proposals.committed(1, 2);
+  proposals.committed(2, 3); // another entry may stand there
+
+  expect(told).toEqual([1, 2]);
+});

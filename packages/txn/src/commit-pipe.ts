@@ -75,6 +75,13 @@ export interface BatchLink {
 
 /** The writer of a batch that has read nothing. It is told once that the batch is published, or has failed. */
 export interface BlindWriter {
+  /**
+   * The batch is durable, and not applied yet. A pipe that calls this has later reads wait for the batch, and so the first
+   * read of a transaction that begins meanwhile.
+   *
+   * @returns Whether the writer has answered its caller.
+   */
+  onCommitted?(version: Timestamp): boolean;
   /** The batch is durable, and every later read sees it. */
   onPublished(version: Timestamp): void;
   /** @param error As `CommitPipe.propose` throws it. */

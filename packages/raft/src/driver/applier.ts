@@ -11,7 +11,7 @@ import { type LogPoint } from "../core/log.ts";
 import { type NodeHost } from "./node-host.ts";
 import { type Results, type StateMachine } from "./state-machine.ts";
 
-type Applied = (slice: EntryBatch, results: Results) => void;
+export type Applied = (slice: EntryBatch, results: Results) => void;
 
 /** Entries given to the state machine at a time; the clock is looked at in between. */
 const SLICE_ENTRIES = 256;
@@ -43,9 +43,14 @@ export class Applier {
     return this.#point;
   }
 
-  /** Applies the batches of one Ready; `applied` is told of each slice. */
-  apply(batches: readonly EntryBatch[], applied: Applied): Promise<void> {
+  /**
+   * Applies the batches of one Ready; `applied` is told of each slice.
+   *
+   * @param pause Is waited for first. Nothing overtakes the batches meanwhile.
+   */
+  apply(batches: readonly EntryBatch[], applied: Applied, pause?: Promise<void>): Promise<void> {
     return this.#turn.run(async () => {
+      if (pause !== undefined) await pause;
       for (const batch of batches) await this.#applyBatch(batch, applied);
     });
   }

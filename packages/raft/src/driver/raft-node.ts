@@ -10,10 +10,13 @@
  * Whatever happens only wakes the node; its host calls `turn` once for all that happened in a turn of the event
  * loop, so that entries, messages and syncs go in batches.
  *
+ * A submitter may answer its caller as soon as a command is committed. The command is then applied a turn later, while
+ * the answer travels and the caller computes.
+ *
  * A failure of the disk or of the state machine, or a broken invariant, stops the node for good (`failure`): it
  * promises nothing any more. The others elect another leader.
  */
-import { assert, AssertionFailure, isKvsError } from "@kvs/env";
+import { assert, AssertionFailure, isKvsError, yieldTurn } from "@kvs/env";
 
 import { type Configuration, type MembershipOperation } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf } from "../core/entry.ts";
@@ -25,7 +28,7 @@ import { type RaftCore } from "../core/raft-core.ts";
 import { type Role } from "../core/raft-state.ts";
 import { type Ready, type WantedChunk } from "../core/ready.ts";
 import { type DropReason } from "../core/validate.ts";
-import { Applier } from "./applier.ts";
+import { type Applied, Applier } from "./applier.ts";
 import { broken, stopped } from "./driver-error.ts";
 import { type GroupOptions, makeCore, type StartPoint } from "./group-options.ts";
 import { LogFlusher } from "./log-flusher.ts";
@@ -33,6 +36,13 @@ import { LogShortener } from "./log-shortener.ts";
 import { type NodeHost } from "./node-host.ts";
 import { Snapshots } from "./snapshots.ts";
 import { type ProposalLink, type Submitter, Waiters } from "./waiters.ts";
+
+/**
+ * Reads wait for what is answered and not applied. If applying that takes longer, as with pages on a slow disk, commands
+ * are answered only once they are applied, for the length of the pause.
+ */
+const SLOW_APPLY_MS = 20;
+const ANSWER_PAUSE_TICKS = 100;
 
 export interface RaftNodeStats {
   readonly role: Role;
@@ -63,6 +73,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   /** @internal For the host: what its entries took of memory when it was looked at last. */
   heldBytes = 0;
   #ticks = 0;
+  /** Whether answers wait to leave whose commands are not applied. */
+  #hasAnswered = false;
+  #answersFromTick = 0;
   #failure: { readonly error: unknown } | undefined;
   #isClosed = false;
 
@@ -265,6 +278,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   received(message: Message): void {
     if (this.isStopped) return;
     this.core.step(message);
+    this.#tellCommitted();
     this.wake();
   }
 
@@ -340,6 +354,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
       if (ready.install !== undefined) void this.#install(ready.install);
       if (ready.newBase !== undefined) void this.#onCut(ready.newBase.point.index);
     }
+    this.#tellCommitted();
     this.wake();
   }
 
@@ -402,10 +417,15 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   async #apply(batches: readonly EntryBatch[]): Promise<void> {
     const { applier } = this.#working;
     assert(applier !== undefined, "a witness has nothing to apply");
+    const { clock } = this.host;
+    const startMs = this.#hasAnswered ? clock.monotonicMs() : undefined;
+    this.#hasAnswered = false;
     try {
-      await applier.apply(batches, (slice, results) => {
-        this.#waiters?.sliceApplied(slice, results);
-      });
+      const applied: Applied = (slice, results) => this.#waiters?.sliceApplied(slice, results);
+      await applier.apply(batches, applied, startMs === undefined ? undefined : yieldTurn(clock));
+      if (startMs !== undefined && clock.monotonicMs() - startMs > SLOW_APPLY_MS) {
+        this.#answersFromTick = this.#ticks + ANSWER_PAUSE_TICKS;
+      }
       if (!this.isStopped) this.#onApplied(batches);
     } catch (error) {
       this.fail(error);
@@ -416,8 +436,14 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     const index = lastIndexOf(batches.at(-1)!);
     this.core.applied(index); // 5
     this.#waiters?.applied(batches, index);
+    this.#tellCommitted();
     this.wake();
     this.#working.shortener.applied(index); // 10
+  }
+
+  #tellCommitted(): void {
+    if (this.#ticks < this.#answersFromTick) return;
+    if (this.#waiters?.tellCommitted() === true) this.#hasAnswered = true;
   }
 
   /** The log begins behind `index` now, durably. */

@@ -33,6 +33,14 @@ export interface ProposalLink {
 
 /** Learns what became of a command, in place of a promise: `resolve` or `reject` is called once. No method may throw. */
 export interface Submitter<Result = unknown> {
+  /**
+   * The command is committed as an entry of this term, and not applied yet. Only a leader tells this, and only if all
+   * that was submitted before is applied or has been answered here.
+   *
+   * @returns Whether the submitter has answered its caller. The answer then gets a turn to leave before the command is
+   *   applied. If not, it may be called again.
+   */
+  committed?(term: Term): boolean;
   /** The command is applied, and this is what the state machine returned for it. */
   resolve(result: Result | undefined): void;
   /** @param error As `RaftNode.propose` throws it. */
@@ -145,6 +153,13 @@ export class Waiters {
     this.#proposals.expire(tick, this.#core.commitIndex);
   }
 
+  /** Tells submitters of what is committed and not applied. @returns Whether one has answered. */
+  tellCommitted(): boolean {
+    const { role, term, commitIndex, appliedIndex } = this.#core;
+    if (role !== "leader") return false; // only a leader's entries are certain to stay where they are
+    return this.#proposals.committed(term, Math.min(commitIndex, appliedIndex + AHEAD_ENTRIES_MAX));
+  }
+
   /** Duty 6. */
   answerReads({ reads, failedReads }: Pick<Ready, "reads" | "failedReads">): void {
     this.#reads.fail(failedReads);
@@ -179,6 +194,8 @@ export class Waiters {
   }
 }
 
+/** Entries that may be answered and not applied: reads wait for them, and writers must not outrun the state. */
+const AHEAD_ENTRIES_MAX = 1024;
 /** Promises of proposals that wait at a time; more are refused. */
 const PROPOSALS_MAX = 100_000;
 /** Bytes of proposals that go to the core as one batch: what one message carries. */
@@ -221,6 +238,8 @@ export class Proposals {
   #logged: Proposal[] = [];
   /** Those before it are settled: the array is copied now and then, not for each. */
   #head = 0;
+  /** Those before it are settled, or were answered when they were committed. */
+  #answered = 0;
   /** The last term that this replica led and does no more, and how long its proposals may still wait. */
   #orphaned = { term: 0, deadlineTick: Infinity };
 
@@ -298,6 +317,17 @@ export class Proposals {
     }
   }
 
+  /** The entries up to `index` are committed, and this replica leads `term`. @returns Whether a submitter has answered. */
+  committed(term: Term, index: LogIndex): boolean {
+    const first = Math.max(this.#head, this.#answered);
+    for (this.#answered = first; this.#answered < this.#logged.length; this.#answered++) {
+      const next = this.#logged[this.#answered]!;
+      if (next.term !== term || next.lastIndex > index) break;
+      if (next.submitter.committed?.(term) !== true) break;
+    }
+    return this.#answered > first;
+  }
+
   /** The entries of `batch` were applied, with these results. */
   applied(batch: EntryBatch, results?: Results): void {
     const last = lastIndexOf(batch);
@@ -365,6 +395,7 @@ export class Proposals {
   #compact(): void {
     if (this.#head < 1024 && this.#head < this.#logged.length) return;
     this.#logged = this.#logged.slice(this.#head);
+    this.#answered = Math.max(0, this.#answered - this.#head);
     this.#head = 0;
   }
 }

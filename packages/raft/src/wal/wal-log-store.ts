@@ -192,7 +192,7 @@ export class WalLogStore implements AsyncDisposable {
   async #sync(mayBlock: boolean = false): Promise<void> {
     const synced = this.#wal.sync();
     // Of several groups all that one turn wrote goes together.
-    if (mayBlock && this.#groups.size === 1) this.#wal.turnOver(true);
+    if (this.#groups.size === 1) this.#wal.turnOver(mayBlock);
     await synced;
   }
 

@@ -184,6 +184,13 @@ class Submission implements Submitter<CommandResult> {
     this.#bytes = submitted.batch.length;
   }
 
+  committed(term: Term): boolean {
+    if (term !== this.#parts.term) return false; // it will be refused
+    if (this.#writer.onCommitted?.(this.#timestamp) !== true) return false;
+    this.#parts.machine.answeredTs = this.#timestamp;
+    return true;
+  }
+
   resolve(result: CommandResult): void {
     // Leadership may have moved and come back before the entry was made: then it had no effect.
     if (result === "refused") return this.reject(notLeader(this.#parts.leader()));

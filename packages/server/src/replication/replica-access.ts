@@ -90,6 +90,16 @@ export class ReplicaAccess {
     return this.#parts.state.store.publishedTs;
   }
 
+  /** The version that a client must demand of later reads, so that they see all that it has learnt here. */
+  get toldVersion(): Timestamp {
+    return Math.max(this.version, this.#parts.machine.answeredTs);
+  }
+
+  /** Whether this node has acknowledged a put that it has not applied yet. `confirm` waits for it. */
+  get isBehindAnswers(): boolean {
+    return this.version < this.#parts.machine.answeredTs;
+  }
+
   /** Whether this node has had all acknowledged writes at some moment since it started. */
   get hasCaughtUp(): boolean {
     return this.#confirmed.monotonicMs > -Infinity;
@@ -102,7 +112,7 @@ export class ReplicaAccess {
    */
   isFresh(freshness: Freshness | undefined): boolean {
     if (!this.#parts.gate.isOpen) return false;
-    if (this.#isAlone) return true;
+    if (this.#isAlone) return !this.isBehindAnswers;
     if (freshness === undefined || this.version < freshness.minVersion) return false;
     const { maxStalenessMs } = freshness;
     if (maxStalenessMs === Infinity) return true;

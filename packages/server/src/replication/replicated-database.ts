@@ -47,7 +47,7 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
   }
 
   get version(): number {
-    return this.#replica.version;
+    return this.#replica.toldVersion;
   }
 
   async openSession(owner?: number): Promise<number> {

@@ -35,6 +35,8 @@ import { toClientError } from "./replication-error.ts";
  * 2. Writes and transactions are the leader's; other nodes refuse them, `NOT_LEADER`.
  * 3. The answer of a write that changed nothing, such as a version mismatch, is as fresh as a read.
  * 4. A write with a number is executed once, however often it is asked for.
+ * 5. A put may be answered before it is applied. Whatever reads keys without their locks waits for it: reads, the
+ *    begin of a transaction, and the requests in `SEE_ALL_KEYS`.
  */
 export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #replica: ReplicaAccess;
@@ -68,10 +70,18 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
     const replica = this.#replica;
     replica.leadership.require();
-    return replica.read(undefined, () => {
+    const transaction = await replica.read(undefined, () => {
       replica.leadership.require(); // a follower is confirmed, too
       return this.#local().begin(options);
     });
+    try {
+      // Puts that were answered while this call waited. No more are while the transaction is open.
+      if (replica.isBehindAnswers) await replica.confirm();
+    } catch (error) {
+      await transaction.execute({ type: "rollback" }, {});
+      throw error;
+    }
+    return transaction;
   }
 
   /** The store may close under a read, or be replaced by a snapshot. */
@@ -80,9 +90,17 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   };
 
   #answer(request: DataRequest, context: RequestContext): unknown {
+    if (this.#replica.isBehindAnswers && SEE_ALL_KEYS.has(request.type)) {
+      return this.#replica.confirm().then(() => this.#answerNow(request, context));
+    }
+    return this.#answerNow(request, context);
+  }
+
+  #answerNow(request: DataRequest, context: RequestContext): unknown {
     const { scope, kind, answer } = REQUEST_FORMATS[request.type];
     const local = (): unknown => this.#local().execute(request, context);
-    if (OF_THIS_NODE.has(request.type)) return local();
+    if (request.type === "stats") return this.#stats(local() as Promise<Answers["stats"]>);
+    if (request.type === "checkpoint") return local(); // of this node, also if it is behind
     if (answer.type === "batches") {
       const open = local as () => Batches<unknown>;
       return new ReplicatedBatches(this.#replica, freshnessOf(context.consistency), open);
@@ -91,6 +109,11 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     const read = this.#replica.readShortly(freshnessOf(context.consistency), async () => local());
     if (request.type !== "databases") return read;
     return read.then((names) => (names as string[]).filter((name) => name !== CLUSTER_DATABASE));
+  }
+
+  /** A node answers this even if it is behind, or cannot apply what it has acknowledged. */
+  async #stats(asked: Promise<Answers["stats"]>): Promise<Answers["stats"]> {
+    return { ...(await asked), version: this.#replica.toldVersion };
   }
 
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
@@ -116,8 +139,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   }
 }
 
-/** Requests about this node itself, which it answers even if it is behind. */
-const OF_THIS_NODE: ReadonlySet<RequestType> = new Set(["stats", "checkpoint"]);
+/** Requests that are no reads, and must see every key that was acknowledged. */
+const SEE_ALL_KEYS: ReadonlySet<RequestType> = new Set(["dropDatabase", "checkpoint"]);
 
 /** A long answer that begins once this node is new enough. */
 class ReplicatedBatches<T> implements Batches<T> {

@@ -39,6 +39,8 @@ interface Mark {
  */
 export class StoreMachine implements StateMachine<readonly CommandResult[] | undefined> {
   readonly sessions: SessionTable = new SessionTable();
+  /** The newest command whose client was answered before it was applied here. */
+  answeredTs: Timestamp = 0;
   readonly #clock: Clock;
   readonly #trace: Trace;
   readonly #state: ReplicaState;

@@ -287,4 +287,54 @@ export const mutants = [
         "a server whose disk is full refuses writes at once",
     },
   },
+  {
+    id: "server.read-before-answered-put",
+    breaks: "a server alone reads past a put that it has answered",
+    file: "packages/server/src/replication/replica-access.ts",
+    find: "return !this.isBehindAnswers;",
+    replace: "return true;",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts": "a put is answered before it is applied, and every read",
+    },
+  },
+  {
+    id: "server.version-without-answered-put",
+    breaks: "a client may read older data than its own put",
+    file: "packages/server/src/replication/replicated-database.ts",
+    find: "this.#replica.toldVersion",
+    replace: "this.#replica.version",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts": "a put is answered before it is applied, and every read",
+    },
+  },
+  {
+    id: "server.begin-before-answered-put",
+    breaks: "a transaction reads past a put that was answered while it began",
+    file: "packages/server/src/replication/replicated-executor.ts",
+    find: "if (replica.isBehindAnswers) await replica.confirm();",
+    replace: "",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts": "a transaction sees a put that was answered while it waited to begin",
+    },
+  },
+  {
+    id: "server.drop-before-answered-put",
+    breaks: "a key survives the drop of its database",
+    file: "packages/server/src/replication/replicated-executor.ts",
+    find: "[\"dropDatabase\", \"checkpoint\"]",
+    replace: "[\"checkpoint\"]",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts": "dropping a database removes a key whose put is answered",
+    },
+  },
+  {
+    id: "server.answer-beside-transaction",
+    breaks: "a put is answered that an open transaction cannot read yet",
+    file: "packages/txn/src/transactions/blind-writes.ts",
+    find: "if (!this.#writes.mayAnswer) return false;",
+    replace: "",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts": "no put is answered before it is applied while a transaction is open",
+    },
+  },
 ];

@@ -3,14 +3,15 @@
  * while they are among themselves they need neither a lock nor an entry in the conflict window, and get both only when
  * somebody comes who could tell.
  *
- *   proposed ──────────────────────────────────────────────────────────────▶ published
+ *   proposed ─────────────────────▶ committed: answered ──────────────────▶ published
  *       └── another asks for a lock, proposes, begins or watches ──▶ locked ──┘
  *
  * 1. One begins only while no transaction is open or prepared, nothing is watched, and nobody holds or guards its key.
  * 2. `lockAll` comes before every request for a lock, every entry of the window, and every new reader of the window. So
  *    their keys are still free then, the window stays in the order of the proposals, and all others find what they
  *    would have found had these writes locked from the start.
- * 3. A key stays locked until every blind write of it is decided.
+ * 3. A key stays locked until every blind write of it is published, or has failed.
+ * 4. One is answered before it is published only while no transaction is open: that could read past it.
  */
 import { type KvsError, assert } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
@@ -78,6 +79,11 @@ export class BlindWrites {
     }
   }
 
+  /** For its writes alone: rule 4. */
+  get mayAnswer(): boolean {
+    return this.#parts.isUnobserved();
+  }
+
   /** For its writes alone. */
   published(write: BlindWrite, version: Timestamp): void {
     if (write.locked !== undefined) this.#parts.window.settle(write.locked.entry, version);
@@ -114,6 +120,8 @@ class BlindWrite implements BlindWriter {
   locked: { readonly holder: KeyHolder; readonly entry: WindowEntry } | undefined = undefined;
   isEnded = false;
   readonly #writes: BlindWrites;
+  /** Node.js reports a promise that is settled twice, which costs more than the first time. */
+  #isAnswered = false;
 
   constructor(writes: BlindWrites, key: Uint8Array, isCounted: boolean) {
     this.#writes = writes;
@@ -121,14 +129,21 @@ class BlindWrite implements BlindWriter {
     this.isCounted = isCounted;
   }
 
+  onCommitted(version: Timestamp): boolean {
+    if (!this.#writes.mayAnswer) return false;
+    this.#isAnswered = true;
+    this.answer.resolve(version);
+    return true;
+  }
+
   onPublished(version: Timestamp): void {
     this.#writes.published(this, version);
-    this.answer.resolve(version);
+    if (!this.#isAnswered) this.answer.resolve(version);
   }
 
   onFailed(error: unknown): void {
     this.#writes.failed(this, error);
-    this.answer.reject(error);
+    if (!this.#isAnswered) this.answer.reject(error);
   }
 }
 

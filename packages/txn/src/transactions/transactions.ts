@@ -276,7 +276,7 @@ export class Transactions {
    * @param key In the main tree; must stay unchanged until the promise settles.
    * @param batch Writes that key alone.
    * @param origin For `CommitPipe.proposeBlind`.
-   * @returns The commit timestamp. `undefined`: nothing happened, call `write`.
+   * @returns The commit timestamp, perhaps as early as `BlindWriter.onCommitted`. `undefined`: nothing happened, call `write`.
    * @throws {KvsError} as `CommitPipe.propose`, through the promise.
    */
   writeBlind(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
