@@ -21,6 +21,7 @@ test.each([1, 4])(
       const spread = await world.connect({ spreadReads: true });
       const local = await world.connect({ consistency: "local" });
       await spread.kv.put("a", 1);
+      await world.sleep(50); // until every node has applied it
       const read = (): Promise<number> =>
         msOf(world, async () => {
           expect(await Promise.all([spread.kv.get("a"), local.kv.get("a")])).toEqual([1, 1]);

@@ -559,4 +559,24 @@ export const mutants = [
       "packages/raft/test/waiters.test.ts": "submitters hear of their commit once",
     },
   },
+  {
+    id: "raft.lag-beside-read",
+    breaks: "a follower lets a read wait for its next tick",
+    file: "packages/raft/src/driver/raft-node.ts",
+    find: "this.#waiters?.isEmpty === false || core.isHibernating",
+    replace: "core.isHibernating",
+    tests: {
+      "packages/raft/test/follower-lag.test.ts": "a read on a follower waits for no tick",
+    },
+  },
+  {
+    id: "raft.commit-news-held-for-good",
+    breaks: "news of a commit that was held back waits for a heartbeat",
+    file: "packages/raft/src/core/append.ts",
+    find: "leading.heldNewsTick === state.ticks && !isAwaited",
+    replace: "!isAwaited",
+    tests: {
+      "packages/raft/test/follower-lag.test.ts": "a follower lags under load, and has applied everything two ticks later",
+    },
+  },
 ];

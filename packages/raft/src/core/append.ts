@@ -126,7 +126,7 @@ export function serveReader(state: RaftState, peer: NodeId, index: LogIndex): vo
 function sendAppends(state: RaftState, progress: Progress): void {
   while (canSend(progress)) {
     const isNews = progress.nextIndex <= state.log.lastIndex;
-    const isCommitNews = progress.state === "replicate" && progress.sentCommit < state.commitIndex;
+    const isCommitNews = !isNews && isCommitNewsDue(state, progress);
     if (!isNews && !isCommitNews && !progress.isAppendDue && progress.state !== "probe") return;
     if (!sendAppend(state, progress)) return;
   }
@@ -136,6 +136,35 @@ function sendAppends(state: RaftState, progress: Progress): void {
     if (state.log.termAt(progress.nextIndex - 1) === UNKNOWN_TERM) beginTransfer(state, progress);
     else push(state, progress, []);
   }
+}
+
+/**
+ * Whether a peer gets a message for nothing but the commit index. Under load these would be half of all messages, and the
+ * next entries carry the same news a moment later. So with `followerLagEntries` a peer gets one in each tick, and any that
+ * a read or a change of members waits for.
+ */
+function isCommitNewsDue(state: RaftState, progress: Progress): boolean {
+  if (progress.state !== "replicate" || progress.sentCommit >= state.commitIndex) return false;
+  const leading = leadershipOf(state);
+  const awaited = Math.max(leading.awaitedCommit, state.membership.currentIndex);
+  const mayWait = (state.settings.followerLagEntries ?? 0) > 0 && progress.sentCommit >= awaited;
+  if (mayWait && progress.newsTick === state.ticks) {
+    leading.heldNewsTick ??= state.ticks;
+    return false;
+  }
+  progress.newsTick = state.ticks;
+  return true;
+}
+
+/** Once per Ready, before reads are confirmed: news that was held back leaves after a tick, or for a follower's read. */
+export function releaseCommitNews(state: RaftState): void {
+  const leading = leadershipOf(state);
+  const isAwaited = leading.openRemoteReads.length > 0;
+  if (isAwaited) leading.awaitedCommit = state.commitIndex;
+  if (leading.heldNewsTick === undefined) return;
+  if (leading.heldNewsTick === state.ticks && !isAwaited) return;
+  leading.heldNewsTick = undefined;
+  leading.isBroadcastDue = true;
 }
 
 function canSend(progress: Progress): boolean {

@@ -40,6 +40,10 @@ export class Leadership {
   isBroadcastDue = true;
   /** Whether the commit index grew since the last Ready. */
   isCommitNews = false;
+  /** The tick in which news of a commit was held back from a peer; `undefined` if none is. */
+  heldNewsTick: number | undefined;
+  /** News of commits up to here is not held back: a follower's read may wait for it. */
+  awaitedCommit: LogIndex = 0;
   heartbeatElapsed = 0;
   /** Whether the process stood still since the last check of the quorum. */
   hasStalled = false;
@@ -217,6 +221,8 @@ export class Progress {
   matchAtHeartbeat: LogIndex = 0;
   /** The commit index that the peer was last sent. */
   sentCommit: LogIndex = 0;
+  /** The tick in which the peer was last sent a message without entries for the sake of the commit index. */
+  newsTick = -1;
   /** Whether the peer agreed to hibernate at the leader's present last entry. */
   isHibernating = false;
   /** In state snapshot: `undefined` until there is one to send. */

@@ -7,7 +7,7 @@
  */
 import { assert, isKvsError } from "@kvs/env";
 
-import { appendOwn, broadcastAppends, maybeCommit, updateStableIndex } from "./append.ts";
+import { appendOwn, broadcastAppends, maybeCommit, releaseCommitNews, updateStableIndex } from "./append.ts";
 import { type Configuration, type MembershipOperation } from "./configuration.ts";
 import {
   beginLeadershipTransfer,
@@ -94,9 +94,13 @@ export class RaftCore {
     this.#state.formats = formats;
   }
 
-  /** What there is to do since the last call, or `undefined` if nothing. */
-  ready(): Ready | undefined {
-    return this.#call(takeReady);
+  /**
+   * What there is to do since the last call, or `undefined` if nothing.
+   *
+   * @param holdsApply Whether committed entries stay here, for a later Ready to hand out.
+   */
+  ready(holdsApply = false): Ready | undefined {
+    return this.#call(takeReady, holdsApply);
   }
 
   /**
@@ -345,9 +349,9 @@ function proposeCommands(state: RaftState, payloads: Payloads): Proposed {
 }
 
 /** What there is to do, or `undefined` if nothing. */
-function takeReady(state: RaftState): Ready | undefined {
+function takeReady(state: RaftState, holdsApply: boolean): Ready | undefined {
   gather(state);
-  const apply = takeApply(state);
+  const apply = holdsApply ? [] : takeApply(state);
   const next = state.nextReady;
   const isWrite = hasContent(state, next);
   const isWaiting = next.afterPersist.length > 0 && state.pendingWrites.length > 0;
@@ -390,6 +394,7 @@ function gather(state: RaftState): void {
     afterCommit(state);
   }
   if (state.leading?.transfer !== undefined) continueTransfer(state);
+  if (state.leading !== undefined) releaseCommitNews(state);
   flushReads(state);
   if (state.leading?.isBroadcastDue === true) broadcastAppends(state);
 }

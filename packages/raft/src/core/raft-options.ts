@@ -40,6 +40,11 @@ export interface RaftSettings {
   readonly diskStallTicks: number;
   /** Idle time after which a group hibernates; 0: never. */
   readonly quietAfterTicks: number;
+  /**
+   * Committed entries that a follower may leave unapplied until its next tick. With it, a busy leader also sends news of
+   * commits alone only once a tick, and otherwise with the next entries. Absent or 0: both happen at once.
+   */
+  readonly followerLagEntries?: number;
   /** Leases for reads; `undefined`: off. */
   readonly lease: LeaseSettings | undefined;
 }
@@ -150,6 +155,8 @@ function checkBounds(settings: RaftSettings): void {
     settings.diskStallTicks,
   ];
   if (!bounds.every(isCount)) throw invalidOptions("limits are whole numbers above 0");
+  const { followerLagEntries: lag = 0 } = settings;
+  if (lag !== 0 && !isCount(lag)) throw invalidOptions("a follower lags by a whole number of entries");
   if (settings.cacheMaxBytes < 0) throw invalidOptions("a cache has no negative size");
 }
 

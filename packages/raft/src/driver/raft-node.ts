@@ -76,6 +76,8 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   /** Whether answers wait to leave whose commands are not applied. */
   #hasAnswered = false;
   #answersFromTick = 0;
+  /** The tick in which entries were last handed to the state machine. */
+  #appliedTick = -1;
   #failure: { readonly error: unknown } | undefined;
   #isClosed = false;
 
@@ -325,7 +327,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     if (this.isStopped) return;
     this.#waiters?.beginTurn(this.#ticks);
     for (;;) {
-      const ready = this.core.ready();
+      const ready = this.core.ready(this.#mayLag);
       if (ready === undefined) break;
       this.#do(ready);
       if (this.isStopped) return;
@@ -404,6 +406,17 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     });
   }
 
+  /**
+   * Whether committed entries may wait to be applied with later ones: on a follower that has applied in this tick, while
+   * they are fewer than `followerLagEntries`, and no read or proposal waits here.
+   */
+  get #mayLag(): boolean {
+    const { core } = this;
+    if (this.#appliedTick !== this.#ticks || core.role !== "follower") return false;
+    if (this.#waiters?.isEmpty === false || core.isHibernating) return false;
+    return core.commitIndex - core.appliedIndex < (core.state.settings.followerLagEntries ?? 0);
+  }
+
   #do(ready: Ready): void {
     for (const message of ready.messages) this.host.send(message); // duty 1
     if (ready.number !== 0 || ready.install !== undefined) this.#working.flusher.add(ready); // 2 to 4
@@ -420,6 +433,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     const { clock } = this.host;
     const startMs = this.#hasAnswered ? clock.monotonicMs() : undefined;
     this.#hasAnswered = false;
+    this.#appliedTick = this.#ticks;
     try {
       const applied: Applied = (slice, results) => this.#waiters?.sliceApplied(slice, results);
       await applier.apply(batches, applied, startMs === undefined ? undefined : yieldTurn(clock));

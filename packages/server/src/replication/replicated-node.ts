@@ -53,6 +53,9 @@ import { PEER_PATH, Roster } from "./roster.ts";
 import { SessionFile } from "./session-table.ts";
 import { StoreMachine } from "./store-machine.ts";
 
+/** A follower applies so many in about a millisecond, during which it acknowledges nothing. */
+const FOLLOWER_LAG_ENTRIES = 256;
+
 export interface ReplicatedNodeOptions {
   /** The founders of a new cluster: this node alone, or a list that all of them are given. */
   readonly cluster: ClusterOptions;
@@ -459,7 +462,11 @@ function groupOptions({
 }: ReplicatedNodeOptions): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
   return {
     group: DATA_GROUP,
-    settings: { proposalMaxBytes: BATCH_BYTES_MAX + COMMAND_HEAD_BYTES_MAX, ...timing },
+    settings: {
+      proposalMaxBytes: BATCH_BYTES_MAX + COMMAND_HEAD_BYTES_MAX,
+      followerLagEntries: FOLLOWER_LAG_ENTRIES,
+      ...timing,
+    },
     // A write keeps its locks until it is decided or the term ends: the next one would be evaluated without it.
     proposalTimeoutTicks: Infinity,
     ...(onFailure !== undefined && {
