@@ -22,7 +22,7 @@ export function writeVarint(target: Uint8Array, offset: number, value: number): 
   let rest = value;
   let at = offset;
   while (rest > 0x7fff_ffff) {
-    target[at++] = 0x80 | (rest % 0x80);
+    target[at++] = 0x80 | (rest & 0x7f); // exact up to 2^53; `%` of such a number is a call
     rest = Math.floor(rest / 0x80);
   }
   while (rest > 0x7f) {

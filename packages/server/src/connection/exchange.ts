@@ -2,7 +2,6 @@ import { type DocumentObject } from "@kvs/codec";
 import {
   AssertionFailure,
   type Clock,
-  FreshMap,
   type KvsError,
   LONG_FRAME_BYTES,
   type TestHooks,
@@ -68,6 +67,42 @@ interface InFlight {
   readonly cancel: (() => void) | undefined;
   /** Whether it was answered at its deadline. Its late result is then dropped. */
   isAnswered: boolean;
+  /** Its neighbours in `InFlightList`. */
+  before: InFlight | undefined;
+  next: InFlight | undefined;
+}
+
+/** Requests in the order in which they began. A map would give each a hash, and be rebuilt all the time. */
+class InFlightList {
+  size = 0;
+  #first: InFlight | undefined;
+  #last: InFlight | undefined;
+
+  add(request: InFlight): void {
+    request.before = this.#last;
+    if (this.#last === undefined) this.#first = request;
+    else this.#last.next = request;
+    this.#last = request;
+    this.size++;
+  }
+
+  delete(request: InFlight): void {
+    const { before, next } = request;
+    assert(before !== undefined || this.#first === request, "a request leaves once");
+    if (before === undefined) this.#first = next;
+    else before.next = next;
+    if (next === undefined) this.#last = before;
+    else next.before = before;
+    request.before = undefined;
+    request.next = undefined;
+    this.size--;
+  }
+
+  toArray(): InFlight[] {
+    const all: InFlight[] = [];
+    for (let each = this.#first; each !== undefined; each = each.next) all.push(each);
+    return all;
+  }
 }
 
 /** A read of one value, which can be repeated in place of keeping its answer. */
@@ -118,7 +153,7 @@ export class Exchange implements HandledRequest {
   readonly transactions: TransactionTable;
   readonly itemsMax: number;
   readonly #parts: ExchangeParts;
-  readonly #inFlight = new FreshMap<InFlight, true>();
+  readonly #inFlight = new InFlightList();
   #inFlightBytes = 0;
   /** Whether a request has not fully begun yet. Later ones wait for it. */
   #isHeld = false;
@@ -218,7 +253,7 @@ export class Exchange implements HandledRequest {
 
   /** Whether a request of a long frame waits for the database. Cost: looks at all that do. */
   get hasLongInFlight(): boolean {
-    for (const { reservation } of this.#inFlight.keys()) if (reservation !== undefined) return true;
+    for (const { reservation } of this.#inFlight.toArray()) if (reservation !== undefined) return true;
     return false;
   }
 
@@ -298,7 +333,7 @@ export class Exchange implements HandledRequest {
   later<T>(promise: Promise<T>, writer: AnswerWriter<T>, cancel?: () => void): void {
     const request = this.#enter(cancel);
     promise.then(
-      (value) => this.#succeed(request, () => this.#write(request.id, request.kind, value, writer)),
+      (value) => this.#succeed(request, value, writer),
       (error: unknown) => this.#fail(request, error),
     );
   }
@@ -311,7 +346,7 @@ export class Exchange implements HandledRequest {
         const mayWait = this.#parts.outbox.isOverfull && writeCount === this.#writeCount;
         if (mayWait && !this.#isAbandoned && this.#isLong(value, writer)) {
           this.#putOff.push({ request, writer, again });
-        } else this.#succeed(request, () => this.#write(request.id, request.kind, value, writer));
+        } else this.#succeed(request, value, writer);
       },
       (error: unknown) => this.#fail(request, error),
     );
@@ -347,7 +382,7 @@ export class Exchange implements HandledRequest {
       const found = request.isAnswered ? undefined : again(); // a view, unless it is a promise
       const value = found instanceof Promise ? await found : found;
       this.#isRepeating = false;
-      this.#succeed(request, () => this.#write(request.id, request.kind, value, writer));
+      this.#succeed(request, value, writer);
     } catch (error) {
       this.#isRepeating = false;
       this.#fail(request, error);
@@ -368,8 +403,10 @@ export class Exchange implements HandledRequest {
       reservation: this.#reservation?.hold(),
       cancel,
       isAnswered: false,
+      before: undefined,
+      next: undefined,
     };
-    this.#inFlight.set(request, true);
+    this.#inFlight.add(request);
     this.#inFlightBytes += request.bytes;
     this.#parts.admission.enter(shortBytes(request));
     return request;
@@ -406,7 +443,7 @@ export class Exchange implements HandledRequest {
   /** Closes idle cursors, and answers requests whose deadline has passed. */
   sweep(nowMs: number): void {
     this.#parts.metrics.expiredCursors.add(this.cursors.expire(nowMs));
-    for (const request of this.#inFlight.keys()) {
+    for (const request of this.#inFlight.toArray()) {
       if (request.isAnswered || nowMs < request.deadlineMs) continue;
       request.isAnswered = true;
       this.#refuse(request.id, deadlineExceeded(request.kind.isWrite ? "unknown" : "none"));
@@ -423,7 +460,7 @@ export class Exchange implements HandledRequest {
     for (const { request } of this.#putOff.splice(0)) this.#leave(request);
     this.#parts.throttle?.abandon();
     this.cursors.closeAll();
-    for (const request of this.#inFlight.keys()) request.cancel?.();
+    for (const request of this.#inFlight.toArray()) request.cancel?.();
     this.transactions.abandon();
   }
 
@@ -495,11 +532,11 @@ export class Exchange implements HandledRequest {
     throw isLate ? deadlineExceeded("none") : overloaded(admission);
   }
 
-  #succeed(request: InFlight, write: () => void): void {
+  #succeed<T>(request: InFlight, value: T, writer: AnswerWriter<T>): void {
     this.#leave(request);
     if (!request.isAnswered) {
       try {
-        write();
+        this.#write(request.id, request.kind, value, writer);
       } catch (error) {
         this.#parts.outbox.abort();
         if (error instanceof AssertionFailure) this.#parts.crash(error);
