@@ -576,7 +576,8 @@ export const mutants = [
     find: "leading.heldNewsTick === state.ticks && !isAwaited",
     replace: "!isAwaited",
     tests: {
-      "packages/raft/test/follower-lag.test.ts": "a follower lags under load, and has applied everything two ticks later",
+      "packages/raft/test/follower-lag.test.ts":
+        "a follower lags under load, and has applied everything two ticks later",
     },
   },
 ];

@@ -17,7 +17,11 @@ function entries(term: number, firstIndex: number, count: number): EntryBatch {
   return { kind: "command", term, firstIndex, ...packPayloads(bytes(count)) };
 }
 
-function added(proposals: Proposals, payloads: readonly Uint8Array[], link?: ProposalLink): Promise<unknown> {
+function added(
+  proposals: Proposals,
+  payloads: readonly Uint8Array[],
+  link?: ProposalLink,
+): Promise<unknown> {
   const answer = Promise.withResolvers<unknown>();
   proposals.add(payloads, false, { ...answer, link });
   return answer.promise;

@@ -1,4 +1,11 @@
-import { ByteReader, type ByteSlabs, ByteWriter, compareBytes, varintLength, writeVarint } from "@kvs/codec";
+import {
+  ByteReader,
+  type ByteSlabs,
+  ByteWriter,
+  compareBytes,
+  varintLength,
+  writeVarint,
+} from "@kvs/codec";
 import { type TurnBudget, assert } from "@kvs/env";
 import { txnError } from "./txn-error.ts";
 

@@ -13,7 +13,12 @@ export {
 } from "./batch-format.ts";
 export { type StampedBatch } from "./batch-run.ts";
 export { type StoreFinding } from "./check.ts";
-export { type BatchLink, type BatchWriter, type BlindWriter, type CommitPipe } from "./commit-pipe.ts";
+export {
+  type BatchLink,
+  type BatchWriter,
+  type BlindWriter,
+  type CommitPipe,
+} from "./commit-pipe.ts";
 export { type CompactionReport } from "./compactor.ts";
 export { recordKindName } from "./engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";

@@ -7,7 +7,16 @@ import { expect, test, vi } from "vitest";
 import { hasTurn } from "../../../vitest.config.ts";
 import { MINI_COMMITS, MINI_IN_BATCH, RECORD_MINI, readMiniHead } from "../src/engine-record.ts";
 import { encodeBatch, type Mutation, type Store, type Timestamp } from "../src/index.ts";
-import { bytes, contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
+import {
+  bytes,
+  contentOf,
+  del,
+  encodedAsIs,
+  expectSound,
+  newStorage,
+  put,
+  withStore,
+} from "./fixture.ts";
 
 interface Command {
   readonly timestamp: Timestamp;
@@ -261,7 +270,8 @@ test("batches of a run keep their versions, and take less log than one by one", 
       async (store) => {
         await store.replicated.apply(log[0]!.batch, log[0]!.timestamp);
         if (isRun) expect(store.replicated.applyRun(log, 1)).toBe(log.length);
-        else for (const each of log.slice(1)) await store.replicated.apply(each.batch, each.timestamp);
+        else
+          for (const each of log.slice(1)) await store.replicated.apply(each.batch, each.timestamp);
         const entries = log.map(({ mutations }) => store.getEntry(mutations[0]!.key));
         const versions = (await Promise.all(entries)).map((entry) => entry?.version);
         expect(versions).toEqual(log.map(({ timestamp }) => timestamp));

@@ -16,7 +16,14 @@ import {
 import { KEY_BYTES_MAX, type Mutation, type VersionedValue, type WriteCall } from "@kvs/txn";
 import { type Expiry } from "./expiry.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
-import { SPACE_BYTES, decodeValueRow, encodeValueRow, expiryKey, rowKey, valueBatch } from "./rows.ts";
+import {
+  SPACE_BYTES,
+  decodeValueRow,
+  encodeValueRow,
+  expiryKey,
+  rowKey,
+  valueBatch,
+} from "./rows.ts";
 import { type SpaceList } from "./space-list.ts";
 import { type TransactionRows } from "./transaction-rows.ts";
 

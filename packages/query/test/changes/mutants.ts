@@ -35,7 +35,8 @@ export const mutants = [
     find: "!this.isOn && !this.#queue.isHeld && pipe.takesBlind",
     replace: "pipe.takesBlind",
     tests: {
-      "packages/server/test/replication/short-puts.test.ts": "the change log has the value before each of several puts of one key",
+      "packages/server/test/replication/short-puts.test.ts":
+        "the change log has the value before each of several puts of one key",
     },
   },
 ];

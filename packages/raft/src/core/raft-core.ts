@@ -7,7 +7,13 @@
  */
 import { assert, isKvsError } from "@kvs/env";
 
-import { appendOwn, broadcastAppends, maybeCommit, releaseCommitNews, updateStableIndex } from "./append.ts";
+import {
+  appendOwn,
+  broadcastAppends,
+  maybeCommit,
+  releaseCommitNews,
+  updateStableIndex,
+} from "./append.ts";
 import { type Configuration, type MembershipOperation } from "./configuration.ts";
 import {
   beginLeadershipTransfer,

@@ -156,7 +156,8 @@ function checkBounds(settings: RaftSettings): void {
   ];
   if (!bounds.every(isCount)) throw invalidOptions("limits are whole numbers above 0");
   const { followerLagEntries: lag = 0 } = settings;
-  if (lag !== 0 && !isCount(lag)) throw invalidOptions("a follower lags by a whole number of entries");
+  if (lag !== 0 && !isCount(lag))
+    throw invalidOptions("a follower lags by a whole number of entries");
   if (settings.cacheMaxBytes < 0) throw invalidOptions("a cache has no negative size");
 }
 

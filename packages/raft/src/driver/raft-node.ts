@@ -375,7 +375,11 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
   }
 
-  #propose(payloads: readonly Uint8Array[], wantsResult: boolean, link?: ProposalLink): Promise<unknown> {
+  #propose(
+    payloads: readonly Uint8Array[],
+    wantsResult: boolean,
+    link?: ProposalLink,
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.#proposeFor(payloads, wantsResult, { resolve, reject, link });
     });

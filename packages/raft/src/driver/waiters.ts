@@ -292,7 +292,9 @@ export class Proposals {
     deadlineTick: number,
   ): void {
     const group = parked.filter(({ submitter }) => {
-      const refusal = submitter.link?.after?.find((earlier) => earlier.refusal !== undefined)?.refusal;
+      const refusal = submitter.link?.after?.find(
+        (earlier) => earlier.refusal !== undefined,
+      )?.refusal;
       if (refusal !== undefined) refuse(submitter, refusal);
       return refusal === undefined;
     });

@@ -253,7 +253,8 @@ export class Exchange implements HandledRequest {
 
   /** Whether a request of a long frame waits for the database. Cost: looks at all that do. */
   get hasLongInFlight(): boolean {
-    for (const { reservation } of this.#inFlight.toArray()) if (reservation !== undefined) return true;
+    for (const { reservation } of this.#inFlight.toArray())
+      if (reservation !== undefined) return true;
     return false;
   }
 

@@ -1,4 +1,11 @@
-import { type BatchLink, type BatchWriter, type BlindWriter, type CommitPipe, HybridClock, type Timestamp } from "@kvs/txn";
+import {
+  type BatchLink,
+  type BatchWriter,
+  type BlindWriter,
+  type CommitPipe,
+  HybridClock,
+  type Timestamp,
+} from "@kvs/txn";
 import { type Clock, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
@@ -93,14 +100,28 @@ export class RaftPipe implements EnginePipe {
     return diskSpace.takeLater(batch, () => this.#propose(batch, write, link));
   }
 
-  #propose(batch: Uint8Array, write: NumberedWrite | undefined, link: BatchLink | undefined): Promise<{ readonly version: Timestamp }> {
+  #propose(
+    batch: Uint8Array,
+    write: NumberedWrite | undefined,
+    link: BatchLink | undefined,
+  ): Promise<{ readonly version: Timestamp }> {
     return new Promise((resolve, onFailed) => {
-      this.#submit(batch, write, { onPublished: (version) => resolve({ version }), onFailed }, link);
+      this.#submit(
+        batch,
+        write,
+        { onPublished: (version) => resolve({ version }), onFailed },
+        link,
+      );
     });
   }
 
   /** Makes a batch, whose space is taken, a command of the log. */
-  #submit(batch: Uint8Array, write: NumberedWrite | undefined, writer: BlindWriter, link?: BatchLink): void {
+  #submit(
+    batch: Uint8Array,
+    write: NumberedWrite | undefined,
+    writer: BlindWriter,
+    link?: BatchLink,
+  ): void {
     const { node, term, diskSpace } = this.#parts;
     let timestamp: Timestamp;
     try {
@@ -112,7 +133,13 @@ export class RaftPipe implements EnginePipe {
       return;
     }
     this.#barrier = undefined;
-    const submission = new Submission(this.#parts, this.claims, { timestamp, write, writer, batch, link });
+    const submission = new Submission(this.#parts, this.claims, {
+      timestamp,
+      write,
+      writer,
+      batch,
+      link,
+    });
     node.submitFor(this.#encoder.encode({ term, timestamp }, batch, write), submission);
     if (link?.refusal === undefined) link?.onProposed(timestamp);
   }

@@ -91,8 +91,8 @@ export const mutants = [
     id: "server.ack-before-quorum",
     breaks: "a write is answered as soon as it is proposed",
     file: "packages/server/src/replication/raft-pipe.ts",
-    find: "return submitted.then(",
-    replace: "submitted.catch(() => undefined);\n    return Promise.resolve().then(",
+    find: "if (link?.refusal === undefined) link?.onProposed(timestamp);",
+    replace: "writer.onCommitted?.(timestamp) ?? writer.onPublished(timestamp);",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
@@ -114,7 +114,7 @@ export const mutants = [
     id: "server.read-without-index",
     breaks: "a node answers reads without asking how new its data are",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "if (this.#isAlone) return true;",
+    find: "if (this.#isAlone) return !this.isBehindAnswers;",
     replace: "return true;",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
@@ -148,8 +148,8 @@ export const mutants = [
     id: "server.begin-without-proof",
     breaks: "a transaction begins without proof that the node still leads",
     file: "packages/server/src/replication/replicated-executor.ts",
-    find: "return replica.read(undefined, () => {",
-    replace: "return Promise.resolve().then(() => {",
+    find: "await replica.read(undefined, () => {",
+    replace: "await Promise.resolve().then(() => {",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
@@ -294,7 +294,8 @@ export const mutants = [
     find: "return !this.isBehindAnswers;",
     replace: "return true;",
     tests: {
-      "packages/server/test/replication/short-puts.test.ts": "a put is answered before it is applied, and every read",
+      "packages/server/test/replication/short-puts.test.ts":
+        "a put is answered before it is applied, and every read",
     },
   },
   {
@@ -304,7 +305,8 @@ export const mutants = [
     find: "this.#replica.toldVersion",
     replace: "this.#replica.version",
     tests: {
-      "packages/server/test/replication/short-puts.test.ts": "a put is answered before it is applied, and every read",
+      "packages/server/test/replication/short-puts.test.ts":
+        "a put is answered before it is applied, and every read",
     },
   },
   {
@@ -314,17 +316,19 @@ export const mutants = [
     find: "if (replica.isBehindAnswers) await replica.confirm();",
     replace: "",
     tests: {
-      "packages/server/test/replication/short-puts.test.ts": "a transaction sees a put that was answered while it waited to begin",
+      "packages/server/test/replication/short-puts.test.ts":
+        "a transaction sees a put that was answered while it waited to begin",
     },
   },
   {
     id: "server.drop-before-answered-put",
     breaks: "a key survives the drop of its database",
     file: "packages/server/src/replication/replicated-executor.ts",
-    find: "[\"dropDatabase\", \"checkpoint\"]",
-    replace: "[\"checkpoint\"]",
+    find: '["dropDatabase", "checkpoint"]',
+    replace: '["checkpoint"]',
     tests: {
-      "packages/server/test/replication/short-puts.test.ts": "dropping a database removes a key whose put is answered",
+      "packages/server/test/replication/short-puts.test.ts":
+        "dropping a database removes a key whose put is answered",
     },
   },
   {
@@ -334,7 +338,8 @@ export const mutants = [
     find: "if (!this.#writes.mayAnswer) return false;",
     replace: "",
     tests: {
-      "packages/server/test/replication/short-puts.test.ts": "no put is answered before it is applied while a transaction is open",
+      "packages/server/test/replication/short-puts.test.ts":
+        "no put is answered before it is applied while a transaction is open",
     },
   },
 ];

@@ -303,7 +303,8 @@ export const mutants = [
     find: "beforeAsking: () => this.#blindWrites.lockAll(),",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts": "a write that reads a key waits for all its blind writes",
+      "packages/txn/test/transactions/blind-writes.test.ts":
+        "a write that reads a key waits for all its blind writes",
     },
   },
   {
@@ -313,7 +314,8 @@ export const mutants = [
     find: "if (--locked.holder.writeCount === 0) locks",
     replace: "locks",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts": "a write that reads a key waits for all its blind writes",
+      "packages/txn/test/transactions/blind-writes.test.ts":
+        "a write that reads a key waits for all its blind writes",
     },
   },
   {
@@ -323,7 +325,8 @@ export const mutants = [
     find: "this.#blindWrites.lockAll();\n    const transaction =",
     replace: "const transaction =",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts": "a transaction that begins while a blind write is under way conflicts with it",
+      "packages/txn/test/transactions/blind-writes.test.ts":
+        "a transaction that begins while a blind write is under way conflicts with it",
     },
   },
   {
@@ -333,7 +336,8 @@ export const mutants = [
     find: "this.#blindWrites.lockAll();\n    const entry =",
     replace: "const entry =",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts": "a blind write comes before a later proposal in the window",
+      "packages/txn/test/transactions/blind-writes.test.ts":
+        "a blind write comes before a later proposal in the window",
     },
   },
   {
@@ -343,7 +347,8 @@ export const mutants = [
     find: "if (!locks.isEmpty && !locks.isFree(keyName(MAIN_TREE, key))) return undefined;",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts": "a key that somebody holds takes no blind write",
+      "packages/txn/test/transactions/blind-writes.test.ts":
+        "a key that somebody holds takes no blind write",
     },
   },
 ];
