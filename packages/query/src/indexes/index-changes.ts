@@ -69,8 +69,9 @@ export class IndexChanges implements FurtherRows {
     }
     for (const key of this.#indexes.flatMap((index, at) => markerKeys(index, this.#markers[at]!))) {
       // A marker is read without its lock, so one that is still on its way may fail while this write succeeds.
+      const { publishedTs } = this.#rows; // before the wait, in which later writes may pass a refused one
       const marker = await this.#rows.readForWrite(key);
-      if (marker === undefined || marker.version > this.#rows.publishedTs)
+      if (marker === undefined || marker.version > publishedTs)
         this.#note({ type: "put", key, value: NOTHING });
     }
   }
