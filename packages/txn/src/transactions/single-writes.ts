@@ -464,9 +464,13 @@ export class SingleWrite implements LockOwner, BatchLink, Proposal {
     );
   }
 
-  /** Those who follow a large one would take too long to find its rows. */
+  /**
+   * Those who follow a large one would take too long to find its rows. Those who follow one behind a refused one would be
+   * refused, too, and so on for as long as anybody waits for the key.
+   */
   onProposed(version: Timestamp): void {
     if (!this.#parts.mayLead || this.written.names.length > TURN_KEYS_MAX) return;
+    if (this.after?.some(({ refusal }) => refusal !== undefined) === true) return;
     this.version = version;
     this.onPlaced();
   }

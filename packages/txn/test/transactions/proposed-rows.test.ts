@@ -88,3 +88,18 @@ test("a write whose rows are read without locks keeps its own until it is decide
 
     expect(await Promise.all(answers)).toEqual(["OVERLOADED", ""]);
   }));
+
+test("a refusal does not pass from write to write for as long as some wait for the key", () =>
+  withHeldBatches(async ({ held, append, settle }) => {
+    const answers = [append("a")];
+    await settle();
+    held[0]!.link.refusal = REFUSAL;
+    answers.push(append("b"), append("c"));
+    await settle();
+
+    for (const { refuse } of held) refuse();
+    await settle();
+    held[2]!.apply();
+
+    expect(await Promise.all(answers)).toEqual(["OVERLOADED", "OVERLOADED", ""]);
+  }));
