@@ -27,7 +27,9 @@ const RETRY_MS = 20;
 
 /** A session that takes no new writes. It has those with the numbers [from, to). */
 interface RestingSession {
-  readonly id: number;
+  id: number;
+  /** Then it needs a successor of its own: the floor of the session in use is above its numbers. */
+  isExpired: boolean;
   readonly from: number;
   readonly to: number;
   unanswered: readonly Unanswered[];
@@ -92,9 +94,10 @@ export class WriteSession {
     return this.#resting.find(({ from, to }) => from <= sequence && sequence < to)?.id ?? this.#id;
   }
 
-  /** Changes to another session if this one has gone far ahead of its oldest unanswered write. */
+  /** Changes to another session if this one has gone far ahead of its oldest unanswered write. Replaces expired ones. */
   keepRoom(channel: Channel): void {
     if (!this.isOpen || this.#opening !== undefined) return;
+    if (this.#resting.some(isExpired)) return void this.open(channel);
     if (this.#lastSequence - this.#floor() < SPAN_MAX) return;
     for (const each of this.#resting) each.unanswered = each.unanswered.filter(isWaiting);
     const at = this.#resting.findIndex(({ unanswered }) => unanswered.length === 0);
@@ -105,6 +108,7 @@ export class WriteSession {
   /** Forgets the session with this id, which has expired in the cluster. */
   expired(id: unknown): void {
     if (id === this.#id) this.#id = 0;
+    for (const each of this.#resting) if (each.id === id) each.isExpired = true;
   }
 
   /** Writes the number of the next write; `code` is that of its kind. Then call `note`. */
@@ -132,7 +136,9 @@ export class WriteSession {
     let id = 0;
     try {
       id = await ask(channel);
-      this.#changeTo(id);
+      const expired = this.isOpen ? this.#resting.find(isExpired) : undefined;
+      if (expired === undefined) this.#changeTo(id);
+      else Object.assign(expired, { id, isExpired: false });
     } catch (error) {
       if (!isKvsError(error)) throw error; // otherwise the queued writes retry at the next leader
       clock.schedule(RETRY_MS, opened);
@@ -147,6 +153,7 @@ export class WriteSession {
       const [from, to] = [this.#firstSequence, this.#lastSequence + 1];
       this.#resting.push({
         id: this.#id,
+        isExpired: false,
         from,
         to,
         unanswered: this.#unanswered.filter(isWaiting),
@@ -173,4 +180,8 @@ export class WriteSession {
 
 function isWaiting({ isSettled }: Unanswered): boolean {
   return !isSettled;
+}
+
+function isExpired(session: RestingSession): boolean {
+  return session.isExpired;
 }

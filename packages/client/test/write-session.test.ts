@@ -8,7 +8,7 @@ import { WriteSession } from "../src/write-session.ts";
 const CHANNEL = {} as Channel;
 const SPAN = 32_768;
 
-test("writes change sessions behind one that stays unanswered, and a session is used again once it has none", async () => {
+async function openSession() {
   const { environment } = new InstantWorld(new SimStorage({ random: createRandom(1) }));
   let lastId = 0;
   const session = new WriteSession(environment, { ask: async () => ++lastId, opened: () => {} });
@@ -27,22 +27,38 @@ test("writes change sessions behind one that stays unanswered, and a session is 
     write(true);
   };
   await session.open(CHANNEL);
+  return { session, write, writeMany, last: () => last! };
+}
+
+test("writes change sessions behind one that stays unanswered, and a session is used again once it has none", async () => {
+  const { session, write, writeMany, last } = await openSession();
 
   await writeMany(2 * SPAN);
   const first = write(false);
   await writeMany(SPAN - 1);
-  expect(last).toMatchObject({ session: 1, floor: first.sequence });
+  expect(last()).toMatchObject({ session: 1, floor: first.sequence });
 
   await writeMany(0);
-  expect(last).toMatchObject({ session: 2, floor: last!.sequence });
+  expect(last()).toMatchObject({ session: 2, floor: last().sequence });
 
   const second = write(false);
   await writeMany(SPAN);
-  expect(last!.session).toBe(3);
+  expect(last().session).toBe(3);
   expect([first, second].map(({ sequence }) => session.idOf(sequence))).toEqual([1, 2]);
 
   second.isSettled = true;
   write(false);
   await writeMany(SPAN);
-  expect(last).toMatchObject({ session: 2, floor: last!.sequence });
+  expect(last()).toMatchObject({ session: 2, floor: last().sequence });
+});
+
+test("a write whose resting session has expired gets a session of its own, whose floor is not above it", async () => {
+  const { session, write, writeMany, last } = await openSession();
+  const waiting = write(false);
+  await writeMany(SPAN);
+
+  session.expired(1);
+  await writeMany(0);
+
+  expect([session.idOf(waiting.sequence), last().session]).toEqual([3, 2]);
 });
