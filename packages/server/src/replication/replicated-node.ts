@@ -70,9 +70,15 @@ export interface ReplicatedNodeOptions {
   readonly store: Omit<StoreOptions, "isReplicated" | "onFailure">;
   /** When the cluster's log is truncated. */
   readonly raft?: Pick<GroupOptions, "snapshotEntries" | "keptEntries" | "observer">;
-  /** Election and heartbeat timing, the same on all nodes, and whether the leader reads by a lease. */
+  /**
+   * Election and heartbeat timing, the same on all nodes; whether the leader reads by a lease, and how far it may be ahead
+   * of a majority.
+   */
   readonly timing?: Partial<
-    Pick<RaftSettings, "electionTicksMin" | "electionTicksMax" | "heartbeatTicks" | "lease">
+    Pick<
+      RaftSettings,
+      "electionTicksMin" | "electionTicksMax" | "heartbeatTicks" | "lease" | "uncommittedMaxBytes"
+    >
   >;
   /** The replica stopped for good: its disk failed, or a bug. The process should end. */
   readonly onFailure?: (error: unknown) => void;

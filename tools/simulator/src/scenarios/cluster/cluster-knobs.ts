@@ -43,6 +43,10 @@ export interface ClusterKnobs {
   readonly requestBytes: number | undefined;
   /** Whether clients also write to collections with indexes, which is then most of what they do. */
   readonly hasIndexes: boolean;
+  /** Whether clients also make many writes of one key at once. */
+  readonly hasHotKeys: boolean;
+  /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */
+  readonly uncommittedMaxBytes: number | undefined;
 }
 
 /** What a directed run sets, whatever the seed would draw. */
@@ -53,11 +57,18 @@ const SIZES = [1, 3, 3, 3, 3, 5];
 
 /** Draws what kind of cluster a seed has, and what may happen to it. */
 export function drawClusterKnobs(random: Random): ClusterKnobs {
-  const knobs = drawUsualKnobs(random);
+  const knobs = withHotKeys(drawUsualKnobs(random), random.split("hot keys"));
   if (knobs.nodes.length === 1 || !random.split("followers").chance(0.04)) return knobs;
   const calm = { canTransfer: false, canRoll: false, losesMounts: false, canMove: false };
   const safetyMs = FULL_FOLLOWERS_MS + 1000;
   return { ...knobs, ...calm, plan: NO_FAULTS, safetyMs, fillsFollowers: true };
+}
+
+function withHotKeys(knobs: ClusterKnobs, random: Random): ClusterKnobs {
+  if (!random.chance(0.2)) return knobs;
+  const hasLongWrites = knobs.hasIndexes || knobs.requestBytes !== undefined;
+  const uncommittedMaxBytes = hasLongWrites ? undefined : pick(random, [undefined, 4000, 8000]);
+  return { ...knobs, hasHotKeys: true, uncommittedMaxBytes };
 }
 
 function drawUsualKnobs(random: Random): ClusterKnobs {
@@ -104,6 +115,8 @@ function drawUsualKnobs(random: Random): ClusterKnobs {
     losesMounts: random.split("mounts").chance(0.25) && nodes.length > 1 && diskBytes === undefined,
     canMove: random.split("addresses").chance(0.25),
     hasIndexes,
+    hasHotKeys: false,
+    uncommittedMaxBytes: undefined,
     diskBytes,
     fillsFollowers: false,
     requestBytes:

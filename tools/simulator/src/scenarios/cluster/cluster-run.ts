@@ -28,6 +28,7 @@ import { NewAddresses } from "./new-addresses.ts";
 import { auditReplicas } from "./replica-audit.ts";
 import { RollingRestart } from "./rolling-restart.ts";
 import { type Workload } from "./workload.ts";
+import { HotKeys } from "./workloads/hot-keys.ts";
 import { LongValues } from "./workloads/long-values.ts";
 import { createWorkloads } from "./workloads/workloads.ts";
 
@@ -66,6 +67,7 @@ export class ClusterRun {
       // Their prepared transactions are decided before the last of the others looks for any.
       ...createWorkloads().toSpliced(1, 0, ...(hasIndexes ? createIndexedWorkloads() : [])),
       ...(requestBytes === undefined ? [] : [new LongValues()]),
+      ...(knobs.hasHotKeys ? [new HotKeys()] : []),
     ];
     this.simulation = new Simulation({
       seed,

@@ -18,6 +18,7 @@ export async function runNode(
   world: Environment,
 ): Promise<void> {
   const { knobs, observer } = fleet.parts;
+  const { uncommittedMaxBytes } = knobs;
   const environment = withMemory(fleet, name, world);
   fleet.forget(name);
   const stopped = Promise.withResolvers<void>();
@@ -27,7 +28,10 @@ export async function runNode(
       nodes: knobs.nodes.map((each) => ({ name: each, host: each, port: fleet.portOf(each) })),
     },
     store: { path: "data", ...knobs.store },
-    ...(knobs.leasers.includes(name) && { timing: { lease: LEASE } }),
+    timing: {
+      ...(knobs.leasers.includes(name) && { lease: LEASE }),
+      ...(uncommittedMaxBytes !== undefined && { uncommittedMaxBytes }),
+    },
     raft: { ...knobs.raft, ...(observer !== undefined && { observer }) },
     onFailure: (error) => {
       environment.clock.defer(() => {
