@@ -2,12 +2,18 @@ import { totalmem } from "node:os";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { MemoryBudget, type Trace } from "@kvs/env";
-import { type ServerConfig } from "./settings.ts";
+import { SETTINGS, type ServerConfig } from "./settings.ts";
 
 /** What the process takes besides the page cache and requests: code, buffers, and garbage that waits to be collected. */
 const OWN_BYTES: number = 170 << 20;
-/** Without a limit of its own the process leaves half of the machine to others. */
+/** Without a limit of its own the process leaves half of the machine to others, */
 const MACHINE_SHARE = 1 / 2;
+/** and a machine below 1 GB only what its system needs. */
+const SYSTEM_BYTES: number = 128 << 20;
+const SMALL_PROCESS_BYTES: number = 512 << 20;
+/** Of the pager. */
+const CACHE_BYTES_MAX: number = 2 ** 34;
+const MIB: number = 1 << 20;
 /** Decoded documents lie on V8's heap; the rest of it is for everything else. */
 const HEAP_SHARE = 3 / 4;
 /** Open transactions have as much again as this leaves. */
@@ -29,24 +35,67 @@ export interface ProcessLimits {
   readonly heapBytes: number;
 }
 
-/**
- * The budget of memory that all requests share: as the setting says, or what is left of the process's limits. The log is
- * told which.
- */
+type MemorySettings = Pick<
+  ServerConfig,
+  "totalMemory" | "cachePercent" | "memory" | "requestMemory"
+>;
+
+export interface MemorySplit {
+  readonly totalBytes: number;
+  readonly cacheBytes: number;
+  readonly requestBytes: number;
+}
+
+/** Splits what the process may have between page cache and requests, as far as the settings leave that open. */
+export function splitMemory(
+  settings: MemorySettings,
+  limits: ProcessLimits = readLimits(),
+): MemorySplit {
+  const {
+    totalMemory = 0,
+    cachePercent = SETTINGS.cachePercent.fallback!,
+    memory,
+    requestMemory,
+  } = settings;
+  const { groupBytes, machineBytes, heapBytes } = limits;
+  const smallBytes = Math.min(machineBytes - SYSTEM_BYTES, SMALL_PROCESS_BYTES);
+  const fittingBytes = groupBytes ?? Math.max(machineBytes * MACHINE_SHARE, smallBytes);
+  const totalBytes = Math.floor(Math.min(totalMemory || fittingBytes, groupBytes ?? Infinity));
+  const restBytes = totalBytes - OWN_BYTES;
+  const shareBytes = Math.min(
+    (restBytes * cachePercent) / 100,
+    restBytes - requestMemory,
+    CACHE_BYTES_MAX,
+  );
+  const cacheBytes = memory || Math.max(BYTES_MIN, Math.floor(shareBytes / MIB) * MIB);
+  const leftBytes = Math.floor(Math.min(restBytes - cacheBytes, heapBytes * HEAP_SHARE));
+  return { totalBytes, cacheBytes, requestBytes: requestMemory || Math.max(BYTES_MIN, leftBytes) };
+}
+
+/** The budget of memory that all requests share. The log is told how the memory is split. */
 export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudget {
   const limits = readLimits();
-  const isChosen = config.requestMemory > 0;
-  const bytes = isChosen ? config.requestMemory : chooseRequestMemory(limits, config.memory);
-  trace.event("info", "server.memory", "memory for requests", {
-    request_bytes: bytes,
-    page_cache_bytes: config.memory,
-    chosen_by: isChosen ? "setting" : "limits of the process",
+  const { totalBytes, cacheBytes, requestBytes } = splitMemory(config, limits);
+  trace.event("info", "server.memory", "memory for the page cache and for requests", {
+    page_cache_bytes: cacheBytes,
+    request_bytes: requestBytes,
+    total_bytes: totalBytes,
     group_bytes: limits.groupBytes,
     machine_bytes: limits.machineBytes,
     heap_bytes: limits.heapBytes,
   });
-  if (limits.groupBytes !== undefined) collectWhenTight(limits.groupBytes);
-  return new MemoryBudget(Math.floor(bytes * REQUESTS_SHARE));
+  const neededBytes = OWN_BYTES + cacheBytes + requestBytes;
+  const hasBytes = limits.groupBytes ?? limits.machineBytes;
+  if (neededBytes > hasBytes) {
+    const message =
+      "under load the server may need more memory than there is; give it more, or lower its settings";
+    trace.event("warn", "server.memory", message, {
+      needed_bytes: neededBytes,
+      limit_bytes: hasBytes,
+    });
+  }
+  if (limits.groupBytes !== undefined || config.totalMemory) collectWhenTight(totalBytes);
+  return new MemoryBudget(Math.floor(requestBytes * REQUESTS_SHARE));
 }
 
 /**
@@ -79,13 +128,6 @@ export function isCollectionDue(
 ): boolean {
   const isTight = freeBytes <= Math.min(groupBytes * TIGHT_SHARE, TIGHT_BYTES);
   return isTight && garbageBytes >= Math.max(GARBAGE_BYTES, heapUsed / 2);
-}
-
-export function chooseRequestMemory(limits: ProcessLimits, pageCacheBytes: number): number {
-  const { groupBytes, machineBytes, heapBytes } = limits;
-  const processBytes = groupBytes ?? machineBytes * MACHINE_SHARE;
-  const restBytes = processBytes - pageCacheBytes - OWN_BYTES;
-  return Math.max(BYTES_MIN, Math.floor(Math.min(restBytes, heapBytes * HEAP_SHARE)));
 }
 
 /** Without a limit Node tells 0 or a number beyond any machine: "process.constrainedMemory()", nodejs.org/api/process.html. */

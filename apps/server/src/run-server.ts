@@ -16,6 +16,7 @@ import { isEverywhere } from "./contradictions.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
+import { splitMemory } from "./request-memory.ts";
 import { compressionOf, openData } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
 import { followFiles, openTls } from "./tls-settings.ts";
@@ -50,8 +51,9 @@ export interface RunningServer {
  */
 export async function runServer(
   environment: Environment,
-  config: ServerConfig,
+  given: ServerConfig,
 ): Promise<RunningServer> {
+  const config = { ...given, memory: splitMemory(given).cacheBytes };
   const secure = await openTls(environment, config);
   const compiling = compileCode(environment); // while the data's disk works
   compiling.catch(() => undefined);

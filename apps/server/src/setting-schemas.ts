@@ -70,6 +70,14 @@ export function size(least: number, most: number, multipleOf = 1): z.ZodMiniType
   });
 }
 
+/** As `size`, or 0 for what the server chooses. */
+export function sizeOrZero(least: number, most: number): z.ZodMiniType<number> {
+  return z.transform((value: unknown, context) => {
+    const { data, error } = size(least, most).safeParse(value);
+    return String(value).trim() === "0" ? 0 : (data ?? fail(context, error.issues[0]!.message));
+  });
+}
+
 /** Milliseconds, or a number with a unit: `60s`. */
 export function duration(leastMs: number, mostMs: number): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {

@@ -10,6 +10,7 @@ import {
   origins,
   place,
   size,
+  sizeOrZero,
   text,
   whole,
 } from "./setting-schemas.ts";
@@ -45,7 +46,11 @@ export interface ServerConfig
   readonly networkCompression: "none" | "fast" | "zstd";
   readonly networkEncryption: "none" | "optional" | "required";
   readonly dataDir: string;
-  /** Bytes of page cache. */
+  /** Bytes of memory for the whole process; 0: as its control group or the machine suggests. */
+  readonly totalMemory?: number;
+  /** The page cache's part of what the process does not need for itself. */
+  readonly cachePercent?: number;
+  /** Bytes of page cache; 0: as `cachePercent` says. */
   readonly memory: number;
   /** Bytes of memory that requests share; 0: what the process has left. */
   readonly requestMemory: number;
@@ -158,13 +163,30 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: place(1),
     fallback: "./kvs-data",
   },
+  totalMemory: {
+    path: "storage.total_memory",
+    variable: "KVS_TOTAL_MEMORY",
+    flag: "--total-memory <size>",
+    description:
+      "memory for the whole process, such as 2GB; 0: its container's, or half of the machine's",
+    schema: sizeOrZero(256 << 20, 2 ** 40),
+    fallback: 0,
+  },
+  cachePercent: {
+    path: "storage.cache_percent",
+    variable: "KVS_CACHE_PERCENT",
+    flag: "--cache-percent <number>",
+    description: "the page cache's part of that memory; requests get the rest",
+    schema: whole(1, 95),
+    fallback: 40,
+  },
   memory: {
     path: "storage.memory",
     variable: "KVS_MEMORY",
     flag: "--memory <size>",
-    description: "page cache, such as 128MB",
-    schema: size(1 << 20, 2 ** 34),
-    fallback: 128 << 20,
+    description: "page cache, such as 128MB; 0: as --cache-percent says",
+    schema: sizeOrZero(1 << 20, 2 ** 34),
+    fallback: 0,
   },
   requestMemory: {
     path: "storage.request_memory",

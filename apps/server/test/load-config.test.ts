@@ -25,6 +25,8 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   mongodbReplicaSet: ["rs0", "rs0", "{}"],
   mongodbTestCommands: ["true", true, "maybe"],
   dataDir: ["/tmp/kvs", "/tmp/kvs", "{}"],
+  totalMemory: ["2GB", 2 ** 31, "100MB"],
+  cachePercent: ["60", 60, "100"],
   memory: ["64MB", 64 << 20, "64 parsecs"],
   requestMemory: ["256MB", 256 << 20, "plenty"],
   pageSize: ["4kb", 4096, "8kb"],

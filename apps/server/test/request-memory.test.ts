@@ -1,22 +1,60 @@
 import { expect, test } from "vitest";
-import { chooseRequestMemory, isCollectionDue } from "../src/request-memory.ts";
+import { isCollectionDue, splitMemory } from "../src/request-memory.ts";
 
 const MIB = 1 << 20;
 
-test("requests have what the process has left: of its group, of half the machine, or of the heap", () => {
-  const machineBytes = 16_384 * MIB;
-  const choose = (groupMib: number | undefined, heapMib: number, cacheMib = 128): number => {
-    const groupBytes = groupMib === undefined ? undefined : groupMib * MIB;
-    const limits = { groupBytes, machineBytes, heapBytes: heapMib * MIB };
-    return chooseRequestMemory(limits, cacheMib * MIB) / MIB;
-  };
+/** Sizes in MiB. Returns those of the page cache and of the requests. */
+function split(sizes: {
+  readonly group?: number;
+  readonly machine?: number;
+  readonly heap?: number;
+  readonly total?: number;
+  readonly percent?: number;
+  readonly cache?: number;
+  readonly requests?: number;
+}): number[] {
+  const {
+    group,
+    machine = 16_384,
+    heap = 4096,
+    total = 0,
+    percent = 40,
+    cache = 0,
+    requests = 0,
+  } = sizes;
+  const { cacheBytes, requestBytes } = splitMemory(
+    {
+      totalMemory: total * MIB,
+      cachePercent: percent,
+      memory: cache * MIB,
+      requestMemory: requests * MIB,
+    },
+    { groupBytes: group && group * MIB, machineBytes: machine * MIB, heapBytes: heap * MIB },
+  );
+  return [cacheBytes / MIB, requestBytes / MIB];
+}
 
-  expect(choose(512, 256)).toBe(192); // of the heap
-  expect(choose(512, 4096)).toBe(214);
-  expect(choose(512, 4096, 256)).toBe(86);
-  expect(choose(256, 128)).toBe(16); // the least
-  expect(choose(undefined, 4096)).toBe(3072);
-  expect(choose(undefined, 65_536)).toBe(7894); // of half the machine
+test.each([
+  [{ group: 128 }, 16, 16],
+  [{ group: 256 }, 34, 52],
+  [{ group: 512, heap: 256 }, 136, 192],
+  [{ group: 4096 }, 1570, 2356],
+  [{ machine: 512 }, 85, 129],
+  [{ machine: 1024 }, 136, 206],
+  [{ machine: 16_384 }, 3208, 3072],
+  [{ machine: 262_144 }, 16_384, 3072],
+])("without settings the memory fits %j", (sizes, cache, requests) => {
+  expect(split(sizes)).toEqual([cache, requests]);
+});
+
+test.each([
+  [{ total: 1170, percent: 90 }, 900, 100],
+  [{ total: 4096, group: 512 }, 136, 206],
+  [{ group: 512, cache: 256 }, 256, 86],
+  [{ group: 512, requests: 300 }, 42, 300],
+  [{ group: 512, cache: 1024, requests: 1024 }, 1024, 1024],
+])("settings split it, and what they leave open gets the rest: %j", (sizes, cache, requests) => {
+  expect(split(sizes)).toEqual([cache, requests]);
 });
 
 test("garbage is collected where the group is nearly full, and if it is worth a walk over the heap", () => {

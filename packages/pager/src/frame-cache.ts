@@ -34,6 +34,8 @@ const DROPPED = 3;
  *
  * The last frame, `spare`, lies outside the budget: it takes the page of a blocking read when all
  * others are busy, and is empty again when that read is done.
+ *
+ * A frame takes memory from its first use on, so a cache of gigabytes costs a small store nothing.
  */
 export class FrameCache {
   readonly frameCount: number;
@@ -56,7 +58,10 @@ export class FrameCache {
   readonly #pins: Uint16Array;
   readonly #free: Int32Array;
   readonly #view = new PageView();
-  #freeCount: number;
+  /** Free frames that were used before: they are in `#free`. */
+  #listedCount = 0;
+  /** Frames from this one on were never used, and are free. */
+  #touchedCount = 0;
   #period = 1;
 
   /** @param frameCount Frames within the budget, at least 4. */
@@ -66,17 +71,15 @@ export class FrameCache {
     this.spare = frameCount;
     this.memory = new FrameMemory(frameCount + 1);
     this.pageOf = new Uint32Array(frameCount + 1);
-    this.recLsn = new Float64Array(frameCount + 1).fill(CLEAN);
-    this.nextRecLsn = new Float64Array(frameCount + 1).fill(CLEAN);
+    this.recLsn = new Float64Array(frameCount + 1);
+    this.nextRecLsn = new Float64Array(frameCount + 1);
     this.isWriting = new Uint8Array(frameCount + 1);
     this.#state = new Uint8Array(frameCount + 1);
     this.#pins = new Uint16Array(frameCount + 1);
-    this.#state[this.spare] = TAKEN;
+    this.#state[this.#touch(this.spare)] = TAKEN;
     this.#replacement = new Replacement(frameCount + 1, (frame) => this.#canEvict(frame));
     this.#used = this.#replacement.used;
     this.#free = new Int32Array(frameCount);
-    for (let at = 0; at < frameCount; at++) this.#free[at] = frameCount - 1 - at;
-    this.#freeCount = frameCount;
   }
 
   /** Points `view` at the page and marks it used, if it is resident; else answers `ABSENT`. */
@@ -94,7 +97,7 @@ export class FrameCache {
   }
 
   get freeCount(): number {
-    return this.#freeCount;
+    return this.#listedCount + this.frameCount - this.#touchedCount;
   }
 
   /**
@@ -107,8 +110,9 @@ export class FrameCache {
 
   /** Takes a free frame, or `ABSENT`. */
   take(): Frame {
-    if (this.#freeCount === 0) return ABSENT;
-    const frame = this.#free[--this.#freeCount]!;
+    if (this.freeCount === 0) return ABSENT;
+    const frame =
+      this.#listedCount > 0 ? this.#free[--this.#listedCount]! : this.#touch(this.#touchedCount++);
     assert(this.#state[frame] === FREE, "the free list holds free frames");
     this.#state[frame] = TAKEN;
     return frame;
@@ -206,7 +210,7 @@ export class FrameCache {
   /** Whether a write can free a frame. Cost: looks at every frame if there is none. */
   hasUnpinnedDirty(): boolean {
     if (this.dirtyCount === 0) return false;
-    for (let frame = 0; frame < this.frameCount; frame++) {
+    for (let frame = 0; frame < this.#touchedCount; frame++) {
       if (this.recLsn[frame] !== CLEAN && this.#pins[frame] === 0) return true;
     }
     return false;
@@ -252,6 +256,12 @@ export class FrameCache {
     u8.fill(0, body + bodyBytes, base + PAGE_BYTES);
   }
 
+  #touch(frame: Frame): Frame {
+    this.recLsn[frame] = CLEAN;
+    this.nextRecLsn[frame] = CLEAN;
+    return frame;
+  }
+
   #point(frame: Frame): PageView {
     this.memory.point(frame, this.#view);
     return this.#view;
@@ -275,7 +285,7 @@ export class FrameCache {
 
   #release(frame: Frame): void {
     this.#state[frame] = FREE;
-    this.#free[this.#freeCount++] = frame;
+    this.#free[this.#listedCount++] = frame;
   }
 }
 
@@ -297,23 +307,19 @@ interface Chunk {
  * into one are 4 to 8 times slower.
  */
 class FrameMemory {
-  readonly #chunks: Chunk[] = [];
+  readonly #count: number;
+  /** Each is made at its first use: V8 counts it from then on, and some systems reserve it. */
+  readonly #chunks: (Chunk | undefined)[];
 
   /** @param count Frames, at least 1. */
   constructor(count: number) {
-    for (let from = 0; from < count; from += CHUNK_FRAMES) {
-      const buffer = new ArrayBuffer(Math.min(CHUNK_FRAMES, count - from) * PAGE_BYTES);
-      this.#chunks.push({
-        u8: new Uint8Array(buffer),
-        u16: new Uint16Array(buffer),
-        u32: new Uint32Array(buffer),
-      });
-    }
+    this.#count = count;
+    this.#chunks = Array.from({ length: Math.ceil(count / CHUNK_FRAMES) }, () => undefined);
   }
 
   /** Points `view` at the frame's bytes. */
   point(frame: Frame, view: PageView): void {
-    const chunk = this.#chunks[frame >>> CHUNK_BITS]!;
+    const chunk = this.#chunks[frame >>> CHUNK_BITS] ?? this.#make(frame >>> CHUNK_BITS);
     if (view.u8 !== chunk.u8) {
       view.u8 = chunk.u8; // a reference costs more to write than to look at
       view.u16 = chunk.u16;
@@ -325,6 +331,18 @@ class FrameMemory {
   /** The frame's bytes as an array of their own over the same memory. */
   bytes(frame: Frame): Uint8Array {
     const base = (frame & CHUNK_MASK) << PAGE_BITS;
-    return this.#chunks[frame >>> CHUNK_BITS]!.u8.subarray(base, base + PAGE_BYTES);
+    const chunk = this.#chunks[frame >>> CHUNK_BITS] ?? this.#make(frame >>> CHUNK_BITS);
+    return chunk.u8.subarray(base, base + PAGE_BYTES);
+  }
+
+  #make(at: number): Chunk {
+    const frames = Math.min(CHUNK_FRAMES, this.#count - at * CHUNK_FRAMES);
+    const buffer = new ArrayBuffer(frames * PAGE_BYTES);
+    const views = {
+      u8: new Uint8Array(buffer),
+      u16: new Uint16Array(buffer),
+      u32: new Uint32Array(buffer),
+    };
+    return (this.#chunks[at] = views);
   }
 }

@@ -131,6 +131,18 @@ test("more frames than one buffer holds are still apart", () => {
   expect(cache.memory.bytes(65_536).byteOffset).toBe(0);
 });
 
+test("a cache of 16 GiB takes memory for the frames that it has used", () => {
+  const before = process.memoryUsage();
+
+  const cache = new FrameCache(1 << 22);
+  cache.clear(install(cache, toPageId(2)), 0);
+
+  const { rss, arrayBuffers } = process.memoryUsage();
+  expect(cache.freeCount).toBe((1 << 22) - 1);
+  expect(rss - before.rss).toBeLessThan(32 << 20);
+  expect(arrayBuffers - before.arrayBuffers).toBeLessThan(1 << 30);
+});
+
 test("every page is in one frame, every frame in one state, after any calls", () => {
   forEachSeed({ seeds: 30, size: 300 }, ({ random, size }) => {
     const subject = new ModelledCache(4 + random.below(6));

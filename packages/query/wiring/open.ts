@@ -2,7 +2,12 @@ import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { type Database } from "@kvs/protocol";
-import { type OpenOptions, openDatabase, readOpenOptions } from "../src/database/open-database.ts";
+import {
+  type OpenOptions,
+  chooseCacheBytes,
+  openDatabase,
+  readOpenOptions,
+} from "../src/database/open-database.ts";
 
 /** The path that means: keep everything in memory. */
 const IN_MEMORY = ":memory:";
@@ -29,9 +34,15 @@ export async function open(path: string, options?: OpenOptions): Promise<Databas
     sortMemory: SORT_MEMORY,
     whenLost,
   };
-  if (path !== IN_MEMORY) return openDatabase(environment, path, options);
+  const given = readOpenOptions(options);
+  if (path !== IN_MEMORY) {
+    return openDatabase(environment, path, {
+      memoryBytes: chooseCacheBytes(LIMIT_BYTES),
+      ...given,
+    });
+  }
   const inMemory: Environment = { ...environment, disk: new MemoryDisk() };
-  return openDatabase(inMemory, "memory", { ...SMALL_LOG, ...readOpenOptions(options) });
+  return openDatabase(inMemory, "memory", { ...SMALL_LOG, ...given });
 }
 
 /** In memory the log only costs space. */
@@ -45,13 +56,12 @@ const SMALL_LOG = { segmentBytes: 1 << 20, checkpointLogBytes: 4 << 20 };
 const SORT_BYTES_MAX: number = 64 << 20;
 /** Of the machine, or of the control group that the process is in. */
 const SORT_SHARE = 1 / 6;
-const SORT_MEMORY: MemoryBudget = new MemoryBudget(chooseSortBytes());
 
 /** Without a limit Node tells 0 or a number beyond any machine: "process.constrainedMemory()", nodejs.org/api/process.html. */
-function chooseSortBytes(): number {
-  const limitBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
-  return Math.min(SORT_BYTES_MAX, Math.floor(limitBytes * SORT_SHARE));
-}
+const LIMIT_BYTES: number = Math.min(process.constrainedMemory() || Infinity, totalmem());
+const SORT_MEMORY: MemoryBudget = new MemoryBudget(
+  Math.min(SORT_BYTES_MAX, Math.floor(LIMIT_BYTES * SORT_SHARE)),
+);
 
 const lost: FinalizationRegistry<() => void> = new FinalizationRegistry((release) => release());
 

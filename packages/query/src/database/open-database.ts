@@ -79,6 +79,16 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   return read;
 }
 
+/**
+ * The page cache of a database in somebody's program, where the machine or container has so much memory: an eighth up to
+ * 128 MiB, and a 32nd up to 1 GiB. A server takes far more. Here the memory is the program's, which may open several
+ * databases and run once for each core; and a page that the cache lacks mostly comes from that of the system.
+ */
+export function chooseCacheBytes(limitBytes: number): number {
+  const ofSmall = Math.min(limitBytes / 8, 128 << 20);
+  return Math.floor(Math.max(ofSmall, Math.min(limitBytes / 32, 1 << 30)));
+}
+
 /** Some number that may be infinite: no end, or never. */
 function checkAmount(name: string, value: number | undefined): void {
   if (value === undefined || (typeof value === "number" && value >= 0)) return;

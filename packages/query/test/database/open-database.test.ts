@@ -3,6 +3,7 @@ import { InstantWorld } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { type OpenOptions, openDatabase, openEngine } from "../../src/index.ts";
+import { chooseCacheBytes } from "../../src/database/open-database.ts";
 import { SPACE_EXPIRY, rowKey } from "../../src/database/rows.ts";
 import { SMALL, codeIs, newStorage } from "./fixture.ts";
 
@@ -160,3 +161,11 @@ async function write(environment: Environment, path: string): Promise<void> {
   await writeFullyAt(file, new Uint8Array([123, 125]), 0);
   await file.close();
 }
+
+test("the page cache of a program's database follows the memory of its machine, within bounds", () => {
+  const machinesMib = [256, 1024, 4096, 16_384, 1 << 20];
+
+  const cachesMib = machinesMib.map((mib) => chooseCacheBytes(mib * 2 ** 20) / 2 ** 20);
+
+  expect(cachesMib).toEqual([32, 128, 128, 512, 1024]);
+});

@@ -475,7 +475,15 @@ async function loadServer(
     dataDir: sandbox.makeFolder(`data-${tally.rounds}`),
     program: ["--max-semi-space-size=16", ...flags, SERVER_MAIN],
     ...(group !== undefined && { through: group.command }),
-    flags: ["--memory", "128MB", "--wal-segment-size", "64MB", ...load.flags],
+    flags: [
+      "--memory",
+      "0",
+      "--total-memory",
+      String(LIMIT_BYTES),
+      "--wal-segment-size",
+      "64MB",
+      ...load.flags,
+    ],
   });
   const peak = new PeakMemory(server.pid);
   const others = new SmallGets(server.url);
