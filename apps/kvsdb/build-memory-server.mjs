@@ -8,11 +8,9 @@
  *
  * It is CommonJS, as the package that it replaces: Jest loads no other modules by default, and `import` takes it, too.
  */
-import { hash } from "node:crypto";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { rolldown } from "rolldown";
-import { bundleOptions, licencesOf, root, sources } from "./bundling.mjs";
+import { bundleOne, bundleScript, licencesOf, root, sources } from "./bundling.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 const into = resolve(process.argv[2]);
@@ -32,20 +30,11 @@ const banner = '"use strict";\nrequire("./check-node.cjs");';
 write("index.js", await bundle({ input: join(app, "src", "index.ts") }, { banner }));
 for (const [name, user] of LAZY)
   write(`${name}.js`, await bundle({ input: name, cwd: join(root, user) }, {}));
-const server = await bundle(
-  { input: join(app, "src", "worker.ts"), external: [...LAZY.keys()] },
-  {
-    minify: {
-      compress: false,
-      mangle: false,
-      codegen: { asciiOnly: true, removeWhitespace: false },
-    },
-  },
-);
-if (Buffer.byteLength(server) !== server.length) throw new Error("the server is not all ASCII");
-write("server.js", `(function (require, exports, __filename, __dirname) {${server}\n})\n`);
-const loader = readFileSync(join(import.meta.dirname, "load-server.cjs"), "utf8");
-write("worker.js", loader.replace("HASH", hash("sha256", server).slice(0, 16)));
+const worker = { input: join(app, "src", "worker.ts"), external: [...LAZY.keys()] };
+const server = await bundleScript(worker, "load-server.cjs");
+bundled.push(...server.moduleIds);
+write("server.js", server.code);
+write("worker.js", server.loaderCode);
 
 writeDeclarations({
   root,
@@ -54,7 +43,8 @@ writeDeclarations({
   into: join(into, "types"),
 });
 write("THIRD-PARTY-LICENSES.txt", licencesOf(bundled));
-copyFileSync(join(root, "apps/kvsdb/programs/check-node.cjs"), join(into, "check-node.cjs"));
+for (const name of ["check-node.cjs", "cached-script.cjs"])
+  copyFileSync(join(root, "apps/kvsdb/programs", name), join(into, name));
 copyFileSync(join(root, "LICENSE"), join(into, "LICENSE"));
 copyFileSync(join(app, "README.md"), join(into, "README.md"));
 
@@ -74,16 +64,7 @@ const manifest = {
 write("package.json", `${JSON.stringify(manifest, undefined, 2)}\n`);
 
 async function bundle(input, output) {
-  const build = await rolldown({ ...bundleOptions, ...input });
-  const comments = { legal: true, annotation: false, jsdoc: false };
-  const format = {
-    format: "cjs",
-    exports: "named",
-    strict: true,
-    codeSplitting: false,
-    dynamicImportInCjs: false,
-  };
-  const [chunk] = (await build.generate({ ...format, comments, ...output })).output;
+  const chunk = await bundleOne(input, output);
   bundled.push(...chunk.moduleIds);
   return chunk.code;
 }

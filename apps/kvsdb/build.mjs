@@ -1,8 +1,9 @@
 /**
- * Builds the package `kvsdb` into `dist`, from the sources of this checkout:
+ * `node build.mjs [FOLDER]` builds the package `kvsdb` into `dist`, or into `FOLDER/dist`, from the sources of this checkout:
  *
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
  *     dist/kvs-server.js, kvsctl.js       the programs
+ *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
  *     dist/types/                         declarations of what the entries name, and of nothing else
  *     dist/THIRD-PARTY-LICENSES.txt       of the libraries that are in the files
  *
@@ -10,9 +11,9 @@
  * `npm install` of a git URL runs this with the Node.js, and the packages of the root's manifest, that it finds.
  */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { rolldown } from "rolldown";
-import { bundleOptions, licencesOf, root, sources } from "./bundling.mjs";
+import { bundleOne, bundleOptions, bundleScript, licencesOf, root, sources } from "./bundling.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
@@ -24,10 +25,10 @@ const PROGRAMS = {
 };
 
 const here = join(root, "apps", "kvsdb");
-const dist = join(root, "dist");
+const dist = resolve(process.argv[2] ?? root, "dist");
 
 rmSync(dist, { recursive: true, force: true });
-const bundled = await bundle();
+const bundled = [...(await bundle()), ...(await bundleServer())];
 cpSync(join(here, "programs"), dist, { recursive: true });
 for (const name of ENTRIES) {
   const text = `"use strict";\nrequire("./check-node.cjs");\nmodule.exports = require("./${name}.js");\n`;
@@ -47,7 +48,12 @@ async function bundle() {
     ...ENTRIES.map((name) => [name, join(here, "src", `${name}.ts`)]),
     ...Object.entries(PROGRAMS).map(([name, file]) => [name, join(root, file)]),
   ]);
-  const build = await rolldown({ input, ...bundleOptions });
+  const resolveId = (specifier, importer) =>
+    specifier === "./serve.ts" && importer === input.main
+      ? { id: "./serve.cjs", external: true }
+      : null;
+  const plugins = [{ name: "server-script", resolveId }, ...bundleOptions.plugins];
+  const build = await rolldown({ input, ...bundleOptions, plugins });
   const { output } = await build.write({
     dir: dist,
     format: "esm",
@@ -64,6 +70,17 @@ async function bundle() {
     writeFileSync(file, withLateNames(readFileSync(file, "utf8").replace(/^#!.*\n/, "")));
   }
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
+}
+
+/** @returns the files that went into the script. */
+async function bundleServer() {
+  const input = join(root, "apps/server/src/serve.ts");
+  const server = await bundleScript({ input, external: ["re2js"] }, "load-serve.cjs");
+  const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
+  writeFileSync(join(dist, "server.cjs"), server.code);
+  writeFileSync(join(dist, "serve.cjs"), server.loaderCode);
+  writeFileSync(join(dist, "re2js.cjs"), re2js.code);
+  return server.moduleIds;
 }
 
 /**

@@ -1,7 +1,9 @@
 /** What the builds of `kvsdb` and `kvsdb-memory-server` have in common. */
+import { hash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { rolldown } from "rolldown";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 export const sources = listWorkspaceEntries();
@@ -24,6 +26,41 @@ export const bundleOptions = {
     if (level === "warn") throw new Error(log.message);
   },
 };
+
+/** One file of CommonJS, with all that it imports. Returns its `code` and `moduleIds`. */
+export async function bundleOne(input, output = {}) {
+  const build = await rolldown({ ...bundleOptions, ...input });
+  const comments = { legal: true, annotation: false, jsdoc: false };
+  const format = {
+    format: "cjs",
+    exports: "named",
+    strict: true,
+    codeSplitting: false,
+    dynamicImportInCjs: false,
+  };
+  return (await build.generate({ ...format, comments, ...output })).output[0];
+}
+
+/**
+ * As `bundleOne`, as the function that `programs/cached-script.cjs` runs.
+ *
+ * @param loader The file in this folder that loads it. `loaderCode` is its text, with the hash of the bundle.
+ */
+export async function bundleScript(input, loader) {
+  const minify = {
+    compress: false,
+    mangle: false,
+    codegen: { asciiOnly: true, removeWhitespace: false },
+  };
+  const { code, moduleIds } = await bundleOne(input, { minify });
+  if (Buffer.byteLength(code) !== code.length) throw new Error("the server is not all ASCII");
+  const loaderText = readFileSync(join(import.meta.dirname, loader), "utf8");
+  return {
+    code: `(function (require, exports, __filename, __dirname) {${code}\n})\n`,
+    loaderCode: loaderText.replace("HASH", hash("sha256", code).slice(0, 16)),
+    moduleIds,
+  };
+}
 
 /** The source of each entry of each package of ours: "@kvs/raft/wal" → "…/packages/raft/src/wal/index.ts". */
 function listWorkspaceEntries() {

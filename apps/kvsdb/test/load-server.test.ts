@@ -5,12 +5,14 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 
-const SERVER = `(function () { console.log("sound text"); process.emit("message", { type: "stop" }); })`;
+const SERVER = `(function () { console.log("sound text"); process.nextTick(() => process.emit("message", { type: "stop" })); })`;
 
 test("damaged bytecode is replaced, and never run", async () => {
   const folder = await mkdtemp(join(tmpdir(), "kvs-bytecode-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   await copyFile(join(import.meta.dirname, "../load-server.cjs"), join(folder, "worker.cjs"));
+  const loader = "cached-script.cjs";
+  await copyFile(join(import.meta.dirname, "../programs", loader), join(folder, loader));
   await writeFile(join(folder, "server.js"), SERVER);
   const start = async (): Promise<string> =>
     (await promisify(execFile)(process.execPath, ["worker.cjs"], { cwd: folder, env: {} })).stdout;

@@ -105,6 +105,7 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
 function collectWhenTight(groupBytes: number): void {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
+  setFlagsFromString("--no-expose-gc"); // bytecode that is saved under other flags is useless to the next start
   let leftBytes = 0;
   const look = (): void => {
     const { rss, arrayBuffers, heapUsed } = process.memoryUsage();

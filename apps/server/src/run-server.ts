@@ -2,11 +2,13 @@ import { statSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import {
+  AssertionFailure,
   type Environment,
   type KvsError,
   MemoryDisk,
   isKvsError,
   noTrace,
+  scheduleUpkeep,
   withoutCode,
 } from "@kvs/env";
 import { openEngine } from "@kvs/query";
@@ -27,7 +29,9 @@ const SPACE_FAIL_SHARE = 0.01;
 /** Resident memory beyond the page cache at which health warns: code, requests, answers. */
 const MEMORY_WARN_BYTES: number = 384 << 20;
 
-/** How long a start may take for code to be compiled: longer ones gain little. */
+/** A client that has waited for the start has connected by then, and needs the processor more than a warm-up. */
+const WARM_UP_DELAY_MS = 50;
+/** Longer ones gain little. */
 const WARM_UP_MS = 200;
 /** Of the store in memory that it writes into. */
 const SCRATCH_BYTES: number = 4 << 20;
@@ -55,13 +59,10 @@ export async function runServer(
 ): Promise<RunningServer> {
   const config = { ...given, memory: splitMemory(given).cacheBytes };
   const secure = await openTls(environment, config);
-  const compiling = compileCode(environment); // while the data's disk works
-  compiling.catch(() => undefined);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
   const node = await openData({ ...environment, slowQueryMs }, config, secure?.tls);
   let started: Server | undefined;
   try {
-    await compiling;
     const startGateway = await loadGateway(environment, config);
     const server = await Server.start(environment, {
       databases: node,
@@ -91,6 +92,10 @@ export async function runServer(
     const mongodbPort = await startGateway?.(server.door);
     if (secure !== undefined) followFiles(secure);
     let closing: Promise<void> | undefined;
+    const isIdle = (): boolean => closing === undefined && server.connectionCount === 0;
+    scheduleUpkeep(environment.clock, WARM_UP_DELAY_MS, () => {
+      if (isIdle()) void compileCode(environment, isIdle);
+    });
     return {
       port: server.port,
       mongodbPort,
@@ -105,14 +110,20 @@ export async function runServer(
 }
 
 /**
- * Does in memory what clients will ask for, before the first one comes: in a fresh process the first
+ * Does in memory what clients will ask for, until the first one comes: in a fresh process the first
  * batches of documents keep the event loop busy for 20 ms each, after this for 10.
  */
-async function compileCode(environment: Environment): Promise<void> {
+async function compileCode(environment: Environment, isIdle: () => boolean): Promise<void> {
   const inMemory = { ...environment, disk: new MemoryDisk(), trace: noTrace };
   const options = { path: "warm-up", memoryBytes: SCRATCH_BYTES, segmentBytes: SCRATCH_BYTES };
   const scratch = await openEngine(inMemory, options);
-  await warmUp(inMemory, scratch.engine, WARM_UP_MS);
+  try {
+    await warmUp(inMemory, scratch.engine, WARM_UP_MS, isIdle);
+  } catch (error) {
+    // Clients may have come meanwhile, and taken the memory that it shares with them.
+    if (error instanceof AssertionFailure) throw error;
+    environment.trace.event("warn", "server", "the warm-up failed", { error: String(error) });
+  }
   await scratch.close();
 }
 

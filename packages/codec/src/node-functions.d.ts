@@ -10,6 +10,7 @@ declare module "node:buffer" {
     isUtf8(input: Uint8Array): boolean;
     readonly Buffer: {
       byteLength(text: string): number;
+      compare(left: Uint8Array, right: Uint8Array): number;
       from(
         source: Uint8Array | string,
         encoding?: "base64" | "base64url",

@@ -89,6 +89,7 @@ test("the package exports these names", () => {
       "entriesOf",
       "hasValuesAtMost",
       "hexdump",
+      "isAllZero",
       "isDate",
       "isDocument",
       "isEncodedArray",

@@ -7,6 +7,7 @@ import { EngineDatabases, EngineStorage } from "../src/testing/engine-databases.
 async function warmedUp(
   limitMs: number,
   isBroken = false,
+  isWanted?: () => boolean,
 ): Promise<{ readonly rounds: number; readonly places: number; readonly keys: number }> {
   const simulation = new Simulation({ seed: 1 });
   const result = Promise.withResolvers<{ rounds: number; places: number; keys: number }>();
@@ -17,7 +18,7 @@ async function warmedUp(
       const databases = new EngineDatabases(environment, { storage: new EngineStorage() });
       const broken = { open: () => Promise.reject(new Error("no database")) };
       try {
-        const rounds = await warmUp(environment, isBroken ? broken : databases, limitMs);
+        const rounds = await warmUp(environment, isBroken ? broken : databases, limitMs, isWanted);
         await using database = await databases.open("default");
         const places = await database.collection("places").count();
         let keys = 0;
@@ -43,6 +44,12 @@ test("a warm-up sends insertions, finds, puts and gets through a session, and al
 
 test("a warm-up ends at its limit of time", async () => {
   expect(await warmedUp(0)).toEqual({ rounds: 0, places: 0, keys: 0 });
+});
+
+test("a warm-up ends when it is no longer wanted", async () => {
+  let asked = 0;
+
+  expect(await warmedUp(1000, false, () => asked++ < 2)).toMatchObject({ rounds: 2 });
 });
 
 test("a warm-up whose requests fail says so", async () => {

@@ -21,7 +21,7 @@
  * on telling a torn tail from a damaged middle.
  */
 import { type TestHooks, assert } from "@kvs/env";
-import { crc32 } from "@kvs/codec";
+import { crc32, isAllZero } from "@kvs/codec";
 
 import {
   CHUNK_BYTES,
@@ -221,12 +221,12 @@ class Lookahead {
    *
    * A hot loop: it runs over all that is left of the log, some 64 MiB or more. Of the four reserved
    * bytes at the end of a header the last is looked at first: one that is not zero rules out four
-   * offsets. Measured: 0.1 s for 64 MiB of old records, 0.02 s for zeros.
+   * offsets. Measured: 0.1 s for 64 MiB of old records.
    */
   #nextCandidate(from: number, count: number): number {
     const bytes = this.#chunk;
     const last = count - FRAGMENT_HEADER_BYTES;
-    if (from === 0 && this.#isZero(count)) return -1;
+    if (from === 0 && isAllZero(bytes.subarray(0, count))) return -1;
     let offset = from;
     while (offset <= last) {
       if (bytes[offset + 31] !== 0) offset += 4;
@@ -236,13 +236,6 @@ class Lookahead {
       else return offset;
     }
     return -1;
-  }
-
-  #isZero(count: number): boolean {
-    const words = new Uint32Array(this.#chunk.buffer, 0, count >>> 2);
-    for (let at = 0; at < words.length; at++) if (words[at] !== 0) return false;
-    for (let at = words.length * 4; at < count; at++) if (this.#chunk[at] !== 0) return false;
-    return true;
   }
 
   /** Whether the bytes at `position` are a sound fragment in its place, and what it proves. */

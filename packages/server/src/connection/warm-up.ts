@@ -43,12 +43,14 @@ const ROUNDS_MAX = 20;
  *
  * @param databases Scratch databases: what is written stays in them. They are not closed.
  * @param limitMs How long it may take; it ends with the round that reaches this.
+ * @param isWanted Asked before each round.
  * @returns The rounds made.
  */
 export async function warmUp(
   environment: Environment,
   databases: DatabaseProvider,
   limitMs: number,
+  isWanted: () => boolean = () => true,
 ): Promise<number> {
   const { clock } = environment;
   const endMs = clock.monotonicMs() + limitMs;
@@ -77,7 +79,7 @@ export async function warmUp(
   const hello = { versions: [PROTOCOL_VERSION], database: DEFAULT_DATABASE, client: "warm-up" };
   await client.ask([[RequestCode.HELLO, encodeDocument(helloDocument(hello))]]);
   let rounds = 0;
-  for (; rounds < ROUNDS_MAX && clock.monotonicMs() < endMs; rounds++) {
+  for (; rounds < ROUNDS_MAX && clock.monotonicMs() < endMs && isWanted(); rounds++) {
     for (const requests of requestsOfRound(rounds)) await client.ask(requests);
   }
   client.hangUp();

@@ -1,5 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "@kvs/client";
 import { cpuMicrosOf } from "../cpu.ts";
 import { sharedRun } from "../shared-runs.ts";
@@ -17,6 +18,8 @@ export interface ImportRun {
 }
 
 const DATA_FOLDER = "imported";
+/** A new server warms up while it has no client, for less than this. */
+const WARM_UP_MS = 600;
 
 /**
  * The import of this number, 0 first, in this run of the bench. Rate, memory and delay are read off
@@ -47,6 +50,7 @@ async function runImport(context: RunContext, folder: string): Promise<ImportRun
   rmSync(folder, { recursive: true, force: true });
   const server = await KvsServer.start(folder);
   try {
+    if (!context.isQuick) await pause(WARM_UP_MS);
     const database = await connect(server.url("app"));
     await server.read(); // what its start delayed does not count
     const cpuBefore = cpuMicrosOf(server.pid);

@@ -40,11 +40,22 @@ export class KvsServer {
    * @param dataFolder Made if absent.
    * @param more Further settings, which win.
    */
-  static async start(dataFolder: string, ...more: readonly string[]): Promise<KvsServer> {
-    const parameters = ["--port", "0", "--data-dir", dataFolder, "--log-format", "json"];
-    const flags = [...NODE_FLAGS, "--import", PROBE];
-    const server = startChild(process.execPath, [...flags, SERVER_MAIN, ...parameters, ...more], {
-      stdio: ["ignore", "pipe", "inherit", "ipc"],
+  static start(dataFolder: string, ...more: readonly string[]): Promise<KvsServer> {
+    const program = [...NODE_FLAGS, "--import", PROBE, SERVER_MAIN];
+    return KvsServer.#start([...program, ...settingsFor(dataFolder), ...more], ["ipc"]);
+  }
+
+  /** As `start`, as a shell does it: the program sets its own flags, and cannot be `read`. */
+  static startProgram(file: string, dataFolder: string): Promise<KvsServer> {
+    return KvsServer.#start([file, ...settingsFor(dataFolder)], []);
+  }
+
+  static async #start(
+    parameters: readonly string[],
+    channel: readonly "ipc"[],
+  ): Promise<KvsServer> {
+    const server = startChild(process.execPath, parameters, {
+      stdio: ["ignore", "pipe", "inherit", ...channel],
     });
     try {
       return new KvsServer(server, await readyPorts(server));
@@ -96,6 +107,10 @@ export class KvsServer {
     const { exitCode } = this.#process;
     if (exitCode !== 0) throw new Error(`the server ended with code ${exitCode}`);
   }
+}
+
+function settingsFor(dataFolder: string): string[] {
+  return ["--port", "0", "--data-dir", dataFolder, "--log-format", "json"];
 }
 
 /** Reads its log until it tells its ports; after that the log is only emptied. */

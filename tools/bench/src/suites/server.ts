@@ -4,6 +4,7 @@ import { type Transaction } from "@kvs/protocol";
 import { mainThreadMicrosOf } from "../cpu.ts";
 import { runCallers } from "../load.ts";
 import { keyValueLoad } from "../measures/key-value-load.ts";
+import { serverStart } from "../measures/server-start.ts";
 import { type Sample } from "../sample.ts";
 import { CITIES } from "../servers/cities.ts";
 import {
@@ -43,7 +44,7 @@ export const serverSuite: Suite = {
     imports({ id: "server.loop-delay-max-ms", unit: "ms", better: "less" }, (run) => ({
       value: run.loopDelayMaxMs,
     })),
-    start(),
+    serverStart(),
     findAll(),
     rate("get", 1, 2500),
     rate("get", 64, 60_000),
@@ -82,34 +83,6 @@ function imports(
       if (!context.isWarmUp) return sampleOf(await importRun(next++, context));
       await warmUpImport(context);
       return { value: 0 };
-    },
-  };
-}
-
-/** From the start of the process to the first answer, with the cities there. */
-function start(): Measure {
-  let folder: string;
-  return {
-    id: "server.start-ms",
-    unit: "ms",
-    better: "less",
-    prepare: async (context) => {
-      folder = await importedFolder(context);
-      return { type: "ready" };
-    },
-    run: async () => {
-      const startMs = performance.now();
-      const server = await KvsServer.start(folder);
-      try {
-        const database = await connect(server.url("app"));
-        const city = await database.collection(CITIES).get("city:1");
-        const elapsedMs = performance.now() - startMs;
-        assert(city !== undefined, "the cities are there");
-        await database.close();
-        return { value: elapsedMs };
-      } finally {
-        await server.stop();
-      }
     },
   };
 }
