@@ -27,7 +27,7 @@ function codeOf(error: unknown): string {
   return isKvsError(error) ? error.code : String(error);
 }
 
-test("writes of one key are on their way together, and each sees the one before", () =>
+test("writes of one key are pipelined, and each sees the one before", () =>
   withSlowCluster(TIMEOUT_MS, async ({ kv }) => {
     await kv.put("hot", 0);
 

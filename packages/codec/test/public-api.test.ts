@@ -86,6 +86,7 @@ test("the package exports these names", () => {
       "encodeUtf8Into",
       "encodeValueKey",
       "encodedValueEnd",
+      "entriesIn",
       "entriesOf",
       "hasValuesAtMost",
       "hexdump",

@@ -61,7 +61,7 @@ export interface BatchWriter {
 }
 
 /**
- * Lets writes of one key be on their way together. A pipe that calls `onProposed` promises that a batch takes effect only
+ * Lets writes of one key be pipelined. A pipe that calls `onProposed` promises that a batch takes effect only
  * if all in its `after` do.
  */
 export interface BatchLink {

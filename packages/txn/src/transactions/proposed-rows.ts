@@ -17,7 +17,7 @@ export interface ProposedRow {
 }
 
 /**
- * Rows as the batches on their way will leave them, for the writes that follow these batches. A replicated store applies
+ * Rows as the batches in flight will leave them, for the writes that follow these batches. A replicated store applies
  * a batch when a majority has it. Writes of one key that waited for that would take a round of disks and network each.
  *
  * Cost: a batch is looked into only when somebody follows it.
