@@ -22,7 +22,10 @@ const { crc32 } = require("node:zlib");
  */
 exports.runScript = function runScript(filename, hash, lazy) {
   const folder = path.dirname(filename);
-  const cache = path.join(folder, `server-${hash}-${process.version}-${process.arch}-${cachedDataVersionTag()}.cache`);
+  const cache = path.join(
+    folder,
+    `server-${hash}-${process.version}-${process.arch}-${cachedDataVersionTag()}.cache`,
+  );
   const isCached = !process.env.NODE_DISABLE_COMPILE_CACHE;
   const cachedData = isCached ? readCache(cache) : undefined;
   const script = new Script(readFileSync(filename, "latin1"), { filename, cachedData });
