@@ -111,6 +111,14 @@ export const mutants = [
     seeds: { cluster: 178 },
   },
   {
+    id: "server.share-open-question",
+    breaks: "a follower answers a read by a read index that it asked for before the read came",
+    file: "packages/server/src/replication/paced-questions.ts",
+    find: "return (this.#next ??=",
+    replace: "return this.#open ?? (this.#next ??=",
+    tests: { "packages/server/test/replication/paced-questions.test.ts": "none before its reads" },
+  },
+  {
     id: "server.read-without-index",
     breaks: "a node answers reads without asking how new its data are",
     file: "packages/server/src/replication/replica-access.ts",
