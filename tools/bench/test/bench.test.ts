@@ -16,7 +16,7 @@ const demo: Suite = {
       run: async () => ({ value: 30 }),
       peers: [{ name: "peer", run: async () => ({ value: 10 }) }],
     },
-    { id: "demo.put.1", unit: "1/s", run: async () => ({ value: 5 }) },
+    { id: "demo.put.1", unit: "1/s", run: async ({ losses }) => ({ value: losses ?? 5 }) },
   ],
 };
 
@@ -35,6 +35,11 @@ async function run(
   });
   return { exitCode, ...texts };
 }
+
+test("the number of losses reaches a measure, and is a count", async () => {
+  expect((await run("demo", "--filter", "demo.put", "--losses", "731")).output).toContain("731");
+  expect((await run("demo", "--losses", "0")).exitCode).toBe(2);
+});
 
 test("a suite runs, prints its table and writes the JSON", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvs-bench-test-"));
