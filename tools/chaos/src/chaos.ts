@@ -42,7 +42,9 @@ export async function chaos(
   // A cluster's clients run in this process, the processes that write load their bugs themselves.
   const bugs = changesOf(request.mutants).filter(({ file }) => file.startsWith(CLIENT));
   if (bugs.length > 0 && activeChanges().length === 0) return runWith(bugs, given);
-  const wanted = scenarios.filter(({ name }) => (request.scenario ?? name) === name);
+  const wanted = scenarios.filter(({ name, isOnlyByName }) =>
+    request.scenario === undefined ? isOnlyByName !== true : name === request.scenario,
+  );
   const seed = request.seed ?? randomInt(2 ** 31);
   let exitCode = 0;
   for (const scenario of wanted) {

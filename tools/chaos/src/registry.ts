@@ -1,4 +1,5 @@
 import { type Scenario } from "./scenario.ts";
+import { availability } from "./scenarios/availability.ts";
 import { cluster } from "./scenarios/cluster.ts";
 import { decoders } from "./scenarios/decoders.ts";
 import { failedSync } from "./scenarios/failed-sync.ts";
@@ -21,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   hostile,
   decoders,
   cluster,
+  availability,
   imageOf("sources"),
   ...memoryScenarios("full"),
   ...gatewayMemoryScenarios("full"),

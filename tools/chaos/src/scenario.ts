@@ -7,6 +7,8 @@ export interface Scenario {
   readonly description: string;
   /** Rounds unless told; what a round is, the description says. */
   readonly rounds: number;
+  /** Whether a run of all scenarios leaves it out, for it takes too long. */
+  readonly isOnlyByName?: boolean;
   run(context: ScenarioContext): Promise<ScenarioResult>;
 }
 

@@ -1,3 +1,4 @@
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -65,11 +66,23 @@ export class Fleet {
   }
 
   /** Starts the process of a node, and waits until it takes requests. */
-  async start(name: NodeName): Promise<void> {
+  start(name: NodeName): Promise<void> {
+    const list = NODES.map((each) => `${each}=${Wires.addressOf(each)}`).join();
+    return this.#start(name, ["--cluster-nodes", list]);
+  }
+
+  /** An empty node joins in the place of one that does not run, under its name. */
+  async exchange(name: NodeName, token: string): Promise<void> {
+    await rm(this.folderOf(name), { recursive: true });
+    const seeds = Object.values(this.wires.detoursOf(name)).map((port) => `${LOOPBACK}:${port}`);
+    const place = ["--node-address", Wires.addressOf(name)];
+    await this.#start(name, [...place, "--join", seeds.join(), "--join-token", token]);
+  }
+
+  async #start(name: NodeName, membership: readonly string[]): Promise<void> {
     const { mutants, hasLeases } = this.#options;
     const settings = { detours: this.wires.detoursOf(name) };
     const changes = changesOf(mutants);
-    const list = NODES.map((each) => `${each}=${Wires.addressOf(each)}`).join();
     const node = await ServerProcess.start({
       dataDir: this.folderOf(name),
       program: [PROGRAM, JSON.stringify(settings)],
@@ -83,8 +96,7 @@ export class Fleet {
         LOOPBACK,
         "--node-name",
         name,
-        "--cluster-nodes",
-        list,
+        ...membership,
         "--log-entries",
         LOG_ENTRIES,
         ...(hasLeases ? ["--lease-reads"] : []),
