@@ -14,6 +14,8 @@ export interface SimRequest {
   readonly stride: number;
   /** Begin no seed after this many minutes. */
   readonly minutes: number | undefined;
+  /** The size of the cluster; `undefined`: the scenario's own. */
+  readonly nodes: number | undefined;
   readonly jobs: number;
   readonly isTwice: boolean;
   /** Whether a seed with a violation is the last. */
@@ -45,6 +47,7 @@ interface Options {
   readonly seeds?: number;
   readonly stride: number;
   readonly minutes?: number;
+  readonly nodes?: number;
   readonly jobs: number;
   readonly twice?: true;
   readonly bail?: true;
@@ -79,6 +82,7 @@ export function parseArguments(
     seeds: options.seeds ?? (options.minutes === undefined ? 1 : undefined),
     stride: options.stride,
     minutes: options.minutes,
+    nodes: checkNodes(options.nodes, scenario),
     jobs: options.jobs,
     isTwice: options.twice === true,
     isBailing: options.bail === true,
@@ -113,6 +117,7 @@ function describeCommand(): Command {
     .option("--seed <number>", "the first seed; default: drawn, and printed", seed)
     .option("--seeds <count>", "how many seeds, one after the other; default: 1", count)
     .option("--minutes <minutes>", "begin no seed after this time", parseMinutes)
+    .option("--nodes <count>", "the size of the cluster, where it is free", integerBetween(3, 100))
     .option("--jobs <count>", "share the seeds between processes", integerBetween(1, JOBS_MAX), 1)
     .option("--stride <number>", "from one seed to the next", count, 1)
     .option("--twice", "run each seed twice and compare the trace hashes")
@@ -135,6 +140,11 @@ function findScenario(name: string, scenarios: readonly Scenario[]): Scenario {
   const found = scenarios.find((known) => known.name === name);
   if (found !== undefined) return found;
   throw new UsageError(`error: there is no scenario "${name}". Known:\n${lines.join("\n")}`);
+}
+
+function checkNodes(nodes: number | undefined, scenario: Scenario): number | undefined {
+  if (nodes === undefined || scenario.hasNodes === true) return nodes;
+  throw new UsageError(`error: scenario "${scenario.name}" takes no --nodes`);
 }
 
 function findMutant(name: string, scenario: Scenario): string {

@@ -13,8 +13,9 @@ const SEEDS = 20;
 
 const program = join(import.meta.dirname, "main.ts");
 let isGreen = true;
-for (const { name } of scenarios) {
+for (const { name, hasNodes } of scenarios) {
   const given = [program, "--scenario", name, "--seed", "1", "--seeds", String(SEEDS), "--json"];
+  if (hasNodes === true) given.push("--nodes", "4");
   const here = hashOf(process.execPath, given);
   const there = hashOf("npx", ["--yes", OTHER_NODE, ...given]);
   isGreen &&= here === there;

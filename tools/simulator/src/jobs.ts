@@ -42,6 +42,7 @@ export function argumentsOf(
     "--json",
     ...(share === undefined ? [] : ["--seeds", String(share)]),
     ...(minutes === undefined ? [] : ["--minutes", String(minutes)]),
+    ...(request.nodes === undefined ? [] : ["--nodes", String(request.nodes)]),
     ...(mutant === undefined ? [] : ["--mutant", mutant]),
     ...(request.isTwice ? ["--twice"] : []),
     ...(request.isBailing ? ["--bail"] : []),

@@ -2,8 +2,11 @@ import { type Scenario } from "./scenario.ts";
 import { clusterScenario } from "./scenarios/cluster.ts";
 import { documentsScenario } from "./scenarios/documents.ts";
 import { envScenario } from "./scenarios/env.ts";
+import { failoverScenario } from "./scenarios/failover.ts";
+import { nodesScenario } from "./scenarios/nodes.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { storageScenario } from "./scenarios/storage.ts";
+import { trafficScenario } from "./scenarios/traffic.ts";
 import { transactionsScenario } from "./scenarios/transactions.ts";
 
 /** Every scenario there is. A new one is a file in `scenarios` and a line here. */
@@ -14,4 +17,7 @@ export const scenarios: readonly Scenario[] = [
   documentsScenario,
   raftScenario,
   clusterScenario,
+  nodesScenario,
+  failoverScenario,
+  trafficScenario,
 ];

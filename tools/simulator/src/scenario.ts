@@ -7,14 +7,18 @@ export interface Scenario {
   readonly unpinnedMutants?: readonly string[];
   /** Every kind of fault that this scenario makes, so that a kind that never came shows as 0. */
   readonly faultKinds: readonly string[];
+  /** Whether `--nodes` sets the size of its cluster. */
+  readonly hasNodes?: boolean;
   /**
    * Runs one seed to its end: the same seed gives the same result, bit for bit, on every
-   * machine. At most 10 s of wall time.
+   * machine. At most 10 s of wall time, with few nodes.
    */
   run(seed: number, options: SeedOptions): Promise<SeedResult>;
 }
 
 export interface SeedOptions {
+  /** The size of the cluster. Default: the scenario's own. */
+  readonly nodes?: number | undefined;
   /** Collect the history of operations, as lines of JSON. */
   readonly wantsHistory?: boolean;
   /** Collect the trace of events, as lines of JSON. */
@@ -47,6 +51,8 @@ export interface SeedResult {
   readonly probes: Counts;
   /** Rare branches that were taken, by site; 0 for a site that was asked and stayed off. */
   readonly buggifySites: Counts;
+  /** What was measured, by a name that ends with its unit. */
+  readonly figures?: ReadonlyMap<string, readonly number[]>;
   /** Folds every event of the run: two runs of one seed have the same 16 hexadecimal digits. */
   readonly hash: string;
   /** Lines of JSON without line ends, if they were wanted. */

@@ -101,9 +101,10 @@ class SeedRunner {
   }
 
   async #runOnce(seed: number): Promise<SeedResult> {
-    const { scenario, historyPath, tracePath } = this.#request;
+    const { scenario, nodes, historyPath, tracePath } = this.#request;
     try {
       const run = scenario.run(seed, {
+        nodes,
         wantsHistory: historyPath !== undefined,
         wantsTrace: tracePath !== undefined,
       });
@@ -129,7 +130,8 @@ class SeedRunner {
 function replayCommand(request: SimRequest, seed: number): string {
   const mutant = request.mutant === undefined ? "" : ` --mutant ${request.mutant}`;
   const twice = request.isTwice ? " --twice" : "";
-  return `pnpm sim --scenario ${request.scenario.name} --seed ${seed}${mutant}${twice}`;
+  const nodes = request.nodes === undefined ? "" : ` --nodes ${request.nodes}`;
+  return `pnpm sim --scenario ${request.scenario.name} --seed ${seed}${nodes}${mutant}${twice}`;
 }
 
 function compare(first: SeedResult, second: SeedResult): SeedResult {
@@ -189,6 +191,7 @@ function textOf(summary: Summary): string {
     ...countsText("faults", summary.faults),
     ...countsText("probes", summary.probes),
     ...countsText("rare branches", summary.buggifySites),
+    ...Object.entries(summary.figures ?? {}).map(([name, values]) => figureText(name, values)),
   ];
   return `${lines.join("\n")}\n`;
 }
@@ -201,6 +204,13 @@ function crashesText({ faults, wallSeconds }: Summary): string[] {
     `${points} crash points, ${faults[CRASH_POINTS_IN_RECOVERY]} of them in recovery, ` +
       `${faults[CRASH_IMAGES]} different images recovered; ${perSecond} crash points a second`,
   ];
+}
+
+/** @param values Ascending. */
+function figureText(name: string, values: readonly number[]): string {
+  if (values.length === 1) return `${name}: ${values[0]}`;
+  const at = (share: number): number => values[Math.ceil(values.length * share) - 1]!;
+  return `${name}: of ${values.length}, half ${at(0.5)}, 99 % ${at(0.99)}, all ${at(1)}`;
 }
 
 function countsText(title: string, counts: Readonly<Record<string, number>>): string[] {

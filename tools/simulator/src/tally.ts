@@ -14,6 +14,8 @@ export interface Summary {
   readonly faults: Readonly<Record<string, number>>;
   readonly probes: Readonly<Record<string, number>>;
   readonly buggifySites: Readonly<Record<string, number>>;
+  /** What was measured, each list ascending. Absent if nothing was. */
+  readonly figures?: Readonly<Record<string, readonly number[]>>;
   /** The first hundred seeds that failed. */
   readonly failedSeeds: readonly number[];
   /** The trace hashes of all seeds, folded into one, whatever their order. */
@@ -25,6 +27,7 @@ export class Tally {
   readonly #faults = new Map<string, number>();
   readonly #probes = new Map<string, number>();
   readonly #buggifySites = new Map<string, number>();
+  readonly #figures = new Map<string, readonly number[]>();
   readonly #failedSeeds: number[] = [];
   #seeds = 0;
   #violations = 0;
@@ -50,6 +53,7 @@ export class Tally {
     addCounts(this.#faults, result.faults);
     addCounts(this.#probes, result.probes);
     addCounts(this.#buggifySites, result.buggifySites);
+    this.#addFigures(result.figures ?? []);
     if (result.violations.length > 0) this.#remember(seed);
   }
 
@@ -63,6 +67,7 @@ export class Tally {
     addCounts(this.#faults, new Map(Object.entries(summary.faults)));
     addCounts(this.#probes, new Map(Object.entries(summary.probes)));
     addCounts(this.#buggifySites, new Map(Object.entries(summary.buggifySites)));
+    this.#addFigures(Object.entries(summary.figures ?? {}));
     for (const seed of summary.failedSeeds) this.#remember(seed);
   }
 
@@ -76,9 +81,20 @@ export class Tally {
       faults: sortedRecord(this.#faults),
       probes: sortedRecord(this.#probes),
       buggifySites: sortedRecord(this.#buggifySites),
+      ...(this.#figures.size > 0 && { figures: Object.fromEntries(this.#figures) }),
       failedSeeds: this.#failedSeeds.toSorted((left, right) => left - right),
       hash: this.#hash.toString(16).padStart(16, "0"),
     };
+  }
+
+  #addFigures(figures: Iterable<readonly [string, readonly number[]]>): void {
+    for (const [name, values] of figures) {
+      const all = [...(this.#figures.get(name) ?? []), ...values];
+      this.#figures.set(
+        name,
+        all.toSorted((left, right) => left - right),
+      );
+    }
   }
 
   #remember(seed: number): void {

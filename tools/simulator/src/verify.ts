@@ -18,7 +18,8 @@ const MINUTES: Readonly<Record<string, number>> = { cluster: 0.05 };
 const MINUTES_DEFAULT = 0.01;
 
 const notes: string[] = [];
-for (const { name } of scenarios) {
+// One seed of a scenario with many nodes takes longer: tests run those, with few nodes.
+for (const { name } of scenarios.filter(({ hasNodes }) => hasNodes !== true)) {
   const seed = FIRST_SEED;
   const minutes = MINUTES[name] ?? MINUTES_DEFAULT;
   const given = ["--scenario", name, "--seed", String(seed), "--seeds", String(SEEDS_MAX)];

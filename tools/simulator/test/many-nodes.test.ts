@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
+import { parseArguments } from "../src/command-line.ts";
+import { argumentsOf } from "../src/jobs.ts";
+import { scenarios } from "../src/registry.ts";
+import { Tally } from "../src/tally.ts";
+import { demoScenario } from "./demo-scenario.ts";
+
+const SIZED = scenarios.filter(({ hasNodes }) => hasNodes === true);
+
+test.each(SIZED.filter((_, at) => hasTurn(at, SIZED.length)))(
+  "the scenario $name makes its faults with four nodes, and finds no violation",
+  { timeout: 600_000 },
+  async (scenario) => {
+    const { violations, faults, operations } = await scenario.run(1, { nodes: 4 });
+
+    expect(violations).toEqual([]);
+    expect(scenario.faultKinds.filter((kind) => !faults.has(kind))).toEqual([]);
+    expect(operations).toBeGreaterThan(0);
+  },
+);
+
+test("the number of nodes reaches each job, and is refused where the seed draws it", () => {
+  const parse = (name: string) =>
+    parseArguments(["--scenario", name, "--nodes", "7"], scenarios, ".");
+
+  expect(argumentsOf(parse("nodes"), 1, 0)?.join(" ")).toContain("--nodes 7");
+  expect(() => parse("cluster")).toThrow("takes no --nodes");
+});
+
+test("figures of several seeds and jobs come together in ascending order", async () => {
+  const result = await demoScenario.run(1, {});
+  const [job, all] = [new Tally([]), new Tally([])];
+  job.addSeed(1, { ...result, figures: new Map([["wait.ms", [30, 4]]]) });
+  all.addSeed(2, { ...result, figures: new Map([["wait.ms", [10]]]) });
+
+  all.addSummary(job.summary(0));
+
+  expect(all.summary(0).figures).toEqual({ "wait.ms": [4, 10, 30] });
+});
