@@ -228,7 +228,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: ({ call, before }, kind) =>
       kind === "result" &&
       /connectToField: "\w+\./.test(show(call)) &&
-      /\[[^\]]*\w: null/.test(before.map(show).join()),
+      (/\[[^\]]*\w: null/.test(before.map(show).join()) || startsTwiceWithNull(call, before)),
   },
   {
     name: "pattern-in-graph",
@@ -242,6 +242,20 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       kind === "result" &&
       show(call).includes("$graphLookup:") &&
       /[ [\]]\/\S+\//.test(show(before)),
+  },
+  {
+    name: "hashed-fraction",
+    reason:
+      "MongoDB's hashed index rounds a decimal and cuts a double, so a join through it misses what its own scan finds",
+    documented: ["indexes.md", "In a hashed index, a decimal finds the double that equals it"],
+    explains: ({ call, before, indexes, ours, theirs }, kind) =>
+      kind === "result" &&
+      /\$(lookup|graphLookup):/.test(show(call)) &&
+      indexes.some(({ operand }) => show(operand).includes('"hashed"')) &&
+      show(ours.value).length > show(theirs.value).length &&
+      [...show(before).matchAll(/(-?\d+\.[5-9]\d*?)0*m/g)].some(([, number]) =>
+        show(before).includes(`${number}d`),
+      ),
   },
   {
     name: "distinct-of-equals",
@@ -613,4 +627,10 @@ function isSameWithoutGeneratedIds({ ours, theirs, ...rest }: Comparison): boole
 function isGeneratedId(value: DocumentValue): boolean {
   if (value instanceof ObjectId) return !value.hex.startsWith("00");
   return typeof value === "string" && /^[\da-f]{8}-[\da-f]{4}-7[\da-f-]{21}$/.test(value);
+}
+
+/** Whether two documents begin a `$graphLookup` with null, so that the second meets what the first has cached. */
+function startsTwiceWithNull(call: Call, documents: readonly DocumentValue[]): boolean {
+  const [, name = ""] = /startWith: "\$(\w+)"/.exec(show(call)) ?? [];
+  return documents.filter((each) => isDocument(each) && memberOf(each, name) === null).length > 1;
 }
