@@ -172,9 +172,8 @@ class Cuts {
     }
     const max = rounding?.(this.#last, 1);
     const stays =
-      max === undefined
-        ? compare(this.#call, value, this.#last) === 0
-        : compareValues(value, max) < 0;
+      compare(this.#call, value, this.#last) === 0 ||
+      (max !== undefined && compareValues(value, max) < 0);
     if (!stays) return this.#cut(value, max);
     if (max === undefined) this.#last = value;
     return undefined;

@@ -266,6 +266,17 @@ test("a cursor streams, and one that is left gives back what it holds", () =>
     }
   }));
 
+test("$bucketAuto keeps zeros together, which no granularity rounds up", () =>
+  withThings(async ({ things }) => {
+    const $bucketAuto = { groupBy: "$n", buckets: 5, granularity: "POWERSOF2" };
+    const zeros = { $set: { n: { $max: [0, { $subtract: ["$_id", 98] }] } } };
+
+    expect(await things.aggregate([zeros, { $bucketAuto }]).toArray()).toEqual([
+      { _id: { min: 0, max: 0.5 }, count: 99 },
+      { _id: { min: 0.5, max: 2 }, count: 1 },
+    ]);
+  }));
+
 test("a step tells what its query holds of the documents, whatever it gives of them", () =>
   withThings(async ({ executor }) => {
     const projection = { _id: 1 };
