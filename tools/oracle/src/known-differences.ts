@@ -210,11 +210,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: "failed-optimization",
     reason:
-      "MongoDB cannot read back a filter with $all within $elemMatch that it has moved into $unionWith",
+      "MongoDB cannot read back a filter with $all within $elemMatch that it has moved into $unionWith, or past $lookup",
     documented: ["aggregation.md", "MongoDB fails on some filters after a `$unionWith`"],
     explains: ({ call, theirs }, kind) =>
       kind === "only MongoDB fails" &&
-      show(call).includes("$unionWith:") &&
+      /\$unionWith:|\$lookup:.*\$elemMatch:.*\$all:/.test(show(call)) &&
       theirs.errors![0]!.message.includes("unknown top level operator"),
   },
   {
@@ -228,7 +228,18 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: ({ call, before }, kind) =>
       kind === "result" &&
       /connectToField: "\w+\./.test(show(call)) &&
-      (/\[[^\]]*\w: null/.test(before.map(show).join()) || startsTwiceWithNull(call, before)),
+      (/\[[^\]]*\w: null/.test(before.map(show).join()) ||
+        repeatedStarts(call, before).includes(null)),
+  },
+  {
+    name: "position-in-graph",
+    reason:
+      "with a number in the path, MongoDB answers the same start otherwise once it has cached the search",
+    documented: ["aggregation.md", "a number in `connectToField` is a position or a name"],
+    explains: ({ call, before }, kind) =>
+      kind === "result" &&
+      /connectToField: "[\w.]+\.\d+[."]/.test(show(call)) &&
+      repeatedStarts(call, before).length > 0,
   },
   {
     name: "pattern-in-graph",
@@ -629,8 +640,13 @@ function isGeneratedId(value: DocumentValue): boolean {
   return typeof value === "string" && /^[\da-f]{8}-[\da-f]{4}-7[\da-f-]{21}$/.test(value);
 }
 
-/** Whether two documents begin a `$graphLookup` with null, so that the second meets what the first has cached. */
-function startsTwiceWithNull(call: Call, documents: readonly DocumentValue[]): boolean {
+/** The values with which a document begins a `$graphLookup` after another has, so that it meets what MongoDB has cached. */
+function repeatedStarts(call: Call, documents: readonly DocumentValue[]): DocumentValue[] {
   const [, name = ""] = /startWith: "\$(\w+)"/.exec(show(call)) ?? [];
-  return documents.filter((each) => isDocument(each) && memberOf(each, name) === null).length > 1;
+  const starts = documents
+    .map((each) => (isDocument(each) ? memberOf(each, name) : undefined))
+    .filter((start) => start !== undefined);
+  return starts.filter((start, at) =>
+    starts.slice(0, at).some((earlier) => compareValues(earlier, start) === 0),
+  );
 }
