@@ -168,14 +168,14 @@ export class Cursors {
     return { cursorsKilled, cursorsNotFound, cursorsAlive: [], cursorsUnknown: [] };
   }
 
-  /** Runs `drop`, then ends the cursors that were open in the database. A change stream has yet to report the drop. */
+  /** Runs `drop`, then empties the cursors that were open in the database. A change stream has yet to report the drop. */
   async dropping(database: string, drop: () => Promise<Reply>): Promise<Reply> {
     const doomed = [...this.#open.values()].filter(
       ({ facts }) =>
         facts.database === database && (facts.stream ?? facts.transactionEnd) === undefined,
     );
     const reply = await drop();
-    await Promise.all(doomed.map((cursor) => cursor.end()));
+    await Promise.all(doomed.map((cursor) => cursor.loseDatabase()));
     return reply;
   }
 
@@ -258,6 +258,7 @@ class Cursor {
   /** What a long document of the latest step is charged with. */
   #stepBytes = 0;
   #idle: Timer | undefined;
+  #isDropped = false;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
     this.#environment = environment;
@@ -278,6 +279,7 @@ class Cursor {
     lost.addEventListener("abort", this.#stop);
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
     try {
+      if (this.#isDropped) throw mongoError("QueryPlanKilled", "the database was dropped");
       const batch = await (this.facts.stream ? this.#takeStep(count) : this.#fill(count));
       this.#keepUnused();
       if (this.isComplete) await this.end();
@@ -306,6 +308,16 @@ class Cursor {
     this.facts.onEnd();
     await this.#batches.close();
     this.release?.();
+  }
+
+  /** Gives back what it holds. As in MongoDB, its id stays until it is read, which fails, or killed. */
+  async loseDatabase(): Promise<void> {
+    if (this.isBusy || this.isEnded) return this.end();
+    const { release } = this;
+    [this.release, this.#isDropped] = [undefined, true];
+    [this.#step, this.#used, this.aheadBytes] = [{ items: [], isEnd: false }, 0, 0];
+    await this.#batches.close();
+    release?.();
   }
 
   readonly #stop = (): void => void this.end();

@@ -216,6 +216,7 @@ const CODES = {
   NoSuchSession: 206,
   IncompleteTransactionHistory: 217,
   TransactionTooOld: 225,
+  QueryPlanKilled: 175,
   CursorKilled: 237,
   NotImplemented: 238,
   SnapshotTooOld: 239,

@@ -429,7 +429,7 @@ test("dropDatabase ends the cursors of its database, which would keep it in use"
 
   await dropped.dropDatabase();
 
-  await expect(cursors[0]!.next()).rejects.toMatchObject({ codeName: "CursorNotFound" });
+  await expect(cursors[0]!.next()).rejects.toMatchObject({ code: 175 });
   expect(await cursors[1]!.toArray()).toHaveLength(2);
 });
 
