@@ -1,3 +1,4 @@
+/// <reference lib="es2023" />
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import config from "../../vitest.config.ts";

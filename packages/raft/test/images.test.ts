@@ -7,6 +7,7 @@ import { type Environment, sleep } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import {
   DiskSnapshotStore,
   type EntryBatch,
@@ -167,7 +168,7 @@ class Pair {
   }
 }
 
-test(
+test.runIf(hasTurn(1, 2))(
   "an image that is larger than the memory allowed is made, sent and taken in, while writes go on",
   async () => {
     const pair = new Pair({ pieces: 48 });

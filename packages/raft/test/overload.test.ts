@@ -1,6 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { text } from "./counter.ts";
 import { ManyGroups } from "./many-groups.ts";
 
@@ -115,7 +116,7 @@ test(
   TIMEOUT_MS,
 );
 
-test(
+test.runIf(hasTurn(1, 2))(
   "a peer that is cut off costs no memory, and gets from the log what it missed",
   async () => {
     const world = await ledByFirst();
@@ -135,7 +136,7 @@ test(
   TIMEOUT_MS,
 );
 
-test(
+test.runIf(hasTurn(0, 2))(
   "a follower whose disk is behind takes in no more than it may, and catches up",
   async () => {
     const world = await ledByFirst();

@@ -3,6 +3,7 @@ import { AssertionFailure } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { hasTurn } from "../../../vitest.config.ts";
 import { BUFFERED_BYTES_MAX, Wal, toLsn } from "../src/index.ts";
 import {
   PATH,
@@ -40,7 +41,7 @@ test("a record comes back as it was appended", async () => {
   expect(again.endLsn).toBe(wal.endLsn);
 });
 
-test("records of every length around a segment's end come back", async () => {
+test.runIf(hasTurn(0, 2))("records of every length around a segment's end come back", async () => {
   for (let length = 350; length < 1400; length += 1) {
     const storage = newStorage();
     const wal = await openWal(storage, { segmentBytes: 512 });

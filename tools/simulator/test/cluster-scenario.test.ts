@@ -21,25 +21,36 @@ test.runIf(hasTurn(0, 3))(
   },
 );
 
-test("history and trace are ones that others can judge", { timeout: TIMEOUT_MS }, async () => {
-  const { trace, history } = await clusterScenario.run(3, { wantsTrace: true, wantsHistory: true });
-  const names = new Set(trace!.map((line) => (JSON.parse(line) as { name?: string }).name));
+test.runIf(hasTurn(0, 2))(
+  "history and trace are ones that others can judge",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const { trace, history } = await clusterScenario.run(3, {
+      wantsTrace: true,
+      wantsHistory: true,
+    });
+    const names = new Set(trace!.map((line) => (JSON.parse(line) as { name?: string }).name));
 
-  expect([...names]).toEqual(expect.arrayContaining(["BecomeLeader", "Replicate", "Commit"]));
-  validateHistory(parseHistory(history!.join("\n")));
-});
+    expect([...names]).toEqual(expect.arrayContaining(["BecomeLeader", "Replicate", "Commit"]));
+    validateHistory(parseHistory(history!.join("\n")));
+  },
+);
 
-test("a rolling restart leaves no client in doubt", { timeout: TIMEOUT_MS }, async () => {
-  const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
-  const nodes = ["n1", "n2", "n3"];
-  const overrides = { ...calm, nodes, canRoll: true, safetyMs: 4000, timeoutMs: 2000 };
+test.runIf(hasTurn(1, 2))(
+  "a rolling restart leaves no client in doubt",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
+    const nodes = ["n1", "n2", "n3"];
+    const overrides = { ...calm, nodes, canRoll: true, safetyMs: 4000, timeoutMs: 2000 };
 
-  const { violations, probes, faults } = await new ClusterRun(1, {}, overrides).run();
+    const { violations, probes, faults } = await new ClusterRun(1, {}, overrides).run();
 
-  expect(violations).toEqual([]);
-  expect(faults.get(ROLLING_FAULT)).toBeGreaterThan(5);
-  expect(probes.get("cluster.left-in-doubt")).toBeUndefined();
-});
+    expect(violations).toEqual([]);
+    expect(faults.get(ROLLING_FAULT)).toBeGreaterThan(5);
+    expect(probes.get("cluster.left-in-doubt")).toBeUndefined();
+  },
+);
 
 test(
   "a node that comes back without its disk, before all others, costs no answered write",

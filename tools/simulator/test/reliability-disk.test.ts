@@ -131,33 +131,36 @@ test("while one sync takes twenty seconds, timers are on time, reads are answere
   });
 });
 
-test("a full queue behind a slow disk refuses batches, with an error that says to come again", async () => {
-  let isStalling = false;
-  const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
-    isStalling && operation === "writeDurableAt" ? { type: "delay", micros: 5e6 } : undefined;
-  const world = new InstantWorld(newStorage(), { disk: { onCall } });
-  await world.run(async (environment) => {
-    const store = await Store.open(environment, STORE);
-    isStalling = true;
-    const value = new Uint8Array(1 << 20);
-    const outcomes = Array.from({ length: 200 }, (_, number) =>
-      store.batch([{ type: "put", key: new Uint8Array([number]), value }]).then(
-        () => "answered",
-        (error: KvsError) => `${error.code} ${error.outcome} ${error.retryable}`,
-      ),
-    );
-    await sleep(environment.clock, 1);
-    isStalling = false;
-    const counts = new Map<string, number>();
-    for (const outcome of await Promise.all(outcomes)) {
-      counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
-    }
+test.runIf(hasTurn(0, 2))(
+  "a full queue behind a slow disk refuses batches, with an error that says to come again",
+  async () => {
+    let isStalling = false;
+    const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
+      isStalling && operation === "writeDurableAt" ? { type: "delay", micros: 5e6 } : undefined;
+    const world = new InstantWorld(newStorage(), { disk: { onCall } });
+    await world.run(async (environment) => {
+      const store = await Store.open(environment, STORE);
+      isStalling = true;
+      const value = new Uint8Array(1 << 20);
+      const outcomes = Array.from({ length: 200 }, (_, number) =>
+        store.batch([{ type: "put", key: new Uint8Array([number]), value }]).then(
+          () => "answered",
+          (error: KvsError) => `${error.code} ${error.outcome} ${error.retryable}`,
+        ),
+      );
+      await sleep(environment.clock, 1);
+      isStalling = false;
+      const counts = new Map<string, number>();
+      for (const outcome of await Promise.all(outcomes)) {
+        counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
+      }
 
-    expect([...counts.keys()].toSorted()).toEqual(["TXN_OVERLOADED none true", "answered"]);
-    expect((await store.check()).length).toBe(0);
-    await store.close();
-  });
-});
+      expect([...counts.keys()].toSorted()).toEqual(["TXN_OVERLOADED none true", "answered"]);
+      expect((await store.check()).length).toBe(0);
+      await store.close();
+    });
+  },
+);
 
 test("two processes, or one twice, cannot open one directory; after a death the next one can", async () => {
   const storage = newStorage();

@@ -59,7 +59,7 @@ test(
   },
 );
 
-test(
+test.runIf(hasTurn(0, 2))(
   "the same amid splits, merges, long values and checkpoints, for some of the calls",
   { timeout: TIMEOUT_MS },
   async () => {

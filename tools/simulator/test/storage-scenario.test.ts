@@ -57,13 +57,17 @@ describe.runIf(hasTurn(1, 3))("storage", () => {
     },
   );
 
-  test("the same seed gives the same run", { timeout: TIMEOUT_MS }, async () => {
-    const [first, second] = [firstRuns[0]!, await run(FIRST_SEED)];
+  test.runIf(hasTurn(1, 2))(
+    "the same seed gives the same run",
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const [first, second] = [firstRuns[0]!, await run(FIRST_SEED)];
 
-    expect(second.hash).toBe(first.hash);
-    expect(second.trace).toEqual(first.trace);
-    expect(second.operations).toBe(first.operations);
-    expect(second.faults).toEqual(first.faults);
-    expect(firstRuns[1]!.hash).not.toBe(first.hash);
-  });
+      expect(second.hash).toBe(first.hash);
+      expect(second.trace).toEqual(first.trace);
+      expect(second.operations).toBe(first.operations);
+      expect(second.faults).toEqual(first.faults);
+      expect(firstRuns[1]!.hash).not.toBe(first.hash);
+    },
+  );
 });

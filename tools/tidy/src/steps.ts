@@ -26,11 +26,10 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
   });
   return [
     command("format", "oxfmt", "--check"),
-    command("lint", "oxlint", "--type-aware", "--deny-warnings"),
-    // One program each: every project would check the sources below it once more.
+    // The linter has the types of every project anyway, those of tests and pure packages too, and reports their errors.
+    command("lint", "oxlint", "--type-aware", "--type-check", "--deny-warnings"),
+    // It does not check declarations.
     command("types", "tsc", "-p", "tsconfig.sources.json"),
-    command("pure-types", "tsc", "-p", "tsconfig.pure.json"),
-    command("test-types", "tsc", "-p", "tsconfig.tests.json"),
     ...CHECKS.map(({ name, check }) => ({
       name,
       run: async () => describeFindings(await check(context)),

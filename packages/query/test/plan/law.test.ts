@@ -9,6 +9,7 @@ import {
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../../vitest.config.ts";
 import { collate, parseCollation } from "../../src/collation/collation.ts";
 import { compileFilter } from "../../src/filter/compile-filter.ts";
 import { parseFilter } from "../../src/filter/parse-filter.ts";
@@ -166,23 +167,27 @@ function sortKey(document: DocumentObject, query: FindQuery): string {
     .join();
 }
 
-test("with any index or hint a query gives what a scan gives, also in transactions that have written", async () => {
-  const kinds = new Set<string>();
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-    await withDatabase(newStorage(), async (database) => {
-      const twins = new Twins(seed, kinds);
-      await twins.write(database, DOCUMENTS / 2);
-      await twins.addIndexes(database.collection("things"));
-      await twins.write(database, DOCUMENTS / 2);
-      await twins.compare(database, `seed ${seed}`);
+test.runIf(hasTurn(0, 2))(
+  "with any index or hint a query gives what a scan gives, also in transactions that have written",
+  async () => {
+    const kinds = new Set<string>();
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      await withDatabase(newStorage(), async (database) => {
+        const twins = new Twins(seed, kinds);
+        await twins.write(database, DOCUMENTS / 2);
+        await twins.addIndexes(database.collection("things"));
+        await twins.write(database, DOCUMENTS / 2);
+        await twins.compare(database, `seed ${seed}`);
 
-      const isolation = (["serializable", "snapshot", "read-committed"] as const)[seed % 3]!;
-      const transaction = await database.begin({ isolation });
-      await twins.write(transaction, 6);
-      await twins.compare(transaction, `seed ${seed}, ${isolation}`);
-      await transaction.rollback();
-      expect((await database.stats()).openCursors).toBe(0);
-    });
-  }
-  expect([...kinds].toSorted()).toEqual(["covered", "id", "index", "scan", "sorted", "union"]);
-}, 0);
+        const isolation = (["serializable", "snapshot", "read-committed"] as const)[seed % 3]!;
+        const transaction = await database.begin({ isolation });
+        await twins.write(transaction, 6);
+        await twins.compare(transaction, `seed ${seed}, ${isolation}`);
+        await transaction.rollback();
+        expect((await database.stats()).openCursors).toBe(0);
+      });
+    }
+    expect([...kinds].toSorted()).toEqual(["covered", "id", "index", "scan", "sorted", "union"]);
+  },
+  0,
+);
