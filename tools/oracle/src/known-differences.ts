@@ -3,6 +3,7 @@
  * lists the difference for users.
  */
 import {
+  type AnyDocument,
   Decimal128,
   type DocumentValue,
   Double,
@@ -12,6 +13,7 @@ import {
   entriesOf,
   isDocument,
   memberOf,
+  toPlain,
 } from "@kvs/codec";
 import { DISTANT_DATE } from "./bson-values.ts";
 import { type Comparison, type DifferenceKind, differenceOf } from "./difference.ts";
@@ -144,6 +146,15 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
         const number = value instanceof Double ? value.value : value;
         return typeof number === "number" ? Number(number.toFixed(5)).toPrecision(6) : value;
       }),
+  },
+  {
+    name: "deviation-after-outlier",
+    reason: "MongoDB keeps the rounding error of a large value after that has left the window",
+    documented: ["aggregation.md", "keeps the rounding error of a much larger value"],
+    explains: (comparison, kind) =>
+      kind === "result" &&
+      /w: \{\$stdDev/.test(show(comparison.call)) &&
+      hasSameVariances(comparison),
   },
   {
     name: "greatest-of-equals",
@@ -282,6 +293,13 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: 'MongoDB takes every text or object as true, also "false"',
     documented: ["query-language.md", "`$exists` takes only booleans, 0 and 1"],
     explains: refusesWith(/\$exists takes true or false/),
+  },
+  {
+    name: "large-size",
+    reason: "a size that no array has matches nothing; MongoDB refuses one beyond 32 bits",
+    documented: ["query-language.md", "`$size` takes integers of 2^31 and more"],
+    explains: ({ theirs }, kind) =>
+      kind === "only MongoDB fails" && /Cannot represent \$size/.test(theirs.errors![0]!.message),
   },
   {
     name: "long-pattern",
@@ -649,4 +667,26 @@ function repeatedStarts(call: Call, documents: readonly DocumentValue[]): Docume
   return starts.filter((start, at) =>
     starts.slice(0, at).some((earlier) => compareValues(earlier, start) === 0),
   );
+}
+
+/** Whether the results are the same but for `w`, whose squares differ by a rounding of the greatest. */
+function hasSameVariances(comparison: Comparison): boolean {
+  const [ours = [], theirs = []] = [
+    comparison.ours.value,
+    comparison.theirs.value,
+  ] as AnyDocument[][];
+  const varianceOf = (document: AnyDocument): number =>
+    Number(toPlain(memberOf(document, "w") ?? 0)) ** 2;
+  const slack = 1e-14 * Math.max(...ours.map(varianceOf));
+  const value = ours.map((document, at) => {
+    const other = theirs[at] ?? {};
+    const isNear = Math.abs(varianceOf(document) - varianceOf(other)) <= slack;
+    return documentOf(
+      entriesOf(document).map(([name, member]) => [
+        name,
+        name === "w" && isNear ? (memberOf(other, "w") ?? member) : member,
+      ]),
+    );
+  });
+  return differenceOf({ ...comparison, ours: { ...comparison.ours, value } }) === undefined;
 }

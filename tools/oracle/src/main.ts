@@ -98,6 +98,7 @@ async function compareWith({ url, version }: Mongod): Promise<Report> {
     calls: 0,
     comparisons: {},
     known: {},
+    optimized: 0,
     unexplained: 0,
     cases: [],
   };

@@ -14,6 +14,8 @@ export interface Report {
   readonly comparisons: Record<string, number>;
   /** By the name of the rule. */
   readonly known: Record<string, number>;
+  /** Pipelines to which MongoDB gives the answer of KVS only without its optimizer. */
+  optimized: number;
   unexplained: number;
   /** Some of the unexplained differences, shrunk. */
   readonly cases: string[];
@@ -30,6 +32,7 @@ export function describeReport(report: Report): string {
     ...KNOWN_DIFFERENCES.map(
       ({ name, reason }) => `${String(report.known[name] ?? 0).padStart(7)} ${name}: ${reason}`,
     ),
+    `${report.optimized} pipelines agree only if MongoDB does not optimize them`,
     `seed ${report.seed}, MongoDB ${report.mongodb}: ${report.calls} calls in ${report.scenarios} scenarios`,
     `${comparisonsOf(report)} comparisons (${kinds.join(", ")}), ${report.unexplained} unexplained differences`,
   ].join("\n");

@@ -1,5 +1,7 @@
+import { type DocumentValue } from "@kvs/codec";
 import { type Database } from "@kvs/protocol";
 import { type Db } from "mongodb";
+import { differenceOf } from "./difference.ts";
 import { drawScenario, kindOf } from "./draw-scenario.ts";
 import { type Difference, judge } from "./judge.ts";
 import { MongoSide } from "./mongo-side.ts";
@@ -55,7 +57,7 @@ export class Run {
       if (done === true) return;
       const recording = await mongo.record(drawScenario(seed, number, share));
       onRecording(number, recording);
-      for (const difference of await this.#count(number, recording)) {
+      for (const difference of await this.#count(mongo, number, recording)) {
         if (this.#looks.size >= cases || this.#looks.has(lookOf(difference))) continue;
         this.#looks.add(lookOf(difference));
         const text = `--seed ${seed} --scenario ${number}: ${await this.#shrunk(mongo, recording, difference)}`;
@@ -65,7 +67,11 @@ export class Run {
     }
   }
 
-  async #count(number: number, recording: Recording): Promise<readonly Difference[]> {
+  async #count(
+    mongo: MongoSide,
+    number: number,
+    recording: Recording,
+  ): Promise<readonly Difference[]> {
     const { comparisons, explained, differences } = await judge(
       this.#ours,
       `c${this.#collections++}`,
@@ -76,8 +82,13 @@ export class Run {
     report.calls += recording.calls.length;
     report.comparisons[kindOf(number)] = (report.comparisons[kindOf(number)] ?? 0) + comparisons;
     for (const name of explained) report.known[name] = (report.known[name] ?? 0) + 1;
-    report.unexplained += differences.length;
-    return differences;
+    const left: Difference[] = [];
+    for (const difference of differences) {
+      if (await isOfOptimizer(mongo, difference)) report.optimized++;
+      else left.push(difference);
+    }
+    report.unexplained += left.length;
+    return left;
   }
 
   async #shrunk(
@@ -112,6 +123,16 @@ export class Run {
     }
     return `not repeatable: ${describeCase(starts[2]!, first)}`;
   }
+}
+
+/** Whether MongoDB gives the answer of KVS once it may neither move nor merge the stages of a pipeline. */
+async function isOfOptimizer(mongo: MongoSide, difference: Difference): Promise<boolean> {
+  const { call, before } = difference;
+  if (call.method !== "aggregate" || !isRead(call)) return false;
+  const stages = call.operand as readonly DocumentValue[];
+  const operand = stages.flatMap((stage) => [{ $_internalInhibitOptimization: {} }, stage]);
+  const { answers } = await mongo.record({ documents: before, calls: [{ ...call, operand }] });
+  return differenceOf({ ...difference, theirs: answers[0]! }) === undefined;
 }
 
 /** Differences of one cause mostly have the same kind, method, errors and operators. */
