@@ -74,8 +74,6 @@ const SHORT_MESSAGE_BYTES: number = 16 << 10;
 const SOFTWARE_CHARACTERS_MAX = 128;
 /** No database has a longer name. A session remembers that of its transaction, even if it could not be opened. */
 const DATABASE_CHARACTERS_MAX = 64;
-/** A transfer of leadership ends or fails within an election timeout. */
-const HAND_OVER_MS = 1000;
 
 export class Connection {
   readonly #parts: GatewayParts;
@@ -146,9 +144,7 @@ export class Connection {
       throw messageError(`a greeting or a login has at most ${SHORT_MESSAGE_BYTES} bytes`);
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
     const reply = await this.#execute(request, name, isOwn);
-    if (request.wantsAnswer) {
-      await this.#send(request, isStale(reply) ? await this.#withVersion(reply) : reply);
-    }
+    if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
     const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
   }
@@ -200,15 +196,12 @@ export class Connection {
   }
 
   /**
-   * A driver compares this version with that of its last `hello`. Without one, it would forget a node whose change it
-   * knows already. With the same one it repeats the command here at once, so a leader that hands over first waits for that.
+   * A driver compares the version in an error about the node's state with that of its last `hello`. Without one, it would
+   * forget a node whose change it knows already. A fail point decides on the version itself.
    */
-  async #withVersion(reply: Reply): Promise<Reply> {
-    const topology = this.#parts.topology();
-    if (topology.cluster.isLeading) {
-      await topology.untilChanged(topology.counter, HAND_OVER_MS, this.#client.signal);
-    }
-    return { ...reply, topologyVersion: topology.version };
+  #withVersion(reply: Reply): Reply {
+    if (!STATE_CHANGES.has(reply["code"]) || "topologyVersion" in reply) return reply;
+    return { ...reply, topologyVersion: this.#parts.topology().version };
   }
 
   async #send(request: Request, reply: Reply, moreToCome = false): Promise<void> {
@@ -271,11 +264,6 @@ export class Connection {
       ...(speculative !== undefined && (await this.#login.speculate(speculative))),
     };
   }
-}
-
-/** Whether it tells of a change of the node's state, and lacks its version. A fail point decides on that itself. */
-function isStale(reply: Reply): boolean {
-  return STATE_CHANGES.has(reply["code"]) && !("topologyVersion" in reply);
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */

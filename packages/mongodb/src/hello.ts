@@ -5,6 +5,8 @@
  * 2. That would lose a single server behind a mapped port, so such a server answers as a router, unless it is given an
  *    address or the name of a set. Drivers keep a router's address, and still repeat writes and allow transactions.
  * 3. The version grows with each change. A driver names the one that it knows, and is answered at the next.
+ * 4. A node is the primary only while it takes writes. A driver repeats a refused write once, and would spend that try on
+ *    a leader that hands over; without a primary it waits for the next.
  *
  * Source: server-discovery-and-monitoring.md and server-monitoring.md of mongodb/specifications.
  */
@@ -131,7 +133,7 @@ function replicaSet({ term, isLeading, members }: GatewayCluster, setName: strin
     const addresses = members.flatMap((each) => (each.role === role ? (each.address ?? []) : []));
     return addresses.length === 0 ? {} : { [name]: addresses };
   };
-  const primary = members.find(({ isLeader }) => isLeader)?.address;
+  const primary = members.find(({ isLeader, isSelf }) => (isSelf ? isLeading : isLeader))?.address;
   // Drivers keep asking a node that is no member yet.
   if (own?.address === undefined || own.role === "joining") return { isreplicaset: true };
   return {

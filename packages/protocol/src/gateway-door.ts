@@ -48,7 +48,7 @@ export interface GatewayPort {
 /** The cluster as this node sees it. */
 export interface GatewayCluster {
   readonly term: number;
-  /** Whether this node takes writes. A new leader does so a moment after its election. */
+  /** Whether this node takes writes. A new leader does so a moment after its election, and none while it hands over. */
   readonly isLeading: boolean;
   readonly isClosing: boolean;
   /** In the order of their names. This node is missing while it joins, and once it has left. */

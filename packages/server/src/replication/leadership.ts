@@ -1,7 +1,7 @@
 import { type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
 import { DatabaseEngine, type EngineParts } from "@kvs/query/engine";
 import { type LeaderHint, notLeader } from "@kvs/protocol";
-import { type RaftNode, type Term } from "@kvs/raft";
+import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
 import { type DiskSpace } from "./disk-space.ts";
 import { RaftPipe } from "./raft-pipe.ts";
 import { leadershipMoved } from "./replication-error.ts";
@@ -51,6 +51,22 @@ export class Leadership {
     return this.#leading?.engine;
   }
 
+  /**
+   * Whether a write would be taken now. The engine alone does not tell: it stays open while leadership is handed over,
+   * and until the end of the turn in which this node is deposed.
+   */
+  get takesWrites(): boolean {
+    const { term, state } = this.#parts.node.core;
+    if (this.#leading?.engine === undefined || this.#leading.term !== term) return false;
+    return state.leading !== undefined && state.leading.transfer === undefined;
+  }
+
+  /** Hands leadership over. @throws {KvsError} as `RaftNode.transferLeadership`. */
+  transfer(to: NodeId): Promise<void> {
+    this.#tell();
+    return this.#parts.node.transferLeadership(to).finally(() => this.#tell());
+  }
+
   /** The pipe of the current term. @throws {KvsError} `NOT_LEADER`. */
   require(): RaftPipe {
     const pipe = this.#leading?.pipe;
@@ -71,7 +87,7 @@ export class Leadership {
     void this.#begin(this.#leading);
   }
 
-  /** Calls `listener` after `engine` has changed, until the returned function is called. */
+  /** Calls `listener` when `takesWrites` may have changed, until the returned function is called. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);

@@ -208,7 +208,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   get isLeading(): boolean {
-    return this.#parts.replica.leadership.engine !== undefined;
+    return this.#parts.replica.leadership.takesWrites;
   }
 
   onLeadership(listener: () => void): () => void {
@@ -216,7 +216,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   async transferLeadership(to: string | undefined): Promise<string> {
-    const { roster, node, replica } = this.#parts;
+    const { roster, replica } = this.#parts;
     replica.leadership.require();
     const target = to === undefined ? this.#parts.members.quorum.successor() : roster.idOf(to);
     if (target === undefined) {
@@ -228,7 +228,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     }
     if (target !== roster.self) {
       try {
-        await node.transferLeadership(target);
+        await replica.leadership.transfer(target);
       } catch (error) {
         throw replica.explain(error);
       }

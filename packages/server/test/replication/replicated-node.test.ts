@@ -129,6 +129,45 @@ test("when leadership moves, open transactions end, and may be begun again elsew
   });
 });
 
+test("a leader does not say that it takes writes while it hands over, however long that takes", async () => {
+  await withNodes({}, async ({ leader, node, simulation, until }) => {
+    const first = await leader();
+    const [deaf, other] = ["n1", "n2", "n3"].filter((name) => name !== first);
+    const heard: boolean[] = [];
+    node(first).onLeadership(() => heard.push(node(first).isLeading));
+    simulation.network.partition([[first, other!], [deaf!]]);
+
+    const moving = node(first).transferLeadership(deaf);
+
+    expect(node(first).isLeading).toBe(false);
+    await expect(moving).rejects.toMatchObject({ code: "RAFT_TRANSFER_FAILED" });
+    await until(() => heard.length === 2);
+    expect(heard).toEqual([false, true]);
+  });
+});
+
+test("a deposed leader does not say that it takes writes, from the message on that tells it so", async () => {
+  await withNodes({}, async ({ leader, node, simulation, until }) => {
+    const first = await leader();
+    const { raft } = node(first);
+    const received = raft.received.bind(raft);
+    const claims = new Set<string>();
+    raft.received = (message) => {
+      received(message);
+      claims.add(`${raft.role} ${node(first).isLeading}`);
+    };
+    raft.tick = () => undefined; // it does not notice by itself that it is cut off
+    simulation.network.partition([[first], ["n1", "n2", "n3"].filter((name) => name !== first)]);
+    await leader(first);
+
+    simulation.network.heal();
+    await until(() => raft.role === "follower");
+
+    expect(claims).toContain("follower false");
+    expect(claims).not.toContain("follower true");
+  });
+});
+
 test("prepared transactions keep their locks when leadership moves", async () => {
   await withNodes({}, async ({ app, leader, node }) => {
     const first = await leader();
