@@ -22,6 +22,7 @@ import {
 import { RESHAPES, STREAM_STAGES, countOf, filterOf } from "./stream-stages.ts";
 import { WINDOW_STAGES } from "./windows.ts";
 import { type SortField, isByScore } from "../sort/sort-spec.ts";
+import { bytesOfAll } from "../sort/sorted-runs.ts";
 
 /** As in MongoDB, but those of sub-pipelines count. */
 const STAGES_MAX = 1000;
@@ -262,7 +263,7 @@ async function* accounted(stream: Stream, { run, report, at }: StageCall): Strea
   const memory = run.memory.reserve(at);
   try {
     for await (const documents of stream) {
-      memory.add(documents.reduce((bytes, { data }) => bytes + data.length, 0));
+      memory.add(bytesOfAll(documents));
       report.documentsReturned += documents.length;
       yield documents;
       memory.release();

@@ -35,7 +35,7 @@ import { LogFlusher } from "./log-flusher.ts";
 import { LogShortener } from "./log-shortener.ts";
 import { type NodeHost } from "./node-host.ts";
 import { Snapshots } from "./snapshots.ts";
-import { type ProposalLink, type Submitter, Waiters } from "./waiters.ts";
+import { type Submitter, Waiters } from "./waiters.ts";
 
 /**
  * Reads wait for what is answered and not applied. If applying that takes longer, as with pages on a slow disk, commands
@@ -100,11 +100,10 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    * applied: `undefined`, if it returned nothing. It does so too if another node leads by then.
    *
    * @param payload Belongs to the group from now on.
-   * @param link Of a command that makes sense only behind others, or that others may follow.
    * @throws {KvsError} as `propose`.
    */
-  submit(payload: Uint8Array, link?: ProposalLink): Promise<Result | undefined> {
-    return this.#propose([payload], true, link) as Promise<Result | undefined>;
+  submit(payload: Uint8Array): Promise<Result | undefined> {
+    return this.#propose([payload], true) as Promise<Result | undefined>;
   }
 
   /**
@@ -375,13 +374,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
   }
 
-  #propose(
-    payloads: readonly Uint8Array[],
-    wantsResult: boolean,
-    link?: ProposalLink,
-  ): Promise<unknown> {
+  #propose(payloads: readonly Uint8Array[], wantsResult: boolean): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.#proposeFor(payloads, wantsResult, { resolve, reject, link });
+      this.#proposeFor(payloads, wantsResult, { resolve, reject });
     });
   }
 
