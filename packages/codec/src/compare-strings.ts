@@ -1,3 +1,5 @@
+import { codeUnitAt } from "./code-unit.ts";
+
 /**
  * Orders texts by Unicode code point, which is the order of their UTF-8 bytes.
  *
@@ -8,10 +10,10 @@
  */
 export function compareStrings(left: string, right: string): number {
   if (left === right) return 0;
-  const common = left.length < right.length ? left.length : right.length;
+  const common = Math.min(left.length, right.length);
   for (let at = 0; at < common; at++) {
-    const leftUnit = left.charCodeAt(at);
-    const rightUnit = right.charCodeAt(at);
+    const leftUnit = codeUnitAt(left, at);
+    const rightUnit = codeUnitAt(right, at);
     if (leftUnit !== rightUnit) return codePointRank(leftUnit) - codePointRank(rightUnit);
   }
   return left.length - right.length;

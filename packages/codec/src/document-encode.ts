@@ -3,6 +3,7 @@ import { ByteSlabs } from "./byte-slabs.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { asChunked } from "./chunked-array.ts";
 import { adviceAgainst, fromBson } from "./class-instance.ts";
+import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
 import { isDate } from "./date-value.ts";
 import {
@@ -81,13 +82,13 @@ export function encodeDocumentInto(
 
 /** Writes a text of up to 31 ASCII characters, as most names and ids are. Of any other, nothing is written. */
 export function tryWriteShortAscii(writer: ByteWriter, text: string): boolean {
-  if (text.length >= 32) return false;
-  const at = writer.claim(1 + text.length);
+  const { length } = text;
+  if (length >= 32) return false;
+  const at = writer.claim(1 + length);
   const { buffer } = writer;
   let seen = 0;
-  buffer[at] = Token.STRING | text.length;
-  for (let unit = 0; unit < text.length; unit++)
-    seen |= buffer[at + 1 + unit] = text.charCodeAt(unit);
+  buffer[at] = Token.STRING | length;
+  for (let unit = 0; unit < length; unit++) seen |= buffer[at + 1 + unit] = codeUnitAt(text, unit);
   if (seen >= 0x80) writer.truncate(at);
   return seen < 0x80;
 }

@@ -91,7 +91,7 @@ export {
 } from "./msgpack.ts";
 export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
-export { decodeKey } from "./ordered-key-decode.ts";
+export { checkKey, decodeKey } from "./ordered-key-decode.ts";
 export { rewriteCount } from "./rewrite-count.ts";
 export { tryWriteFlatWithout } from "./flat-document.ts";
 export { SeriesDecoder } from "./series-decoder.ts";

@@ -1,3 +1,4 @@
+import { codeUnitAt } from "./code-unit.ts";
 import { decodeUtf8 } from "./utf8.ts";
 
 /**
@@ -52,7 +53,7 @@ function keepOwnCopy(slot: number, name: string): string {
 function isSame(name: string, bytes: Uint8Array, from: number, length: number): boolean {
   if (name.length !== length) return false;
   for (let at = 0; at < length; at++) {
-    if (name.charCodeAt(at) !== bytes[from + at]) return false;
+    if (codeUnitAt(name, at) !== bytes[from + at]) return false;
   }
   return true;
 }

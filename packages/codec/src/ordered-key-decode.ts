@@ -24,6 +24,14 @@ export function decodeKey(bytes: Uint8Array, from = 0, to: number = bytes.length
   return key;
 }
 
+/** Checks that bytes are one key. A text in ASCII, as most keys are, is not decoded for that. @throws {KvsError} as `decodeKey`. */
+export function checkKey(bytes: Uint8Array): void {
+  const last = bytes.length - 1;
+  let at = 1;
+  while (at < last && bytes[at]! > KEY_ESCAPE && bytes[at]! < 0x80) at++;
+  if (at !== last || bytes[0] !== KeyTag.STRING || bytes[last] !== KeyTag.END) decodeKey(bytes);
+}
+
 class KeyDecoder {
   readonly #bytes: Uint8Array;
   readonly #end: number;

@@ -1,4 +1,5 @@
 import { assert, describeValue } from "@kvs/env";
+import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
 import { writeFloat64 } from "./float64.ts";
 import { type Key, type KeyPart } from "./key.ts";
@@ -141,9 +142,9 @@ export function writeTextContent(
   end: number,
 ): number {
   let at = offset;
-  for (let unit = 0; unit < text.length; unit++) {
+  for (let unit = 0, { length } = text; unit < length; unit++) {
     if (at >= end) throw tooLarge();
-    const code = text.charCodeAt(unit);
+    const code = codeUnitAt(text, unit);
     if (code > KEY_ESCAPE && code < 0x80) {
       target[at++] = code;
     } else if (code <= KEY_ESCAPE) {

@@ -1,3 +1,4 @@
+import { codeUnitAt } from "./code-unit.ts";
 import { CheckedDecoder, decodeDocument } from "./document-decode.ts";
 import { checkDocument } from "./document-scan.ts";
 import { DOCUMENT_MAX_BYTES, type DocumentLimits, type DocumentValue } from "./document-value.ts";
@@ -72,9 +73,10 @@ export class SeriesDecoder {
 
 /** Whether this name, which is short and in ASCII, begins there. */
 export function isNameAt(bytes: Uint8Array, at: number, name: string): boolean {
-  if (bytes[at] !== (Token.STRING | name.length)) return false;
-  for (let unit = 0; unit < name.length; unit++) {
-    if (bytes[at + 1 + unit] !== name.charCodeAt(unit)) return false;
+  const { length } = name;
+  if (bytes[at] !== (Token.STRING | length)) return false;
+  for (let unit = 0; unit < length; unit++) {
+    if (bytes[at + 1 + unit] !== codeUnitAt(name, unit)) return false;
   }
   return true;
 }

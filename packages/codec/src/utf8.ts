@@ -3,6 +3,7 @@
 import { assert } from "@kvs/env";
 // oxlint-disable-next-line eslint/no-restricted-imports -- Pure functions of their input, as in crc32.ts.
 import nodeBuffer from "node:buffer";
+import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
 
 /**
@@ -30,7 +31,9 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const SHORT_UNITS = 48;
 /** Up to this many bytes an ASCII text is put together in JavaScript. */
 const SHORT_BYTES = 32;
-/** Beyond this many units or bytes the platform counts and checks: a loop takes 30 to 50 ms for 16 MB, in one turn. */
+/** Up to this many units a loop counts the bytes of a text faster than the platform. */
+const COUNTED_UNITS = 24;
+/** Beyond this many bytes the platform checks: a loop takes 30 to 50 ms for 16 MB, in one turn. */
 const LOOP_MAX = 256;
 
 /**
@@ -66,8 +69,8 @@ export function encodeUtf8Into(text: string, target: Uint8Array, offset: number)
 
 function encodeShort(text: string, target: Uint8Array, offset: number): number {
   let at = offset;
-  for (let unit = 0; unit < text.length; unit++) {
-    const code = text.charCodeAt(unit);
+  for (let unit = 0, { length } = text; unit < length; unit++) {
+    const code = codeUnitAt(text, unit);
     if (code < 0x80) {
       target[at++] = code;
     } else {
@@ -107,16 +110,17 @@ export function writeCodePoint(point: number, target: Uint8Array, offset: number
  * How many bytes `text` has in UTF-8, without making them. A lone surrogate counts as three.
  */
 export function utf8Length(text: string): number {
-  if (text.length > LOOP_MAX) return nodeBuffer.Buffer.byteLength(text);
-  let bytes = text.length;
-  for (let unit = 0; unit < text.length; unit++) {
-    const code = text.charCodeAt(unit);
+  const { length } = text;
+  if (length > COUNTED_UNITS) return nodeBuffer.Buffer.byteLength(text);
+  let bytes = length;
+  for (let unit = 0; unit < length; unit++) {
+    const code = codeUnitAt(text, unit);
     if (code < 0x80) continue;
     if (code < 0x800) {
       bytes += 1;
     } else {
       bytes += 2;
-      if ((code & 0xfc00) === 0xd800 && (text.charCodeAt(unit + 1) & 0xfc00) === 0xdc00) unit++;
+      if ((code & 0xfc00) === 0xd800 && (codeUnitAt(text, unit + 1) & 0xfc00) === 0xdc00) unit++;
     }
   }
   return bytes;
@@ -160,6 +164,7 @@ export function isUtf8(bytes: Uint8Array, from = 0, to: number = bytes.length): 
   assert(from >= 0 && from <= to && to <= bytes.length, "the range lies within the bytes");
   if (to - from > LOOP_MAX) return nodeBuffer.isUtf8(bytes.subarray(from, to));
   let at = from;
+  while (at + 8 <= to && (orOfFour(bytes, at) | orOfFour(bytes, at + 4)) < 0x80) at += 8;
   while (at < to) {
     if (bytes[at]! < 0x80) {
       at++;
@@ -170,6 +175,10 @@ export function isUtf8(bytes: Uint8Array, from = 0, to: number = bytes.length): 
     }
   }
   return true;
+}
+
+function orOfFour(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | bytes[at + 1]! | bytes[at + 2]! | bytes[at + 3]!;
 }
 
 /** The length of the well-formed sequence of two to four bytes at `at`, or 0 if there is none. */

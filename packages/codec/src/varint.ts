@@ -9,6 +9,8 @@ import { codecError, truncated } from "./codec-error.ts";
  * bytes were read.
  */
 export const VARINT_MAX_BYTES = 8;
+/** Four bytes hold the values below this. Longer ones, such as timestamps, are worked on as two integers of the processor. */
+const FOUR_BYTES_END = 0x1000_0000;
 
 /**
  * Writes `value` at `offset`.
@@ -21,14 +23,12 @@ export function writeVarint(target: Uint8Array, offset: number, value: number): 
   assert(Number.isSafeInteger(value) && value >= 0, "a varint is an integer in [0, 2^53)");
   let rest = value;
   let at = offset;
-  while (rest > 0x7fff_ffff) {
-    target[at++] = 0x80 | (rest & 0x7f); // exact up to 2^53; `%` of such a number is a call
-    rest = Math.floor(rest / 0x80);
+  if (rest > 0x7fff_ffff) {
+    const low = rest & 0xfff_ffff; // exact up to 2^53; `%` of such a number is a call
+    for (let shift = 0; shift < 28; shift += 7) target[at++] = 0x80 | (low >> shift);
+    rest = (rest - low) / FOUR_BYTES_END;
   }
-  while (rest > 0x7f) {
-    target[at++] = 0x80 | (rest & 0x7f);
-    rest >>>= 7;
-  }
+  for (rest |= 0; rest > 0x7f; rest >>= 7) target[at++] = 0x80 | rest;
   target[at++] = rest;
   assert(at <= target.length, "the target has room for the varint");
   return at;
@@ -37,9 +37,14 @@ export function writeVarint(target: Uint8Array, offset: number, value: number): 
 /** How many bytes `writeVarint` needs for `value`, an integer in [0, 2^53). */
 export function varintLength(value: number): number {
   assert(Number.isSafeInteger(value) && value >= 0, "a varint is an integer in [0, 2^53)");
-  let length = 1;
-  for (let bound = 0x80; value >= bound; bound *= 0x80) length++;
-  return length;
+  if (value < 0x80) return 1;
+  const bits = value < FOUR_BYTES_END ? bitsOf(value) : 28 + bitsOf(value / FOUR_BYTES_END);
+  return ((bits + 6) / 7) | 0;
+}
+
+/** Of a number below 2^32, without its fraction. */
+function bitsOf(value: number): number {
+  return 32 - Math.clz32(value);
 }
 
 /**
@@ -55,17 +60,17 @@ export function readVarint(
 ): number {
   assert(offset >= 0 && end <= source.length, "the range lies within the bytes");
   if (offset < end && source[offset]! < 0x80) return source[offset]!;
-  let value = 0;
-  let scale = 1;
-  for (let at = offset; at < end; at++) {
+  let low = 0;
+  let high = 0;
+  for (let at = offset, shift = 0; at < end; at++, shift += 7) {
     const byte = source[at]!;
-    value += (byte & 0x7f) * scale;
-    if (value > Number.MAX_SAFE_INTEGER || at - offset >= VARINT_MAX_BYTES) throw tooLarge(offset);
+    if (shift < 28) low |= (byte & 0x7f) << shift;
+    else high |= (byte & 0x7f) << (shift - 28);
+    if (high >= 1 << (53 - 28) || at - offset >= VARINT_MAX_BYTES) throw tooLarge(offset);
     if (byte < 0x80) {
       if (byte === 0) throw overlong(offset);
-      return value;
+      return high === 0 ? low : high * FOUR_BYTES_END + low;
     }
-    scale *= 0x80;
   }
   throw truncated(offset, end - offset + 1, end);
 }

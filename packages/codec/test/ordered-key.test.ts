@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { compareBytes } from "../src/compare-bytes.ts";
 import { type Key, compareKeys } from "../src/key.ts";
 import { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "../src/ordered-key.ts";
-import { decodeKey } from "../src/ordered-key-decode.ts";
+import { checkKey, decodeKey } from "../src/ordered-key-decode.ts";
 import { key, sign } from "./arbitrary.ts";
 import { errorOf, feedDamaged, feedGarbage, fromHex, toHex } from "./hostile.ts";
 
@@ -145,6 +145,22 @@ test.each([
   ["an escaped text that is not UTF-8", "40 01 01 ff 00", "CODEC_INVALID_UTF8"],
 ])("%s is refused", (_what, hex, code) => {
   expect(errorOf(() => decodeKey(fromHex(hex)))).toBe(code);
+});
+
+test("a check refuses exactly the bytes that cannot be decoded, with the same error", () => {
+  const edges = [0, 1, 2, 0x40, 0x50, 0x7f, 0x80];
+  const longer = (lists: number[][]): number[][] =>
+    lists.flatMap((list) => edges.map((byte) => list.concat(byte)));
+  const differing: number[][] = [];
+
+  for (let lists: number[][] = [[]]; lists[0]!.length <= 4; lists = longer(lists)) {
+    for (const list of lists) {
+      const bytes = Uint8Array.from(list);
+      if (errorOf(() => checkKey(bytes)) !== errorOf(() => decodeKey(bytes))) differing.push(list);
+    }
+  }
+
+  expect(differing).toEqual([]);
 });
 
 test("a tuple of 100,000 levels is refused at the second", () => {

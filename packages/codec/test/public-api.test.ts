@@ -50,6 +50,7 @@ test("the package exports these names", () => {
       "bsonTypeOf",
       "checkDocument",
       "checkDocumentInTurns",
+      "checkKey",
       "chunksOf",
       "compareBytes",
       "compareKeys",

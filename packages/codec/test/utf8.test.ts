@@ -76,6 +76,18 @@ test.each([
   expect(errorOf(() => decodeUtf8(fromHex(hex)))).toBe("CODEC_INVALID_UTF8");
 });
 
+test("a bad byte is found at every place of a text in ASCII", () => {
+  for (let at = 0; at < 27; at++) {
+    const bytes = new Uint8Array(27).fill(0x61).with(at, 0x80);
+
+    expect([isUtf8(bytes), isUtf8(bytes, 0, at), isUtf8(bytes, at + 1)]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+  }
+});
+
 test("only the range is looked at", () => {
   const bytes = fromHex("ff 61 62 ff");
 

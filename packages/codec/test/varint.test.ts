@@ -38,6 +38,19 @@ test.each([
   expect(toHex(written(value))).toBe(hex);
 });
 
+test("each power of two and its neighbours take a byte for seven bits", () => {
+  for (let bits = 1; bits <= 53; bits++) {
+    for (const value of [2 ** (bits - 1), 2 ** bits - 1]) {
+      const bytes = new Uint8Array(8);
+      const length = Math.ceil(bits / 7);
+
+      expect([writeVarint(bytes, 0, value), varintLength(value)]).toEqual([length, length]);
+      expect(bytes.reduce((sum, byte, at) => sum + (byte & 0x7f) * 128 ** at, 0)).toBe(value);
+      expect(readVarint(bytes, 0)).toBe(value);
+    }
+  }
+});
+
 test("a varint is read between others, at its offset", () => {
   const bytes = fromHex("ff ac 02 05");
 

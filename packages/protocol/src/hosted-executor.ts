@@ -2,8 +2,8 @@ import {
   type DocumentObject,
   type DocumentValue,
   checkDocument,
+  checkKey,
   decodeDocument,
-  decodeKey,
   encodeDocument,
   isEncodedObject,
 } from "@kvs/codec";
@@ -170,7 +170,7 @@ function keysOf(hosted: Content): RequestMethods<KeyType> {
       const raw = operations.map((operation) => {
         const key = keyBytes(operation.key);
         if (operation.type === "delete") return { type: "delete" as const, key };
-        decodeKey(key); // only valid keys may be stored
+        checkKey(key); // only valid keys may be stored
         const value = checkedBytes(operation.value);
         return { type: "put" as const, key, value, ttlMs: operation.ttlMs };
       });

@@ -4,8 +4,8 @@ import {
   KEY_MAX_BYTES,
   type Key,
   SHORT_DOCUMENT_BYTES,
+  checkKey,
   decodeExact,
-  decodeKey,
 } from "@kvs/codec";
 import { batchTooLarge } from "./arguments.ts";
 import { Encoded } from "./encoded.ts";
@@ -159,7 +159,7 @@ export function readKey(reader: FrameReader): Encoded {
 /** Reads and validates a key that will be stored, since scans must be able to decode it. */
 export function readNewKey(reader: FrameReader): Encoded {
   const key = readKey(reader);
-  decodeKey(key.bytes);
+  checkKey(key.bytes);
   return key;
 }
 
