@@ -10,6 +10,8 @@ const BINARY = 2;
 /** A length below says the length itself; these say that it follows in two bytes, or in eight. */
 const LENGTH_IN_2_BYTES = 126;
 const LENGTH_IN_8_BYTES = 127;
+/** Up to this length ws unmasks a frame as fast. */
+const LEFT_MASKED_BYTES = 1000;
 /** Longer frames are gathered here. */
 const GATHERED_BYTES: number = 1 << 20;
 /** Memory for all of a frame is taken when more has come: a head costs its sender nothing, and may wait for room. */
@@ -20,7 +22,7 @@ const FIRST_BYTES: number = 256 << 10;
  *
  * 1. It tells how long a frame is as soon as its head is there. How long a message of several fragments gets, no head
  *    says: it is not told of.
- * 2. It unmasks long frames as they come. ws does that byte by byte in one turn: 80 ms of the processor for 64 MB. It
+ * 2. It unmasks all but the shortest frames as they come. ws does that byte by byte in one turn: 80 ms of the processor for 64 MB. It
  *    skips a mask of zeros, which is what it finds here.
  * 3. It gathers the longest frames into one buffer as they come. ws copies them in one turn, 50 ms for 64 MB, unless it
  *    gets them in one chunk.
@@ -33,13 +35,13 @@ export class FrameHeads {
   #headBytes = 0;
   /** Bytes of the current frame that are still to come. */
   #restBytes = 0;
-  /** What the rest of the current frame is masked with, its next byte first; `undefined`: nothing, or ws sees to it. */
-  #mask: Uint8Array | undefined;
+  /** What the rest of the current frame is masked with, its next byte lowest; `undefined`: nothing, or ws sees to it. */
+  #mask: number | undefined;
   /** What has come of the current frame, if it is gathered. */
   #gathered: Buffer<ArrayBuffer> | undefined;
   #gatheredBytes = 0;
 
-  /** @param longBytes Frames up to this length are not told of, and stay masked. */
+  /** @param longBytes Frames up to this length are not told of. */
   constructor(longBytes: number) {
     this.#longBytes = longBytes;
   }
@@ -52,7 +54,7 @@ export class FrameHeads {
   /**
    * Takes the next bytes, and calls `announce` for each long frame that begins in them, unless it is a fragment.
    *
-   * @param chunk Is changed: what belongs to a long frame is unmasked.
+   * @param chunk Is changed: all but the shortest frames are unmasked.
    * @returns What ws is to read now.
    */
   read(chunk: Uint8Array, announce: (frameBytes: number) => void): Uint8Array[] {
@@ -61,7 +63,7 @@ export class FrameHeads {
     for (let at = 0; at < chunk.length;) {
       if (this.#restBytes > 0) {
         const passed = Math.min(this.#restBytes, chunk.length - at);
-        if (this.#mask !== undefined) this.#mask = unmask(chunk, at, { passed, mask: this.#mask });
+        if (this.#mask !== undefined) this.#mask = unmask(chunk, at, passed, this.#mask);
         this.#restBytes -= passed;
         if (this.#gathered !== undefined) {
           if (from < at) chunks.push(chunk.subarray(from, at));
@@ -89,7 +91,7 @@ export class FrameHeads {
   #beginFrame(chunk: Uint8Array, at: number, announce: (frameBytes: number) => void): void {
     this.#restBytes = this.#frameLength();
     const isLong = this.#restBytes > this.#longBytes;
-    this.#mask = isLong ? this.#takeMask(chunk, at) : undefined;
+    this.#mask = this.#restBytes > LEFT_MASKED_BYTES ? this.#takeMask(chunk, at) : undefined;
     this.#headBytes = 0;
     if (this.#restBytes > GATHERED_BYTES && this.#restBytes <= FRAME_MAX_BYTES) {
       this.#gathered = Buffer.allocUnsafeSlow(FIRST_BYTES);
@@ -111,9 +113,10 @@ export class FrameHeads {
   }
 
   /** Puts zeros in the place of the mask, which ends at an offset. One that came in two chunks is left to ws. */
-  #takeMask(chunk: Uint8Array, end: number): Uint8Array | undefined {
+  #takeMask(chunk: Uint8Array, end: number): number | undefined {
     if ((this.#head[1]! & MASKED) === 0 || end < MASK_BYTES) return undefined;
-    const mask = Uint8Array.from(chunk.subarray(end - MASK_BYTES, end));
+    let mask = 0;
+    for (let at = end - 1; at >= end - MASK_BYTES; at--) mask = (mask << 8) | chunk[at]!;
     chunk.fill(0, end - MASK_BYTES, end);
     return mask;
   }
@@ -136,43 +139,41 @@ export class FrameHeads {
 }
 
 /**
- * A binary message of 64 KiB or more as a client sends it, with its head. ws masks byte by byte, which takes up to
- * 5 ms a megabyte.
+ * A binary message with its head, in one buffer. ws makes two, and masks byte by byte: up to 15 ms a megabyte.
  *
- * @param mask Four random bytes.
+ * @param mask 32 random bits from a client; `undefined` from a server.
  */
-export function maskedFrame(payload: Uint8Array, mask: Uint8Array): Uint8Array {
-  const frame = Buffer.allocUnsafe(HEAD_BYTES_MAX + payload.length);
+export function binaryFrame(payload: Uint8Array, mask: number | undefined): Uint8Array {
+  const { length } = payload;
+  const lengthBytes = length < LENGTH_IN_2_BYTES ? 0 : length < 0x1_0000 ? 2 : 8;
+  const from = 2 + lengthBytes + (mask === undefined ? 0 : MASK_BYTES);
+  const frame = Buffer.allocUnsafe(from + length);
   frame[0] = IS_LAST | BINARY;
-  frame[1] = MASKED | LENGTH_IN_8_BYTES;
-  frame.writeBigUInt64BE(BigInt(payload.length), 2);
-  frame.set(mask, HEAD_BYTES_MAX - MASK_BYTES);
-  frame.set(payload, HEAD_BYTES_MAX);
-  unmask(frame, HEAD_BYTES_MAX, { passed: payload.length, mask }); // masking is the same operation
+  frame[1] = lengthBytes === 0 ? length : lengthBytes === 2 ? LENGTH_IN_2_BYTES : LENGTH_IN_8_BYTES;
+  for (let at = 1 + lengthBytes, rest = length; at > 1; at--, rest >>>= 8) frame[at] = rest;
+  frame.set(payload, from);
+  if (mask === undefined) return frame;
+  frame[1] |= MASKED;
+  for (let byte = 0; byte < MASK_BYTES; byte++)
+    frame[from - MASK_BYTES + byte] = mask >>> (8 * byte);
+  unmask(frame, from, length, mask); // masking is the same operation
   return frame;
 }
 
-/** Unmasks bytes, four at a time. Returns the mask with its byte for what follows first. */
-function unmask(
-  bytes: Uint8Array,
-  from: number,
-  { passed, mask }: { readonly passed: number; readonly mask: Uint8Array },
-): Uint8Array {
-  const end = from + passed;
-  const evenFrom = from + (-(bytes.byteOffset + from) & 3);
-  if (evenFrom + 4 > end) {
-    for (let at = from; at < end; at++) bytes[at]! ^= mask[(at - from) & 3]!;
-    return rotated(mask, passed);
+/**
+ * Unmasks bytes, four at a time.
+ *
+ * @param mask The byte for `bytes[from]` is its lowest.
+ * @returns The mask for the bytes that follow.
+ */
+function unmask(bytes: Uint8Array, from: number, count: number, mask: number): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset + from, count);
+  let rest = mask | 0;
+  let at = 0;
+  for (; at + 4 <= count; at += 4) view.setInt32(at, view.getInt32(at, true) ^ rest, true);
+  for (; at < count; at++) {
+    bytes[from + at]! ^= rest;
+    rest = (rest >>> 8) | (rest << 24);
   }
-  for (let at = from; at < evenFrom; at++) bytes[at]! ^= mask[(at - from) & 3]!;
-  const fours = new Int32Array(bytes.buffer, bytes.byteOffset + evenFrom, (end - evenFrom) >>> 2);
-  const maskOfFour = new Int32Array(rotated(mask, evenFrom - from).buffer)[0]!;
-  for (let four = 0; four < fours.length; four++) fours[four]! ^= maskOfFour;
-  const evenTo = evenFrom + 4 * fours.length;
-  for (let at = evenTo; at < end; at++) bytes[at]! ^= mask[(at - from) & 3]!;
-  return rotated(mask, passed);
-}
-
-function rotated(mask: Uint8Array, by: number): Uint8Array {
-  return mask.map((_, at) => mask[(at + by) & 3]!);
+  return rest;
 }

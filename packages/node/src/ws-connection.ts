@@ -28,10 +28,10 @@ import {
   SEND_BUFFER_MAX_BYTES,
   assert,
 } from "@kvs/env";
-import { randomFillSync } from "node:crypto";
+import { randomInt } from "node:crypto";
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
-import { FrameHeads, maskedFrame } from "./frame-heads.ts";
+import { FrameHeads, binaryFrame } from "./frame-heads.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
 
 /** How long a peer that broke a rule has to read why, before its socket is destroyed. */
@@ -155,10 +155,9 @@ export class WsConnection implements Connection {
     assert(frame.length > 0, "a frame has at least one byte");
     if (this.#reason !== undefined || this.#webSocket.readyState !== WebSocket.OPEN) return false;
     this.#cork();
-    if (this.#isClient && frame.length > LONG_FRAME_BYTES) {
-      // Without compression ws queues nothing, so frames stay in order.
-      this.#socket.write(maskedFrame(frame, randomFillSync(new Uint8Array(4))));
-    } else this.#webSocket.send(frame, SEND_OPTIONS);
+    // Without compression ws queues nothing, so frames stay in order.
+    if (this.#isClient) this.#socket.write(binaryFrame(frame, randomInt(2 ** 32)));
+    else this.#webSocket.send(frame, SEND_OPTIONS);
     const bufferedBytes = this.#webSocket.bufferedAmount;
     if (bufferedBytes <= SEND_BUFFER_BYTES) return true;
     this.#wantsDrained = true;

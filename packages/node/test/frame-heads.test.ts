@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { FrameHeads } from "../src/frame-heads.ts";
+import { FrameHeads, binaryFrame } from "../src/frame-heads.ts";
 
 /** A frame as a client sends it: masked, its length in as few bytes as it takes. */
 function frameOf(length: number): Buffer {
@@ -53,7 +53,7 @@ test("long frames are unmasked however their bytes are cut, short ones are left 
 
   for (let round = 0; round < 8; round++) {
     const bytes = Buffer.concat([Buffer.alloc(round % 4), ...frames]).subarray(round % 4);
-    const heads = new FrameHeads(1000);
+    const heads = new FrameHeads(65_536);
     for (let at = 0; at < bytes.length;) {
       const end = at + 1 + random.below(round % 2 === 0 ? 5 : 90_000);
       heads.read(bytes.subarray(at, end), () => undefined);
@@ -72,6 +72,22 @@ test("long frames are unmasked however their bytes are cut, short ones are left 
     }
   }
 });
+
+test.each([1, 2, 3, 4, 125, 126, 65_535, 65_536, 70_003])(
+  "a message of %i bytes gets the head and the mask of RFC 6455",
+  (length) => {
+    const payload = createRandom(length).fill(new Uint8Array(length));
+    const head = frameOf(length).subarray(0, -length - 4);
+    const mask = Uint8Array.of(0x12, 0, 0x99, 0xf4);
+    const masked = payload.map((byte, at) => byte ^ mask[at & 3]!);
+    const plainHead = head.map((byte, at) => (at === 1 ? byte & 0x7f : byte));
+
+    const [fromClient, fromServer] = [0xf499_0012, undefined].map((by) => binaryFrame(payload, by));
+
+    expect(Buffer.concat([head, mask, masked]).equals(fromClient!)).toBe(true);
+    expect(Buffer.concat([plainHead, payload]).equals(fromServer!)).toBe(true);
+  },
+);
 
 test("the longest frames are passed on in one piece, and all bytes in their order", () => {
   const random = createRandom(9);
