@@ -1,7 +1,14 @@
 import { assert } from "@kvs/env";
-import { NO_PAGE, PAGE_BYTES, type PageId, PageView, type Extent } from "@kvs/pager";
+import {
+  NO_PAGE,
+  PAGE_BYTES,
+  PAGE_HEADER_BYTES,
+  type PageId,
+  PageView,
+  type Extent,
+} from "@kvs/pager";
 import { type FillerEntry, PageFiller, newFillerEntry } from "./page-filler.ts";
-import { type PageWriter } from "./page-writer.ts";
+import { type PageMaker } from "./page-writer.ts";
 import { type RowValue } from "./row.ts";
 import { LEVEL_MAX, entryCount, pageLevel, setNextPage } from "./tree-page.ts";
 import { writePageAs } from "./write-page-as.ts";
@@ -21,11 +28,11 @@ const TWO_32 = 0x1_0000_0000;
  * `close`, `step` until false, then `writeRoot`. `step` and `writeRoot` may throw `PageMiss` before
  * they changed anything: provide the page and call again. Each is at most one mini-transaction.
  *
- * Cost: a row is copied once, its page four times on its way into the log. Memory: `EXTENT_PAGES` pages a level.
+ * Cost: a row is copied once, its page twice on its way to the writer. Memory: `EXTENT_PAGES` pages a level.
  */
 export class BulkLoad {
   readonly #tree: TreeState;
-  readonly #writer: PageWriter;
+  readonly #writer: PageMaker;
   readonly #row: FillerEntry = newFillerEntry();
   readonly #separator: FillerEntry = newFillerEntry();
   readonly #spare: FillerEntry = newFillerEntry();
@@ -37,7 +44,7 @@ export class BulkLoad {
   #rootPage: PageView | undefined = undefined;
 
   /** @param version Of all rows. */
-  constructor(tree: TreeState, writer: PageWriter, version: number) {
+  constructor(tree: TreeState, writer: PageMaker, version: number) {
     this.#tree = tree;
     this.#writer = writer;
     for (const entry of [this.#row, this.#spare]) {
@@ -180,7 +187,7 @@ export class BulkLoad {
     for (let index = 0; index < extent.count; index++) {
       const id = (extent.first + index) as PageId;
       const next = index + 1 < extent.count ? ((id + 1) as PageId) : NO_PAGE;
-      writer.create(id, this.#view);
+      writer.create(id, this.#view, PAGE_BYTES - PAGE_HEADER_BYTES);
       writePageAs(this.#view, id, pending[index]!.page);
       setNextPage(this.#view, next);
     }

@@ -41,7 +41,7 @@ export {
   writeImage,
   writeOpHeader,
 } from "./page-op.ts";
-export { type PageReader, type PageWriter, type UndoKind } from "./page-writer.ts";
+export { type PageMaker, type PageReader, type PageWriter, type UndoKind } from "./page-writer.ts";
 export { PlainPages } from "./plain-pages.ts";
 export { BEHIND_ALL_VERSIONS, NEWEST_VERSION, Probe } from "./probe.ts";
 export { RowFinder } from "./row-finder.ts";

@@ -21,7 +21,7 @@ import {
   writeExtents,
 } from "./overflow-value.ts";
 import { ValuePacker, type ValuePacking } from "./overflow-packing.ts";
-import { type PageWriter } from "./page-writer.ts";
+import { type PageMaker } from "./page-writer.ts";
 
 /**
  * Writes a long value into new pages, an extent at a time, each extent a mini-transaction of its own; then,
@@ -31,7 +31,7 @@ import { type PageWriter } from "./page-writer.ts";
  * With `packing` the value is compressed first, a block a step, and kept so if that is worth it.
  */
 export class OverflowWriter {
-  readonly #writer: PageWriter;
+  readonly #writer: PageMaker;
   readonly #view = new PageView();
   readonly #packing: ValuePacking | undefined;
   #packer: ValuePacker | undefined = undefined;
@@ -45,7 +45,7 @@ export class OverflowWriter {
   #pagesDone = 0;
   #isList = false;
 
-  constructor(writer: PageWriter, packing?: ValuePacking) {
+  constructor(writer: PageMaker, packing?: ValuePacking) {
     this.#writer = writer;
     this.#packing = packing;
   }

@@ -52,6 +52,7 @@ export class PageFiller {
   readonly #keyAt: Uint32Array = new Uint32Array(ENTRIES_MAX);
   readonly #keyBytes: Uint16Array = new Uint16Array(ENTRIES_MAX);
   readonly #flags: Uint16Array = new Uint16Array(ENTRIES_MAX);
+  readonly #lastTail: Uint8Array = new Uint8Array(PAGE_BYTES);
   #count = 0;
   #cellsFrom = STORE_BYTES;
   #keysEnd = 0;
@@ -155,7 +156,7 @@ export class PageFiller {
     this.#keyBytesMost = 0;
   }
 
-  /** Takes the last entry away again, for it belongs to a page of its own. */
+  /** Takes the last entry away again, for it belongs to a page of its own. Its tail is valid until the next call. */
   takeLast(entry: FillerEntry): void {
     const index = --this.#count;
     assert(index >= 0, "a page that is emptied has entries");
@@ -166,13 +167,15 @@ export class PageFiller {
     entry.flags = this.#flags[index]!;
     entry.key = this.#keys.slice(keyAt, keyAt + keyBytes);
     entry.keyBytes = keyBytes;
-    entry.tail = this.#cells.slice(at + this.#fixedBytes + this.#restOf(index), end);
+    const tailAt = at + this.#fixedBytes + this.#restOf(index);
+    copyBytes(this.#lastTail, 0, this.#cells, tailAt, end - tailAt);
+    entry.tail = this.#lastTail;
     entry.tailFrom = 0;
-    entry.tailTo = entry.tail.length;
+    entry.tailTo = end - tailAt;
     if (this.#level > 0) entry.child = readU32(this.#cells, at);
     this.#cellsFrom = end;
     this.#keysEnd = keyAt;
-    this.#bytesMost -= ENTRY_BYTES + this.#fixedBytes + keyBytes + entry.tail.length;
+    this.#bytesMost -= ENTRY_BYTES + this.#fixedBytes + keyBytes + entry.tailTo;
   }
 
   /** Whether this key stands behind the last one; there must be one. */

@@ -56,6 +56,12 @@ export interface PageWriter {
   end(): void;
 }
 
+/** What loads and long values need of a writer: they write whole pages, and free none. */
+export type PageMaker = Pick<
+  PageWriter,
+  "runPagesMax" | "need" | "allocateRun" | "begin" | "create" | "image" | "end"
+>;
+
 /**
  * What takes a mini-transaction back, if the batch it belongs to does not commit.
  *

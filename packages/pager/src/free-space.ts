@@ -104,6 +104,13 @@ export class FreeSpace {
     return this.#give(inside);
   }
 
+  /** As `take`, of these pages: they are free, and lie in the file and in one region. */
+  takeAt(extent: Extent<PageId>): Extent<PageId> {
+    assert(regionOf(extent.first) <= this.#regionCount, "regions begin in their order");
+    assert(extent.first + extent.count <= this.#parts.pageCount(), "taken pages lie in the file");
+    return this.#give(extent);
+  }
+
   /** Gives pages back that were taken, or that are in use and not needed any more. */
   release(extent: Extent<PageId>): void {
     const region = regionOf(extent.first);

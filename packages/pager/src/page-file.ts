@@ -46,6 +46,8 @@ export class PageFile {
   #isHeaderDurable = false;
   #growing: Promise<void> = Promise.resolve();
   #growthCount = 0;
+  /** Whether a `FileExtension` writes behind the end. */
+  #isExtended = false;
 
   private constructor(parts: OpenedFile) {
     const { file, pageCount, headers, sealer } = parts;
@@ -115,12 +117,36 @@ export class PageFile {
    */
   async grow(pages: number): Promise<void> {
     assert(Number.isInteger(pages) && pages >= 1, "a file grows by whole pages");
+    assert(!this.#isExtended, "no zeros are written where the file is being extended");
     const target = this.#pageCount + pages;
     if (target > PAGES_MAX) throw fileFull(this.#path, this.#pageCount);
     const before = this.#growing;
     const own = before.then(() => this.#growTo(target));
     this.#growing = own.catch(() => undefined); // the next in line tries for itself
     await own;
+  }
+
+  /** Leaves what lies behind `pageCount` to a `FileExtension`: until `endExtension` the file does not grow, nor shrink. */
+  async beginExtension(): Promise<void> {
+    assert(!this.#isExtended, "a file has one extension at a time");
+    this.#isExtended = true;
+    await this.#growing;
+  }
+
+  /** The pages before `end` have their place on the disk, durably. */
+  admit(end: number): void {
+    this.#pageCount = end;
+    this.#length = Math.max(this.#length, end);
+    this.#growthCount++;
+  }
+
+  /** Gives back the space of pages before `end` that were not admitted. @throws {KvsError} `PAGER_WRITE_FAILED`. */
+  async endExtension(end: number): Promise<void> {
+    try {
+      if (end > this.#length) await this.#undoGrowth();
+    } finally {
+      this.#isExtended = false;
+    }
   }
 
   /**
@@ -143,7 +169,7 @@ export class PageFile {
    */
   async shrink(choose: () => number): Promise<number> {
     const before = this.#growing;
-    const own = before.then(() => this.#shrinkTo(choose()));
+    const own = before.then(() => (this.#isExtended ? 0 : this.#shrinkTo(choose())));
     this.#growing = own.then(
       () => undefined,
       () => undefined,
@@ -238,9 +264,7 @@ export class PageFile {
 
   async #allocate(to: number): Promise<void> {
     await this.file.allocate(this.#pageCount * PAGE_BYTES, to * PAGE_BYTES);
-    this.#pageCount = to;
-    this.#length = Math.max(this.#length, to);
-    this.#growthCount++;
+    this.admit(to);
   }
 }
 

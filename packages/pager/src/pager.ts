@@ -1,5 +1,6 @@
 import { type Environment, KvsError, assert } from "@kvs/env";
 import { AttemptRunner } from "./attempt-runner.ts";
+import { FileExtension } from "./file-extension.ts";
 import { type PageFileHeader, HEADER_COPIES } from "./file-header.ts";
 import { type FrameCache } from "./frame-cache.ts";
 import { FreeSpace } from "./free-space.ts";
@@ -276,6 +277,19 @@ export class Pager {
       this.space.noteGrowth(false);
       throw error;
     }
+  }
+
+  /**
+   * Begins to make the file longer by pages that need no images in the log: see `FileExtension`. Call it only when the
+   * header names a checkpoint that began after `space.load`. Until the extension is closed, nobody may call `grow`, nor
+   * take pages for which the file would have to grow.
+   */
+  async extend(): Promise<FileExtension> {
+    assert(!this.#isReadOnly, "a pager that only reads does not grow its file");
+    await this.#file.beginExtension();
+    await this.#writeBack.idle(); // a page that redo brought back behind the end may still be on its way there
+    const { frameCount } = this;
+    return new FileExtension({ ...this.#parts, frameCount, drop: (id) => this.drop(id) });
   }
 
   /**

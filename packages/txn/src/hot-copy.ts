@@ -71,7 +71,8 @@ export interface HotCopyParts {
  * 2. The log is held: no checkpoint cuts it until the copy ends.
  * 3. The pages as they are on the disk, each as of some moment since. One that is not whole there has
  *    its image in the log, for it is being written; one that the disk has lost is logged as an image.
- * 4. The log, from where redo begins to the end that is durable when the last page was read.
+ * 4. The log, from where redo begins to the end that is durable when the last page was read. If the file has
+ *    grown by then, its new pages come first.
  *
  * Whoever restores it recovers as after a crash at that end: the copy holds every batch that was
  * answered before it was asked for, then a prefix of what came while it was made.
@@ -92,6 +93,8 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   #beginLsn = 0;
   /** The longest that the page file has been: it may shrink, and the log name pages behind its end. */
   #pageCount = 0;
+  /** The first page that was not looked at. */
+  #nextPage = HEADER_PAGES;
 
   constructor(parts: HotCopyParts, options: HotCopyOptions = {}) {
     const { clock } = parts.environment;
@@ -123,7 +126,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-    const { checkpointer, guard, keys, requireOpen } = this.#parts;
+    const { checkpointer, pager, guard, keys, requireOpen } = this.#parts;
     requireOpen();
     guard.requireSound();
     const start = await checkpointer.runBetween(
@@ -134,8 +137,11 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
     try {
       yield this.#sealer.frame(FRAME_BEGIN, start.begin);
       yield this.#sealPages(start.header, 0, HEADER_PAGES);
-      yield* this.#readPages();
-      const logEnd = await this.#makeLogDurable();
+      let logEnd: number;
+      do {
+        yield* this.#readPages();
+        logEnd = await this.#makeLogDurable();
+      } while (this.#nextPage < pager.pageCount); // a load extends the file by pages that the log does not hold
       if (checkpointer.format > format) throw outdatedCopy(); // than the header that it begins with says
       // Of this moment: a later ring might say that pages are sealed which this log does not seal.
       const ring = keys?.encode();
@@ -192,16 +198,16 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
       buffers.push(new Uint8Array(FRAME_HEADER_BYTES + READ_BYTES));
     }
     const reading: Reading[] = [];
-    let next = HEADER_PAGES;
     try {
       for (;;) {
         const pageCount = this.#notePageCount();
-        while (reading.length < READS_MAX && next < pageCount) {
+        while (reading.length < READS_MAX && this.#nextPage < pageCount) {
+          const next = this.#nextPage;
           const count = Math.min(READ_PAGES, pageCount - next);
           if (!this.#isAllFree(next, count)) {
             reading.push(beginRead(file, buffers.pop()!, next, count));
           }
-          next += count;
+          this.#nextPage += count;
         }
         const read = reading.shift();
         if (read === undefined) return;

@@ -22,6 +22,7 @@ export interface KeyRotationParts {
   readonly ring: KeyRing;
   readonly pager: Pager;
   readonly wal: Wal;
+  readonly queue: BatchQueue;
   readonly checkpointer: Checkpointer;
   readonly rewriter: PageRewriter;
   readonly holds: LogHolds;
@@ -114,7 +115,8 @@ export class KeyRotation {
 
   /** Steps 2 and 3. Returns how many pages were rewritten. */
   async #replaceOld(): Promise<number> {
-    const { ring, checkpointer } = this.#parts;
+    const { ring, queue, checkpointer } = this.#parts;
+    await queue.drain(); // a load under way may have sealed pages behind the file's end, where no pass looks
     const retired = ring.idsIn("retired");
     let rewritten = 0;
     for (let pass = 1; pass <= PASSES_MAX; pass++) {

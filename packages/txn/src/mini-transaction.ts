@@ -183,13 +183,21 @@ export class MiniTransaction implements PageWriter {
   }
 
   allocateRun(countMax: number): Extent<PageId> {
-    const { space } = this.#pager;
-    const extent = space.take(countMax);
-    this.#picked.push(extent);
+    const extent = this.#pager.space.take(countMax);
     this.#newFrames += extent.count;
-    if (space.needsBitmapPage(extent)) this.#newFrames++;
-    else this.#pager.fetch(bitmapPageOf(extent.first), this.#view);
+    this.#pick(extent);
     return extent;
+  }
+
+  /** As `allocateRun`, of free pages whose content is durable in the file: only their bits are logged. */
+  adopt(extent: Extent<PageId>): void {
+    this.#pick(this.#pager.space.takeAt(extent));
+  }
+
+  #pick(extent: Extent<PageId>): void {
+    this.#picked.push(extent);
+    if (this.#pager.space.needsBitmapPage(extent)) this.#newFrames++;
+    else this.#pager.fetch(bitmapPageOf(extent.first), this.#view);
   }
 
   needBits(extent: Extent<PageId>): void {

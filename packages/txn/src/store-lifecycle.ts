@@ -155,20 +155,21 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
 
 /** What works among the batches when it is asked to. */
 function assembleUpkeep(
-  { environment, engine, requireOpen }: Foundation,
+  { environment, engine, options, requireOpen }: Foundation,
   { publisher, time, horizon, packing }: ReadingParts,
   { queue, space, logSync, liveUndo, checkpointer }: WritingParts,
 ): Pick<StoreParts, "compactor" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"> {
   const { wal, pager, guard, mini, forest, holds, keys: ring } = engine;
-  const { clock } = environment;
+  const { clock, hooks } = environment;
   const compacting = { clock, forest, pager, wal, mini, guard, queue, checkpointer, horizon };
   const making = { clock, forest, pager, mini, guard, wal, queue, time, publisher };
   const rewriter = new PageRewriter({ pager, wal, mini, guard, queue });
-  const rotating = { environment, pager, wal, checkpointer, rewriter, holds, requireOpen };
+  const loading = { hooks, space, checkpointer, packing, logsAll: options.archive !== undefined };
+  const rotating = { environment, pager, wal, queue, checkpointer, rewriter, holds, requireOpen };
   return {
     compactor: new Compactor(compacting),
     treeMaker: new TreeMaker({ ...making, logSync, liveUndo }),
-    treeLoader: new TreeLoader({ ...making, logSync, liveUndo, space, packing }),
+    treeLoader: new TreeLoader({ ...making, ...loading, logSync, liveUndo }),
     rewriter,
     rotation: ring === undefined ? undefined : new KeyRotation({ ...rotating, ring }),
   };

@@ -8,10 +8,13 @@ import {
   type ValuePacking,
   loadRows,
 } from "@kvs/btree";
-import { TurnBudget, assert } from "@kvs/env";
+import { type Environment, TurnBudget, assert } from "@kvs/env";
+import { type FileExtension, PageMiss } from "@kvs/pager";
 import { abandonBatch } from "./undo.ts";
 import { attemptMini } from "./mini-transaction.ts";
 import { checkSizes } from "./batch-format.ts";
+import { type Checkpointer } from "./checkpoint.ts";
+import { LoadWriter } from "./load-writer.ts";
 import { type SpaceReservation } from "./space-reservation.ts";
 import { type TreeHandle, rootLevelOf } from "./forest.ts";
 import { type Published } from "./publisher.ts";
@@ -29,7 +32,11 @@ const AHEAD_DIVISOR = 2;
 const AHEAD_PAGES_MAX = 2048;
 
 export interface TreeLoaderParts extends TreeMakerParts {
+  readonly hooks: Environment["hooks"];
   readonly space: SpaceReservation;
+  readonly checkpointer: Checkpointer;
+  /** Whether the log has to hold every page: an archive of it is the store's history. */
+  readonly logsAll: boolean;
   readonly packing: ValuePacking | undefined;
 }
 
@@ -43,11 +50,15 @@ export interface LoadResult {
 /**
  * Loads rows into an empty tree, from the leaves up. It is one batch: records that fill new pages, and
  * a last one that makes the top page the root and commits. A crash before gives the pages back.
+ *
+ * Free pages of the file are filled through the log, for redo may know what they held. Where the file would have to
+ * grow, the rest of the load extends it (`FileExtension` of `@kvs/pager`): those pages are made durable, and then
+ * records without images say that they are in use.
  */
 export class TreeLoader {
   readonly #parts: TreeLoaderParts;
   readonly #budget: TurnBudget;
-  /** Steps of the load under way. */
+  /** Steps of the load under way that were logged. */
   #steps = 0;
   #isGrowing = false;
 
@@ -69,6 +80,7 @@ export class TreeLoader {
     entries: Iterable<MapEntry> | AsyncIterable<MapEntry>,
   ): Promise<{ readonly count: number; readonly published: Published }> {
     const { mini, time, packing } = this.#parts;
+    const writer = new LoadWriter(mini);
     let published: Published | undefined;
     this.#steps = 0;
     try {
@@ -76,20 +88,23 @@ export class TreeLoader {
       const timestamp = time.next();
       mini.beginBatch(timestamp);
       const count = await loadRows(entries, {
-        bulk: new BulkLoad(tree.state, mini, timestamp),
-        overflow: new OverflowWriter(mini, packing),
-        run: (step) => this.#run(step),
+        bulk: new BulkLoad(tree.state, writer, timestamp),
+        overflow: new OverflowWriter(writer, packing),
+        run: (step) => this.#fill(writer, step),
         checkEntry: ({ key, value }) => checkSizes(key.length, value.length),
-        runRoot: (step) =>
-          this.#run(() => {
+        runRoot: async (step) => {
+          await this.#adoptExtension(writer);
+          await this.#run(() => {
             mini.owner.isWhole = true; // this record commits
             step();
             published = this.#publish(timestamp);
-          }),
+          });
+        },
       });
       assert(published !== undefined, "the last step of a load commits it");
       return { count, published };
     } catch (error) {
+      await writer.extension?.close();
       await abandonBatch(this.#parts);
       throw withoutEffect(error);
     }
@@ -103,11 +118,57 @@ export class TreeLoader {
     return publisher.add(timestamp, wal.endLsn);
   }
 
-  async #run<Result>(step: () => Result): Promise<Result> {
-    const { space } = this.#parts;
-    const rows = ++this.#steps; // to take it back takes log for each of them
-    this.#growAhead();
-    await space.reserveSlice({ batchBytes: EXTENT_BYTES, rows, isUrgent: false });
+  /** Runs a step that makes pages. The first one that misses a longer file begins the extension. */
+  async #fill<Result>(writer: LoadWriter, step: () => Result): Promise<Result> {
+    if (this.#parts.logsAll) {
+      this.#growAhead();
+      return this.#run(step);
+    }
+    if (writer.extension === undefined) {
+      const done = await this.#run(() => withinFile(step));
+      if (done !== undefined) return done.result;
+      writer.extension = await this.#extend();
+    }
+    await writer.extension.room();
+    return this.#attempt(step);
+  }
+
+  /** Until a checkpoint of this life is in force, redo may come to pages behind the file's end. */
+  #extend(): Promise<FileExtension> {
+    const { checkpointer, pager } = this.#parts;
+    return checkpointer.runBetween(
+      () => false,
+      () => pager.extend(),
+    );
+  }
+
+  /** Makes the pages of the extension durable, then logs that they are in use. */
+  async #adoptExtension(writer: LoadWriter): Promise<void> {
+    const { mini, hooks } = this.#parts;
+    const { extension } = writer;
+    if (extension === undefined) return;
+    for (const extent of await extension.sync()) {
+      await this.#run(() => {
+        extension.admit(extent);
+        mini.adopt(extent);
+        mini.begin("pages");
+        mini.end();
+      });
+    }
+    hooks.probe("txn.load-extended");
+    writer.extension = undefined;
+    await extension.close();
+  }
+
+  /** Runs a step that is logged. */
+  #run<Result>(step: () => Result): Promise<Result> {
+    this.#steps++;
+    return this.#attempt(step);
+  }
+
+  async #attempt<Result>(step: () => Result): Promise<Result> {
+    const rows = this.#steps; // to take it back takes log for each of them
+    await this.#parts.space.reserveSlice({ batchBytes: EXTENT_BYTES, rows, isUrgent: false });
     await this.#budget.wait();
     return attemptMini(this.#parts, step);
   }
@@ -115,7 +176,7 @@ export class TreeLoader {
   /** Has the page file made longer before pages are missing. */
   #growAhead(): void {
     const { pager } = this.#parts;
-    const isDue = this.#steps > 1 && pager.space.freePages < AHEAD_PAGES_MIN;
+    const isDue = this.#steps > 0 && pager.space.freePages < AHEAD_PAGES_MIN;
     if (this.#isGrowing || !isDue) return;
     this.#isGrowing = true;
     const share = Math.floor(pager.pageCount / AHEAD_DIVISOR);
@@ -140,6 +201,16 @@ export class TreeLoader {
       while (!(await this.#run(() => writer.vacuum(0))));
       if (state.structureVersion === before) throw notEmpty();
     }
+  }
+}
+
+/** Runs a step; `undefined` if the file would have to grow for it. Nothing has changed then. */
+function withinFile<Result>(step: () => Result): { readonly result: Result } | undefined {
+  try {
+    return { result: step() };
+  } catch (error) {
+    if (error instanceof PageMiss && error.pages > 0) return undefined;
+    throw error;
   }
 }
 

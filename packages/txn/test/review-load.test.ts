@@ -69,6 +69,8 @@ interface Fault {
   readonly lasts: boolean;
   /** Whether the store must live on. */
   readonly isSurvived: boolean;
+  /** Whether all pages go through the log, as with an archive. Else most of them extend the file. */
+  readonly logsAll?: boolean;
 }
 
 const isWrite = ({ operation }: DiskCall): boolean =>
@@ -77,8 +79,15 @@ const isGrowth = ({ operation }: DiskCall): boolean => ["allocate", "open"].incl
 const isRead = ({ operation }: DiskCall): boolean => operation === "readAt";
 
 const FAULTS: readonly Fault[] = [
-  { name: "a read", code: "DISK_IO", hits: isRead, lasts: false, isSurvived: true },
-  { name: "all reads", code: "DISK_IO", hits: isRead, lasts: true, isSurvived: false },
+  { name: "a read", code: "DISK_IO", hits: isRead, lasts: false, isSurvived: true, logsAll: true },
+  {
+    name: "all reads",
+    code: "DISK_IO",
+    hits: isRead,
+    lasts: true,
+    isSurvived: false,
+    logsAll: true,
+  },
   { name: "a write", code: "DISK_IO", hits: isWrite, lasts: false, isSurvived: false },
   { name: "all writes", code: "DISK_IO", hits: isWrite, lasts: true, isSurvived: false },
   { name: "some space", code: "DISK_FULL", hits: isGrowth, lasts: false, isSurvived: true },
@@ -125,6 +134,7 @@ async function loadWithFault(storage: SimStorage, fault: Fault, failing: number)
       version = store.publishedTs;
     },
     {
+      store: fault.logsAll === true ? { archive: { seal: () => Promise.resolve() } } : {},
       isDamaged: true, // if it is poisoned, half of the load may still be there
       world: { disk: { onCall }, answers: failing % 2 === 0 ? "at-once" : "in-turn" },
     },

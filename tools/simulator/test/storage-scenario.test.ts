@@ -20,6 +20,7 @@ const STATES = [
   "stores ten times their cache",
   "txn.batch-undone",
   "txn.checkpoint-flushed",
+  "txn.load-extended",
   "wal.torn-tail",
 ];
 

@@ -1,5 +1,6 @@
 import { type Random, pick } from "@kvs/env";
 import { type CrashSubject } from "./crash-explorer.ts";
+import { LONG_LOADS } from "./cut-load.ts";
 import { type PlannedMutation } from "./modelled-store.ts";
 import { Script, type ScriptStep, deletes, range } from "./script.ts";
 import { type StoreKnobs } from "./store-knobs.ts";
@@ -17,6 +18,9 @@ const ROWS_MAX = 30;
 /** Light scripts have few and short rows: fewer of their images differ, so more are tried. */
 const LIGHT_SHARE = 0.75;
 
+/** Scripts that are about one long load. */
+const LOAD_SHARE = 0.2;
+
 /** Lengths at which something else happens, for the longest keys and the shortest. */
 const LENGTHS: readonly number[] = [0, 1, 20, 20, 90, 300, 700, 982, 983, 1500, 4032, 4033, 9000];
 
@@ -27,10 +31,8 @@ const LENGTHS: readonly number[] = [0, 1, 20, 20, 90, 300, 700, 982, 983, 1500, 
  */
 export function drawScript(random: Random, knobs: StoreKnobs): CrashSubject {
   const { store } = knobs;
-  const steps: ScriptStep[] = [];
-  const isLight = random.chance(LIGHT_SHARE);
-  const count = STEPS_MIN + random.below(STEPS_MAX - STEPS_MIN);
-  for (let step = 0; step < count; step++) steps.push(drawStep(random, isLight));
+  const loads = random.split("loads");
+  const steps = loads.chance(LOAD_SHARE) ? drawLoadSteps(loads) : drawSteps(random);
   return {
     store,
     run: async (environment, model, hooks, more) => {
@@ -39,6 +41,27 @@ export function drawScript(random: Random, knobs: StoreKnobs): CrashSubject {
       return script;
     },
   };
+}
+
+function drawSteps(random: Random): ScriptStep[] {
+  const isLight = random.chance(LIGHT_SHARE);
+  const count = STEPS_MIN + random.below(STEPS_MAX - STEPS_MIN);
+  return Array.from({ length: count }, () => drawStep(random, isLight));
+}
+
+/** A load of more pages than the file has free, beside other work; then changes of what it loaded. */
+function drawLoadSteps(random: Random): ScriptStep[] {
+  const tree = LOADED[0]!;
+  const [rows, bytes] = pick(random, LONG_LOADS);
+  const beside = pick(random, ["checkpoint", "copy", "rotate", "rest"] as const);
+  const changed = random.below(rows - 10);
+  return [
+    drawStep(random, false),
+    (script) => script.openTree(tree),
+    (script) => Promise.all([script.load(tree, range(0, rows, bytes, tree)), script[beside]()]),
+    (script) => script.batch(range(changed, changed + 10, 20, tree)),
+    (script) => script.checkpoint(),
+  ];
 }
 
 /** How often a step is drawn, of a hundred, and what it does with the rows drawn for it. */

@@ -19,6 +19,7 @@ import {
 import { AcknowledgementOracle } from "./acknowledgement-oracle.ts";
 import { StorageViolation, auditStore, auditStructure } from "./audit.ts";
 import { exploreDrawnCrashes } from "./crash-exploration.ts";
+import { LOAD_EXTENDED, cutLoad } from "./cut-load.ts";
 import { exploreDamage } from "./damage-explorer.ts";
 import { drawDamages } from "./damage-at-rest.ts";
 import { DiskOracle } from "./disk-oracle.ts";
@@ -85,6 +86,7 @@ export class StorageRun {
   #answersLeft = ANSWERS_MAX;
   #wroteHeader = false;
   #isInUse = false;
+  #loadsExtended = 0;
 
   constructor(seed: number, options: SeedOptions) {
     this.#options = options;
@@ -314,6 +316,9 @@ export class StorageRun {
       await hideSpreadVersions(versions);
       const seed = this.#random.split("database").nextUint32();
       this.#violations.push(...(await runDatabaseLives(seed)));
+      const { violations, extended } = await cutLoad(this.#random.split("load"));
+      this.#violations.push(...violations);
+      this.#loadsExtended += extended;
     } catch (error) {
       if (!(error instanceof StorageViolation)) throw error;
       this.#violations.push(error.message);
@@ -354,6 +359,7 @@ export class StorageRun {
       ]),
       probes: new Map([
         ...Object.entries(probes),
+        [LOAD_EXTENDED, (probes[LOAD_EXTENDED] ?? 0) + this.#loadsExtended],
         ["batches submitted", submitted],
         ["copies restored", this.#copies.restored],
         ["recoveries without space", this.#images.withoutSpace],
