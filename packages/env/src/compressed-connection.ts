@@ -42,8 +42,6 @@ export interface CompressionOptions {
   readonly frameBytesMax?: number;
 }
 
-const NEVER: Promise<void> = new Promise(() => undefined);
-
 export class CompressedConnection implements Connection {
   readonly #environment: Pick<Environment, "clock" | "compressors">;
   readonly #inner: Connection;
@@ -212,7 +210,8 @@ export class CompressedConnection implements Connection {
   #announced(frameBytes: number): Promise<void> | undefined {
     if (this.#method === undefined) return this.#handlers!.announced!(frameBytes);
     this.#fail(badPiece("a long frame has come without pieces"));
-    return NEVER; // nothing of it is read
+    // Nothing of it is read. One promise for all connections would keep each that has waited for it.
+    return new Promise(() => undefined);
   }
 
   #receive(bytes: Uint8Array): void {

@@ -161,6 +161,13 @@ test("a receiver that reserves memory refuses a long frame without pieces", () =
   expect(seen.errors).toMatchObject([{ code: "CODEC_COMPRESSED" }]);
 });
 
+test("refused connections share no promise, which would keep them in memory", () => {
+  const refuse = (): unknown =>
+    endOf({ announced: () => undefined }).inner.handlers!.announced!(100_000);
+
+  expect(refuse()).not.toBe(refuse());
+});
+
 test("a frame among the pieces of another one fails the connection, which delivers no more", async () => {
   const { inner, seen } = endOf();
   const [first] = await piecesOf(LONG);
