@@ -17,6 +17,8 @@ import {
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { headerMap, joinBytes, splitTarget } from "./http-message.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
+import { type Answer, type Refusal } from "./port-gate.ts";
+import { printable } from "./tls-problem.ts";
 
 /** Requests being read or handled at once; the next is answered with status 503. */
 const REQUESTS_MAX = 1024;
@@ -27,33 +29,40 @@ const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
 
 /** Stands for a status when nobody is left to be told one. */
 const HUNG_UP = 0;
+const STATUS_FORBIDDEN = 403;
 const STATUS_NOT_FOUND = 404;
 const STATUS_TOO_LARGE = 413;
 const STATUS_FAILED = 500;
 const STATUS_BUSY = 503;
 
+type RefusalOf = (message: IncomingMessage) => Answer<Refusal | undefined>;
+
 /** Answers the requests of one listener. */
 export class HttpService {
   readonly #handler: HttpHandler | undefined;
   readonly #trace: Trace;
+  readonly #refusalOf: RefusalOf;
   #requestCount = 0;
   #bodyBytes = 0;
 
-  constructor(handler: HttpHandler | undefined, trace: Trace) {
+  constructor(handler: HttpHandler | undefined, trace: Trace, refusalOf: RefusalOf) {
     this.#handler = handler;
     this.#trace = trace;
+    this.#refusalOf = refusalOf;
   }
 
   /** Takes one request over. Never throws, and answers once. */
   async serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
     message.on("error", () => undefined); // the peer hung up: `response` notices as well
     response.on("error", () => undefined);
-    if (this.#handler === undefined) return refuse(response, STATUS_NOT_FOUND);
     if (this.#requestCount >= REQUESTS_MAX) return refuse(response, STATUS_BUSY);
     this.#requestCount++;
     const body: Body = { chunks: [], heldBytes: 0 };
     try {
-      const status = await this.#read(message, body);
+      const refusal = await this.#refusalOf(message); // counted, for one socket can bring any number of requests
+      if (refusal !== undefined) return forbid(response, refusal);
+      if (this.#handler === undefined) return refuse(response, STATUS_NOT_FOUND);
+      const status = message.destroyed ? HUNG_UP : await this.#read(message, body);
       if (status === HUNG_UP) response.destroy();
       else if (status !== undefined) refuse(response, status);
       else await this.#answer(this.#handler, requestOf(message, body), response);
@@ -99,15 +108,21 @@ export class HttpService {
     try {
       write(to, await handler(request));
     } catch (error) {
-      this.#trace.event("error", "node.http", "the handler of a request failed", {
-        method: request.method,
-        path: request.path,
-        error: describe(error),
-      });
+      const answer = failedAnswer(this.#trace, request, error);
       if (to.headersSent) to.destroy();
-      else write(to, { status: STATUS_FAILED });
+      else write(to, answer);
     }
   }
+}
+
+/** The answer to a request whose handler has thrown. The trace is told. */
+export function failedAnswer(trace: Trace, request: HttpRequest, error: unknown): HttpResponse {
+  trace.event("error", "node.http", "the handler of a request failed", {
+    method: request.method,
+    path: request.path,
+    error: describe(error),
+  });
+  return { status: STATUS_FAILED };
 }
 
 /** A request's body while it is read. */
@@ -141,6 +156,11 @@ function write(to: ServerResponse, response: HttpResponse): void {
 function refuse(to: ServerResponse, status: number): void {
   to.writeHead(status, { "content-length": "0", connection: "close" });
   to.end();
+}
+
+function forbid(to: ServerResponse, { reason = "" }: Refusal): void {
+  to.writeHead(STATUS_FORBIDDEN, { connection: "close", "content-type": "text/plain" });
+  to.end(`${printable(reason)}\n`);
 }
 
 /** Names an error without what may be a user's value: an invariant is a fixed sentence. */

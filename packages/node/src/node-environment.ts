@@ -1,6 +1,7 @@
 import {
   type Environment,
   type MemoryBudget,
+  type Network,
   type TestHooks,
   type Trace,
   noTestHooks,
@@ -22,6 +23,8 @@ export interface NodeEnvironmentOptions {
   readonly trace?: Trace;
   /** Default: `noTestHooks`. */
   readonly hooks?: TestHooks;
+  /** Such as that of `createThreadedNetwork`. Default: sockets on this thread. */
+  readonly network?: Network | undefined;
   /** What requests may hold together. Default: what they need. */
   readonly memory?: MemoryBudget;
 }
@@ -38,7 +41,7 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
     clock: new NodeClock(),
     random: new NodeRandom(),
     disk: new NodeDisk(options.root ?? process.cwd(), trace),
-    network: new WsNetwork(trace),
+    network: options.network ?? new WsNetwork(trace),
     ciphers: nodeCiphers,
     compressors: nodeCompressors,
     hashes: createNodeHashes(),

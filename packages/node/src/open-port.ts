@@ -2,6 +2,7 @@
 import { type ListenOptions, type Trace } from "@kvs/env";
 import { type AddressInfo, type Server } from "node:net";
 import { fromSocketError, networkError } from "./network-error.ts";
+import { type PortGate } from "./port-gate.ts";
 
 export const CONNECTIONS_MAX = 10_000;
 /** Sockets beyond the connections: requests, and connections that are being opened. */
@@ -25,6 +26,7 @@ export interface ListenerContext {
   readonly trace: Trace;
   /** A number for the next connection. */
   readonly nextId: () => number;
+  readonly gate: PortGate;
 }
 
 type Address = Pick<ListenOptions, "host" | "port">;

@@ -31,7 +31,7 @@ export class StreamListener implements Listener {
     return listener;
   }
 
-  private constructor(options: StreamListenOptions, { nextId }: ListenerContext) {
+  private constructor(options: StreamListenOptions, { nextId, gate }: ListenerContext) {
     this.#options = options;
     this.#streamsMax = options.connectionsMax ?? CONNECTIONS_MAX;
     const server = createServer(SOCKET_OPTIONS, (socket) => this.#serve(socket, nextId()));
@@ -41,7 +41,7 @@ export class StreamListener implements Listener {
     const timedOut = (): void => void this.silentCount++;
     this.#tlsPort =
       tls && withTls(options, () => new TlsPort(server, { tls, handshakeTimeoutMs, timedOut }));
-    admitSockets(server, options);
+    admitSockets(server, gate);
   }
 
   renewTls(tls: ServerTls): void {

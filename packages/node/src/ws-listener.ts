@@ -27,6 +27,7 @@ import {
 } from "./open-port.ts";
 import { admitSockets, answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
+import { type Refusal, whenAnswered } from "./port-gate.ts";
 import { TlsPort } from "./tls-port.ts";
 import { REASON_HEADER, certificateProblemOf, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
@@ -63,7 +64,8 @@ function makeServer(options: ListenOptions): http.Server {
     shouldUpgradeCallback: ({ headers }: http.IncomingMessage) =>
       headers.upgrade?.toLowerCase() === "websocket",
   };
-  return nodeHttp.createServer(bounds);
+  // A client may end its direction after its request, as `nc` does. Node.js would hang up before a later turn has answered.
+  return Object.assign(nodeHttp.createServer(bounds), { httpAllowHalfOpen: true });
 }
 
 class WsListener implements Listener {
@@ -90,7 +92,9 @@ class WsListener implements Listener {
       perMessageDeflate: false,
       skipUTF8Validation: true, // a text message is refused whatever it holds
     });
-    const service = new HttpService(options.http, context.trace);
+    const service = new HttpService(options.http, context.trace, (message) =>
+      context.gate.refusalOf(arrivalOf("request", message)),
+    );
     server.maxConnections = this.#connectionsMax + PLAIN_SOCKETS_MAX;
     server.on("connection", (socket: Socket) => {
       socket.on("error", (error) => {
@@ -101,16 +105,9 @@ class WsListener implements Listener {
     const timedOut = (): void => void this.silentCount++;
     const settings = { handshakeTimeoutMs, timedOut, isHttp: true };
     this.#tlsPort = tls && withTls(options, () => new TlsPort(server, { tls, ...settings }));
-    admitSockets(server, options);
+    admitSockets(server, context.gate);
     boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs));
-    server.on("request", (message, response) => {
-      const reason = this.#refusalOf("request", message);
-      if (reason === undefined) void service.serve(message, response);
-      else
-        response
-          .writeHead(403, { connection: "close", "content-type": "text/plain" })
-          .end(`${reason}\n`);
-    });
+    server.on("request", (message, response) => void service.serve(message, response));
     server.on("upgrade", (message, socket, head) => this.#upgrade(message, socket, head));
   }
 
@@ -147,32 +144,18 @@ class WsListener implements Listener {
     return this.#options.connectionsMax ?? CONNECTIONS_MAX;
   }
 
-  #refusalOf(type: Arrival["type"], { url, socket }: http.IncomingMessage): string | undefined {
-    const reason = this.#options.refusalOf?.({
-      type,
-      path: splitTarget(url ?? "/").path,
-      remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
-      isEncrypted: isTlsSocket(socket),
-      identity: identityOf(socket),
-      certificateProblem: certificateProblemOf(socket),
-    });
-    return reason === undefined ? undefined : printable(reason);
-  }
-
   #upgrade(message: http.IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { path } = splitTarget(message.url ?? "/");
-    const reason = this.#refusalOf("connection", message);
-    if (reason !== undefined) refuse(socket, `403 Forbidden\r\n${REASON_HEADER}: ${reason}`);
-    else if (this.#options.acceptsHeaders?.(headerMap(message.headers)) === false) {
-      refuse(socket, "403 Forbidden");
-    } else if (this.#options.acceptsPath?.(path) === false) refuse(socket, "404 Not Found");
-    else if (this.#connections.size >= this.#connectionsMax || this.#closing !== undefined) {
-      refuse(socket, "503 Service Unavailable");
-    } else {
-      this.#webSockets.handleUpgrade(message, socket, head, (webSocket) =>
-        this.#open(webSocket, socket as Socket, path),
-      );
-    }
+    const arrival = arrivalOf("connection", message);
+    whenAnswered(this.#context.gate.refusalOf(arrival, headerMap(message.headers)), (refusal) => {
+      if (refusal !== undefined) refuse(socket, statusOf(refusal));
+      else if (this.#connections.size >= this.#connectionsMax || this.#closing !== undefined) {
+        refuse(socket, "503 Service Unavailable");
+      } else {
+        this.#webSockets.handleUpgrade(message, socket, head, (webSocket) =>
+          this.#open(webSocket, socket as Socket, arrival.path),
+        );
+      }
+    });
   }
 
   #open(webSocket: WebSocket, socket: Socket, path: string): void {
@@ -200,6 +183,21 @@ class WsListener implements Listener {
     if (!connection.hasUnfinishedFrame) return;
     this.#freed = this.#freed.then(() => nextTurn()).then(() => connection.freeUnfinishedFrame());
   }
+}
+
+function arrivalOf(type: Arrival["type"], { url, socket }: http.IncomingMessage): Arrival {
+  return {
+    type,
+    path: splitTarget(url ?? "/").path,
+    remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
+    isEncrypted: isTlsSocket(socket),
+    identity: identityOf(socket),
+    certificateProblem: certificateProblemOf(socket),
+  };
+}
+
+function statusOf({ status, reason }: Refusal): string {
+  return reason === undefined ? status : `${status}\r\n${REASON_HEADER}: ${printable(reason)}`;
 }
 
 /** Answers a handshake with a status and hangs up. */

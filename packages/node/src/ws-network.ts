@@ -16,7 +16,8 @@ import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { httpRequest } from "./http-client.ts";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
-import { CONNECT_TIMEOUT_MS } from "./open-port.ts";
+import { CONNECT_TIMEOUT_MS, type ListenerContext } from "./open-port.ts";
+import { gateOf } from "./port-gate.ts";
 import { connectStream } from "./socket-stream.ts";
 import { StreamListener } from "./stream-listener.ts";
 import { clientTlsOptions } from "./tls-options.ts";
@@ -34,7 +35,7 @@ export class WsNetwork implements Network {
   }
 
   listen(options: ListenOptions): Promise<Listener> {
-    return listenOn(options, { trace: this.#trace, nextId: () => this.#nextId() });
+    return listenOn(options, this.#contextOf(options));
   }
 
   async connect(url: string, options: ConnectOptions = {}): Promise<Connection> {
@@ -44,7 +45,7 @@ export class WsNetwork implements Network {
       const opened = (webSocket: WebSocket, socket: Socket): void => {
         const path = target.pathname;
         // Made before the promise settles: frames may follow the handshake in the same packet.
-        resolve(new WsConnection({ id: this.#nextId(), webSocket, socket, path, isClient: true }));
+        resolve(new WsConnection({ id: this.nextId(), webSocket, socket, path, isClient: true }));
       };
       try {
         openWebSocket(target, checked, { opened, failed: reject });
@@ -59,16 +60,20 @@ export class WsNetwork implements Network {
   }
 
   listenStreams(options: StreamListenOptions): Promise<Listener> {
-    return StreamListener.open(options, { trace: this.#trace, nextId: () => this.#nextId() });
+    return StreamListener.open(options, this.#contextOf(options));
   }
 
   connectStream(options: StreamConnectOptions): Promise<ByteStream> {
-    return connectStream(options, this.#nextId());
+    return connectStream(options, this.nextId());
   }
 
-  #nextId(): number {
+  protected nextId(): number {
     this.#connectionCount++;
     return this.#connectionCount;
+  }
+
+  #contextOf(options: ListenOptions | StreamListenOptions): ListenerContext {
+    return { trace: this.#trace, nextId: () => this.nextId(), gate: gateOf(options) };
   }
 }
 

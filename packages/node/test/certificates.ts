@@ -1,3 +1,4 @@
+import { type NetworkTlsSubject } from "@kvs/sim";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -48,6 +49,19 @@ export function makeCertificates(): Certificates {
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+/** Certificates for the conformance suite, if this machine can make any. */
+export function makeTlsSubject(): NetworkTlsSubject | undefined {
+  if (!hasOpenssl) return undefined;
+  const { authority, server, client, stranger } = makeCertificates();
+  return {
+    server: { ...server, authority },
+    client: { ...client, authority },
+    serverName: "server",
+    clientName: "n1",
+    stranger: { ...stranger, authority },
+  };
 }
 
 function make(

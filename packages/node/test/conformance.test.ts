@@ -5,7 +5,7 @@ import { beforeAll, test } from "vitest";
 import { NodeClock } from "../src/node-clock.ts";
 import { NodeDisk } from "../src/node-disk.ts";
 import { WsNetwork } from "../src/ws-network.ts";
-import { hasOpenssl, makeCertificates } from "./certificates.ts";
+import { hasOpenssl, makeTlsSubject } from "./certificates.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 /** A case itself waits up to 20 s for what must come true, on a busy machine. */
@@ -19,17 +19,7 @@ test.each(diskConformance())("disk: $name", async ({ run }) => {
 });
 
 let tls: NetworkTlsSubject | undefined;
-beforeAll(() => {
-  if (!hasOpenssl) return;
-  const { authority, server, client, stranger } = makeCertificates();
-  tls = {
-    server: { ...server, authority },
-    client: { ...client, authority },
-    serverName: "server",
-    clientName: "n1",
-    stranger: { ...stranger, authority },
-  };
-});
+beforeAll(() => void (tls = makeTlsSubject()));
 
 for (const { name, needsTls, run } of networkConformance()) {
   test.skipIf(needsTls === true && !hasOpenssl)(

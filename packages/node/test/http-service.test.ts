@@ -6,9 +6,10 @@ import {
 } from "@kvs/env";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { WsNetwork } from "../src/ws-network.ts";
-import { connectTo, loopback } from "./loopback.ts";
+import { type WsNetwork } from "../src/ws-network.ts";
+import { connectTo, loopback, testedNetwork } from "./loopback.ts";
 
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 
@@ -21,7 +22,7 @@ interface Service {
 
 async function serve(http: HttpHandler): Promise<Service> {
   const events: TraceFields[] = [];
-  const network = new WsNetwork({
+  const network = testedNetwork({
     isEnabled: () => true,
     event: (_level, _component, _message, fields) => events.push(fields ?? {}),
   });
@@ -98,10 +99,12 @@ test("what a handler throws is status 500 and an event without users' values", a
   });
   expect((await network.request(`${url}/x`)).status).toBe(500);
   expect((await network.request(`${url}/status`)).status).toBe(500);
-  expect(events).toEqual([
-    { method: "GET", path: "/x", error: "Error" },
-    { method: "GET", path: "/status", error: "RangeError" },
-  ]);
+  await expect
+    .poll(() => events)
+    .toEqual([
+      { method: "GET", path: "/x", error: "Error" },
+      { method: "GET", path: "/status", error: "RangeError" },
+    ]);
 });
 
 test("a body beyond the limit is status 413, declared or not, and the handler never runs", async () => {
@@ -198,6 +201,14 @@ test("a client that hangs up in the middle costs nothing", async () => {
   half.write("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 100\r\n\r\nhalf");
   half.destroy();
   expect((await network.request(url)).status).toBe(200);
+});
+
+test("a client that ends its direction after its request gets the answer", async () => {
+  const { port } = await serve(() => nextTurn().then(() => nextTurn({ status: 200 })));
+
+  const socket = connectTcp(port, "127.0.0.1").end("GET / HTTP/1.1\r\nHost: h\r\n\r\n");
+
+  expect((await socket.toArray()).join("")).toMatch(/^HTTP\/1\.1 200 /);
 });
 
 test("requests and connections share the port; who offers another protocol is answered in this one", async () => {

@@ -4,10 +4,32 @@ import {
   type Connection,
   type ListenOptions,
   type Listener,
+  type Trace,
   noTrace,
 } from "@kvs/env";
-import { onTestFinished } from "vitest";
+import { afterAll, beforeAll, onTestFinished } from "vitest";
 import { WsNetwork } from "../src/ws-network.ts";
+
+/** A thread takes long to start, so the tests that want one share it. Its events go to the latest test. */
+const shared: { network?: WsNetwork | undefined; trace: Trace } = { trace: noTrace };
+
+/** The trace for a network that is given to `useNetwork`. */
+export const sharedTrace: Trace = {
+  isEnabled: () => true,
+  event: (...event) => shared.trace.event(...event),
+};
+
+/** The tests of the current suite run on this network. */
+export function useNetwork(network: WsNetwork): void {
+  beforeAll(() => void (shared.network = network));
+  afterAll(() => void (shared.network = undefined));
+}
+
+/** The network under test: a new `WsNetwork`, or that of `useNetwork`. */
+export function testedNetwork(trace: Trace = noTrace): WsNetwork {
+  shared.trace = trace;
+  return shared.network ?? new WsNetwork(trace);
+}
 
 /** What a connection's handlers were told. */
 export class Recorder {
@@ -63,7 +85,11 @@ export interface Loopback {
   readonly listener: Listener;
   /** The server's ends, in the order in which they were opened. */
   readonly served: Recorder[];
+  /** False if the test takes the connections itself. */
+  readonly isRecorded: boolean;
   readonly url: string;
+  /** One of `served`, once it is there: a client may learn of its connection before the server does. */
+  readonly accepted: (at: number) => Promise<Recorder>;
 }
 
 /** A network that listens on a free port of the loopback interface until the test ends. */
@@ -72,28 +98,45 @@ export async function loopback(
     onFrame?: (bytes: Uint8Array, from: Connection) => void;
   } = {},
 ): Promise<Loopback> {
-  const network = new WsNetwork(noTrace);
+  const network = testedNetwork();
   const served: Recorder[] = [];
+  let opened = Promise.withResolvers<void>();
+  const accepted = async (at: number): Promise<Recorder> => {
+    while (served.length <= at) await opened.promise;
+    return served[at]!;
+  };
   const listener = await network.listen({
     host: "127.0.0.1",
     port: 0,
     connection: (connection) => {
       served.push(new Recorder(connection, (bytes) => options.onFrame?.(bytes, connection)));
+      opened.resolve();
+      opened = Promise.withResolvers();
     },
     ...options,
   });
   onTestFinished(() => listener.close());
   const scheme = options.tls === undefined ? "ws" : "wss";
-  return { network, listener, served, url: `${scheme}://127.0.0.1:${listener.port}/v1` };
+  const isRecorded = options.connection === undefined;
+  return {
+    network,
+    listener,
+    served,
+    accepted,
+    isRecorded,
+    url: `${scheme}://127.0.0.1:${listener.port}/v1`,
+  };
 }
 
 /** Opens a connection and records what its handlers are told. */
 export async function connectTo(
-  { network, url }: Loopback,
+  { network, url, served, accepted, isRecorded }: Loopback,
   options?: ConnectOptions,
 ): Promise<Recorder> {
+  const at = served.length;
   const recorder = new Recorder(await network.connect(url, options));
   onTestFinished(() => recorder.connection.close("discard"));
+  if (isRecorded) await accepted(at);
   return recorder;
 }
 

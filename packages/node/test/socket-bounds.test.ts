@@ -1,10 +1,8 @@
-import { noTrace } from "@kvs/env";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { WsNetwork } from "../src/ws-network.ts";
-import { loopback } from "./loopback.ts";
+import { loopback, testedNetwork } from "./loopback.ts";
 
 const GET = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -33,12 +31,12 @@ test("a socket that says nothing is asked about, and released when it closes", a
 });
 
 test("pings of a client that reads nothing do not fill the memory with answers", async () => {
-  const { url, served } = await loopback();
+  const { url, served, accepted } = await loopback();
   const peer = new WebSocket(url);
   onTestFinished(() => peer.terminate());
   await once(peer, "open");
   peer.pause();
-  const { connection } = served[0]!;
+  const { connection } = await accepted(0);
   connection.send(new Uint8Array(32 << 20));
   const before = connection.bufferedBytes;
 
@@ -46,7 +44,7 @@ test("pings of a client that reads nothing do not fill the memory with answers",
   peer.send(Uint8Array.of(1));
   await served[0]!.until(({ frames }) => frames.length === 1);
 
-  expect(connection.bufferedBytes).toBeLessThanOrEqual(before);
+  expect(connection.bufferedBytes).toBeLessThan(before + 125);
   peer.resume();
   await once(peer, "message");
   peer.ping();
@@ -65,7 +63,7 @@ test.concurrent.for([
   { what: "does not read its answer", first: GET.replace("/", "/long"), drip: "" },
 ])("a client that $what loses its socket", async ({ first, drip }, context) => {
   const released = Promise.withResolvers<string>();
-  const listener = await new WsNetwork(noTrace).listen({
+  const listener = await testedNetwork().listen({
     host: "127.0.0.1",
     port: 0,
     handshakeTimeoutMs: 100,

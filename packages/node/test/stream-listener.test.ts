@@ -1,10 +1,10 @@
-import { type ByteStream, type StreamListenOptions, noTrace } from "@kvs/env";
+import { type ByteStream, type StreamListenOptions } from "@kvs/env";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { WsNetwork } from "../src/ws-network.ts";
 import { type Certificates, hasOpenssl, makeCertificates } from "./certificates.ts";
+import { testedNetwork } from "./loopback.ts";
 
 describe.skipIf(!hasOpenssl)("a port with TLS that serves plain peers, too", () => {
   let made: Certificates;
@@ -17,7 +17,7 @@ describe.skipIf(!hasOpenssl)("a port with TLS that serves plain peers, too", () 
       each.start({ data: (chunk) => void each.write(chunk), closed: () => undefined });
     const tls = { ...made.server, acceptsPlain: true };
     const address = { host: "127.0.0.1", port: 0 };
-    const network = new WsNetwork(noTrace);
+    const network = testedNetwork();
     const listener = await network.listenStreams({ ...address, tls, stream, ...options });
     const socket = connect({ ...address, port: listener.port, noDelay: true });
     onTestFinished(() => listener.close());
@@ -42,6 +42,6 @@ describe.skipIf(!hasOpenssl)("a port with TLS that serves plain peers, too", () 
 
     await once(socket.resume(), "close");
 
-    expect(listener.silentCount).toBe(1);
+    await expect.poll(() => listener.silentCount).toBe(1);
   });
 });

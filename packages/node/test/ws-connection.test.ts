@@ -215,7 +215,7 @@ test.each([
   peer.send(message);
   peer.send(new Uint8Array([2]));
   await once(peer, "close");
-  expect(await server.served[0]!.closed()).toBe("protocol");
+  expect(await (await server.accepted(0)).closed()).toBe("protocol");
   expect(server.served[0]!.frames.length).toBe(1);
 });
 
@@ -229,7 +229,7 @@ test("bytes that are no WebSocket frame break the protocol", async () => {
   );
   await once(socket, "data");
   socket.write(new Uint8Array([0xff, 0xff, 0xff, 0xff, 0xff, 0xff]));
-  expect(await server.served[0]!.closed()).toBe("protocol");
+  expect(await (await server.accepted(0)).closed()).toBe("protocol");
   socket.destroy();
 });
 
@@ -310,7 +310,7 @@ test("a first frame that grows beyond its own limit is cut off long before it is
   peer.write(header);
   peer.write(Buffer.alloc(sizeBytes));
 
-  expect(await server.served[0]!.closed()).toBe("frame-too-large");
+  expect(await (await server.accepted(0)).closed()).toBe("frame-too-large");
   expect(server.served[0]!.frames).toEqual([]);
   await closed;
 });
@@ -321,7 +321,7 @@ test("frames in many fragments count as one first frame", async () => {
   await once(peer, "open");
   for (let at = 0; at < 20; at++) peer.send(new Uint8Array(100), { fin: false });
 
-  expect(await server.served[0]!.closed()).toBe("frame-too-large");
+  expect(await (await server.accepted(0)).closed()).toBe("frame-too-large");
 });
 
 test("a long frame is told of once, and waits for room, also if it comes in fragments", async () => {
@@ -406,5 +406,6 @@ test("a long frame is read in slices, and arrives between its neighbours before 
 
   const [first, second, third] = server.served[0]!.frames;
   expect([numberOf(first!), long.equals(second!), numberOf(third!)]).toEqual([1, true, 3]);
+  if (server.network.constructor !== WsNetwork) return; // the spy sees no other thread
   expect(pause.mock.calls.length).toBeGreaterThanOrEqual(4);
 });

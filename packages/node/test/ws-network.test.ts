@@ -141,7 +141,8 @@ test("closing a listener ends although a peer never answers", async () => {
       "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n",
   );
   await once(silent, "data");
-  const idle = connectTcp(server.listener.port, "127.0.0.1");
+  await server.accepted(0);
+  const idle = connectTcp(server.listener.port, "127.0.0.1").on("error", () => undefined);
   onTestFinished(() => void idle.destroy());
   await once(idle, "connect");
 
