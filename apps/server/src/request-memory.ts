@@ -1,4 +1,4 @@
-import { totalmem } from "node:os";
+import { availableParallelism, totalmem } from "node:os";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { MemoryBudget, type Trace } from "@kvs/env";
@@ -6,6 +6,11 @@ import { SETTINGS, type ServerConfig } from "./settings.ts";
 
 /** What the process takes besides the page cache and requests: code, buffers, and garbage that waits to be collected. */
 const OWN_BYTES: number = 170 << 20;
+/** What the network thread adds to that. */
+const THREAD_BYTES: number = 80 << 20;
+/** With less memory the page cache needs it more; with fewer cores the thread takes one from the disk, V8 or a client. */
+const THREAD_TOTAL_BYTES_MIN: number = 1 << 30;
+const THREAD_CORES_MIN = 4;
 /** Without a limit of its own the process leaves half of the machine to others, */
 const MACHINE_SHARE = 1 / 2;
 /** and a machine below 1 GB only what its system needs. */
@@ -33,17 +38,21 @@ export interface ProcessLimits {
   readonly groupBytes: number | undefined;
   readonly machineBytes: number;
   readonly heapBytes: number;
+  readonly cores: number;
 }
 
 type MemorySettings = Pick<
   ServerConfig,
-  "totalMemory" | "cachePercent" | "memory" | "requestMemory"
+  "totalMemory" | "cachePercent" | "memory" | "requestMemory" | "networkThread"
 >;
 
 export interface MemorySplit {
   readonly totalBytes: number;
   readonly cacheBytes: number;
   readonly requestBytes: number;
+  /** What the process takes for itself. */
+  readonly ownBytes: number;
+  readonly hasNetworkThread: boolean;
 }
 
 /** Splits what the process may have between page cache and requests, as far as the settings leave that open. */
@@ -61,7 +70,9 @@ export function splitMemory(
   const smallBytes = Math.min(machineBytes - SYSTEM_BYTES, SMALL_PROCESS_BYTES);
   const fittingBytes = groupBytes ?? Math.max(machineBytes * MACHINE_SHARE, smallBytes);
   const totalBytes = Math.floor(Math.min(totalMemory || fittingBytes, groupBytes ?? Infinity));
-  const restBytes = totalBytes - OWN_BYTES;
+  const hasNetworkThread = wantsThread(settings, totalBytes, limits.cores);
+  const ownBytes = OWN_BYTES + (hasNetworkThread ? THREAD_BYTES : 0);
+  const restBytes = totalBytes - ownBytes;
   const shareBytes = Math.min(
     (restBytes * cachePercent) / 100,
     restBytes - requestMemory,
@@ -69,13 +80,26 @@ export function splitMemory(
   );
   const cacheBytes = memory || Math.max(BYTES_MIN, Math.floor(shareBytes / MIB) * MIB);
   const leftBytes = Math.floor(Math.min(restBytes - cacheBytes, heapBytes * HEAP_SHARE));
-  return { totalBytes, cacheBytes, requestBytes: requestMemory || Math.max(BYTES_MIN, leftBytes) };
+  const requestBytes = requestMemory || Math.max(BYTES_MIN, leftBytes);
+  return { totalBytes, cacheBytes, requestBytes, ownBytes, hasNetworkThread };
+}
+
+function wantsThread(
+  { networkThread }: MemorySettings,
+  totalBytes: number,
+  cores: number,
+): boolean {
+  if (networkThread !== "auto") return networkThread === "on";
+  return totalBytes >= THREAD_TOTAL_BYTES_MIN && cores >= THREAD_CORES_MIN;
 }
 
 /** The budget of memory that all requests share. The log is told how the memory is split. */
 export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudget {
   const limits = readLimits();
-  const { totalBytes, cacheBytes, requestBytes } = splitMemory(config, limits);
+  const { totalBytes, cacheBytes, requestBytes, ownBytes, hasNetworkThread } = splitMemory(
+    config,
+    limits,
+  );
   trace.event("info", "server.memory", "memory for the page cache and for requests", {
     page_cache_bytes: cacheBytes,
     request_bytes: requestBytes,
@@ -83,8 +107,9 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
     group_bytes: limits.groupBytes,
     machine_bytes: limits.machineBytes,
     heap_bytes: limits.heapBytes,
+    network_thread: hasNetworkThread,
   });
-  const neededBytes = OWN_BYTES + cacheBytes + requestBytes;
+  const neededBytes = ownBytes + cacheBytes + requestBytes;
   const hasBytes = limits.groupBytes ?? limits.machineBytes;
   if (neededBytes > hasBytes) {
     const message =
@@ -140,5 +165,6 @@ function readLimits(): ProcessLimits {
     groupBytes: isLimited ? groupBytes : undefined,
     machineBytes,
     heapBytes: getHeapStatistics().heap_size_limit,
+    cores: availableParallelism(),
   };
 }

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { type Environment, type Trace, isKvsError, withoutCode } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
+import { type Environment, type Network, type Trace, isKvsError, withoutCode } from "@kvs/env";
+import { createNodeEnvironment, createThreadedNetwork } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
 import { loadConfig } from "./load-config.ts";
 import { createLog } from "./log.ts";
-import { makeMemoryBudget } from "./request-memory.ts";
+import { makeMemoryBudget, splitMemory } from "./request-memory.ts";
 import { type RunningServer, explainStart, runServer } from "./run-server.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 import { shellPathLine } from "./shell-path.ts";
@@ -14,11 +14,12 @@ import { onStopSignal } from "./signals.ts";
 /**
  * Runs the server as its command line says, until it is told to stop, and ends the process.
  *
- * @param createEnvironment Makes the world that it runs in, which tells `trace` what happens. Default: the
- *   real one.
+ * @param createEnvironment Makes the world that it runs in, which tells `trace` what happens. It gets a network if
+ *   the settings ask for a thread. Default: the real one.
  */
 export async function serve(
-  createEnvironment: (trace: Trace) => Environment = (trace) => createNodeEnvironment({ trace }),
+  createEnvironment: (trace: Trace, network?: Network) => Environment = (trace, network) =>
+    createNodeEnvironment({ trace, network }),
 ): Promise<void> {
   const startedMs = performance.now();
   const config = readConfig();
@@ -35,7 +36,8 @@ export async function serve(
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
   });
   const memory = makeMemoryBudget(config, log);
-  server = await start({ ...createEnvironment(log), memory }, config);
+  const network = splitMemory(config).hasNetworkThread ? createThreadedNetwork(log) : undefined;
+  server = await start({ ...createEnvironment(log, network), memory }, config);
   const durationMs = Math.round(performance.now() - startedMs);
   const fields = { host: config.host, port: server.port, data_dir: config.dataDir };
   const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };

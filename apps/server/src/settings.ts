@@ -44,6 +44,8 @@ export interface ServerConfig
   /** Web pages that may use the server: `https://app.example.com,…`, or `*`; "" for none. */
   readonly allowedOrigins: string;
   readonly networkCompression: "none" | "fast" | "zstd";
+  /** Whether sockets and TLS have a thread of their own. Absent: they have none. */
+  readonly networkThread?: "auto" | "on" | "off";
   readonly networkEncryption: "none" | "optional" | "required";
   readonly dataDir: string;
   /** Bytes of memory for the whole process; 0: as its control group or the machine suggests. */
@@ -142,6 +144,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     description: "of long requests, answers and writes between nodes: none, fast or zstd",
     schema: choice("none", "fast", "zstd"),
     fallback: "none",
+  },
+  networkThread: {
+    path: "network.thread",
+    variable: "KVS_NETWORK_THREAD",
+    flag: "--network-thread <when>",
+    description: "a thread for sockets and TLS: on, off, or auto from 4 cores and 1 GB on",
+    schema: choice("auto", "on", "off"),
+    fallback: "off",
   },
   networkEncryption: {
     path: "network.encryption",

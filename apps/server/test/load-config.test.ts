@@ -14,6 +14,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   insecure: ["true", true, "yes"],
   allowedOrigins: ["http://a.test:3000, *", "http://a.test:3000, *", "a.test"],
   networkCompression: ["zstd", "zstd", "gzip"],
+  networkThread: ["on", "on", "two"],
   networkEncryption: ["none", "none", "tls"],
   tlsCertificateFile: ["n1.pem", "n1.pem", "{}"],
   tlsKeyFile: ["n1.key", "n1.key", "{}"],

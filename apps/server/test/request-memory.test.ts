@@ -29,7 +29,12 @@ function split(sizes: {
       memory: cache * MIB,
       requestMemory: requests * MIB,
     },
-    { groupBytes: group && group * MIB, machineBytes: machine * MIB, heapBytes: heap * MIB },
+    {
+      groupBytes: group && group * MIB,
+      machineBytes: machine * MIB,
+      heapBytes: heap * MIB,
+      cores: 2,
+    },
   );
   return [cacheBytes / MIB, requestBytes / MIB];
 }
@@ -55,6 +60,21 @@ test.each([
   [{ group: 512, cache: 1024, requests: 1024 }, 1024, 1024],
 ])("settings split it, and what they leave open gets the rest: %j", (sizes, cache, requests) => {
   expect(split(sizes)).toEqual([cache, requests]);
+});
+
+test.each([
+  { networkThread: "auto", cores: 4, group: 1024, runs: true, cache: 309 },
+  { networkThread: "auto", cores: 3, group: 1024, runs: false, cache: 341 },
+  { networkThread: "auto", cores: 64, group: 512, runs: false, cache: 136 },
+  { networkThread: "on", cores: 1, group: 512, runs: true, cache: 104 },
+  { networkThread: "off", cores: 64, group: 1024, runs: false, cache: 341 },
+] as const)("a network thread needs cores, and memory that the cache then lacks: %j", (given) => {
+  const { networkThread, cores, group, runs, cache } = given;
+  const limits = { groupBytes: group * MIB, machineBytes: 2 ** 36, heapBytes: 2 ** 32, cores };
+
+  const found = splitMemory({ memory: 0, requestMemory: 0, networkThread }, limits);
+
+  expect(found).toMatchObject({ hasNetworkThread: runs, cacheBytes: cache * MIB });
 });
 
 test("garbage is collected where the group is nearly full, and if it is worth a walk over the heap", () => {

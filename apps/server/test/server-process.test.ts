@@ -64,6 +64,20 @@ test.each(["SIGTERM", "SIGINT"] as const)(
   },
 );
 
+test("with a network thread it answers, names a port that is in use, and stops cleanly", async () => {
+  const server = await start("--network-thread", "on");
+
+  const { status } = await fetch(`http://127.0.0.1:${server.port}/metrics`);
+  const flags = ["--network-thread", "on", "--port", String(server.port)];
+  const second = await ServerProcess.run({ dataDir: join(folder, "other"), flags });
+  const ending = await server.stop();
+
+  expect([status, ending.exitCode, ending.stderr]).toEqual([200, 0, ""]);
+  expect(ending.stdout).toContain('"network_thread":true');
+  expect(ending.stdout).not.toContain("the network thread does not run");
+  expect(second.stderr).toContain(`port ${server.port} is in use`);
+});
+
 const hasTerminal =
   spawnSync("script", ["-qec", "nohup true >/dev/null", "/dev/null"]).status === 0;
 if (!hasTerminal) console.log("skipped: nohup, for there is no script(1) to make a terminal");

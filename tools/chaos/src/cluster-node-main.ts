@@ -8,4 +8,4 @@ const { serve } = await import("@kvs/server-app");
 const { openWorld } = await import("./cluster/host-world.ts");
 flushCompileCache();
 const [settings] = process.argv.splice(2, 1);
-await serve((trace) => openWorld(JSON.parse(settings!), trace));
+await serve((trace, network) => openWorld(JSON.parse(settings!), { trace, network }));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
-import { SERVER_MAIN } from "@kvs/server-app/testing";
+import { SERVER_MAIN, THREAD_FLAGS } from "@kvs/server-app/testing";
 
 /**
  * How long a client waits for its connection and for an answer. The machine may be busy with anything else:
@@ -31,7 +31,17 @@ export class ServerProcess {
   static async start(folder: string, ...more: string[]): Promise<ServerProcess> {
     const child = spawn(
       process.execPath,
-      [SERVER_MAIN, "--port", "0", "--data-dir", folder, "--log-format", "json", ...more],
+      [
+        SERVER_MAIN,
+        ...THREAD_FLAGS,
+        "--port",
+        "0",
+        "--data-dir",
+        folder,
+        "--log-format",
+        "json",
+        ...more,
+      ],
       { stdio: ["ignore", "pipe", "pipe"] },
     );
     // A test that fails leaves no server behind.

@@ -33,6 +33,12 @@ export interface ServerProcessOptions {
 /** Small files and caches, so that many servers fit into a test; a free port. */
 const TEST_FLAGS = ["--port", "0", "--memory", "16MB", "--wal-segment-size", "1MB"];
 
+/** By default the machine's cores decide, and a test would differ between machines. `TEST_NETWORK_THREAD=on` turns it on. */
+export const THREAD_FLAGS: readonly string[] = [
+  "--network-thread",
+  process.env["TEST_NETWORK_THREAD"] ?? "off",
+];
+
 /** Without these flags, main.ts restarts the process to set them. */
 const NODE_FLAGS = ["--max-semi-space-size=16", "--v8-pool-size=1"];
 
@@ -58,7 +64,7 @@ export class ServerProcess {
 
   private constructor(options: ServerProcessOptions) {
     const flags = [...TEST_FLAGS, "--log-format", "json", "--data-dir", options.dataDir];
-    const program = options.program ?? [...NODE_FLAGS, SERVER_MAIN];
+    const program = options.program ?? [...NODE_FLAGS, SERVER_MAIN, ...THREAD_FLAGS];
     const commandLine = [...program, ...flags, ...(options.flags ?? [])];
     const node = options.node ?? process.execPath;
     const [command, ...parameters] = [...(options.through ?? []), node, ...commandLine];

@@ -7,7 +7,7 @@ import { type DocumentValue } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { ServerProcess, THREAD_FLAGS } from "@kvs/server-app/testing";
 import { type Sandbox } from "../sandbox.ts";
 import { openWorld } from "./host-world.ts";
 import { LOOPBACK, Wires } from "./wires.ts";
@@ -85,7 +85,7 @@ export class Fleet {
     const changes = changesOf(mutants);
     const node = await ServerProcess.start({
       dataDir: this.folderOf(name),
-      program: [PROGRAM, JSON.stringify(settings)],
+      program: [PROGRAM, JSON.stringify(settings), ...THREAD_FLAGS],
       ...(changes.length > 0 && {
         variables: changedEnvironment(changes, {
           NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],

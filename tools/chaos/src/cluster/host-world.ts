@@ -1,5 +1,5 @@
-import { type Environment, type Trace } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
+import { type Environment } from "@kvs/env";
+import { type NodeEnvironmentOptions, createNodeEnvironment } from "@kvs/node";
 import { type Detours, LOOPBACK } from "./wires.ts";
 
 /** What is particular about the world of one host. */
@@ -8,8 +8,8 @@ export interface HostSettings {
 }
 
 /** The real world, in which the nodes of a cluster are reached through proxies. */
-export function openWorld({ detours }: HostSettings, trace?: Trace): Environment {
-  const environment = createNodeEnvironment(trace === undefined ? {} : { trace });
+export function openWorld({ detours }: HostSettings, world?: NodeEnvironmentOptions): Environment {
+  const environment = createNodeEnvironment(world);
   const { network } = environment;
   const detour = (url: string): string => {
     const target = new URL(url);
