@@ -28,6 +28,8 @@ export interface ServerProcessOptions {
   readonly node?: string;
   /** A command that becomes the program whose command line follows it, such as `nice`. */
   readonly through?: readonly string[];
+  /** Gets the server before it is ready, for a caller that may have to end it meanwhile. */
+  readonly spawned?: (server: ServerProcess) => void;
 }
 
 /** Small files and caches, so that many servers fit into a test; a free port. */
@@ -86,6 +88,7 @@ export class ServerProcess {
   /** Starts a server and waits until it accepts requests. @throws {Error} if it ends before that. */
   static async start(options: ServerProcessOptions): Promise<ServerProcess> {
     const server = new ServerProcess(options);
+    options.spawned?.(server);
     server.#port = await server.#whenReady();
     return server;
   }

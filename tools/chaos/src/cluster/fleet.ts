@@ -85,6 +85,8 @@ export class Fleet {
     const changes = changesOf(mutants);
     const node = await ServerProcess.start({
       dataDir: this.folderOf(name),
+      spawned: (server) =>
+        void server.ended.then(this.#sandbox.later(() => server.signal("SIGKILL"))),
       program: [PROGRAM, JSON.stringify(settings), ...THREAD_FLAGS],
       ...(changes.length > 0 && {
         variables: changedEnvironment(changes, {
@@ -102,11 +104,9 @@ export class Fleet {
         ...(hasLeases ? ["--lease-reads"] : []),
       ],
     });
-    const forget = this.#sandbox.later(() => node.signal("SIGKILL"));
     this.#nodes.set(name, node);
     this.wires.lead(name, node.port);
     void node.ended.then(({ exitCode, stderr }) => {
-      forget();
       if (this.#nodes.get(name) !== node) return;
       this.#forget(name);
       const last = JSON.stringify(node.log.at(-1));

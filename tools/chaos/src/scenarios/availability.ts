@@ -148,7 +148,8 @@ class SteadyLoad {
     const beginMs = performance.now();
     for (let number = 0; !this.#isStopped; number++) {
       const dueMs = beginMs + number * REQUEST_EVERY_MS;
-      if (dueMs > performance.now()) await wait(dueMs - performance.now());
+      const earlyMs = dueMs - performance.now();
+      if (earlyMs > 0) await wait(earlyMs);
       const counted = this.#count(number, dueMs).finally(() => this.#open.delete(counted));
       this.#open.add(counted);
     }
