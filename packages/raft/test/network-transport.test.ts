@@ -212,6 +212,18 @@ test("who leaves before it said hello was nobody; who falls silent is lost, and 
   expect(peer.isClosed).toBe(true);
 });
 
+test("a node that stood still listens until its next ping before it gives a peer up", async () => {
+  await listen();
+  const peer = await Stranger.connect(greeting(CLUSTER, 2));
+
+  simulation.host("n1").pause(800);
+  await run(850);
+
+  expect(lost).toEqual([]);
+  await run(150);
+  expect([lost, peer.isClosed]).toEqual([[2], true]);
+});
+
 test("a peer that says hello once more is spoken to over a new connection, for the old one may hang", async () => {
   const transport = await listen();
   const peer = await listenAsPeer();

@@ -295,15 +295,20 @@ export class NetworkTransport implements RaftTransport {
 
   #schedulePing(): void {
     const { clock } = this.#environment;
+    const latestMs = this.#nowMs() + 2 * PING_MS;
     this.#timer = clock.schedule(PING_MS, () => {
       // What arrived while this process stood still counts as heard.
-      clock.defer(() => this.#ping());
+      clock.defer(() => this.#ping(latestMs));
     });
   }
 
-  #ping(): void {
+  /**
+   * @param latestMs Silence counts up to this time. A later ping means that this process stood still, and what came
+   *   meanwhile may be unread: the stall began after the sockets were read, or another thread reads them.
+   */
+  #ping(latestMs: number): void {
     if (this.#isClosed) return;
-    const silentBefore = this.#nowMs() - SILENT_PINGS * PING_MS;
+    const silentBefore = Math.min(this.#nowMs(), latestMs) - SILENT_PINGS * PING_MS;
     for (const [node, { connection, lastMs }] of this.#heard) {
       if (lastMs >= silentBefore && this.#isPeer(node, connection)) continue;
       this.#lost(node);
