@@ -2,7 +2,7 @@
  * The network thread: it runs the ordinary listeners, and relays their connections to `ThreadedNetwork`.
  *
  * 1. A connection is paused while the weight of its undelivered frames is beyond `OWN_WEIGHT`. It may go on to
- *    `LENT_WEIGHT` while all connections together stay below `SHARED_WEIGHT`. So neither a pause nor a busy main thread
+ *    `LENT_WEIGHT` while less than `SHARED_WEIGHT` is lent to all together. So neither a pause nor a busy main thread
  *    needs a message to stop a peer.
  * 2. Each socket waits for the main thread's admission, unread. A main thread that stands still gets no new work.
  * 3. A report for each write would wake the main thread each time. It hears of a connection's progress with each of its
@@ -51,6 +51,7 @@ class NetworkWorker implements WorkerCalls {
   });
   readonly #listeners = new Map<number, { readonly listener: Listener; silentCount: number }>();
   readonly #relays = new Map<number, Relay>();
+  /** What the connections have beyond their own weight. */
   readonly #shared = { weight: 0 };
   #idCount = 0;
 
@@ -86,8 +87,9 @@ class NetworkWorker implements WorkerCalls {
   }
 
   delivered(id: number, weight: number): void {
-    this.#shared.weight -= weight;
-    this.#relays.get(id)?.delivered(weight);
+    const relay = this.#relays.get(id);
+    relay?.weigh(-weight);
+    if (relay?.isDone === true) this.#relays.delete(id);
   }
 
   reserved(id: number): void {
@@ -127,11 +129,7 @@ class NetworkWorker implements WorkerCalls {
     const certificateProblem = isStream ? source.certificateProblem : undefined;
     const peer = { remote, path, identity, isEncrypted, certificateProblem };
     this.#channel.tell("opened", number, id, peer);
-    const closed = (reason: CloseReason): void => {
-      this.#relays.delete(id);
-      this.#channel.tell("closed", id, reason);
-    };
-    this.#relays.set(id, new Relay(this.#channel, source, this.#shared, closed));
+    this.#relays.set(id, new Relay(this.#channel, source, this.#shared));
   }
 
   #report(): void {
@@ -154,17 +152,13 @@ class Relay {
   /** Of the frames that the main thread has not delivered, as far as it has said so. */
   #weight = 0;
   #isPaused = false;
+  #isClosed = false;
   #sentBytes = 0;
   #isReportDue = false;
   /** What the main thread knows. */
   #told: Progress = [0, 0];
 
-  constructor(
-    channel: Channel,
-    source: Connection | ByteStream,
-    shared: { weight: number },
-    closed: (reason: CloseReason) => void,
-  ) {
+  constructor(channel: Channel, source: Connection | ByteStream, shared: { weight: number }) {
     this.#channel = channel;
     this.#source = source;
     this.#shared = shared;
@@ -173,8 +167,17 @@ class Relay {
       channel.tell("announced", source.id, frameBytes);
       return new Promise((resolve) => void this.#reservations.push(resolve));
     };
+    const closed = (reason: CloseReason): void => {
+      this.#isClosed = true;
+      channel.tell("closed", source.id, reason);
+    };
     const handlers = { frame: receive, data: receive, announced, closed };
     source.start({ ...handlers, drained: () => this.report() });
+  }
+
+  /** Whether it has closed and holds no weight. The main thread gives back the rest after `closed`, be it none. */
+  get isDone(): boolean {
+    return this.#isClosed && this.#weight === 0;
   }
 
   send(bytes: Uint8Array): void {
@@ -186,9 +189,17 @@ class Relay {
     setImmediate(() => this.report()); // once the socket has had the bytes
   }
 
-  delivered(weight: number): void {
-    this.#weight -= weight;
-    this.#regulate();
+  /** Adds to the weight, and pauses or resumes the connection. */
+  weigh(more: number): void {
+    const before = this.#weight;
+    this.#weight += more;
+    this.#shared.weight += Math.max(this.#weight, OWN_WEIGHT) - Math.max(before, OWN_WEIGHT);
+    const mustPause =
+      this.#weight > (this.#shared.weight > SHARED_WEIGHT ? OWN_WEIGHT : LENT_WEIGHT);
+    if (mustPause === this.#isPaused) return;
+    this.#isPaused = mustPause;
+    if (mustPause) this.#source.pause();
+    else this.#source.resume();
   }
 
   reserved(): void {
@@ -213,21 +224,9 @@ class Relay {
   }
 
   #receive(bytes: Uint8Array): void {
-    const weight = weightOf(bytes);
-    this.#weight += weight;
-    this.#shared.weight += weight;
+    this.weigh(weightOf(bytes)); // first: a long frame is empty once it is sent
     this.#told = this.#progress;
     this.#channel.send(this.#source.id, bytes, this.#told);
-    this.#regulate();
-  }
-
-  #regulate(): void {
-    const weightMax = this.#shared.weight > SHARED_WEIGHT ? OWN_WEIGHT : LENT_WEIGHT;
-    const mustPause = this.#weight > weightMax;
-    if (mustPause === this.#isPaused) return;
-    this.#isPaused = mustPause;
-    if (mustPause) this.#source.pause();
-    else this.#source.resume();
   }
 }
 

@@ -8,8 +8,9 @@
  *
  * 1. Items arrive in the order in which they were given, and those of one turn in one message. A message costs each
  *    side about as much as a call of a socket, so the gain grows with the frames that share one.
- * 2. A message has at most `MESSAGE_BYTES`, or one longer frame. A frame that is kept holds no more memory than that.
+ * 2. A message has at most `MESSAGE_BYTES`, or one longer frame alone. A frame that is kept holds no more memory than that.
  * 3. Messages that come during a turn wait for its end. Node.js would deliver up to 1,000 in a row, with no timer between.
+ *    The main thread reads at once all that had come before: Raft defers its ticks so that heartbeats are read first.
  * 4. The network thread blocks while more than `BACKLOG_BYTES` of its messages are unread, as the sockets would stand
  *    still on a busy main thread. The main thread never blocks, so the two cannot wait for each other.
  */
@@ -54,10 +55,15 @@ export class ThreadChannel<Own extends Calls<Own>, Other extends Calls<Other>> {
   #byteCount = 0;
   /** Messages that wait for the end of this turn; `undefined` until its first has come. */
   #waiting: Message[] | undefined;
+  /** What is still unread of the backlog with which this turn began. */
+  #dueBytes = 0;
 
   constructor(end: ChannelEnd<Own>) {
     this.#end = end;
     end.port.on("message", (message: Message) => this.#arrive(message));
+    end.port.on("messageerror", (error: Error) => {
+      throw error; // without that message, the other end would wait for ever
+    });
   }
 
   /** The main thread copies the bytes, which it may send to others, too. The network thread gives long ones away. */
@@ -65,9 +71,9 @@ export class ThreadChannel<Own extends Calls<Own>, Other extends Calls<Other>> {
     const { length } = bytes;
     if (this.#byteCount + length > MESSAGE_BYTES) this.flush();
     if (length > MESSAGE_BYTES) {
-      const isWhole = length === bytes.buffer.byteLength; // a view is cloned with all of its buffer
-      const buffer = (isWhole ? bytes : new Uint8Array(bytes)).buffer as ArrayBuffer;
-      this.#post([[id, length, ...progress], buffer], this.#end.thread === "main" ? [] : [buffer]);
+      const isOwn = this.#end.thread === "network" && length === bytes.buffer.byteLength;
+      const buffer = (isOwn ? bytes : new Uint8Array(bytes)).buffer as ArrayBuffer;
+      this.#post([[id, length, ...progress], buffer], [buffer]);
       return;
     }
     this.#bytes.set(bytes, this.#byteCount);
@@ -119,17 +125,24 @@ export class ThreadChannel<Own extends Calls<Own>, Other extends Calls<Other>> {
   }
 
   #arrive(message: Message): void {
-    if (this.#waiting !== undefined) {
-      this.#waiting.push(message);
-      return;
+    const waiting = this.#waiting ?? this.#beginTurn(message);
+    if (this.#dueBytes <= 0) waiting.push(message);
+    else {
+      this.#dueBytes -= bytesOf(message);
+      this.#read(message);
     }
+  }
+
+  #beginTurn(first: Message): Message[] {
+    const { thread, backlog } = this.#end;
     const waiting: Message[] = [];
     this.#waiting = waiting;
+    this.#dueBytes = thread === "main" ? Atomics.load(backlog, 0) : bytesOf(first);
     setImmediate(() => {
       this.#waiting = undefined;
       for (const each of waiting) this.#read(each);
     });
-    this.#read(message);
+    return waiting;
   }
 
   #read(message: Message): void {

@@ -49,7 +49,9 @@ export function createThreadedNetwork(trace: Trace): Network {
 export function startWorker(workerData: unknown): Worker {
   const { Worker } = process.getBuiltinModule("node:worker_threads");
   const file = import.meta.url.endsWith(".ts") ? "network-worker.ts" : "network-worker.js";
-  return new Worker(new URL(file, import.meta.url), { workerData, execArgv: [] }); // loaders are not meant for it
+  // What the process preloads, such as an agent that opens a port, is not meant to run twice.
+  const { NODE_OPTIONS: _preloads, ...env } = process.env;
+  return new Worker(new URL(file, import.meta.url), { workerData, env, execArgv: [] });
 }
 
 /** A listener as this thread knows it. */

@@ -65,6 +65,19 @@ test("messages that follow each other without a gap let the turn end", async () 
   expect(await done.promise).toBe(2);
 });
 
+test("what has come before a turn is read before the actions that were deferred to it", async () => {
+  const { channel, seen } = pair();
+  await nextTurn();
+
+  for (const byte of [1, 2]) {
+    channel.send(1, Uint8Array.of(byte));
+    channel.flush();
+  }
+  await nextTurn();
+
+  expect(seen).toHaveLength(2);
+});
+
 test("the network thread waits while the main thread has 8 MiB to read", async () => {
   const [backlog, sent] = [sharedNumber(), sharedNumber()];
   const program = `import { workerData } from "node:worker_threads";

@@ -99,7 +99,7 @@ test("floods share a bound, slow down nobody else for good, and give back what t
   const other = await flood(server, 100, 40_000);
   other.connection.resume();
   await other.until(({ frames }) => frames.length === 100);
-  expect(receivedBy(floods)).toBeLessThan(13 * MIB);
+  expect(receivedBy(floods)).toBeLessThan(14 * MIB);
 
   for (const { connection } of floods) connection.close("discard");
   await Promise.all(floods.map((each) => each.closed()));
