@@ -42,6 +42,22 @@ test("over real sockets: many frames at once wait for one another", async () => 
   await server.close();
 });
 
+test("over real sockets: a client that goes while its frames wait is not taken for a slow reader", async () => {
+  const environment = createNodeEnvironment();
+  const databases = new EngineDatabases(environment, { commitMs: 2 });
+  const limits = { connectionRequestsMax: 1, slowReaderMs: 3_600_000 };
+  await using server = await Server.start(environment, { databases, port: 0, limits });
+  const client = await Peer.at(environment, `ws://127.0.0.1:${server.port}/v1`);
+  for (let id = 1001; id <= 1100; id++) {
+    client.send([id, RequestCode.PUT, 60_000, keyOf("a"), encodeDocument(id)]);
+  }
+  await client.answerTo(1001);
+
+  client.connection.close("discard");
+
+  await expect.poll(() => server.connectionCount).toBe(0);
+});
+
 /** Its listeners wait minutes for an upgrade, so that a short `handshakeTimeoutMs` holds only for the hello. */
 function patientWithUpgrades(): Environment {
   const real = createNodeEnvironment();

@@ -163,6 +163,11 @@ export class Outbox {
     let sent = 0;
     while (sent < frames.length && !this.#isBlocked) {
       if (connection.send(frames[sent++]!)) continue;
+      if (connection.bufferedBytes === 0) {
+        // The client has gone. Nothing drains, and a paused connection with unread frames would never report its end.
+        connection.close();
+        continue;
+      }
       this.#isBlocked = true;
       this.#stalledSinceMs = clock.monotonicMs();
     }
