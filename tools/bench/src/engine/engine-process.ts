@@ -14,6 +14,11 @@ import {
 const PROGRAM = join(import.meta.dirname, "engine-host.ts");
 /** What `kvs-server` is started with. */
 const NODE_FLAGS = ["--max-semi-space-size=16"];
+/**
+ * Compiled code is kept between starts, as the server's is: the compiler of TypeScript alone would hold more memory
+ * than the engine does beside its cache. A call in the program would come too late for the program's own file.
+ */
+const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../node_modules/.cache/compile");
 
 /** A store in a process of its own: see `EngineTasks`. */
 export class EngineProcess {
@@ -26,17 +31,26 @@ export class EngineProcess {
     this.#exited = once(process, "exit");
   }
 
-  /** Starts a process whose store is, or will be, in this folder. The folder is made if absent. */
-  static start(folder: string): EngineProcess {
+  /**
+   * Starts a process whose store is, or will be, in this folder. The folder is made if absent.
+   *
+   * @param prefix A command that becomes the program whose command line follows it.
+   */
+  static start(folder: string, prefix: readonly string[] = []): EngineProcess {
     mkdirSync(folder, { recursive: true });
     const stdio = ["ignore", "inherit", "inherit", "ipc"] as const;
-    const parameters = [...NODE_FLAGS, PROGRAM, folder];
-    return new EngineProcess(spawn(process.execPath, parameters, { stdio: [...stdio] }));
+    const [program, ...parameters] = [...prefix, process.execPath, ...NODE_FLAGS, PROGRAM, folder];
+    const env = { NODE_COMPILE_CACHE, ...process.env };
+    return new EngineProcess(spawn(program, parameters, { stdio: [...stdio], env }));
   }
 
   /** Starts a process, runs `body` with it, and ends the process, whatever becomes of `body`. */
-  static async use<T>(folder: string, body: (engine: EngineProcess) => Promise<T>): Promise<T> {
-    const engine = EngineProcess.start(folder);
+  static async use<T>(
+    folder: string,
+    body: (engine: EngineProcess) => Promise<T>,
+    prefix: readonly string[] = [],
+  ): Promise<T> {
+    const engine = EngineProcess.start(folder, prefix);
     try {
       return await body(engine);
     } finally {

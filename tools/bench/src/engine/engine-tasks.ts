@@ -5,9 +5,10 @@ import { type Random, assert, createRandom } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { Store, type StoreOptions, storePaths } from "@kvs/txn";
 import { cpuMicrosOf } from "../cpu.ts";
-import { runCallersUntil } from "../load.ts";
+import { runCallers, runCallersUntil } from "../load.ts";
 import { type LoopDelay, LoopDelayWatch } from "../loop-delay.ts";
 import { type Sample } from "../sample.ts";
+import { type EmbeddedStore } from "../stores/embedded-store.ts";
 import { toEmbedded } from "../stores/kvs-store.ts";
 import { fill } from "../stores/loaded-store.ts";
 import { keyOf, randomValues } from "../stores/sample-pairs.ts";
@@ -88,6 +89,8 @@ export class EngineTasks {
   readonly #random: Random = createRandom(process.pid);
   readonly #written = new WriteCounter();
   #store: Store | undefined;
+  /** That store, or a peer's. */
+  #embedded: EmbeddedStore | undefined;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -95,19 +98,27 @@ export class EngineTasks {
 
   /** Opens the store; recovers it, if its process was killed. */
   async open(options: Omit<StoreOptions, "path">): Promise<Opened> {
-    assert(this.#store === undefined, "a process has one store");
+    assert(this.#embedded === undefined, "a process has one store");
     const host = createNodeEnvironment({ root: this.#folder });
     const environment = { ...host, disk: countingDisk(host.disk, this.#written) };
     const cpuBefore = cpuMicrosOf();
     const startMs = performance.now();
     this.#store = await Store.open(environment, { path: STORE, ...options });
     const elapsedMs = performance.now() - startMs;
+    this.#embedded = toEmbedded(this.#store);
     return { elapsedMs, cpuMicros: cpuMicrosOf() - cpuBefore };
+  }
+
+  /** Opens LMDB in its place, for `fill`, `putCount` and `close`, as its manual advises for data larger than memory. */
+  async openLmdb(): Promise<void> {
+    assert(this.#embedded === undefined, "a process has one store");
+    const { openLmdbWith } = await import("../stores/lmdb-store.ts"); // only here: it takes memory
+    this.#embedded = await openLmdbWith(this.#folder, { noReadAhead: true });
   }
 
   /** Loads every pair into the empty store. */
   async fill({ keys, valueBytes }: Shape): Promise<void> {
-    await fill(toEmbedded(this.#opened), keys, randomValues(valueBytes));
+    await fill(this.#anyOpened, keys, randomValues(valueBytes));
   }
 
   async checkpoint(): Promise<void> {
@@ -117,6 +128,13 @@ export class EngineTasks {
   /** Bytes written to files since the process began. */
   async writtenBytes(): Promise<number> {
     return this.#written.bytes;
+  }
+
+  /** Puts so many random keys, durably. */
+  putCount(
+    parameters: Shape & { readonly callers: number; readonly puts: number },
+  ): Promise<Sample> {
+    return runCallers(parameters.callers, parameters.puts, this.#putter(parameters));
   }
 
   /** Puts random keys, durably, until it is enough. */
@@ -210,8 +228,14 @@ export class EngineTasks {
   }
 
   async close(): Promise<void> {
-    await this.#opened.close();
+    await this.#anyOpened.close();
     this.#store = undefined;
+    this.#embedded = undefined;
+  }
+
+  get #anyOpened(): EmbeddedStore {
+    assert(this.#embedded !== undefined, "the store was opened");
+    return this.#embedded;
   }
 
   get #opened(): Store {
@@ -220,13 +244,13 @@ export class EngineTasks {
   }
 
   #putter({ keys, valueBytes }: Shape): () => Promise<unknown> {
-    const store = this.#opened;
+    const store = this.#anyOpened;
     const random = this.#random;
     const values = randomValues(valueBytes);
     let next = 0;
     return () => {
       const value = values[next++ % values.length]!;
-      return store.batch([{ type: "put", key: keyOf(random.below(keys)), value }]);
+      return store.put(keyOf(random.below(keys)), value);
     };
   }
 }

@@ -35,7 +35,7 @@ export function residentMemory(): Measure {
     run: async (context) => {
       if (context.isWarmUp) return { value: 0 };
       const milliseconds = context.isQuick ? MIX_QUICK_MS : MIX_MS;
-      const shape = shapeOf(context);
+      const shape = largeShapeOf(context);
       return EngineProcess.use(folder, (engine) => watchMemory(engine, { ...shape, milliseconds }));
     },
   };
@@ -102,7 +102,7 @@ async function copyUnderLoad(context: RunContext): Promise<CopyResult> {
   const aloneMs = context.isQuick ? ALONE_QUICK_MS : ALONE_MS;
   return EngineProcess.use(folder, async (engine) => {
     await engine.call("open", { memoryBytes: CACHE_BYTES });
-    const load = { ...shapeOf(context), callers: CALLERS, aloneMs };
+    const load = { ...largeShapeOf(context), callers: CALLERS, aloneMs };
     const copy = await engine.call("copyUnderLoad", load);
     await engine.call("close", undefined);
     return copy;
@@ -115,12 +115,13 @@ async function largeStore(context: RunContext): Promise<string> {
   if (existsSync(folder)) return folder;
   await EngineProcess.use(folder, async (engine) => {
     await engine.call("open", { memoryBytes: CACHE_BYTES });
-    await engine.call("fill", shapeOf(context));
+    await engine.call("fill", largeShapeOf(context));
     await engine.call("close", undefined);
   });
   return folder;
 }
 
-function shapeOf({ isQuick }: RunContext): Shape {
+/** The pairs of a store of 2 GB. */
+export function largeShapeOf({ isQuick }: RunContext): Shape {
   return { keys: isQuick ? KEYS_QUICK : KEYS, valueBytes: VALUE_BYTES };
 }

@@ -5,8 +5,17 @@ import { type EmbeddedStore } from "./embedded-store.ts";
  * LMDB through its package for Node, keys and values as bytes: its fastest encoding. A write is
  * durable once `flushed` resolves. Its cache is the kernel's.
  */
-export async function openLmdb(folder: string): Promise<EmbeddedStore> {
+export function openLmdb(folder: string): Promise<EmbeddedStore> {
+  return openLmdbWith(folder, {});
+}
+
+/** LMDB, with other options. */
+export async function openLmdbWith(
+  folder: string,
+  options: { readonly noReadAhead?: boolean },
+): Promise<EmbeddedStore> {
   const store = open<Uint8Array, Uint8Array>({
+    ...options,
     path: `${folder}/lmdb`,
     encoding: "binary",
     keyEncoding: "binary",

@@ -4,6 +4,7 @@ import { assert } from "@kvs/env";
 import { runCallers, runCallersUntil, runOnce, runSlices } from "../load.ts";
 import { encryptedPut } from "../measures/encrypted-put.ts";
 import { hotCopies, residentMemory } from "../measures/large-store.ts";
+import { putLarge } from "../measures/put-large.ts";
 import {
   PEERS,
   type Pairs,
@@ -28,8 +29,7 @@ const SLICE_READS = 1024;
 const SCAN_ENTRIES = 10_000;
 /** Different keys with long values: 64 MB of data. */
 const LONG_PAIRS: Pairs = { full: 4096, quick: 256, valueBytes: 16 << 10 };
-/** For stores ten times as large as their caches. */
-const LARGE_PAIRS: Pairs = { ...SHORT_PAIRS, full: 2_000_000 };
+/** For a store ten times as large as its cache. */
 const COLD_PAIRS: Pairs = { ...SHORT_PAIRS, full: 10_000_000 };
 const KEY_BYTES = 16;
 
@@ -58,7 +58,7 @@ export const embeddedSuite: Suite = {
     batchInsert(["lmdb", "classic-level"]),
     scan(["lmdb", "classic-level"]),
     putLong(["lmdb"]),
-    putLarge(["lmdb"]),
+    putLarge(),
     getCold(["lmdb"]),
     space(["lmdb"]),
     ...loopDelays(),
@@ -217,19 +217,6 @@ function scan(peers: readonly string[]): Measure {
 function putLong(peers: readonly string[]): Measure {
   const shape = { id: "embedded.value-16k.64", unit: "1/s", peers, pairs: LONG_PAIRS };
   return onStores(shape, (subject, context) => putCount(subject, context.operations(4000)));
-}
-
-/** Durable writes to a store ten times as large as its cache. */
-function putLarge(peers: readonly string[]): Measure {
-  const shape = { id: "embedded.put-large.64", unit: "1/s", peers, pairs: LARGE_PAIRS };
-  const openOurs = withTenthInCache(LARGE_PAIRS);
-  const beforeSamples = (): string =>
-    dropPageCache()
-      ? "page cache emptied before the first sample; then the kernel's is as large as it likes"
-      : noteOnPageCache(false);
-  return onStores({ ...shape, openOurs, beforeSamples }, (subject, context) =>
-    putCount(subject, context.operations(10_000)),
-  );
 }
 
 /** Random reads of a store that was just opened, none of which is in memory. */
