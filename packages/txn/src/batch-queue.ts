@@ -166,8 +166,7 @@ export class BatchQueue {
     given?: Timestamp,
     writer?: BatchWriter,
   ): Promise<Timestamp> {
-    if (this.#isBusy) this.#parts.prefetch.note(batch);
-    await this.#acquireFor(batch.length);
+    await this.#acquireFor(batch);
     const { application, clock, delayMs } = this.#parts;
     const demand = demandOf(batch, this.#counter);
     try {
@@ -265,12 +264,15 @@ export class BatchQueue {
     throw guard.isPoisoned ? guard.error(outcome) : withoutEffect(error);
   }
 
-  async #acquireFor(batchBytes: number): Promise<void> {
+  async #acquireFor(batch: Uint8Array): Promise<void> {
     if (!this.#isBusy) return this.#acquire();
-    const held = batchBytes + WAITING_BATCH_BYTES;
+    const { prefetch } = this.#parts;
+    const held = batch.length + WAITING_BATCH_BYTES;
     if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloaded();
     this.#waitingBytes += held;
+    prefetch.note(batch);
     await this.#acquire();
+    prefetch.forget(batch);
     this.#waitingBytes -= held;
   }
 
@@ -329,20 +331,39 @@ export class LeafPrefetch {
   readonly #probe = new Probe();
   /** Ways that were gone, for the next ones: each is kilobytes large. At most `PREFETCHES_MAX`. */
   readonly #spare: Descent[] = [];
+  /** Batches for which no way was free yet, in the order of their turns. */
+  readonly #waiting: Uint8Array[] = [];
   #running = 0;
 
   constructor(parts: LeafPrefetchParts) {
     this.#parts = parts;
   }
 
-  /** Looks ahead for a batch. */
+  /** Looks ahead for a batch, now or when earlier leaves have arrived. It must stay unchanged until `forget`. */
   note(batch: Uint8Array): void {
     if (this.#parts.pager.frameCount < FRAMES_MIN) return;
+    this.#waiting.push(batch);
+    this.#goOn();
+  }
+
+  /** The batch has its turn. */
+  forget(batch: Uint8Array): void {
+    if (this.#waiting[0] === batch) this.#waiting.shift();
+  }
+
+  #goOn(): void {
+    while (this.#running < PREFETCHES_MAX && this.#waiting.length > 0) {
+      this.#fetchRows(this.#waiting.shift()!);
+    }
+  }
+
+  #fetchRows(batch: Uint8Array): void {
     const reader = this.#reader.reset(batch);
     for (let row = 0; row < ROWS_MAX && this.#running < PREFETCHES_MAX && reader.next(); row++) {
       this.#probe.setRange(batch, reader.keyFrom, reader.keyTo, NEWEST);
       this.#fetch(reader.tree);
     }
+    reader.release();
   }
 
   #fetch(tree: number): void {
@@ -360,6 +381,7 @@ export class LeafPrefetch {
       .finally(() => {
         this.#running--;
         this.#spare.push(descent);
+        this.#goOn();
       });
   }
 }
