@@ -10,6 +10,12 @@ const CACHES_MAX = 32;
 const UNDER_WAY_MAX = 2;
 /** A page that the system has in its memory takes a few microseconds. */
 const SLOW_PAGE_MS = 0.03;
+/** After so many blocks, an early one has arrived, and can show whether the system keeps them. */
+const SAMPLED_FROM_BLOCKS = 8;
+/** So many slow samples in a row are not the processor's fault. */
+const SLOW_SAMPLES_MAX = 3;
+/** Pages from one sample to the next: the system reads ahead of neighbours. */
+const SAMPLE_STRIDE = 131;
 
 /**
  * Reads pages, and has the system read their neighbours as well where it has to ask the disk: of a store
@@ -17,15 +23,19 @@ const SLOW_PAGE_MS = 0.03;
  * time of a few single ones. The neighbours stay in the system's memory, not in frames: there they would
  * push out what is used.
  *
- * A block of pages is read once, and only while single pages turn out to be slow.
+ * A block of pages is read once, and only while single pages turn out to be slow. Once the system drops blocks
+ * that were read earlier, as under a limit of memory, no more are read: each would push out another.
  */
 export class ReadAround {
   readonly #clock: Clock;
   readonly #file: File;
   readonly #seen: Set<number> = new Set();
+  /** The same blocks, in the order in which they were read. */
+  readonly #order: number[] = [];
   readonly #isForced: boolean;
   #blocksLeft: number;
   #underWay = 0;
+  #slowSamples = 0;
   /** Whether the disk was asked for the last page of a block that was not read. */
   #isSlow = false;
   /** What the blocks are read into; nobody looks at it. */
@@ -89,10 +99,27 @@ export class ReadAround {
 
   #begin(block: number): Uint8Array {
     this.#seen.add(block);
+    this.#order.push(block);
     this.#blocksLeft--;
     const waste = this.#waste ?? new Uint8Array(BLOCK_PAGES * PAGE_BYTES);
+    if (this.#order.length >= SAMPLED_FROM_BLOCKS) this.#sample(waste.subarray(0, PAGE_BYTES));
     this.#waste = this.#blocksLeft === 0 ? undefined : waste;
     return waste;
+  }
+
+  /** Reads a page of an early block, another one each time: the system keeps what was asked for twice. */
+  #sample(target: Uint8Array): void {
+    const count = this.#order.length;
+    const page = this.#order[count >>> 2]! * BLOCK_PAGES + ((count * SAMPLE_STRIDE) % BLOCK_PAGES);
+    const startMs = this.#clock.monotonicMs();
+    try {
+      this.#file.readAtSync(target, page * PAGE_BYTES);
+    } catch (error) {
+      if (!isKvsError(error)) throw error; // a request for that page reports it
+    }
+    const isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
+    this.#slowSamples = isSlow ? this.#slowSamples + 1 : 0;
+    if (this.#slowSamples === SLOW_SAMPLES_MAX) this.#blocksLeft = 0;
   }
 }
 

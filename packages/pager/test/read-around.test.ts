@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { toPageId, toPageLsn } from "../src/index.ts";
+import { ReadAround } from "../src/read-around.ts";
 import { makeWorld, openPager, readPageSync, writePage } from "./fixture.ts";
 
 test("a block is read once, whatever becomes of it, and every page has its own content", async () => {
@@ -22,4 +23,30 @@ test("a block is read once, whatever becomes of it, and every page has its own c
   expect(lengths.filter((bytes) => bytes > 4096)).toEqual([2 << 20]);
   expect(lengths.filter((bytes) => bytes === 4096)).toHaveLength(17);
   await pager.close();
+});
+
+const BLOCK_BYTES = 2 << 20;
+
+/** Reads a page of each of a hundred blocks, where the system keeps so many of them. Returns how many were read whole. */
+async function blocksRead(keptBlocks: number): Promise<number> {
+  const world = makeWorld();
+  const file = await world.environment.disk.open("file", { create: true });
+  const blocks: number[] = [];
+  let nowMs = 0;
+  world.onCall = ({ position = 0, bytes }) => {
+    const block = Math.floor(position / BLOCK_BYTES);
+    if (!blocks.slice(-keptBlocks).includes(block)) nowMs++;
+    if (bytes === BLOCK_BYTES) blocks.push(block);
+    return undefined;
+  };
+  const clock = { ...world.environment.clock, monotonicMs: () => nowMs };
+  const around = new ReadAround({ ...world.environment, clock }, file, 4096);
+  const page = new Uint8Array(4096);
+  for (let block = 0; block <= 100; block++) around.readSync(toPageId(block * 512 + 3), page);
+  return blocks.length;
+}
+
+test("blocks are read for as long as the system keeps them", async () => {
+  expect(await blocksRead(100)).toBe(100);
+  expect(await blocksRead(20)).toBeLessThan(40);
 });
