@@ -91,6 +91,8 @@ test("the rows that others ask for by name are there", () => {
       "server.cpu-micros-get",
       "server.cpu-micros-put",
       "server.main-thread-micros-put",
+      "server.thread-micros-get.64@plain",
+      "server.thread-micros-put.64@plain",
       ...[
         "get.64",
         "equality.64",

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
+import { mainThreadMicrosOf } from "../cpu.ts";
 import { type Operation, runCallers } from "../load.ts";
 import { type Sample } from "../sample.ts";
 import { keyTextOf } from "../stores/sample-pairs.ts";
@@ -67,6 +68,39 @@ export async function openKvs(context: RunContext): Promise<KvsKeyValues> {
   const database = await connect(server.url("app"));
   if (!isLoaded) await loadKvs(database, keyCountOf(context));
   return kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop());
+}
+
+/**
+ * One server, and a connection for each caller, as with many processes of an application. The processor time of a sample
+ * is that of the server's main thread.
+ */
+export function openKvsForMany(networkThread: "on" | "off"): OpenKeyValues {
+  return async (context) => {
+    const folder = join(context.folder, `kvs-thread-${networkThread}`);
+    const isLoaded = existsSync(folder);
+    const keys = keyCountOf(context);
+    const server = await KvsServer.start(folder, "--network-thread", networkThread);
+    const databases = [await connect(server.url("app"))];
+    if (!isLoaded) await loadKvs(databases[0]!, keys);
+    const run = async ({ operation, callers, operations }: KeyLoad): Promise<Sample> => {
+      while (databases.length < callers) databases.push(await connect(server.url("app")));
+      const idle = [...databases];
+      const before = mainThreadMicrosOf(server.pid);
+      const sample = await runCallers(callers, operations, async (index) => {
+        const database = idle.pop()!;
+        const key = keyAt(index, keys);
+        await (operation === "get" ? database.kv.get(key) : database.kv.put(key, VALUE));
+        idle.push(database);
+      });
+      const micros = mainThreadMicrosOf(server.pid) - before;
+      return { ...sample, cpuMicrosPerOp: micros / Math.max(callers, operations) };
+    };
+    const close = async (): Promise<void> => {
+      await Promise.all(databases.map((database) => database.close()));
+      await server.stop();
+    };
+    return { run, close };
+  };
 }
 
 /** One server that checks the role of its client, and records every write in its audit log. */

@@ -15,6 +15,7 @@ import {
   openAuditedKvs,
   openEtcd,
   openKvs,
+  openKvsForMany,
   openKvsWithRoles,
   openRedis,
   openTlsKvs,
@@ -25,6 +26,8 @@ import { waits } from "../servers/waits.ts";
 import { type Measure, type RunContext, type Suite } from "../suite.ts";
 
 const openOneEtcd = openEtcd(1);
+const openWithThread = openKvsForMany("on");
+const openWithoutThread = openKvsForMany("off");
 const TRANSACTIONS = 20_000;
 /** Five pairs vary by more than the 5 % that roles and audit may cost. Many short ones see the same machine. */
 const CLOSE_PAIRS = 41;
@@ -62,6 +65,8 @@ export const serverSuite: Suite = {
     cpuMicros("get", 200_000),
     cpuMicros("put", 100_000),
     mainThreadMicros(),
+    withThread("get", 10_000),
+    withThread("put", 6000),
     transactions(),
     ...waits(),
   ],
@@ -193,6 +198,21 @@ function mainThreadMicros(): Measure {
     const before = mainThreadMicrosOf(subject.pid);
     const sample = await subject.run({ operation: "put", callers: 512, operations });
     return { ...sample, value: (mainThreadMicrosOf(subject.pid) - before) / operations };
+  });
+}
+
+/** The main thread's time for a request of one of 64 connections, with a network thread and without. */
+function withThread(operation: KeyLoad["operation"], operations: number): Measure {
+  return keyValueLoad({
+    id: `server.thread-micros-${operation}.64`,
+    unit: "µs",
+    better: "less",
+    operation,
+    callers: 64,
+    operations,
+    open: openWithThread,
+    peers: { plain: openWithoutThread },
+    figureOf: ({ cpuMicrosPerOp }) => cpuMicrosPerOp,
   });
 }
 
