@@ -151,7 +151,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     flag: "--network-thread <when>",
     description: "a thread for sockets and TLS: on, off, or auto from 4 cores and 1 GB on",
     schema: choice("auto", "on", "off"),
-    fallback: "off",
+    fallback: "auto",
   },
   networkEncryption: {
     path: "network.encryption",
