@@ -1,7 +1,7 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
-import { createRandom } from "@kvs/env";
+import { type Connection, MemoryBudget, createRandom } from "@kvs/env";
 import { RequestCode } from "@kvs/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type Message, Peer } from "./peer.ts";
 import { type World, countKeys, keyOf, withServer } from "./world.ts";
 
@@ -251,5 +251,18 @@ test("ten thousand idle connections cost little, and others are served", async (
     const refused = await peer().catch((error: unknown) => String(error));
     expect(refused).toContain("NET_REJECTED");
     expect((await server.health()).checks.network).toBe("warn");
+  });
+});
+
+test("connections whose long frames are refused share no promise, which would keep them all", async () => {
+  await withServer({ budget: new MemoryBudget(1 << 20) }, async ({ peer }) => {
+    const start = vi.spyOn(Object.getPrototypeOf((await peer()).connection) as Connection, "start");
+    await Promise.all([peer(), peer()]);
+    const served = start.mock.calls.flatMap(([handlers]) => (handlers.announced ? [handlers] : []));
+    start.mockRestore();
+
+    const waits = served.map((handlers) => handlers.announced!(2 << 20));
+
+    expect(new Set(waits).size).toBe(2);
   });
 });

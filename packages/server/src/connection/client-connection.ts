@@ -92,8 +92,6 @@ export interface ConnectionHost {
 
 const HELLO = requestKind(RequestCode.HELLO)!;
 
-const NEVER: Promise<void> = new Promise(() => undefined);
-
 /** A partial frame counts as stalled after this time without new bytes. */
 const PART_MS = 2000;
 /** One request of a longer frame can take milliseconds. */
@@ -283,7 +281,7 @@ export class ClientConnection {
       return this.#host.environment.memory === undefined ? undefined : this.#reserve(frameBytes);
     }
     this.#hangUp(protocolError("PROTOCOL_HANDSHAKE", "a long frame must wait for the welcome"));
-    return NEVER; // nothing of it is read
+    return never(); // nothing of it is read
   }
 
   /** Takes memory for a long frame that is about to be read. */
@@ -292,7 +290,7 @@ export class ClientConnection {
     if (this.#state === "ending" || this.#state === "closed") return undefined;
     if (frameBytes > memory.limitBytes) {
       this.#hangUp(tooLong(frameBytes, memory));
-      return NEVER; // nothing of it is read
+      return never(); // nothing of it is read
     }
     const waiting = this.#takeMemory(reservedBytesFor(frameBytes, memory));
     const arrive = (): void => this.#expect(frameBytes);
@@ -603,6 +601,11 @@ export class ClientConnection {
     for (const release of this.#releases.splice(0)) release();
     this.#host.over(this);
   }
+}
+
+/** A new one each time: a shared promise would keep all who ever waited for it, and their sockets. */
+function never(): Promise<void> {
+  return new Promise(() => undefined);
 }
 
 function tooSilent(what: string, ms: number): KvsError {
