@@ -209,7 +209,7 @@ export interface Connection {
   /** Begins delivery. Called once, in the turn in which the connection was handed out. */
   start(handlers: ConnectionHandlers): void;
   /**
-   * Queues one frame. Frames sent one after the other leave together, at the end of the turn at the latest.
+   * Queues one frame. It leaves at the end of the turn at the latest.
    *
    * @param frame Belongs to the connection from now on; at least 1 byte.
    * @returns false once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`: stop until `drained` is

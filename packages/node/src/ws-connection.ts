@@ -4,8 +4,8 @@
  *   handed out ──start──▶ open ──(close, a fault)──▶ closing ──▶ gone ──(inbox empty)──▶ closed
  *                           └────────(the peer closes)────────────▲
  *
- * 1. Frames sent in one callback leave in one system call: the first corks the socket, the end of the
- *    callback uncorks it. Measured: 330,000 echoes of 64 bytes a second at 64 callers.
+ * 1. The first frame of a callback leaves at once: it is mostly the only one, and corking the socket makes a lone get
+ *    a fifth slower. Further frames cork it, and leave together at the end of the callback.
  * 2. While paused (also before `start`) nothing is delivered. What ws had already read waits in
  *    the inbox: at most one read of the socket and one frame, since its socket is paused as well.
  * 3. `#reason` is set once: from then on no frame is taken in or sent, and the socket is read to its
@@ -39,6 +39,10 @@ const FAULT_GRACE_MS = 1000;
 
 /** Of a long frame, what is read in one turn. Node.js reads up to 2 MiB of each socket: 50 ms for eight of them. */
 const SLICE_BYTES: number = 512 << 10;
+
+/** A server copies a frame up to this length behind its head, into Node's pool of buffers. A longer one goes beside its head. */
+const COPIED_BYTES = 4000;
+const RESOLVED: Promise<void> = Promise.resolve();
 
 /** Status codes of RFC 6455, section 7.4.1. */
 const STATUS_NORMAL = 1000;
@@ -93,6 +97,8 @@ export class WsConnection implements Connection {
   #nextLongBytes = 0;
   /** Whether a frame came. */
   #hasReceived = false;
+  /** Whether a frame was sent, and the promises that were due then have not all run. */
+  #hasSent = false;
   #isCorked = false;
   #wantsDrained = false;
   #isDeliveryScheduled = false;
@@ -154,9 +160,11 @@ export class WsConnection implements Connection {
   send(frame: Uint8Array): boolean {
     assert(frame.length > 0, "a frame has at least one byte");
     if (this.#reason !== undefined || this.#webSocket.readyState !== WebSocket.OPEN) return false;
-    this.#cork();
+    if (this.#hasSent) this.#cork();
+    else this.#noteFirst();
     // Without compression ws queues nothing, so frames stay in order.
     if (this.#isClient) this.#socket.write(binaryFrame(frame, randomInt(2 ** 32)));
+    else if (frame.length <= COPIED_BYTES) this.#socket.write(binaryFrame(frame, undefined));
     else this.#webSocket.send(frame, SEND_OPTIONS);
     const bufferedBytes = this.#webSocket.bufferedAmount;
     if (bufferedBytes <= SEND_BUFFER_BYTES) return true;
@@ -198,6 +206,15 @@ export class WsConnection implements Connection {
     assert(this.#isGone, "no more bytes arrive");
     this.#heads.discard();
   }
+
+  #noteFirst(): void {
+    this.#hasSent = true;
+    void RESOLVED.then(this.#forgetFirst);
+  }
+
+  readonly #forgetFirst = (): void => {
+    this.#hasSent = false;
+  };
 
   #cork(): void {
     if (this.#isCorked) return;
