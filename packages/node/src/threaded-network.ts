@@ -45,7 +45,11 @@ export function createThreadedNetwork(trace: Trace): Network {
   return new ThreadedNetwork(trace, startWorker);
 }
 
-/** Beside this file there is the source of the thread, or what was built from it. */
+/**
+ * Beside this file there is the source of the thread, or what was built from it.
+ *
+ * @internal The declarations of `kvsdb` must compile without the types of Node.js.
+ */
 export function startWorker(workerData: unknown): Worker {
   const { Worker } = process.getBuiltinModule("node:worker_threads");
   const file = import.meta.url.endsWith(".ts") ? "network-worker.ts" : "network-worker.js";
@@ -62,6 +66,7 @@ interface Port {
   closing?: Promise<void>;
 }
 
+/** @internal As `startWorker`. */
 export class ThreadedNetwork extends WsNetwork {
   readonly #trace: Trace;
   readonly #started = Promise.withResolvers<void>();
