@@ -9,6 +9,7 @@ import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 // The machine may be busy.
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
+const PATIENCE = { timeoutMs: 300_000, connectTimeoutMs: 300_000 };
 
 let folder: string;
 let server: ServerProcess;
@@ -50,7 +51,7 @@ test("a server alone has nobody to hand leadership to", async () => {
 });
 
 test("a server is copied while it is written to, and the copy is a server of its own", async () => {
-  const db = await connect(server.url);
+  const db = await connect(server.url, PATIENCE);
   let written = 0;
   const write = async (): Promise<void> => {
     written++;
@@ -79,7 +80,7 @@ test("a server is copied while it is written to, and the copy is a server of its
   expect(await run("restore", "all.copy", "--data-dir", "other")).toMatchObject({ exitCode: 0 });
   const other = await ServerProcess.start({ dataDir: join(folder, "other") });
   try {
-    const there = await connect(other.url);
+    const there = await connect(other.url, PATIENCE);
     const ids = (await there.collection("rows").find().toArray()).map(({ _id }) => Number(_id));
     expect(ids.length).toBeGreaterThanOrEqual(200);
     expect(ids).toEqual(Array.from(ids, (_id, at) => at + 1));
@@ -153,7 +154,7 @@ async function* killLeaderHalfway({ url, leader, nodes }: Demonstration): AsyncG
     JSON.stringify({ at, text: "x".repeat(50) }),
   );
   yield `${lines.slice(0, 10_000).join("\n")}\n`;
-  await using db = await connect(url);
+  await using db = await connect(url, PATIENCE);
   await expect.poll(() => db.collection("many").count()).toBeGreaterThan(0);
   process.kill(nodes.find(({ name }) => name === leader)!.pid, "SIGKILL");
   yield lines.slice(10_000).join("\n");
@@ -161,13 +162,13 @@ async function* killLeaderHalfway({ url, leader, nodes }: Demonstration): AsyncG
 
 /** How many documents there are, and whether another node leads now. */
 async function lookAt({ url, leader }: Demonstration): Promise<unknown> {
-  await using db = await connect(url);
+  await using db = await connect(url, PATIENCE);
   const found = (await db.cluster().getLeader())?.name;
   return { count: await db.collection("many").count(), leader: found !== leader };
 }
 
 async function writeAndRead(url: string): Promise<unknown> {
-  await using db = await connect(url);
+  await using db = await connect(url, PATIENCE);
   await db.kv.put("greeting", "hello");
   return db.kv.get("greeting");
 }

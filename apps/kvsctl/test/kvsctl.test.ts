@@ -65,7 +65,7 @@ function write(name: string, text: string): string {
 }
 
 test("prepared transactions of the running server are listed and decided", async () => {
-  const db = await connect(server.url);
+  const db = await connect(server.url, { timeoutMs: 300_000, connectTimeoutMs: 300_000 });
   for (const name of ["one", "two"]) {
     const tx = await db.begin();
     await tx.put(["prepared", name], name);

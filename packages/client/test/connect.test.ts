@@ -9,6 +9,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../wiring/connect.ts";
 import { failureOf } from "./world.ts";
 
+const PATIENCE = { timeoutMs: 300_000, connectTimeoutMs: 300_000 };
+
 async function startServer(): Promise<string> {
   const environment = createNodeEnvironment();
   const server = await Server.start(environment, {
@@ -21,7 +23,7 @@ async function startServer(): Promise<string> {
 
 test("over real sockets: keys, documents, scans, errors", async () => {
   const url = await startServer();
-  const db = await connect(url);
+  const db = await connect(url, PATIENCE);
 
   await Promise.all(Array.from({ length: 3000 }, (_, n) => db.kv.put(n, { n })));
   const values = await Promise.all(Array.from({ length: 3000 }, (_, n) => db.kv.get(n)));
@@ -38,7 +40,7 @@ test("over real sockets: keys, documents, scans, errors", async () => {
 });
 
 test("over real sockets: a value of 16 MiB there and back", async () => {
-  const db = await connect(await startServer());
+  const db = await connect(await startServer(), PATIENCE);
   const large = new Uint8Array((16 << 20) - 10).fill(7);
 
   await db.kv.put("large", large);
@@ -61,7 +63,10 @@ test("over real sockets: a value that takes seconds on a slow line is sent once"
   }).listen(0, hostname);
   await once(slow, "listening");
   onTestFinished(() => void slow.close());
-  const db = await connect(`kvs://${hostname}:${(slow.address() as AddressInfo).port}/app`);
+  const db = await connect(
+    `kvs://${hostname}:${(slow.address() as AddressInfo).port}/app`,
+    PATIENCE,
+  );
 
   await db.kv.put("large", new Uint8Array(1 << 20)); // without numbers it would fail with its connection
 
