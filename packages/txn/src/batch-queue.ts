@@ -314,6 +314,8 @@ const PREFETCHES_MAX = 32;
 const ROWS_MAX = 64;
 /** With fewer frames the leaves would push each other out. */
 const FRAMES_MIN = 1024;
+/** Of the frames: so many batches wait for a way at most. The leaves of more would be evicted before their turn. */
+const WAITING_SHARE = 1 / 8;
 
 export interface LeafPrefetchParts {
   readonly pager: Pager;
@@ -341,7 +343,8 @@ export class LeafPrefetch {
 
   /** Looks ahead for a batch, now or when earlier leaves have arrived. It must stay unchanged until `forget`. */
   note(batch: Uint8Array): void {
-    if (this.#parts.pager.frameCount < FRAMES_MIN) return;
+    const { frameCount } = this.#parts.pager;
+    if (frameCount < FRAMES_MIN || this.#waiting.length >= frameCount * WAITING_SHARE) return;
     this.#waiting.push(batch);
     this.#goOn();
   }

@@ -4,35 +4,51 @@ import { expect, test } from "vitest";
 
 import { bytes, newStorage, put, withStore } from "./fixture.ts";
 
-const CALLERS = 100;
 /** More than a leaf holds. */
 const ROWS_APART = 5;
-const READ_MS = 10;
 
-const keyOf = (row: number): string => `row ${String(row).padStart(4, "0")}`;
+const keyOf = (row: number): string => `row ${String(row).padStart(5, "0")}`;
 
-test("the leaves of all batches that wait are read side by side, however many wait", async () => {
+/** Each caller puts into a leaf of its own, all at once, with a cold cache of 1,024 pages. */
+async function putIntoColdLeaves(
+  callers: number,
+  readMs: number,
+): Promise<{ simulatedMs: number; reads: number }> {
   const storage = newStorage();
-  const rows = Array.from({ length: CALLERS * ROWS_APART }, (_, row) => ({
+  const rows = Array.from({ length: callers * ROWS_APART }, (_, row) => ({
     key: bytes(keyOf(row)),
     value: new Uint8Array(900),
   }));
   await withStore(storage, (store) => store.load(rows).then(() => store.close()));
-  const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
-    operation === "readAt" ? { type: "delay", micros: READ_MS * 1000 } : undefined;
-
-  const simulatedMs = await withStore(
+  let reads = 0;
+  const onCall = ({ operation }: DiskCall): DiskVerdict | undefined => {
+    if (operation.startsWith("write")) return { type: "delay", micros: 1000 };
+    if (operation !== "readAt") return undefined;
+    reads++;
+    return { type: "delay", micros: readMs * 1000 };
+  };
+  return withStore(
     storage,
     async (store, { clock }) => {
-      const startMs = clock.monotonicMs();
+      const [startMs, readsBefore] = [clock.monotonicMs(), reads];
       const putOne = (caller: number): Promise<unknown> =>
-        store.batch([put(keyOf(caller * ROWS_APART), "short")]);
-      await Promise.all(Array.from({ length: CALLERS }, (_, caller) => putOne(caller)));
-      return clock.monotonicMs() - startMs;
+        store.batch([put(keyOf(((caller * 1237) % callers) * ROWS_APART), "short")]);
+      await Promise.all(Array.from({ length: callers }, (_, caller) => putOne(caller)));
+      return { simulatedMs: clock.monotonicMs() - startMs, reads: reads - readsBefore };
     },
     { store: { memoryBytes: 1024 * PAGE_BYTES }, world: { disk: { onCall } } },
   );
+}
 
-  expect(simulatedMs).toBeGreaterThan(READ_MS);
-  expect(simulatedMs).toBeLessThan((CALLERS / 10) * READ_MS);
+test("the leaves of a hundred batches that wait are read side by side", async () => {
+  const { simulatedMs } = await putIntoColdLeaves(100, 10);
+
+  expect(simulatedMs).toBeGreaterThan(10);
+  expect(simulatedMs).toBeLessThan(100);
+});
+
+test("no leaves are read so far ahead that the cache drops them before their turn", async () => {
+  const { reads } = await putIntoColdLeaves(2000, 0.2);
+
+  expect(reads).toBeLessThan(2200);
 });
