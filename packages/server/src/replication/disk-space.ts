@@ -1,5 +1,5 @@
 import { type Environment, KvsError, Mutex, sleep } from "@kvs/env";
-import { type NodeId, type RaftNode } from "@kvs/raft";
+import { type RaftNode } from "@kvs/raft";
 import { type WalLogStore } from "@kvs/raft/wal";
 import { type Store } from "@kvs/txn";
 
@@ -35,8 +35,8 @@ export interface DiskSpaceParts {
   readonly log: Pick<WalLogStore, "missingBytes" | "prune" | "segmentBytes">;
   /** Absent while it is being opened. */
   readonly node: () => RaftNode | undefined;
-  /** The node that could lead instead. */
-  readonly successor: () => NodeId | undefined;
+  /** Hands leadership to another node, if there is one that could lead. */
+  readonly handOver: () => Promise<void> | undefined;
 }
 
 /**
@@ -258,11 +258,8 @@ export class DiskSpace {
     const nowMs = this.#parts.environment.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#gaveWayMs < GIVE_WAY_MS) return false;
     this.#gaveWayMs = nowMs;
-    const node = this.#parts.node();
-    const successor = this.#parts.successor();
-    if (node === undefined || successor === undefined) return false;
-    await node.transferLeadership(successor).catch(() => undefined); // nobody took it
-    return node.role !== "leader";
+    await this.#parts.handOver()?.catch(() => undefined); // nobody took it
+    return this.#parts.node()?.role !== "leader";
   }
 
   async #dropLog(): Promise<void> {

@@ -61,10 +61,11 @@ export class Leadership {
     return state.leading !== undefined && state.leading.transfer === undefined;
   }
 
-  /** Hands leadership over. @throws {KvsError} as `RaftNode.transferLeadership`. */
-  transfer(to: NodeId): Promise<void> {
+  /** Hands leadership over, if there is a node to take it. @throws {KvsError} as `RaftNode.transferLeadership`. */
+  async transfer(to: NodeId | undefined): Promise<void> {
+    if (to === undefined) return;
     this.#tell();
-    return this.#parts.node.transferLeadership(to).finally(() => this.#tell());
+    await this.#parts.node.transferLeadership(to).finally(() => this.#tell());
   }
 
   /** The pipe of the current term. @throws {KvsError} `NOT_LEADER`. */

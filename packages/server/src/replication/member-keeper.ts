@@ -50,6 +50,8 @@ export interface MemberKeeperParts {
   readonly settings: MembershipSettings;
   /** Whether this node leads, and takes writes. */
   readonly isLeading: () => boolean;
+  /** Hands leadership to another node, if there is one that could lead. */
+  readonly handOver: () => Promise<void>;
   /** Called when the list has changed. */
   readonly changed: (list: MemberList) => Promise<void>;
   /** Whether the book is out of date because it comes from another cluster. */
@@ -177,17 +179,15 @@ export class MemberKeeper {
 
   /** Removes a leaving member that has no successor to wait for. */
   async #letGo(list: MemberList, configuration: Configuration): Promise<boolean> {
-    const { node, roster, book, quorum } = this.#parts;
+    const { node, roster, book, handOver } = this.#parts;
     const leaving = list.members.find(({ isLeaving, id, successor }) => {
       return isLeaving && (successor === 0 || !isMember(configuration, id));
     });
     if (leaving === undefined) return false;
     if (!isMember(configuration, leaving.id)) {
       await book.changeMembers((now) => dropMember(now, leaving.id));
-    } else if (leaving.id === roster.self) {
-      const successor = quorum.successor();
-      if (successor !== undefined) await node.transferLeadership(successor);
-    } else await node.changeMembership([{ type: "remove", node: leaving.id }]);
+    } else if (leaving.id === roster.self) await handOver();
+    else await node.changeMembership([{ type: "remove", node: leaving.id }]);
     return true;
   }
 

@@ -36,6 +36,8 @@ export interface MemberServiceParts {
 export interface MemberService {
   readonly membership: Membership;
   readonly quorum: Quorum;
+  /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
+  handOver(): Promise<void>;
   /** Tells where this node is reached: host and port. */
   listensAt(address: string): void;
   /** A node of this cluster, or of another one, opened a connection and says where it listens. */
@@ -77,6 +79,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
     ...(address !== undefined && { address }),
     ...(isRenamed(roster, cluster) && { name: cluster.nodeName }),
   });
+  const handOver = (): Promise<void> => replica.leadership.transfer(quorum.successor());
   const keeper = new MemberKeeper({
     environment,
     node,
@@ -85,6 +88,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
     quorum,
     settings,
     self,
+    handOver,
     follow: () => formats.follow(),
     read: () => (isWitness ? witnessList.read() : book.read()),
     isLeading: () => replica.leadership.engine !== undefined,
@@ -94,6 +98,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
   });
   return {
     quorum,
+    handOver,
     membership: new Membership({ environment, node, roster, book, quorum, settings, file }),
     listensAt: (where) => {
       address = where;

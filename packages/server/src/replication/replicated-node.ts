@@ -343,7 +343,7 @@ async function openParts(
     store: () => state.store,
     log,
     node: () => node,
-    successor: () => members?.quorum.successor(),
+    handOver: () => members?.handOver(),
   });
   const hasRoom = (bytes: number): boolean => diskSpace.hasSpaceForEntries(bytes);
   const entries = entryMemory(environment.memory);

@@ -75,6 +75,13 @@ export interface ClusterWorld {
 const NAMES = ["n1", "n2", "n3"];
 const PORT = 5000;
 
+/** The node's role each time that it tells of a change of `isLeading`. One that hands over does so while it still leads. */
+export function rolesAtChanges(node: ReplicatedNode): readonly string[] {
+  const roles: string[] = [];
+  node.onLeadership(() => roles.push(node.raft.role));
+  return roles;
+}
+
 export async function withNodes(
   options: ClusterWorldOptions,
   body: (world: ClusterWorld) => Promise<void>,

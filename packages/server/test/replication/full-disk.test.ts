@@ -4,7 +4,7 @@ import { type SimStorage } from "@kvs/sim";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { hasTurn } from "../../../../vitest.config.ts";
 import { DiskSpace } from "../../src/replication/disk-space.ts";
-import { type ClusterWorld, withNodes } from "./cluster-world.ts";
+import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 
 const BALLAST = "ballast";
 const VALUE = "x".repeat(100_000);
@@ -143,6 +143,7 @@ for (const who of (["leader", "follower"] as const).filter((_, at) => hasTurn(at
       const first = await world.leader();
       await (await world.app(first)).kv.put("first", 1);
       const full = who === "leader" ? first : ["n1", "n2", "n3"].find((name) => name !== first)!;
+      const roles = rolesAtChanges(world.node(full));
       fillUp(world, full);
 
       const isStored = async (at: number): Promise<boolean> => {
@@ -156,7 +157,7 @@ for (const who of (["leader", "follower"] as const).filter((_, at) => hasTurn(at
       };
       for (let at = 0; at < 100; at++) await world.until(() => isStored(at));
       const leading = await world.leader();
-      if (who === "leader") expect(leading).not.toBe(full);
+      if (who === "leader") expect([leading === full, roles[0]]).toEqual([false, "leader"]);
 
       giveBack(world, full);
       const last = world.node(leading).raft.appliedIndex;

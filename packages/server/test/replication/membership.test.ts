@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { hasTurn } from "../../../../vitest.config.ts";
 import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
-import { type ClusterWorld, withNodes } from "./cluster-world.ts";
+import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, idsOf, join, roleOf } from "./growth.ts";
 
 const ALONE = { names: ["n1"], spares: ["n2", "n3", "n4"] };
@@ -162,8 +162,10 @@ test("the leader can be taken out: another one leads, and it is gone", async () 
     const first = await leader();
     const writer = new Writer(world);
     await writer.write(20);
+    const roles = rolesAtChanges(node(first));
     await node(first).leaveCluster(first);
     const second = await leader(first);
+    expect(roles[0]).toBe("leader");
     await until(() => node(second).status().members.length === 2);
 
     await writer.write(20);

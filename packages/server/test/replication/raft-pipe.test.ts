@@ -37,7 +37,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
         prune: async () => void (isFreed && (free.freeBytes = 8 << 20)),
       },
       node: () => node,
-      successor: () => undefined,
+      handOver: () => undefined,
     } as unknown as DiskSpaceParts);
     const machine = { nowTs: 0 } as StoreMachine;
     const pipe = new RaftPipe({
