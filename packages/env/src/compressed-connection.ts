@@ -95,6 +95,10 @@ export class CompressedConnection implements Connection {
     return this.#inner.isEncrypted === true;
   }
 
+  get isOpen(): boolean {
+    return !this.#isClosed && this.#inner.isOpen !== false;
+  }
+
   get bufferedBytes(): number {
     return this.#queuedBytes + this.#inner.bufferedBytes;
   }

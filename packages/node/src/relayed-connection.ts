@@ -77,6 +77,10 @@ export class RelayedConnection implements Connection, ByteStream {
     return this.#closed.promise;
   }
 
+  get isOpen(): boolean {
+    return this.#reason === undefined;
+  }
+
   get bufferedBytes(): number {
     return this.#state === "open" ? this.#sentBytes - this.#writtenBytes : 0;
   }
@@ -88,7 +92,7 @@ export class RelayedConnection implements Connection, ByteStream {
 
   send(frame: Uint8Array): boolean {
     assert(frame.length > 0, "a frame has at least one byte");
-    if (this.#reason !== undefined) return false;
+    if (!this.isOpen) return false;
     this.#sentBytes += frame.length;
     if (this.bufferedBytes > SEND_BUFFER_MAX_BYTES) this.#end("overflow", "discard");
     else this.#channel.send(this.#relay, frame);

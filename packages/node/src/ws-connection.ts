@@ -142,6 +142,10 @@ export class WsConnection implements Connection {
     return this.#heads.isGathering;
   }
 
+  get isOpen(): boolean {
+    return this.#reason === undefined && this.#webSocket.readyState === WebSocket.OPEN;
+  }
+
   get bufferedBytes(): number {
     return this.#isGone ? 0 : this.#webSocket.bufferedAmount;
   }
@@ -159,7 +163,7 @@ export class WsConnection implements Connection {
 
   send(frame: Uint8Array): boolean {
     assert(frame.length > 0, "a frame has at least one byte");
-    if (this.#reason !== undefined || this.#webSocket.readyState !== WebSocket.OPEN) return false;
+    if (!this.isOpen) return false;
     if (this.#hasSent) this.#cork();
     else this.#noteFirst();
     // Without compression ws queues nothing, so frames stay in order.

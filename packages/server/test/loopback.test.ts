@@ -1,5 +1,5 @@
 import { encodeDocument } from "@kvs/codec";
-import { type Environment } from "@kvs/env";
+import { type Connection, type Environment, SEND_BUFFER_BYTES } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { RequestCode } from "@kvs/protocol";
 import { once } from "node:events";
@@ -52,6 +52,27 @@ test("over real sockets: a client that goes while its frames wait is not taken f
     client.send([id, RequestCode.PUT, 60_000, keyOf("a"), encodeDocument(id)]);
   }
   await client.answerTo(1001);
+
+  client.connection.close("discard");
+
+  await expect.poll(() => server.connectionCount).toBe(0);
+});
+
+test("over real sockets: a slow reader that goes is not waited for", async () => {
+  const environment = createNodeEnvironment();
+  const { network } = environment;
+  const listen = network.listen.bind(network);
+  let accepted: Connection | undefined;
+  network.listen = (options) =>
+    listen({ ...options, connection: (each) => options.connection((accepted = each)) });
+  const databases = new EngineDatabases(environment);
+  const limits = { connectionRequestsMax: 1, slowReaderMs: 3_600_000 };
+  await using server = await Server.start(environment, { databases, port: 0, limits });
+  const client = await Peer.at(environment, `ws://127.0.0.1:${server.port}/v1`);
+  await client.fields(RequestCode.PUT, keyOf("a"), encodeDocument(new Uint8Array(2 << 20)));
+  client.connection.pause();
+  for (let id = 1001; id <= 1100; id++) client.send([id, RequestCode.GET, 60_000, keyOf("a")]);
+  await expect.poll(() => accepted!.bufferedBytes).toBeGreaterThan(SEND_BUFFER_BYTES);
 
   client.connection.close("discard");
 

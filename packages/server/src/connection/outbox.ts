@@ -163,7 +163,7 @@ export class Outbox {
     let sent = 0;
     while (sent < frames.length && !this.#isBlocked) {
       if (connection.send(frames[sent++]!)) continue;
-      if (connection.bufferedBytes === 0) {
+      if (connection.isOpen === false) {
         // The client has gone. Nothing drains, and a paused connection with unread frames would never report its end.
         connection.close();
         continue;
@@ -224,9 +224,10 @@ export class Outbox {
     this.account();
   }
 
-  /** Whether the client has read none of its pending answers for `patienceMs`. */
+  /** Whether the client has read none of its pending answers for `patienceMs`, or has gone without them. */
   isStalled(nowMs: number, patienceMs: number): boolean {
     if (!this.#isBlocked) return false;
+    if (this.#parts.connection.isOpen === false) return true;
     const unsentBytes = this.#unsentBytes;
     if (unsentBytes < this.#stalledBytes) this.#stalledSinceMs = nowMs;
     this.#stalledBytes = unsentBytes;

@@ -71,6 +71,7 @@ export class Side {
     check(reasons.includes(this.closed[0]!), `closed because of ${this.closed[0]}`);
     check(!this.isDisordered, "no frame comes after closed");
     check(!this.connection.send(new Uint8Array(1)), "a closed connection takes no frame");
+    check(this.connection.isOpen !== true, "a closed connection is not open");
   }
 }
 

@@ -164,6 +164,7 @@ function closeCases(): NetworkCase[] {
           for (const [index, bytes] of lengths.entries()) {
             client.connection.send(numberedFrame(index, bytes));
           }
+          check(client.connection.isOpen !== false, "it is open until it is closed");
           client.connection.close();
           client.connection.close();
           check(!client.connection.send(new Uint8Array(1)), "a closing connection takes no frame");
