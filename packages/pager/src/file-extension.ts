@@ -2,7 +2,7 @@ import { KvsError, assert, writeFullyAt } from "@kvs/env";
 import { BITMAP_BITS, type Extent, FIRST_BITMAP_PAGE, bitOf } from "./bitmap.ts";
 import { type PageFile } from "./page-file.ts";
 import { PAGE_BYTES, PAGE_HEADER_BYTES, pageIdOf, setPageLsn } from "./page-header.ts";
-import { type PageId, type PageLsn } from "./page-id.ts";
+import { FILE_PAGES_MAX, type PageId, type PageLsn } from "./page-id.ts";
 import { type PageSealer } from "./page-sealer.ts";
 import { PageView } from "./page-view.ts";
 import { diskFull, fileFull, writeFailed } from "./pager-error.ts";
@@ -17,8 +17,7 @@ const WRITES_MAX = 4;
 const SYNC_PAGES = 512;
 /** Free pages left at the end, as after any growth: a delete needs some when the disk is full. */
 const SPARE_PAGES = 16;
-/** Page ids are 32 bits wide. */
-const PAGES_MAX: number = 2 ** 32 - SPARE_PAGES;
+const END_MAX: number = FILE_PAGES_MAX - SPARE_PAGES;
 
 export interface FileExtensionParts {
   readonly file: PageFile;
@@ -87,7 +86,7 @@ export class FileExtension {
    */
   async room(): Promise<void> {
     const { file } = this.#parts.file;
-    if (this.#end >= PAGES_MAX) throw fileFull(file.path, this.#end);
+    if (this.#end >= END_MAX) throw fileFull(file.path, this.#end);
     await this.#makeRoom();
     while (bitOf(this.#end as PageId) <= FIRST_BITMAP_PAGE) await this.#addZeros();
   }
@@ -96,7 +95,7 @@ export class FileExtension {
   nextExtent(countMax: number): Extent<PageId> {
     const first = this.#end as PageId;
     const inBuffer = this.#bufferFirst + this.#bufferPages - first;
-    const count = Math.min(countMax, inBuffer, BITMAP_BITS - bitOf(first), PAGES_MAX - first);
+    const count = Math.min(countMax, inBuffer, BITMAP_BITS - bitOf(first), END_MAX - first);
     assert(count >= 1 && bitOf(first) > FIRST_BITMAP_PAGE, "room was made for a page");
     return { first, count };
   }

@@ -2,13 +2,11 @@ import { assert } from "@kvs/env";
 import { BITMAP_BITS, FIRST_BITMAP_PAGE, type Extent, bitOf, hasBit } from "./bitmap.ts";
 import { HEADER_COPIES } from "./file-header.ts";
 import { PAGE_HEADER_BYTES, PAGE_BYTES, PAGE_BITMAP, pageType } from "./page-header.ts";
-import { type PageId } from "./page-id.ts";
+import { FILE_PAGES_MAX, type PageId } from "./page-id.ts";
 import { type PageView } from "./page-view.ts";
 import { type PageFault } from "./pager-error.ts";
 import { RegionBits } from "./region-bits.ts";
 
-/** Page ids are 32 bits wide; the last region is cut off there. */
-const PAGES_MAX = 2 ** 32;
 /** An extent of this many pages is worth taking although more were asked for: 32 KiB in a row. */
 const EXTENT_PAGES_MIN = 8;
 /** Regions looked into for a long extent before a shorter one has to do. */
@@ -98,7 +96,7 @@ export class FreeSpace {
     const wanted = Math.min(countMax, BITMAP_BITS);
     const inside = this.#find(wanted, this.#parts.pageCount());
     if (inside.count >= wanted || this.#isGoodEnough(inside)) return this.#give(inside);
-    const anywhere = this.#find(wanted, PAGES_MAX);
+    const anywhere = this.#find(wanted, FILE_PAGES_MAX);
     if (anywhere.count > inside.count) this.#needFile(anywhere);
     if (inside.count === 0) this.#parts.needPages(1); // all page ids are taken
     return this.#give(inside);
@@ -273,7 +271,7 @@ function bitmapPage(region: number): PageId {
 
 /** Pages that a region covers: all that its page has bits for, but in the very last one. */
 function regionLength(region: number): number {
-  return Math.max(0, Math.min(BITMAP_BITS, PAGES_MAX - region * BITMAP_BITS));
+  return Math.max(0, Math.min(BITMAP_BITS, FILE_PAGES_MAX - region * BITMAP_BITS));
 }
 
 /** The region that a page lies in. */

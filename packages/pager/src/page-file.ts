@@ -17,13 +17,11 @@ import {
   headerPageOf,
 } from "./file-header.ts";
 import { PAGE_BYTES } from "./page-header.ts";
-import { type PageId } from "./page-id.ts";
+import { FILE_PAGES_MAX, type PageId } from "./page-id.ts";
 import { sealedKeyOf } from "./page-seal.ts";
 import { type PageSealer } from "./page-sealer.ts";
 import { diskFull, fileFull, noHeader, writeFailed } from "./pager-error.ts";
 
-/** Page ids are 32 bits wide. */
-const PAGES_MAX = 2 ** 32;
 /** The file grows by at least this many pages, */
 const GROW_PAGES_MIN = 16;
 /** or by its size divided by this, */
@@ -119,7 +117,7 @@ export class PageFile {
     assert(Number.isInteger(pages) && pages >= 1, "a file grows by whole pages");
     assert(!this.#isExtended, "no zeros are written where the file is being extended");
     const target = this.#pageCount + pages;
-    if (target > PAGES_MAX) throw fileFull(this.#path, this.#pageCount);
+    if (target > FILE_PAGES_MAX) throw fileFull(this.#path, this.#pageCount);
     const before = this.#growing;
     const own = before.then(() => this.#growTo(target));
     this.#growing = own.catch(() => undefined); // the next in line tries for itself
@@ -234,7 +232,7 @@ export class PageFile {
   async #growTo(target: number): Promise<void> {
     const missing = target - this.#pageCount;
     if (missing <= 0) return;
-    const generous = Math.min(this.#pageCount + this.growthFor(missing), PAGES_MAX);
+    const generous = Math.min(this.#pageCount + this.growthFor(missing), FILE_PAGES_MAX);
     try {
       await this.#allocate(generous).catch(async (error: unknown) => {
         if (generous === target || !isKvsError(error, "DISK_FULL")) throw error;

@@ -15,6 +15,9 @@ export type PageLsn = number & { readonly [lsnBrand]: true };
 /** No page: pages 0 and 1 are the file's headers, so 0 never names a page of content. */
 export const NO_PAGE: PageId = 0 as PageId;
 
+/** Page ids are 32 bits wide. */
+export const FILE_PAGES_MAX: number = 2 ** 32;
+
 /** Names the page with this number. */
 export function toPageId(value: number): PageId {
   assert(value >>> 0 === value, "a page id is an integer in [0, 2^32)");
