@@ -74,6 +74,18 @@ export class Membership {
 
   /** Admits a node that has a token. A repeated attempt gets the same answer. */
   async join(request: JoinRequest): Promise<Invitation> {
+    const { roster, quorum } = this.#parts;
+    try {
+      return await this.#join(request);
+    } catch (error) {
+      if (!isKvsError(error, "NODE_EXISTS")) throw error;
+      const id = roster.idOf(String(error.details["name"]));
+      if (id === undefined || !(await quorum.provesSilent(id))) throw error;
+      return this.#join(request);
+    }
+  }
+
+  async #join(request: JoinRequest): Promise<Invitation> {
     const { environment, book } = this.#parts;
     checkRequest(request);
     const proof = proofOf(environment, request.token);
@@ -98,8 +110,9 @@ export class Membership {
   }
 
   /** Marks a node as leaving. It is removed soon after. */
-  leave(name: string): Promise<void> {
-    const { quorum, book } = this.#parts;
+  async leave(name: string): Promise<void> {
+    const { node, quorum, book } = this.#parts;
+    await Promise.all(node.configuration.incoming.map((id) => quorum.provesSilent(id)));
     return book.change(async (change) => {
       const list = await change.members();
       const member = list.members.find((each) => each.name === name);

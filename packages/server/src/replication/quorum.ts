@@ -1,7 +1,11 @@
-import { type Clock } from "@kvs/env";
+import { type Clock, sleep } from "@kvs/env";
 import { type NodeRecord } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type MembershipSettings } from "./membership-settings.ts";
+
+/** How long the first answer of a member is waited for, and how often the leader looks for it. */
+const FIRST_ANSWER_MS = 5000;
+const LOOK_MS = 50;
 
 /** The leader's view of which members answer, and which ones the cluster can spare. */
 export class Quorum {
@@ -17,7 +21,7 @@ export class Quorum {
     this.#settings = settings;
   }
 
-  /** Whether a member answers; only the leader knows. */
+  /** Whether a member answers; only the leader knows. For two election timeouts, a new leader assumes it of all. */
   isActive(id: NodeId): boolean {
     const { core } = this.#node;
     if (id === core.self) return true;
@@ -30,6 +34,15 @@ export class Quorum {
     const { core } = this.#node;
     const progress = core.state.leading?.others.find((other) => other.id === id);
     return id === core.self || (progress !== undefined && progress.matchIndex > 0);
+  }
+
+  /** Waits until a member has answered this leader, or counts as silent. Returns whether it is silent. */
+  async provesSilent(id: NodeId): Promise<boolean> {
+    const endMs = this.#clock.monotonicMs() + FIRST_ANSWER_MS;
+    while (this.isActive(id) && !this.hasLog(id) && this.#clock.monotonicMs() < endMs) {
+      await sleep(this.#clock, LOOK_MS);
+    }
+    return !this.isActive(id);
   }
 
   /** Members that have been silent for `ms` while this node led. Call it at each check of the members. */
@@ -65,7 +78,7 @@ export class Quorum {
     if (others.every((each) => witnesses.includes(each))) {
       return `${name} is the only node that votes and holds the data`;
     }
-    const active = others.filter((each) => this.isActive(each)).length;
+    const active = others.filter((each) => this.isActive(each) && this.hasLog(each)).length;
     const majority = Math.floor(others.length / 2) + 1;
     if (active >= majority) return undefined;
     return `without ${name} only ${active} of ${others.length} voting nodes answer, and ${majority} must`;

@@ -178,6 +178,35 @@ test("the leader can be taken out: another one leads, and it is gone", async () 
   });
 });
 
+test("a leader that was just elected lets a node take the place of its dead predecessor, and of no other", async () => {
+  await withNodes({}, async ({ leader, node, crash }) => {
+    const first = await leader();
+    const names = ["n1", "n2", "n3"];
+    const tokens = await Promise.all(names.map(() => node(first).addNode({})));
+    crash(first);
+    const second = node(await leader(first));
+
+    const asked = names.map((name, at) => {
+      const request = { name, address: `${name}:5000`, attempt: name, version: 1 };
+      return second.joinCluster({ ...request, token: tokens[at]!.token }).then(() => "in", codeOf);
+    });
+
+    const wanted = names.map((name) => (name === first ? "in" : "NODE_EXISTS"));
+    expect(await Promise.all(asked)).toEqual(wanted);
+  });
+});
+
+test("a leader that was just elected does not count on its dead predecessor to take a voter out", async () => {
+  await withNodes({}, async ({ leader, node, crash }) => {
+    const first = await leader();
+    crash(first);
+    const second = await leader(first);
+    const third = ["n1", "n2", "n3"].find((name) => name !== first && name !== second)!;
+
+    await expect(node(second).leaveCluster(third)).rejects.toMatchObject({ code: "NODE_NEEDED" });
+  });
+});
+
 test("a voter that the others cannot do without is not taken out, nor two at once", async () => {
   await withNodes({}, async (world) => {
     const { leader, node, crash, until } = world;
