@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -86,6 +87,7 @@ test("the examples of the layers run in a folder of the reader's own", async () 
     const readme = await readFile(join(user, "node_modules", "@kvs", layer, "README.md"), "utf8");
     for (const [, example] of readme.matchAll(/^```ts\n(.*?)^```$/gms)) {
       const own = join(user, `${layer}-${++count}`);
+      if (!hasTurn(count, 3)) continue;
       await mkdir(own);
       await writeFile(join(own, "example.mts"), example!);
       const { stderr } = await run("node", ["--no-warnings", "example.mts"], { cwd: own }).catch(

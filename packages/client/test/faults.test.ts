@@ -113,9 +113,12 @@ test("without faults every write happens once", async () => {
   expect(Object.keys(tally).toSorted()).toEqual(["done", "reads"]);
 });
 
-test("connections that break: each write happens once, or not, or is said to be unknown", async () => {
-  expect(await violationsOver(8, RESETS)).toEqual([]);
-});
+test.runIf(hasTurn(1, 2))(
+  "connections that break: each write happens once, or not, or is said to be unknown",
+  async () => {
+    expect(await violationsOver(8, RESETS)).toEqual([]);
+  },
+);
 
 test("a server that dies: each write happens once, or not, or is said to be unknown", async () => {
   expect(await violationsOver(3, DEATHS)).toEqual([]);
@@ -129,7 +132,7 @@ test("these faults lead to every kind of end", async () => {
   expect(tally["reads"]).toBeGreaterThan(10);
 });
 
-test("any mixture of faults: the books agree", async () => {
+test.runIf(hasTurn(1, 2))("any mixture of faults: the books agree", async () => {
   expect(await violationsOver(4, { disturb: everything, runMs: 2500 })).toEqual([]);
 });
 

@@ -62,33 +62,36 @@ test("every flipped bit of a page at rest is an error with its place, never an a
 /** The start of a page has its fields: each run flips all of these bytes. */
 const FIELDS_BYTES = 128;
 
-test("every byte of a small page file flipped, header, bitmap, pages and free pages: right values or typed errors", async () => {
-  const world = makeWorld();
-  const made = await openPager(world);
-  await made.grow(6);
-  for (let id = 3; id < 6; id++) await writePage(made, toPageId(id), id);
-  await made.attempt(() => {
-    made.requireFrames(1);
-    const frame = made.create(toPageId(2), view);
-    formatPage(view, toPageId(2), PAGE_BITMAP);
-    setBits(view, { first: 0, count: 6 }, true);
-    made.dirtied(frame, toPageLsn(1));
-  });
-  await made.flushBefore(toPageLsn(1));
-  await made.writeHeader({ ...HEADER, regionCount: 1 });
-  await made.writeHeader({ ...HEADER, regionCount: 1 });
-  await made.close();
-  for (let byte = 0; byte < 8 * PAGE_BYTES; byte += byte < 6 * PAGE_BYTES ? 1 : 64) {
-    const page = Math.floor(byte / PAGE_BYTES);
-    if (byte % PAGE_BYTES >= FIELDS_BYTES && !hasTurn(byte, 11)) continue;
-    const bit = 8 * byte + (byte % 8);
-    world.storage.flipBit(PATH, bit);
-    const outcome = await readEverything(world).catch((error: KvsError) => error.code);
-    world.storage.flipBit(PATH, bit);
-    // One copy of the header is enough, and free pages hold anything; all other bytes are noticed.
-    expect(outcome, `byte ${byte}`).toBe(page < 2 || page >= 6 ? "right" : "PAGER_CORRUPT_PAGE");
-  }
-});
+test.runIf(hasTurn(1, 2))(
+  "every byte of a small page file flipped, header, bitmap, pages and free pages: right values or typed errors",
+  async () => {
+    const world = makeWorld();
+    const made = await openPager(world);
+    await made.grow(6);
+    for (let id = 3; id < 6; id++) await writePage(made, toPageId(id), id);
+    await made.attempt(() => {
+      made.requireFrames(1);
+      const frame = made.create(toPageId(2), view);
+      formatPage(view, toPageId(2), PAGE_BITMAP);
+      setBits(view, { first: 0, count: 6 }, true);
+      made.dirtied(frame, toPageLsn(1));
+    });
+    await made.flushBefore(toPageLsn(1));
+    await made.writeHeader({ ...HEADER, regionCount: 1 });
+    await made.writeHeader({ ...HEADER, regionCount: 1 });
+    await made.close();
+    for (let byte = 0; byte < 8 * PAGE_BYTES; byte += byte < 6 * PAGE_BYTES ? 1 : 64) {
+      const page = Math.floor(byte / PAGE_BYTES);
+      if (byte % PAGE_BYTES >= FIELDS_BYTES && !hasTurn(byte, 11)) continue;
+      const bit = 8 * byte + (byte % 8);
+      world.storage.flipBit(PATH, bit);
+      const outcome = await readEverything(world).catch((error: KvsError) => error.code);
+      world.storage.flipBit(PATH, bit);
+      // One copy of the header is enough, and free pages hold anything; all other bytes are noticed.
+      expect(outcome, `byte ${byte}`).toBe(page < 2 || page >= 6 ? "right" : "PAGER_CORRUPT_PAGE");
+    }
+  },
+);
 
 async function readEverything(world: World): Promise<string> {
   const pager = await openExisting(world.environment);

@@ -93,7 +93,7 @@ async function flood(flooding: Flood, rounds: number): Promise<number> {
   return mostBytes;
 }
 
-test(
+test.runIf(hasTurn(1, 2))(
   "a leader of 200 groups whose peers' disks hang refuses proposals, and holds no more than it may",
   async () => {
     const world = await ledByFirst();

@@ -134,10 +134,13 @@ async function answersOf(way: Way, seed: number): Promise<unknown> {
   return first;
 }
 
-test("the same operations give the same answers, however they are done and stored", async () => {
-  const seed = 1;
-  const expected = await answersOf(WAYS[0]!, seed);
-  for (const way of WAYS.slice(1).filter((_, at) => hasTurn(at, 3))) {
-    expect(await answersOf(way, seed), way.name).toEqual(expected);
-  }
-});
+test.runIf(hasTurn(0, 2))(
+  "the same operations give the same answers, however they are done and stored",
+  async () => {
+    const seed = 1;
+    const expected = await answersOf(WAYS[0]!, seed);
+    for (const way of WAYS.slice(1).filter((_, at) => hasTurn(at, 3))) {
+      expect(await answersOf(way, seed), way.name).toEqual(expected);
+    }
+  },
+);

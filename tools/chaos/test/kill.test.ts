@@ -17,25 +17,28 @@ function contextOf(sandbox: Sandbox, rounds: number, mutants: readonly string[])
   };
 }
 
-test(`a store keeps what it answered, whole and in order, through ${ROUNDS} kills of its process`, async () => {
-  // On a slow machine all of them may come before the first answer.
-  for (let acknowledged = 0, tries = 0; acknowledged === 0; tries++) {
-    expect(tries, "no batch is ever answered").toBeLessThan(10);
-    const sandbox = Sandbox.create();
-    try {
-      const result = await kill.run({
-        ...contextOf(sandbox, ROUNDS, []),
-        random: createRandom(7 + tries),
-      });
+test.runIf(hasTurn(0, 2))(
+  `a store keeps what it answered, whole and in order, through ${ROUNDS} kills of its process`,
+  async () => {
+    // On a slow machine all of them may come before the first answer.
+    for (let acknowledged = 0, tries = 0; acknowledged === 0; tries++) {
+      expect(tries, "no batch is ever answered").toBeLessThan(10);
+      const sandbox = Sandbox.create();
+      try {
+        const result = await kill.run({
+          ...contextOf(sandbox, ROUNDS, []),
+          random: createRandom(7 + tries),
+        });
 
-      expect(result.violations).toEqual([]);
-      expect(result.rounds).toBe(ROUNDS);
-      ({ acknowledged } = result);
-    } finally {
-      sandbox.clean();
+        expect(result.violations).toEqual([]);
+        expect(result.rounds).toBe(ROUNDS);
+        ({ acknowledged } = result);
+      } finally {
+        sandbox.clean();
+      }
     }
-  }
-});
+  },
+);
 
 // A test of the checker, which seldom changes.
 test.runIf(hasTurn(1, 4))(

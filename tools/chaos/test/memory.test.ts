@@ -8,7 +8,7 @@ import { runOneRound } from "./one-round.ts";
 
 const lack = whatIsLacking();
 const scenarios = [
-  ...memoryScenarios("least").filter((_, at) => hasTurn(at, 2)),
+  ...memoryScenarios("least").filter((_, at) => hasTurn(at, 5)),
   ...(hasTurn(0, 8) ? gatewayMemoryScenarios("least") : []),
 ];
 

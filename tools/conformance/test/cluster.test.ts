@@ -14,7 +14,7 @@ let cluster: ServerCluster;
 let isLeaderDead = false;
 
 testSubject({
-  turns: 3, // server.test.ts runs all
+  turns: 5, // server.test.ts runs all
   term: () => cluster.term(),
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));

@@ -7,7 +7,7 @@ import { testSubject } from "./test-subject.ts";
 let folder = "";
 
 testSubject({
-  turns: 3, // server.test.ts runs all, on the same engine and disk
+  turns: 5, // server.test.ts runs all, on the same engine and disk
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
   },

@@ -10,7 +10,7 @@ import { tryOne } from "../src/try-all.ts";
  * Trials by tests, of some 250; `pnpm mutants` runs all. Those by seeds are left to it: after a change of the sources a
  * seed runs differently, and the search for another one can take many minutes.
  */
-const SHARE = 3;
+const SHARE = 2;
 
 /** Another share with each commit: a number that follows from its id. */
 function seedOfCommit(): number {

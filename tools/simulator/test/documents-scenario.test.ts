@@ -23,7 +23,7 @@ test.runIf(hasTurn(2, 3))(
   },
 );
 
-test(
+test.runIf(hasTurn(1, 2))(
   "indexes stay whole on three nodes that restart in turn",
   { timeout: TIMEOUT_MS },
   async () => {

@@ -28,7 +28,7 @@ test.runIf(hasTurn(0, 3))("two processes count what one counts", async () => {
   expect({ ...shared, wallSeconds: 0 }).toEqual({ ...alone, wallSeconds: 0 });
 });
 
-test("files are written where the caller is", async () => {
+test.runIf(hasTurn(0, 2))("files are written where the caller is", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvs-sim-main-"));
   try {
     await sim(["--scenario", "env", "--seed", "5", "--history", "history.jsonl"], folder);

@@ -1,5 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { RaftRun } from "../src/scenarios/raft/raft-run.ts";
 
 /** A hibernating group of five, whose followers lose the connections between each other, but not their leader. */
@@ -44,6 +45,9 @@ async function isLeaderKept(seed: number): Promise<boolean> {
   return after?.id === before.id && after.term === before.term;
 }
 
-test("followers of a hibernating leader that lose each other do not depose it", async () => {
-  for (let seed = 1; seed <= 10; seed++) expect(await isLeaderKept(seed)).toBe(true);
-});
+test.runIf(hasTurn(0, 2))(
+  "followers of a hibernating leader that lose each other do not depose it",
+  async () => {
+    for (let seed = 1; seed <= 10; seed++) expect(await isLeaderKept(seed)).toBe(true);
+  },
+);

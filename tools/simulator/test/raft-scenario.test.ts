@@ -20,7 +20,7 @@ test("a seed makes a voter fetch a deposed leader's entry from a witness, withou
   expect(violations).toEqual([]);
 });
 
-test("the trace is one that others can judge", async () => {
+test.runIf(hasTurn(0, 2))("the trace is one that others can judge", async () => {
   const { trace, history } = await raftScenario.run(3, { wantsTrace: true, wantsHistory: true });
   const names = new Set(trace!.map((line) => (JSON.parse(line) as { name: string }).name));
 

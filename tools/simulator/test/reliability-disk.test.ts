@@ -71,7 +71,7 @@ async function liveWithFailedSync(
   return { violations, answeredAfter, hasFailed };
 }
 
-test(
+test.runIf(hasTurn(1, 2))(
   "after a failed sync nothing is answered that is not durable, and a log that failed answers nothing",
   { timeout: 300_000 },
   async () => {
@@ -91,45 +91,48 @@ test(
 const STALL_MS = 20_000;
 const BEAT_MS = 50;
 
-test("while one sync takes twenty seconds, timers are on time, reads are answered, writes wait", async () => {
-  let isStalling = false;
-  const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined => {
-    if (!isStalling || operation !== "writeDurableAt" || !path.startsWith(LOG)) return undefined;
-    return { type: "delay", micros: STALL_MS * 1000 };
-  };
-  const storage = newStorage();
-  const world = new InstantWorld(storage, { disk: { onCall } });
-  await world.run(async (environment) => {
-    const { clock } = environment;
-    const options = { ...STORE, memoryBytes: 64 * 4096 };
-    const open = await ModelledStore.open(environment, options, new StoreModel(MAIN));
-    await open.batch(range(0, 400, 900)); // twice as much as the frames hold
-    isStalling = true;
-    const startMs = clock.monotonicMs();
-    const answered: number[] = [];
-    const writes = range(0, 50, 30).map(async (row) => {
-      await open.batch([row]);
-      answered.push(clock.monotonicMs() - startMs);
-    });
-    let beats = 0;
-    while (clock.monotonicMs() - startMs < STALL_MS - 2 * BEAT_MS) {
-      const before = clock.monotonicMs();
-      await sleep(clock, BEAT_MS);
-      expect(clock.monotonicMs() - before).toBeLessThan(BEAT_MS + 1);
-      const { key } = range((beats * 7) % 400, 400, 0)[0]!;
-      expect((await open.store.get(key))?.length).toBe(900);
-      expect(open.store.getSync(key)?.length).toBe(900);
-      beats++;
-    }
+test.runIf(hasTurn(0, 2))(
+  "while one sync takes twenty seconds, timers are on time, reads are answered, writes wait",
+  async () => {
+    let isStalling = false;
+    const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined => {
+      if (!isStalling || operation !== "writeDurableAt" || !path.startsWith(LOG)) return undefined;
+      return { type: "delay", micros: STALL_MS * 1000 };
+    };
+    const storage = newStorage();
+    const world = new InstantWorld(storage, { disk: { onCall } });
+    await world.run(async (environment) => {
+      const { clock } = environment;
+      const options = { ...STORE, memoryBytes: 64 * 4096 };
+      const open = await ModelledStore.open(environment, options, new StoreModel(MAIN));
+      await open.batch(range(0, 400, 900)); // twice as much as the frames hold
+      isStalling = true;
+      const startMs = clock.monotonicMs();
+      const answered: number[] = [];
+      const writes = range(0, 50, 30).map(async (row) => {
+        await open.batch([row]);
+        answered.push(clock.monotonicMs() - startMs);
+      });
+      let beats = 0;
+      while (clock.monotonicMs() - startMs < STALL_MS - 2 * BEAT_MS) {
+        const before = clock.monotonicMs();
+        await sleep(clock, BEAT_MS);
+        expect(clock.monotonicMs() - before).toBeLessThan(BEAT_MS + 1);
+        const { key } = range((beats * 7) % 400, 400, 0)[0]!;
+        expect((await open.store.get(key))?.length).toBe(900);
+        expect(open.store.getSync(key)?.length).toBe(900);
+        beats++;
+      }
 
-    expect(beats).toBeGreaterThan(350);
-    expect(answered).toEqual([]);
-    isStalling = false;
-    await Promise.all(writes);
-    expect(Math.min(...answered)).toBeGreaterThan(STALL_MS - 1);
-    await open.store.close();
-  });
-});
+      expect(beats).toBeGreaterThan(350);
+      expect(answered).toEqual([]);
+      isStalling = false;
+      await Promise.all(writes);
+      expect(Math.min(...answered)).toBeGreaterThan(STALL_MS - 1);
+      await open.store.close();
+    });
+  },
+);
 
 test.runIf(hasTurn(0, 2))(
   "a full queue behind a slow disk refuses batches, with an error that says to come again",

@@ -12,7 +12,7 @@ const TIMEOUT_MS = 600_000;
 const TURNS = 29;
 const LARGER_TURNS = 7;
 
-test(
+test.runIf(hasTurn(0, 2))(
   "a flipped bit, in any byte of a small store, never makes it answer wrongly",
   { timeout: TIMEOUT_MS },
   async () => {

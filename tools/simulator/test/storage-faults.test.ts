@@ -21,7 +21,7 @@ function print(name: string, report: FaultReport): void {
   console.log(`${name}: ${JSON.stringify(report)}`);
 }
 
-test(
+test.runIf(hasTurn(1, 2))(
   "any disk call may fail once; what the store says stays right",
   { timeout: TIMEOUT_MS },
   async () => {

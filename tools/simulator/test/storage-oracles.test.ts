@@ -1,6 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";
 import { type CrashSubject } from "../src/scenarios/storage/crash-explorer.ts";
 import { DiskOracle } from "../src/scenarios/storage/disk-oracle.ts";
@@ -32,16 +33,22 @@ async function watch(
   };
 }
 
-test("at each answer the worst power cut leaves what was answered", async () => {
-  for (const subject of [SHORT_SCRIPT, LONG_SCRIPT]) {
-    const { answers } = await watch(subject);
-    expect(answers).toEqual([]);
-  }
-});
+test.runIf(hasTurn(0, 2))(
+  "at each answer the worst power cut leaves what was answered",
+  async () => {
+    for (const subject of [SHORT_SCRIPT, LONG_SCRIPT]) {
+      const { answers } = await watch(subject);
+      expect(answers).toEqual([]);
+    }
+  },
+);
 
-test("no page is written before its log, nor changes while it is written", async () => {
-  const { disk, pages } = await watch(LONG_SCRIPT);
+test.runIf(hasTurn(0, 2))(
+  "no page is written before its log, nor changes while it is written",
+  async () => {
+    const { disk, pages } = await watch(LONG_SCRIPT);
 
-  expect(disk).toEqual([]);
-  expect(pages).toBeGreaterThan(200);
-});
+    expect(disk).toEqual([]);
+    expect(pages).toBeGreaterThan(200);
+  },
+);

@@ -20,7 +20,7 @@ function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
   });
 }
 
-test.runIf(hasTurn(1, 3))(
+test.runIf(hasTurn(2, 3))(
   "the store recovers from sampled power cuts",
   { timeout: 300_000 },
   async () => {

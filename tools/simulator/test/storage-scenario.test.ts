@@ -27,7 +27,7 @@ const STATES = [
 const run = (seed: number): Promise<SeedResult> => storageScenario.run(seed, { wantsTrace: true });
 
 // `pnpm verify:sim` runs a seed of this scenario each time.
-describe.runIf(hasTurn(1, 3))("storage", () => {
+describe.runIf(hasTurn(0, 3))("storage", () => {
   /** A seed takes seconds, so both tests look at the same first runs. */
   const firstRuns: SeedResult[] = [];
 

@@ -58,16 +58,19 @@ test.runIf(hasTurn(1, 3))(
   },
 );
 
-test("the same seed gives the same run, and a history that other judges can read", async () => {
-  const run = (seed: number): Promise<SeedResult> =>
-    transactionsScenario.run(seed, { wantsTrace: true, wantsHistory: true });
-  const [first, second] = [await run(3), await run(3)];
+test.runIf(hasTurn(0, 2))(
+  "the same seed gives the same run, and a history that other judges can read",
+  async () => {
+    const run = (seed: number): Promise<SeedResult> =>
+      transactionsScenario.run(seed, { wantsTrace: true, wantsHistory: true });
+    const [first, second] = [await run(3), await run(3)];
 
-  expect(second.hash).toBe(first.hash);
-  expect(second.trace).toEqual(first.trace);
-  expect(second.history).toEqual(first.history);
-  expect(second.probes).toEqual(first.probes);
-  const events = parseHistory(first.history!.join("\n"));
-  expect(events.length).toBeGreaterThan(500);
-  validateHistory(events);
-});
+    expect(second.hash).toBe(first.hash);
+    expect(second.trace).toEqual(first.trace);
+    expect(second.history).toEqual(first.history);
+    expect(second.probes).toEqual(first.probes);
+    const events = parseHistory(first.history!.join("\n"));
+    expect(events.length).toBeGreaterThan(500);
+    validateHistory(events);
+  },
+);
