@@ -15,7 +15,7 @@ const TURNS = 23;
 const isTried = (call: number): boolean => hasTurn(call, TURNS);
 /** Of the long script's calls. */
 const LONG_STRIDE = 89;
-const LONG_TURNS = 4;
+const LONG_TURNS = 5;
 
 function print(name: string, report: FaultReport): void {
   console.log(`${name}: ${JSON.stringify(report)}`);
