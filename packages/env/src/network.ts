@@ -199,7 +199,7 @@ export interface Connection {
   readonly identity: PeerIdentity | undefined;
   /** Whether it runs over TLS. Missing counts as false. */
   readonly isEncrypted?: boolean;
-  /** Whether frames can still be sent. It tells of the end during a pause too, unlike `closed`. Missing counts as true. */
+  /** Whether frames can still be sent. It may tell of the end during a pause, unlike `closed`. Missing counts as true. */
   readonly isOpen?: boolean;
   /** Bytes given to `send` that the system has not taken yet. */
   readonly bufferedBytes: number;

@@ -8,7 +8,7 @@ import {
   checkNodeName,
   protocolError,
 } from "@kvs/protocol";
-import { type RaftNode } from "@kvs/raft";
+import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type AddNodeOptions } from "../cluster-control.ts";
 import { fromHex, toHex } from "../hex.ts";
 import {
@@ -74,13 +74,11 @@ export class Membership {
 
   /** Admits a node that has a token. A repeated attempt gets the same answer. */
   async join(request: JoinRequest): Promise<Invitation> {
-    const { roster, quorum } = this.#parts;
     try {
       return await this.#join(request);
     } catch (error) {
       if (!isKvsError(error, "NODE_EXISTS")) throw error;
-      const id = roster.idOf(String(error.details["name"]));
-      if (id === undefined || !(await quorum.provesSilent(id))) throw error;
+      if (!(await this.#parts.quorum.provesSilent(error.details["id"] as NodeId))) throw error;
       return this.#join(request);
     }
   }
@@ -211,9 +209,9 @@ function badToken(): Error {
   return protocolError("BAD_JOIN_TOKEN", message);
 }
 
-function nodeExists({ name, address }: MemberEntry): Error {
+function nodeExists({ id, name, address }: MemberEntry): Error {
   const message = `${name} at ${address} is a member and at work; choose another name and address, or remove it first`;
-  return protocolError("NODE_EXISTS", message, { details: { name, address } });
+  return protocolError("NODE_EXISTS", message, { details: { id, name, address } });
 }
 
 function full({ maxClusterSize }: MembershipSettings): Error {

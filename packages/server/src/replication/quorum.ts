@@ -3,8 +3,8 @@ import { type NodeRecord } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type MembershipSettings } from "./membership-settings.ts";
 
-/** How long the first answer of a member is waited for, and how often the leader looks for it. */
-const FIRST_ANSWER_MS = 5000;
+/** The first answer of a member is waited for at most as long as two of the longest election timeouts. */
+const FIRST_ANSWER_MS = 120_000;
 const LOOK_MS = 50;
 
 /** The leader's view of which members answer, and which ones the cluster can spare. */
@@ -39,10 +39,16 @@ export class Quorum {
   /** Waits until a member has answered this leader, or counts as silent. Returns whether it is silent. */
   async provesSilent(id: NodeId): Promise<boolean> {
     const endMs = this.#clock.monotonicMs() + FIRST_ANSWER_MS;
-    while (this.isActive(id) && !this.hasLog(id) && this.#clock.monotonicMs() < endMs) {
+    while (this.isActive(id) && !this.#node.isStopped) {
+      if (this.#hasAnswered(id) || this.#clock.monotonicMs() >= endMs) return false;
       await sleep(this.#clock, LOOK_MS);
     }
-    return !this.isActive(id);
+    return true;
+  }
+
+  #hasAnswered(id: NodeId): boolean {
+    const ackedRound = this.#node.core.state.leading?.peers.get(id)?.ackedRound ?? 0;
+    return ackedRound > 0 || this.hasLog(id);
   }
 
   /** Members that have been silent for `ms` while this node led. Call it at each check of the members. */
@@ -78,7 +84,7 @@ export class Quorum {
     if (others.every((each) => witnesses.includes(each))) {
       return `${name} is the only node that votes and holds the data`;
     }
-    const active = others.filter((each) => this.isActive(each) && this.hasLog(each)).length;
+    const active = others.filter((each) => this.isActive(each) && this.#hasAnswered(each)).length;
     const majority = Math.floor(others.length / 2) + 1;
     if (active >= majority) return undefined;
     return `without ${name} only ${active} of ${others.length} voting nodes answer, and ${majority} must`;

@@ -179,7 +179,8 @@ test("the leader can be taken out: another one leads, and it is gone", async () 
 });
 
 test("a leader that was just elected lets a node take the place of its dead predecessor, and of no other", async () => {
-  await withNodes({}, async ({ leader, node, crash }) => {
+  const timing = { electionTicksMin: 400, electionTicksMax: 500 }; // the wait lasts as long as these make it
+  await withNodes({ timing }, async ({ leader, node, crash }) => {
     const first = await leader();
     const names = ["n1", "n2", "n3"];
     const tokens = await Promise.all(names.map(() => node(first).addNode({})));
