@@ -4,7 +4,7 @@
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
- *     dist/network-worker.js              the thread that it may start for its sockets
+ *     dist/*-worker.js                    the threads that it may start, for its sockets and for compression
  *     dist/types/                         declarations of what the entries name, and of nothing else
  *     dist/THIRD-PARTY-LICENSES.txt       of the libraries that are in the files
  *
@@ -24,6 +24,7 @@ const PROGRAMS = {
   main: "apps/server/src/main.ts",
   "kvsctl-main": "apps/kvsctl/bin/kvsctl.js",
 };
+const WORKERS = ["network-worker", "compression-worker"];
 
 const here = join(root, "apps", "kvsdb");
 const dist = resolve(process.argv[2] ?? root, "dist");
@@ -78,11 +79,11 @@ async function bundleServer() {
   const input = join(root, "apps/server/src/serve.ts");
   const server = await bundleScript({ input, external: ["re2js"] }, "load-serve.cjs");
   const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
-  const worker = await bundleOne(
-    { input: join(root, "packages/node/src/network-worker.ts") },
-    { format: "esm" },
-  );
-  writeFileSync(join(dist, "network-worker.js"), worker.code);
+  for (const name of WORKERS) {
+    const source = join(root, `packages/node/src/${name}.ts`);
+    const worker = await bundleOne({ input: source }, { format: "esm" });
+    writeFileSync(join(dist, `${name}.js`), worker.code);
+  }
   writeFileSync(join(dist, "server.cjs"), server.code);
   writeFileSync(join(dist, "serve.cjs"), server.loaderCode);
   writeFileSync(join(dist, "re2js.cjs"), re2js.code);

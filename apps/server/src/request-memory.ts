@@ -8,6 +8,8 @@ import { SETTINGS, type ServerConfig } from "./settings.ts";
 const OWN_BYTES: number = 170 << 20;
 /** What the network thread adds to that. */
 const THREAD_BYTES: number = 80 << 20;
+/** What the compression thread adds beside it. */
+const COMPRESSION_THREAD_BYTES: number = 60 << 20;
 /** With less memory the page cache needs it more; with fewer cores the thread takes one from the disk, V8 or a client. */
 const THREAD_TOTAL_BYTES_MIN: number = 1 << 30;
 const THREAD_CORES_MIN = 4;
@@ -44,7 +46,8 @@ export interface ProcessLimits {
 type MemorySettings = Pick<
   ServerConfig,
   "totalMemory" | "cachePercent" | "memory" | "requestMemory" | "networkThread"
->;
+> &
+  Partial<Pick<ServerConfig, "networkCompression">>;
 
 export interface MemorySplit {
   readonly totalBytes: number;
@@ -71,7 +74,9 @@ export function splitMemory(
   const fittingBytes = groupBytes ?? Math.max(machineBytes * MACHINE_SHARE, smallBytes);
   const totalBytes = Math.floor(Math.min(totalMemory || fittingBytes, groupBytes ?? Infinity));
   const hasNetworkThread = wantsThread(settings, totalBytes, limits.cores);
-  const ownBytes = OWN_BYTES + (hasNetworkThread ? THREAD_BYTES : 0);
+  const isCompressing = (settings.networkCompression ?? "none") !== "none";
+  const threadsBytes = THREAD_BYTES + (isCompressing ? COMPRESSION_THREAD_BYTES : 0);
+  const ownBytes = OWN_BYTES + (hasNetworkThread ? threadsBytes : 0);
   const restBytes = totalBytes - ownBytes;
   const shareBytes = Math.min(
     (restBytes * cachePercent) / 100,

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Environment, type Network, type Trace, isKvsError, withoutCode } from "@kvs/env";
-import { createNodeEnvironment, createThreadedNetwork } from "@kvs/node";
+import { createNodeEnvironment, createThreadedCompressors, createThreadedNetwork } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
 import { loadConfig } from "./load-config.ts";
 import { createLog } from "./log.ts";
@@ -36,8 +36,10 @@ export async function serve(
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
   });
   const memory = makeMemoryBudget(config, log);
-  const network = splitMemory(config).hasNetworkThread ? createThreadedNetwork(log) : undefined;
-  server = await start({ ...createEnvironment(log, network), memory }, config);
+  const { hasNetworkThread } = splitMemory(config);
+  const network = hasNetworkThread ? createThreadedNetwork(log) : undefined;
+  const threaded = hasNetworkThread && { compressors: createThreadedCompressors(log) };
+  server = await start({ ...createEnvironment(log, network), ...threaded, memory }, config);
   const durationMs = Math.round(performance.now() - startedMs);
   const fields = { host: config.host, port: server.port, data_dir: config.dataDir };
   const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };

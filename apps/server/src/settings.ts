@@ -44,7 +44,7 @@ export interface ServerConfig
   /** Web pages that may use the server: `https://app.example.com,…`, or `*`; "" for none. */
   readonly allowedOrigins: string;
   readonly networkCompression: "none" | "fast" | "zstd";
-  /** Whether sockets and TLS have a thread of their own. Absent: they have none. */
+  /** Whether sockets, TLS and compression on the network have threads of their own. Absent: they have none. */
   readonly networkThread?: "auto" | "on" | "off";
   readonly networkEncryption: "none" | "optional" | "required";
   readonly dataDir: string;
@@ -149,7 +149,8 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "network.thread",
     variable: "KVS_NETWORK_THREAD",
     flag: "--network-thread <when>",
-    description: "a thread for sockets and TLS: on, off, or auto from 4 cores and 1 GB on",
+    description:
+      "threads for sockets, TLS and compression: on, off, or auto from 4 cores and 1 GB on",
     schema: choice("auto", "on", "off"),
     fallback: "auto",
   },

@@ -72,9 +72,12 @@ test.each([
   const { networkThread, cores, group, runs, cache } = given;
   const limits = { groupBytes: group * MIB, machineBytes: 2 ** 36, heapBytes: 2 ** 32, cores };
 
-  const found = splitMemory({ memory: 0, requestMemory: 0, networkThread }, limits);
+  const settings = { memory: 0, requestMemory: 0, networkThread };
+  const found = splitMemory(settings, limits);
 
   expect(found).toMatchObject({ hasNetworkThread: runs, cacheBytes: cache * MIB });
+  const compressing = splitMemory({ ...settings, networkCompression: "fast" }, limits);
+  expect(compressing.ownBytes - found.ownBytes).toBe(runs ? 60 * MIB : 0);
 });
 
 test("garbage is collected where the group is nearly full, and if it is worth a walk over the heap", () => {

@@ -16,6 +16,7 @@ import { once } from "node:events";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { connect } from "@kvs/client";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { SERVER_MAIN as MAIN, ServerProcess } from "../src/testing/server-process.ts";
 
@@ -76,6 +77,21 @@ test("with a network thread it answers, names a port that is in use, and stops c
   expect(ending.stdout).toContain('"network_thread":true');
   expect(ending.stdout).not.toContain("the network thread does not run");
   expect(second.stderr).toContain(`port ${server.port} is in use`);
+});
+
+test("beside a network thread, compression gets a thread of its own when it is first used", async () => {
+  const server = await start("--network-thread", "on", "--network-compression", "zstd");
+  const value = "a long text, ".repeat(30_000);
+  const hasThread = (): boolean => JSON.stringify(server.log).includes("compression thread runs");
+  await using database = await connect(server.url);
+  await database.kv.put("long", value);
+  expect(hasThread()).toBe(false);
+
+  const before = await database.kv.get("long");
+  await vi.waitUntil(hasThread, 300_000);
+  const after = await database.kv.get("long");
+
+  expect([before === value, after === value]).toEqual([true, true]);
 });
 
 const hasTerminal =

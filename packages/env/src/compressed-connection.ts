@@ -3,7 +3,8 @@
  * Until `begin` it passes everything through.
  *
  * 1. Frames keep their order: one that needs no pieces waits behind those that do.
- * 2. Pieces are made and restored while the turn has time, and at least one in each turn.
+ * 2. Pieces are made and restored while the turn has time, and at least one in each turn. While another thread
+ *    compresses a piece, those behind it wait.
  * 3. A long frame is announced with its plain length before any of it is allocated or restored.
  * 4. A receiver that reserves memory takes long frames in pieces only. The connection below announces a whole one as
  *    soon as its head is read, possibly before an earlier frame in pieces, and the two could wait for each other.
@@ -177,8 +178,10 @@ export class CompressedConnection implements Connection {
 
   #pump(): void {
     this.#budget.isSpent(); // it counts from its first use
-    do this.#sendNext();
-    while (this.#queue.length > 0 && !this.#budget.isSpent());
+    do {
+      if (this.#prepareNext()) return;
+      this.#sendNext();
+    } while (this.#queue.length > 0 && !this.#budget.isSpent());
     if (this.#queue.length > 0) this.#environment.clock.defer(() => this.#pumpOn());
   }
 
@@ -187,6 +190,12 @@ export class CompressedConnection implements Connection {
     this.#pump();
     if (!this.#isClosed) this.#tellDrained();
     else if (this.#queue.length === 0) this.#inner.close();
+  }
+
+  #prepareNext(): boolean {
+    const next = this.#queue[0];
+    if (!(next instanceof FrameCutter)) return false;
+    return next.prepare(this.#environment.compressors, this.#method!, () => this.#pumpOn());
   }
 
   #sendNext(): void {

@@ -25,6 +25,22 @@ export interface Compressors {
   readonly fast: Compressor;
   /** For protocols of others: RFC 1950 and RFC 8878, with nothing around them. Absent in simulations. */
   readonly standard?: { readonly zlib: StandardCompressor; readonly zstd: StandardCompressor };
+  /** Absent where there is no core to spare. */
+  readonly thread?: CompressionThread;
+}
+
+/** Another thread that compresses. What it leaves undone, its caller does. */
+export interface CompressionThread {
+  /**
+   * @param done Is called in a later turn, with one result for each input, or with none if anything has failed. The
+   *   results are valid during that call only.
+   * @returns `false` if the thread does not take the work; then `done` is not called.
+   */
+  compress(
+    method: "zstd" | "fast",
+    plains: readonly Uint8Array[],
+    done: (results: readonly Uint8Array[]) => void,
+  ): boolean;
 }
 
 /** As `Compressor`, but it works outside the event loop, and notices only the damage that its format shows. */

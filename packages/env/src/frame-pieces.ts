@@ -29,6 +29,8 @@ export type CompressibleRange = readonly [from: number, to: number];
 export const COMPRESSED_BYTES_MIN = 1024;
 /** With the heads of its parts, a piece stays below `LONG_FRAME_BYTES`. */
 const PIECE_BYTES: number = 60 << 10;
+/** Handing parts to another thread takes about as long as compressing a quarter of this. */
+const THREAD_BYTES_MIN: number = 16 << 10;
 
 /** A part stays plain unless it shrinks by an eighth. */
 const PACKED_SHARE_MAX = 7 / 8;
@@ -50,6 +52,8 @@ export class FrameCutter {
   readonly #ranges: readonly CompressibleRange[];
   #offset = 0;
   #rangeAt = 0;
+  /** What another thread has made of the candidates of the next piece, once it was asked. */
+  #prepared: readonly Uint8Array[] | undefined;
 
   /** @param ranges In order, and without overlap. */
   constructor(frame: Uint8Array, ranges: readonly CompressibleRange[]) {
@@ -62,6 +66,27 @@ export class FrameCutter {
     return this.#frame.length - this.#offset;
   }
 
+  /**
+   * Lets another thread compress for the next piece, if there is one and it pays.
+   *
+   * @returns Whether `done` will be called. That must call `next`, or give up the frame.
+   */
+  prepare({ thread }: Compressors, method: CompressionMethod, done: () => void): boolean {
+    if (thread === undefined || this.#prepared !== undefined) return false;
+    const to = this.#offset + PIECE_BYTES;
+    const candidates: Uint8Array[] = [];
+    for (let at = this.#rangeAt; (this.#ranges[at]?.[0] ?? to) < to; at++) {
+      const [rangeFrom, rangeTo] = this.#ranges[at]!;
+      const bytes = this.#frame.subarray(Math.max(this.#offset, rangeFrom), Math.min(to, rangeTo));
+      if (bytes.length >= COMPRESSED_BYTES_MIN) candidates.push(bytes);
+    }
+    if (candidates.reduce((sum, { length }) => sum + length, 0) < THREAD_BYTES_MIN) return false;
+    return thread.compress(method, candidates, (results) => {
+      this.#prepared = results;
+      done();
+    });
+  }
+
   /** The next piece; or the frame itself, if it is short and nothing of it shrinks. */
   next(compressors: Compressors, method: CompressionMethod): Uint8Array {
     assert(this.remainingBytes > 0, "a piece has at least one byte");
@@ -69,6 +94,7 @@ export class FrameCutter {
     const to = Math.min(frame.length, from + PIECE_BYTES);
     const parts = this.#parts(compressors[method], from, to);
     this.#offset = to;
+    this.#prepared = undefined;
     if (parts.length === 1 && parts[0]!.bytes.length === frame.length) return frame;
     let at = HEAD_BYTES;
     const piece = new Uint8Array(parts.reduce((sum, part) => sum + lengthOf(part), at));
@@ -89,6 +115,7 @@ export class FrameCutter {
   #parts(compressor: Compressor, from: number, to: number): Part[] {
     const parts: Part[] = [];
     let plainFrom = from;
+    let candidateAt = 0;
     const addPlain = (plainTo: number): void => {
       const bytes = this.#frame.subarray(plainFrom, plainTo);
       if (bytes.length > 0) parts.push({ plainBytes: bytes.length, bytes });
@@ -98,7 +125,9 @@ export class FrameCutter {
       const [partFrom, partTo] = [Math.max(from, rangeFrom), Math.min(to, rangeTo)];
       const plainBytes = partTo - partFrom;
       if (plainBytes >= COMPRESSED_BYTES_MIN) {
-        const bytes = compressor.compress(this.#frame.subarray(partFrom, partTo));
+        const bytes =
+          this.#prepared?.[candidateAt++] ??
+          compressor.compress(this.#frame.subarray(partFrom, partTo));
         if (bytes.length > plainBytes * PACKED_SHARE_MAX) continue; // nor is the rest of this range tried
         addPlain(partFrom);
         parts.push({ plainBytes, bytes });

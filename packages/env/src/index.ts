@@ -17,7 +17,12 @@ export {
 } from "./ciphers.ts";
 export { type Clock, type Timer, scheduleUpkeep, sleep, yieldTurn } from "./clock.ts";
 export { closestName } from "./closest-name.ts";
-export { type Compressor, type Compressors, type StandardCompressor } from "./compressors.ts";
+export {
+  type CompressionThread,
+  type Compressor,
+  type Compressors,
+  type StandardCompressor,
+} from "./compressors.ts";
 export { type DataKeys } from "./data-keys.ts";
 export { describeValue, quote } from "./describe-value.ts";
 export {

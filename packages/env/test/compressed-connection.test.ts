@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
 import {
   CompressedConnection,
+  type CompressionThread,
   type Connection,
   type ConnectionHandlers,
   type KvsError,
 } from "../src/index.ts";
 import { HandClock } from "./hand-clock.ts";
-import { deflaters, isSame } from "./hand-compressors.ts";
+import { deflaters, handThread, isSame } from "./hand-compressors.ts";
 
 /** A connection whose frames the test carries. */
 class HandConnection implements Connection {
@@ -49,12 +50,16 @@ class HandConnection implements Connection {
 }
 
 /** One end, on which each call of a compressor takes 2 ms. */
-function endOf(handlers: Partial<ConnectionHandlers> = {}, isBegun = true) {
+function endOf(
+  handlers: Partial<ConnectionHandlers> = {},
+  isBegun = true,
+  thread?: CompressionThread,
+) {
   const hand = new HandClock();
   const seen = { calls: 0, drained: 0, frames: [] as Uint8Array[], errors: [] as KvsError[] };
   const clock = Object.assign(hand, { monotonicMs: () => 2 * seen.calls });
   const inner = new HandConnection();
-  const compressors = deflaters(() => seen.calls++);
+  const compressors = { ...deflaters(() => seen.calls++), ...(thread && { thread }) };
   const connection = new CompressedConnection({ clock, compressors }, inner, {
     rangesOf: ({ length }) => (length > 10 ? [[0, length]] : []),
     failed: (error) => void seen.errors.push(error),
@@ -128,6 +133,52 @@ test.each([
 
   connection.close(mode);
   await turns();
+
+  expect([inner.sent.length, inner.isClosed]).toEqual([count, true]);
+});
+
+/** An end with another thread, which answers when the test says so. */
+function threadedEnd() {
+  const thread = handThread();
+  const end = endOf({}, true, thread);
+  const finish = async (): Promise<void> => {
+    do await end.turns();
+    while (thread.answer());
+  };
+  return { ...end, thread, finish };
+}
+
+test("another thread compresses long frames into the same pieces, and none overtakes them", async () => {
+  const { connection, inner, seen, turns, finish } = threadedEnd();
+  const frames = [LONG, SHORT, LONG.subarray(0, 2000), LONG.subarray(0, 40_000), LONG];
+
+  expect(frames.map((frame) => connection.send(frame)).at(-1)).toBe(false);
+  await turns();
+  expect(inner.sent).toEqual([]);
+  await finish();
+
+  expect(inner.sent).toEqual(await piecesOf(...frames));
+  expect([seen.calls, seen.drained, connection.bufferedBytes]).toEqual([1, 1, 0]);
+});
+
+test("what the other thread fails at is done on this one", async () => {
+  const { connection, inner, seen, thread } = threadedEnd();
+  connection.send(LONG.subarray(0, 40_000));
+
+  thread.answer("failed");
+
+  expect([inner.sent, seen.calls]).toEqual([await piecesOf(LONG.subarray(0, 40_000)), 1]);
+});
+
+test.each([
+  [undefined, 20],
+  ["discard", 0],
+] as const)("close(%s) beside another thread lets %i pieces leave", async (mode, count) => {
+  const { connection, inner, finish } = threadedEnd();
+  connection.send(LONG);
+
+  connection.close(mode);
+  await finish();
 
   expect([inner.sent.length, inner.isClosed]).toEqual([count, true]);
 });

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { type CompressibleRange, FrameCutter, FrameJoiner } from "../src/frame-pieces.ts";
 import { type Compressors, LONG_FRAME_BYTES, createRandom } from "../src/index.ts";
-import { deflaters, isSame, noise } from "./hand-compressors.ts";
+import { deflaters, handThread, isSame, noise } from "./hand-compressors.ts";
 
 function cut(
   frame: Uint8Array,
@@ -20,7 +20,21 @@ function join(pieces: readonly Uint8Array[], compressors = deflaters()): Uint8Ar
   return pieces.map((piece) => joiner.add(piece)).at(-1);
 }
 
+function cutWithThread(frame: Uint8Array, ranges: readonly CompressibleRange[]) {
+  const compressors = { ...deflaters(), thread: handThread() };
+  const cutter = new FrameCutter(frame, ranges);
+  const pieces: Uint8Array[] = [];
+  let questions = 0;
+  const take = (): void => void pieces.push(cutter.next(compressors, "fast"));
+  while (cutter.remainingBytes > 0) {
+    if (cutter.prepare(compressors, "fast", take)) questions += Number(compressors.thread.answer());
+    else take();
+  }
+  return { pieces, questions };
+}
+
 test("any frame comes back whole, and each compression lies within one range", () => {
+  let questions = 0;
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
     const frame = noise(62_000 + (random.nextUint32() % 130_000), seed);
@@ -42,7 +56,11 @@ test("any frame comes back whole, and each compression lies within one range", (
 
     expect([isSame(join(pieces), frame), strays]).toEqual([true, []]);
     expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(LONG_FRAME_BYTES);
+    const threaded = cutWithThread(frame, ranges);
+    expect(isSame(Buffer.concat(threaded.pieces), Buffer.concat(pieces))).toBe(true);
+    questions += threaded.questions;
   }
+  expect(questions).toBeGreaterThan(30);
 });
 
 test("the length does not tell whether a guess in one range equals the secret in another", () => {

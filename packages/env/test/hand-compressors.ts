@@ -1,5 +1,11 @@
 import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
-import { type Compressor, type Compressors, KvsError, createRandom } from "../src/index.ts";
+import {
+  type CompressionThread,
+  type Compressor,
+  type Compressors,
+  KvsError,
+  createRandom,
+} from "../src/index.ts";
 
 /** DEFLATE behind a checksum, under both names. @param used Is told the plain bytes of each call. */
 export function deflaters(used: (plain: Uint8Array) => void = () => undefined): Compressors {
@@ -21,6 +27,22 @@ export function deflaters(used: (plain: Uint8Array) => void = () => undefined): 
     },
   };
   return { fast: compressor, zstd: compressor };
+}
+
+/** A thread of `deflaters`. `answer` answers its oldest question, and tells whether there was one. */
+export function handThread(): CompressionThread & { answer(mode?: "failed"): boolean } {
+  const { fast } = deflaters();
+  const questions: [readonly Uint8Array[], (results: Uint8Array[]) => void][] = [];
+  return {
+    compress: (_method, plains, done) => questions.push([plains, done]) > 0,
+    answer(mode) {
+      const [plains = [], done] = questions.shift() ?? [];
+      const results = mode === "failed" ? [] : plains.map((plain) => fast.compress(plain));
+      done?.(results);
+      for (const result of results) result.fill(0);
+      return done !== undefined;
+    },
+  };
 }
 
 function checksumOf(bytes: Uint8Array): Buffer {

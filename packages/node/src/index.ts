@@ -1,5 +1,6 @@
 export { type NodeEnvironmentOptions, createNodeEnvironment } from "./node-environment.ts";
 export { createStderrTrace } from "./stderr-trace.ts";
+export { createThreadedCompressors } from "./threaded-compressors.ts";
 export { createThreadedNetwork } from "./threaded-network.ts";
 export { fileKeyProvider, readKeyFile } from "./file-key-provider.ts";
 export { newMasterKeyLine } from "./master-key-provider.ts";

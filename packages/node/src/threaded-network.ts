@@ -28,6 +28,7 @@ import { failedAnswer } from "./http-service.ts";
 import { CONNECTIONS_MAX, withTls } from "./open-port.ts";
 import { gateOf } from "./port-gate.ts";
 import { RelayedConnection } from "./relayed-connection.ts";
+import { startWorker } from "./start-worker.ts";
 import {
   type MainCalls,
   type Peer,
@@ -42,20 +43,7 @@ import { WsNetwork } from "./ws-network.ts";
 
 /** Starts the thread at once, so that it loads while the caller opens its data. */
 export function createThreadedNetwork(trace: Trace): Network {
-  return new ThreadedNetwork(trace, startWorker);
-}
-
-/**
- * Beside this file there is the source of the thread, or what was built from it.
- *
- * @internal The declarations of `kvsdb` must compile without the types of Node.js.
- */
-export function startWorker(workerData: unknown): Worker {
-  const { Worker } = process.getBuiltinModule("node:worker_threads");
-  const file = import.meta.url.endsWith(".ts") ? "network-worker.ts" : "network-worker.js";
-  // What the process preloads, such as an agent that opens a port, is not meant to run twice.
-  const { NODE_OPTIONS: _preloads, ...env } = process.env;
-  return new Worker(new URL(file, import.meta.url), { workerData, env, execArgv: [] });
+  return new ThreadedNetwork(trace, (backlog) => startWorker("network-worker", backlog));
 }
 
 /** A listener as this thread knows it. */
@@ -66,7 +54,7 @@ interface Port {
   closing?: Promise<void>;
 }
 
-/** @internal As `startWorker`. */
+/** @internal The declarations of `kvsdb` must compile without the types of Node.js. */
 export class ThreadedNetwork extends WsNetwork {
   readonly #trace: Trace;
   readonly #started = Promise.withResolvers<void>();
@@ -80,7 +68,7 @@ export class ThreadedNetwork extends WsNetwork {
   #channel!: ThreadChannel<MainCalls, WorkerCalls>;
   #portCount = 0;
 
-  constructor(trace: Trace, start: typeof startWorker) {
+  constructor(trace: Trace, start: (backlog: Int32Array) => Worker) {
     super(trace);
     this.#trace = trace;
     try {

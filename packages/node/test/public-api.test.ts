@@ -7,6 +7,7 @@ test("the package exports these names", () => {
       "TlsFiles",
       "createNodeEnvironment",
       "createStderrTrace",
+      "createThreadedCompressors",
       "createThreadedNetwork",
       "fileKeyProvider",
       "keyProvider",

@@ -15,7 +15,8 @@ import { Worker } from "node:worker_threads";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { hasTurn } from "../../../vitest.config.ts";
 import { NodeClock } from "../src/node-clock.ts";
-import { ThreadedNetwork, startWorker } from "../src/threaded-network.ts";
+import { startWorker } from "../src/start-worker.ts";
+import { ThreadedNetwork } from "../src/threaded-network.ts";
 import { WsNetwork } from "../src/ws-network.ts";
 import { hasOpenssl, makeTlsSubject } from "./certificates.ts";
 import {
@@ -42,7 +43,10 @@ const OTHER_FILES = [
 ];
 
 let worker: Worker;
-const network = new ThreadedNetwork(sharedTrace, (data) => (worker = startWorker(data)));
+const network = new ThreadedNetwork(
+  sharedTrace,
+  (data) => (worker = startWorker("network-worker", data)),
+);
 useNetwork(network);
 afterAll(() => worker.terminate());
 
@@ -223,9 +227,10 @@ test.each([
 test.runIf(hasTurn(1, 2))(
   "a process ends once its listeners are closed, and with an error if the thread ends before",
   async () => {
-    const program = `import { ThreadedNetwork, startWorker } from "${new URL("../src/threaded-network.ts", import.meta.url).href}";
+    const program = `import { startWorker } from "${new URL("../src/start-worker.ts", import.meta.url).href}";
+    import { ThreadedNetwork } from "${new URL("../src/threaded-network.ts", import.meta.url).href}";
     let worker;
-    const network = new ThreadedNetwork({}, (data) => (worker = startWorker(data)));
+    const network = new ThreadedNetwork({}, (data) => (worker = startWorker("network-worker", data)));
     const listen = () => network.listenStreams({ host: "127.0.0.1", port: 0, stream() {} });
     await (await listen()).close();
     process.once("beforeExit", async () => {
