@@ -10,6 +10,7 @@ import { type RunningServer, explainStart, runServer } from "./run-server.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 import { shellPathLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";
+import { keepObjectsYoung } from "./young-objects.ts";
 
 /**
  * Runs the server as its command line says, until it is told to stop, and ends the process.
@@ -45,6 +46,7 @@ export async function serve(
   const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };
   log.event("info", "server", "ready", { ...fields, ...gateway, duration_ms: durationMs });
   if (isText) greet(config, server);
+  keepObjectsYoung();
 }
 
 function readConfig(): ServerConfig {

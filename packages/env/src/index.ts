@@ -53,6 +53,7 @@ export {
   type CompressionMethod,
 } from "./frame-pieces.ts";
 export { FreshMap } from "./fresh-map.ts";
+export { FreshSet } from "./fresh-set.ts";
 export {
   type ErrorDetails,
   KvsError,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { FreshMap, createRandom } from "../src/index.ts";
+import { FreshMap, FreshSet, createRandom } from "../src/index.ts";
 
 test("it answers as a Map does, however often entries come and go", () => {
   const random = createRandom(1);
@@ -30,4 +30,19 @@ test("entries may be deleted while it is walked over", () => {
   for (const [key] of fresh) if (key % 2 === 0) fresh.delete(key + 1);
   expect([...fresh.keys()].every((key) => key % 2 === 0)).toBe(true);
   expect(fresh.size).toBe(2500);
+});
+
+test("a set keeps its members, in their order, while others come and go", () => {
+  const fresh = new FreshSet<number>();
+  for (let member = 0; member < 5000; member++) {
+    fresh.add(member);
+    if (member % 2000 > 0)
+      expect([fresh.delete(member), fresh.delete(member)]).toEqual([true, false]);
+  }
+  expect([[...fresh], fresh.size, fresh.has(2000), fresh.has(1)]).toEqual([
+    [0, 2000, 4000],
+    3,
+    true,
+    false,
+  ]);
 });

@@ -11,6 +11,7 @@ test("the package exports these names", () => {
       "CompressedConnection",
       "FRAME_MAX_BYTES",
       "FreshMap",
+      "FreshSet",
       "HTTP_BODY_MAX_BYTES",
       "KEY_BYTES",
       "KvsError",

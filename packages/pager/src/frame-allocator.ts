@@ -1,4 +1,4 @@
-import { type Environment, type KvsError, assert } from "@kvs/env";
+import { type Environment, FreshSet, type KvsError, assert } from "@kvs/env";
 import { type FrameCache } from "./frame-cache.ts";
 import { type Frame } from "./page-miss.ts";
 import { type WriteBack } from "./write-back.ts";
@@ -48,7 +48,7 @@ export class FrameAllocator {
   readonly #dirtyMax: number;
   /** Frames emptied beyond what was asked for, so that creating pages seldom has to wait. */
   readonly #reserve: number;
-  readonly #holders: Set<Attempt> = new Set();
+  readonly #holders = new FreshSet<Attempt>();
   /** By age, the oldest first. */
   readonly #waiting: Request[] = [];
   #writeBack: WriteBack | undefined;

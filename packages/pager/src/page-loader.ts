@@ -1,4 +1,4 @@
-import { type Environment, KvsError, TurnBudget, readFullyAt } from "@kvs/env";
+import { type Environment, FreshMap, KvsError, TurnBudget, readFullyAt } from "@kvs/env";
 import { type FrameCache } from "./frame-cache.ts";
 import { type PageFile } from "./page-file.ts";
 import { PAGE_BYTES } from "./page-header.ts";
@@ -53,7 +53,7 @@ export class PageLoader {
   reads = 0;
   readonly quarantine: Quarantine = new Quarantine();
   readonly #parts: PageLoaderParts;
-  readonly #loading: Map<PageId, Loading> = new Map();
+  readonly #loading = new FreshMap<PageId, Loading>();
   /** How long quick reads may hold up a turn. */
   readonly #budget: TurnBudget;
   readonly #around: ReadAround;

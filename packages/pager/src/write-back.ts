@@ -1,6 +1,7 @@
 import {
   AssertionFailure,
   type Environment,
+  FreshMap,
   type KvsError,
   TurnBudget,
   assert,
@@ -92,7 +93,7 @@ export class WriteBack {
   readonly #buffers: Uint8Array[] = [];
   readonly #batchPagesMax: number;
   /** By page: the batch that it is being written in. */
-  readonly #underWay: Map<PageId, Batch> = new Map();
+  readonly #underWay = new FreshMap<PageId, Batch>();
   /** Told when any write settles. */
   #settled: { readonly resolve: () => void; readonly reject: (error: unknown) => void }[] = [];
   readonly #backgroundFrom: number;

@@ -1,6 +1,7 @@
 import type { KvsError } from "@kvs/env";
 import { pipelineTargets } from "./aggregate.ts";
 import type { DatabaseExecutor, Executor, RequestContext } from "./executor.ts";
+import { PassedTransaction } from "./passed-transaction.ts";
 import { protocolError } from "./protocol-error.ts";
 import { type Access, type DataRequest, REQUEST_FORMATS } from "./requests.ts";
 
@@ -53,16 +54,7 @@ export function authorized(
     execute: guard(inner),
     async begin(options) {
       const transaction = await inner.begin(options);
-      return {
-        execute: guard(transaction),
-        id: transaction.id,
-        get isOpen() {
-          return transaction.isOpen;
-        },
-        get isAwaited() {
-          return transaction.isAwaited;
-        },
-      };
+      return new PassedTransaction(transaction, guard(transaction));
     },
   };
 }

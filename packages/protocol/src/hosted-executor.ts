@@ -22,6 +22,7 @@ import { ExecutorDatabase } from "./database.ts";
 import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "./encoded.ts";
 import type { HostedDatabase, HostedTransaction, RawAccess, RawReads } from "./hosted-database.ts";
 import { protocolError } from "./protocol-error.ts";
+import { PassedTransaction } from "./passed-transaction.ts";
 import { decodeQuery } from "./query-document.ts";
 import type { RawView } from "./deprecated.ts";
 import { freshnessOf } from "./read-options.ts";
@@ -54,16 +55,8 @@ function transactionExecutor(hosted: HostedTransaction): TransactionExecutor {
   const own = ownExecutor(hosted, prototype);
   const methods = { ...keysOf(hosted), ...documentsOf(hosted), ...transactionOf(hosted) };
   const replaced = replacedIn(hosted, prototype, { ...CONTENT_CALLS, ...TRANSACTION_CALLS });
-  return {
-    ...executorOf(methods, replaced, own),
-    id: hosted.id,
-    get isOpen() {
-      return hosted.isOpen;
-    },
-    get isAwaited() {
-      return hosted.isAwaited === true;
-    },
-  };
+  const executor = executorOf(methods, replaced, own);
+  return new PassedTransaction(hosted, (request, context) => executor.execute(request, context));
 }
 
 /** The executor behind an `ExecutorDatabase` or `ExecutorTransaction`; `undefined` for a program's own class. */

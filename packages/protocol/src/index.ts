@@ -174,6 +174,7 @@ export {
 } from "./handshake.ts";
 export { afterParts, modifyInParts } from "./in-parts.ts";
 export { hostedExecutor } from "./hosted-executor.ts";
+export { PassedTransaction } from "./passed-transaction.ts";
 export {
   type DatabaseProvider,
   type HostedDatabase,

@@ -46,6 +46,7 @@ test("the package exports these names", () => {
       "OperationCode",
       "PROTOCOL_VERSION",
       "PUT_OPTIONS",
+      "PassedTransaction",
       "QUERY_BYTES_MAX",
       "QUERY_LIMITS",
       "QUERY_MEMORY_BYTES_MIN",

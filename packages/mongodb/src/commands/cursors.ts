@@ -12,6 +12,7 @@ import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import {
   type CancelSignal,
   type Environment,
+  FreshMap,
   type Timer,
   TurnBudget,
   scheduleUpkeep,
@@ -67,7 +68,7 @@ export interface Stream extends Batches<FoundDocument> {
 /** The cursors of one gateway. */
 export class Cursors {
   readonly #environment: Environment;
-  readonly #open = new Map<bigint, Cursor>();
+  readonly #open = new FreshMap<bigint, Cursor>();
   #isClosed = false;
 
   constructor(environment: Environment) {

@@ -1,6 +1,6 @@
 /** The commands under way on this node, for `currentOp` and `$currentOp`. */
 import { type DocumentObject, type DocumentValue, decodeExact } from "@kvs/codec";
-import { type Clock, isKvsError } from "@kvs/env";
+import { type Clock, FreshSet, isKvsError } from "@kvs/env";
 import { Encoded, type RequestOf, aggregateRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { requireAdmin } from "./catalog.ts";
@@ -35,7 +35,7 @@ interface Operation {
 
 export class Operations {
   readonly #clock: Clock;
-  readonly #running = new Set<Operation>();
+  readonly #running = new FreshSet<Operation>();
   #lastId = 0;
 
   constructor(clock: Clock) {

@@ -15,6 +15,7 @@ import {
   AssertionFailure,
   CancelSource,
   type Clock,
+  FreshSet,
   KvsError,
   Mutex,
   type Timer,
@@ -54,7 +55,7 @@ export class Transactions {
   /** By session, the oldest first. */
   readonly #latest = new Map<string, Transaction>();
   /** Those that have not released their database. */
-  readonly #open = new Set<Transaction>();
+  readonly #open = new FreshSet<Transaction>();
 
   constructor(clock: Clock) {
     this.#clock = clock;

@@ -53,7 +53,7 @@ export class LocalTransaction
   readonly #transaction: Transaction;
   readonly #rows: TransactionRows;
   readonly #prepared: () => PreparedTransactions;
-  readonly #viaOf: RowStore["viaOf"];
+  readonly #store: Pick<RowStore, "viaOf">;
   readonly #parts: RowExecutorParts;
   readonly #calls = new CallQueue();
 
@@ -66,7 +66,7 @@ export class LocalTransaction
     this.#rows = rows;
     this.#transaction = parts.transaction;
     this.#prepared = parts.prepared;
-    this.#viaOf = (write) => parts.rows.viaOf(write);
+    this.#store = parts.rows;
   }
 
   get id(): string {
@@ -180,7 +180,7 @@ export class LocalTransaction
     { write, retryable }: RequestContext,
   ): Promise<number> {
     if (retryable !== undefined) await this.#noteCommit(retryable);
-    const { version } = await this.#transaction.commit(this.#viaOf(write));
+    const { version } = await this.#transaction.commit(this.#store.viaOf(write));
     return version;
   }
 

@@ -10,7 +10,7 @@
  * 4. Writes that have begun are counted, so that the change that revokes their right can wait for their end.
  * 5. A node that does not lead catches up before it refuses: the right may have been granted just now.
  */
-import { type Clock, type KvsError, isKvsError } from "@kvs/env";
+import { type Clock, FreshSet, type KvsError, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type Batches,
@@ -18,6 +18,7 @@ import {
   type DatabaseExecutor,
   type Executor,
   OpenBatches,
+  PassedTransaction,
   type Principal,
   REQUEST_FORMATS,
   type RequestContext,
@@ -81,7 +82,7 @@ export class RightsGuard implements DatabaseExecutor {
   /** `undefined` once the principal is void, which is for good. */
   #rights: Rights | undefined;
   #writes: WritesUnderWay = { count: 0 };
-  readonly #transactions = new Set<Watched>();
+  readonly #transactions = new FreshSet<Watched>();
   #pruneAt = PRUNE_TRANSACTIONS;
   /** Changes of the accounts that this connection waits for. */
   readonly #changes = new Set<RequestOf<"changeAccounts">>();
@@ -121,16 +122,7 @@ export class RightsGuard implements DatabaseExecutor {
     if (watched.refusal !== undefined) throw watched.refusal;
     const execute = (request: DataRequest, context: RequestContext): unknown =>
       this.#within(watched, request, context);
-    return {
-      execute: execute as Executor["execute"],
-      id: transaction.id,
-      get isOpen() {
-        return transaction.isOpen;
-      },
-      get isAwaited() {
-        return transaction.isAwaited;
-      },
-    };
+    return new PassedTransaction(transaction, execute as Executor["execute"]);
   }
 
   /** Works the rights out again if the accounts have changed, and ends what they no longer allow. */

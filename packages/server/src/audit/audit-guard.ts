@@ -8,7 +8,7 @@
  * For speed, the texts of a connection and of its recent kinds of requests are kept, and an answer that need not wait is
  * observed from the side. A put that repeats the one before it then costs a promise and a comparison.
  */
-import { AssertionFailure, type Clock, isKvsError } from "@kvs/env";
+import { AssertionFailure, type Clock, FreshSet, isKvsError } from "@kvs/env";
 import {
   type Batch,
   type Batches,
@@ -16,6 +16,7 @@ import {
   type DatabaseExecutor,
   type Executor,
   OpenBatches,
+  PassedTransaction,
   REQUEST_FORMATS,
   type RawChanges,
   type RequestContext,
@@ -107,7 +108,7 @@ class AuditedConnection implements DatabaseExecutor {
   readonly #subjects = new Map<Kind, Map<string | undefined, Subject>>();
   #subjectCount = 0;
   /** Transactions that have records, and whose end was not requested. */
-  readonly #unended = new Set<Scope>();
+  readonly #unended = new FreshSet<Scope>();
 
   constructor(clock: Clock, log: AuditLog, inner: DatabaseExecutor, caller: Caller) {
     const { principal, client, database } = caller;
@@ -135,16 +136,10 @@ class AuditedConnection implements DatabaseExecutor {
       throw error;
     }
     const scope: Scope = { executor: transaction, transaction, category: undefined };
-    return {
-      execute: (request, context) => this.#execute(scope, request, context) as never,
-      id: transaction.id,
-      get isOpen() {
-        return transaction.isOpen;
-      },
-      get isAwaited() {
-        return transaction.isAwaited;
-      },
-    };
+    return new PassedTransaction(
+      transaction,
+      (request, context) => this.#execute(scope, request, context) as never,
+    );
   }
 
   #recordDeniedBegin(options: TransactionOptions, error: unknown): QueuedRecord | undefined {

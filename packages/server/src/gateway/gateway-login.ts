@@ -10,9 +10,9 @@ import {
   type DatabaseExecutor,
   type Executor,
   type GatewayUse,
+  PassedTransaction,
   type Principal,
   TRANSACTION_TIMEOUT_MS,
-  type TransactionExecutor,
   hostedExecutor,
 } from "@kvs/protocol";
 import { withCluster } from "../cluster-control.ts";
@@ -118,26 +118,10 @@ export class GatewayLogin {
       async begin({ timeoutMs: wanted = TRANSACTION_TIMEOUT_MS, ...options }) {
         const timeoutMs = Math.min(wanted, transactionTimeoutMsMax);
         const transaction = await inner.begin({ ...options, timeoutMs });
-        return withExecute(transaction, passTo(transaction, transaction.id));
+        return new PassedTransaction(transaction, passTo(transaction, transaction.id));
       },
     };
   }
-}
-
-function withExecute(
-  inner: TransactionExecutor,
-  execute: Executor["execute"],
-): TransactionExecutor {
-  return {
-    execute,
-    id: inner.id,
-    get isOpen() {
-      return inner.isOpen;
-    },
-    get isAwaited() {
-      return inner.isAwaited;
-    },
-  };
 }
 
 interface KeptDatabase {

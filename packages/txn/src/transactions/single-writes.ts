@@ -296,8 +296,9 @@ export class SingleWrites {
   ): Promise<void> {
     const { locks, order } = this.#parts;
     if (place === undefined) return waiting;
-    write.onAsked = () => order!.yieldIf(place, () => locks.isStuck(write));
-    write.onAsked();
+    const onAsked = (): void => order!.yieldIf(place, () => locks.isStuck(write));
+    write.onAsked = onAsked;
+    onAsked();
     await waiting;
     order!.comeBack(place);
   }

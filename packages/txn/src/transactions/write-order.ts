@@ -13,6 +13,11 @@ interface Turn {
   onFirst: (() => boolean) | undefined;
 }
 
+/** A function that is written into the assignment itself would be made in V8's old space: docs/decisions/0037-fresh-maps.md. */
+function whenFirst(turn: Turn, onFirst: () => boolean): void {
+  turn.onFirst = onFirst;
+}
+
 /** Lets those who came leave one after the other. */
 class Queue {
   #first: Turn | undefined;
@@ -45,7 +50,9 @@ class Queue {
     while (this.#first?.onFirst?.() === true) this.#unlink(this.#first);
   }
 
-  #unlink({ before, next }: Turn): void {
+  #unlink(turn: Turn): void {
+    const { before, next } = turn;
+    turn.before = turn.next = undefined; // else one old turn keeps all later ones from being collected
     if (next === undefined) this.#last = before;
     else next.before = before;
     if (before === undefined) this.#first = next;
@@ -98,10 +105,10 @@ export class WriteOrder {
   untilLocking({ locking }: WritePlace): Promise<void> | undefined {
     if (locking === undefined || this.#locking.isFirst(locking)) return undefined;
     return new Promise((resolve) => {
-      locking.onFirst = () => {
+      whenFirst(locking, () => {
         resolve();
         return false;
-      };
+      });
     });
   }
 
@@ -115,11 +122,11 @@ export class WriteOrder {
   yieldIf(place: WritePlace, isStuck: () => boolean): void {
     const { proposing } = place;
     if (proposing === undefined) return;
-    proposing.onFirst = () => {
+    whenFirst(proposing, () => {
       if (!isStuck()) return false;
       place.proposing = undefined;
       return true;
-    };
+    });
     if (this.#proposing.isFirst(proposing)) this.#proposing.callFirst();
   }
 
@@ -149,12 +156,12 @@ export class WriteOrder {
     }
     this.#waitingBytes += held;
     return new Promise((resolve) => {
-      proposing.onFirst = () => {
+      whenFirst(proposing, () => {
         proposing.onFirst = undefined; // it may stay the first for some turns
         this.#waitingBytes -= held;
         resolve();
         return false;
-      };
+      });
     });
   }
 

@@ -1,0 +1,33 @@
+import type { Executor, TransactionExecutor } from "./executor.ts";
+
+/**
+ * Another transaction's id and state, with an `execute` of its own: for a layer that checks or changes requests.
+ *
+ * An object literal with getters would do the same, at a price. V8 keeps such getters in its old space, so each
+ * transaction would stay in memory until the next full collection (docs/decisions/0037-fresh-maps.md).
+ */
+export class PassedTransaction implements TransactionExecutor {
+  readonly id: string;
+  readonly execute: Executor["execute"];
+  readonly #inner: InnerTransaction;
+
+  constructor(inner: InnerTransaction, execute: Executor["execute"]) {
+    this.id = inner.id;
+    this.execute = execute;
+    this.#inner = inner;
+  }
+
+  get isOpen(): boolean {
+    return this.#inner.isOpen;
+  }
+
+  get isAwaited(): boolean {
+    return this.#inner.isAwaited === true;
+  }
+}
+
+interface InnerTransaction {
+  readonly id: string;
+  readonly isOpen: boolean;
+  readonly isAwaited?: boolean;
+}
