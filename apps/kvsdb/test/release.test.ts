@@ -1,6 +1,6 @@
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cp, mkdir, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -221,6 +221,24 @@ test("kvsdb-memory-server serves the official driver under the name of the packa
   const files = await readdir(join(own, "node_modules/mongodb-memory-server"));
   expect(files.filter((file) => file.endsWith(".cache"))).toHaveLength(1);
   expect([imported.stdout, imported.stderr, stdout]).toEqual(["[ 'Ada' ]\n", "", "testset\n"]);
+});
+
+test("the second start of its server takes the bytecode that the first has saved", async () => {
+  const dist = join(user, "node_modules", "kvsdb", "dist");
+  const flags = ["--port", "0", "--memory", "16MB", "--data-dir", join(folder, "twice")];
+  async function startAndStop(): Promise<number[]> {
+    const server = spawn(process.execPath, [join(dist, "kvs-server.js"), ...flags]);
+    for (const stream of [server.stdout, server.stderr])
+      stream.on("data", (text) => text.includes('"ready"') && server.kill());
+    expect(await once(server, "close")).toEqual([0, null]);
+    const names = (await readdir(dist)).filter((name) => name.endsWith(".cache"));
+    return Promise.all(names.map(async (name) => (await stat(join(dist, name))).mtimeMs));
+  }
+
+  const written = await startAndStop();
+
+  expect(written).not.toEqual([]);
+  expect(await startAndStop()).toEqual(written);
 });
 
 test("its programs start on every system", async () => {

@@ -1,6 +1,13 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { type Environment, type Network, type Trace, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Compressors,
+  type Environment,
+  type Network,
+  type Trace,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env";
 import { createNodeEnvironment, createThreadedCompressors, createThreadedNetwork } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
 import { loadConfig } from "./load-config.ts";
@@ -15,12 +22,15 @@ import { keepObjectsYoung } from "./young-objects.ts";
 /**
  * Runs the server as its command line says, until it is told to stop, and ends the process.
  *
- * @param createEnvironment Makes the world that it runs in, which tells `trace` what happens. It gets a network if
- *   the settings ask for a thread. Default: the real one.
+ * @param createEnvironment Makes the world that it runs in, which tells `trace` what happens. It gets a network and
+ *   compressors if the settings ask for threads. Default: the real one.
  */
 export async function serve(
-  createEnvironment: (trace: Trace, network?: Network) => Environment = (trace, network) =>
-    createNodeEnvironment({ trace, network }),
+  createEnvironment: (trace: Trace, network?: Network, compressors?: Compressors) => Environment = (
+    trace,
+    network,
+    compressors,
+  ) => createNodeEnvironment({ trace, network, compressors }),
 ): Promise<void> {
   const startedMs = performance.now();
   const config = readConfig();
@@ -39,8 +49,8 @@ export async function serve(
   const memory = makeMemoryBudget(config, log);
   const { hasNetworkThread } = splitMemory(config);
   const network = hasNetworkThread ? createThreadedNetwork(log) : undefined;
-  const threaded = hasNetworkThread && { compressors: createThreadedCompressors(log) };
-  server = await start({ ...createEnvironment(log, network), ...threaded, memory }, config);
+  const compressors = hasNetworkThread ? createThreadedCompressors(log) : undefined;
+  server = await start({ ...createEnvironment(log, network, compressors), memory }, config);
   const durationMs = Math.round(performance.now() - startedMs);
   const fields = { host: config.host, port: server.port, data_dir: config.dataDir };
   const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };

@@ -79,13 +79,12 @@ test("with a network thread it answers, names a port that is in use, and stops c
   expect(second.stderr).toContain(`port ${server.port} is in use`);
 });
 
-test("beside a network thread, compression gets a thread of its own when it is first used", async () => {
+test("beside a network thread, compression gets a thread of its own", async () => {
   const server = await start("--network-thread", "on", "--network-compression", "zstd");
   const value = "a long text, ".repeat(30_000);
   const hasThread = (): boolean => JSON.stringify(server.log).includes("compression thread runs");
   await using database = await connect(server.url);
   await database.kv.put("long", value);
-  expect(hasThread()).toBe(false);
 
   const before = await database.kv.get("long");
   await vi.waitUntil(hasThread, 300_000);

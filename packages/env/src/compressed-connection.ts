@@ -104,6 +104,11 @@ export class CompressedConnection implements Connection {
     return this.#queuedBytes + this.#inner.bufferedBytes;
   }
 
+  /** Whether frames wait that the connection below has not got yet. They are lost if that one is closed. */
+  get isCompressing(): boolean {
+    return this.#queue.length > 0;
+  }
+
   get receivedBytes(): number {
     return this.#inner.receivedBytes ?? 0;
   }

@@ -1,4 +1,5 @@
 import {
+  type Compressors,
   type Environment,
   type MemoryBudget,
   type Network,
@@ -25,6 +26,8 @@ export interface NodeEnvironmentOptions {
   readonly hooks?: TestHooks;
   /** Such as that of `createThreadedNetwork`. Default: sockets on this thread. */
   readonly network?: Network | undefined;
+  /** Such as those of `createThreadedCompressors`. Default: they work on this thread. */
+  readonly compressors?: Compressors | undefined;
   /** What requests may hold together. Default: what they need. */
   readonly memory?: MemoryBudget;
 }
@@ -43,7 +46,7 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
     disk: new NodeDisk(options.root ?? process.cwd(), trace),
     network: options.network ?? new WsNetwork(trace),
     ciphers: nodeCiphers,
-    compressors: nodeCompressors,
+    compressors: options.compressors ?? nodeCompressors,
     hashes: createNodeHashes(),
     timeZones: new NodeTimeZones(),
     trace,

@@ -17,8 +17,8 @@ import {
 import { nodeCompressors } from "./node-compressors.ts";
 import { startWorker } from "./start-worker.ts";
 
-/** With a small heap, V8 frees the buffers of node:zlib sooner. */
-const HEAP_LIMITS = { maxYoungGenerationSizeMb: 1, maxOldGenerationSizeMb: 64 };
+/** The thread keeps nothing between two questions. */
+const HEAP_LIMITS = { maxOldGenerationSizeMb: 64 };
 
 type Done = (results: readonly Uint8Array[]) => void;
 

@@ -6,6 +6,7 @@ import {
   type Timer,
   TurnBudget,
   assert,
+  sleep,
 } from "@kvs/env";
 import { type GatewayDoor, HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
 import {
@@ -408,10 +409,11 @@ export class Server implements AsyncDisposable {
       const clients = [...this.#clients.values()];
       return clients.some((client) => client.isReadSince(nowMs - CURSOR_PAUSE_MS));
     };
-    while (isAwaited() && clock.monotonicMs() < deadlineMs) {
-      await new Promise<void>((resolve) => clock.schedule(DRAIN_POLL_MS, resolve));
-    }
+    const isCompressing = (): boolean =>
+      [...this.#clients.values()].some((client) => client.isCompressing);
+    while (isAwaited() && clock.monotonicMs() < deadlineMs) await sleep(clock, DRAIN_POLL_MS);
     for (const client of this.#clients.values()) client.end(shuttingDown());
+    while (isCompressing() && clock.monotonicMs() < deadlineMs) await sleep(clock, DRAIN_POLL_MS);
     await this.#listener?.close();
     if (gatewaysClosed !== undefined) await gatewaysClosed;
     this.#sweepTimer?.cancel();

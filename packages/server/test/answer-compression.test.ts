@@ -1,6 +1,7 @@
 import { decodeDocument, encodeDocument } from "@kvs/codec";
-import { MemoryBudget } from "@kvs/env";
+import { type CompressionThread, MemoryBudget, createRandom } from "@kvs/env";
 import { RequestCode } from "@kvs/protocol";
+import { toyCompressors } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type Peer } from "./peer.ts";
 import { type WorldOptions, keyOf, withServer } from "./world.ts";
@@ -63,5 +64,31 @@ test.each([false, true])("a piece is malformed without an agreement (hello: %s)"
     peer.connection.send(pieceOf(100_000));
 
     expect(await peer.ending()).toBe("PROTOCOL_MALFORMED");
+  });
+});
+
+test.each([
+  ["waits for an answer that another thread compresses", true, "SHUTTING_DOWN"],
+  ["waits for that thread only as long as for requests", false, undefined],
+])("a server that closes %s", async (_, isAnswered, goodbye) => {
+  const questions: ((results: []) => void)[] = [];
+  const thread: CompressionThread = {
+    compress: (_method, _plains, done) => questions.push(done) > 0,
+  };
+  await withServer({ ...FAST, compressors: { ...toyCompressors, thread } }, async (world) => {
+    const peer = await world.peer({ hello: false });
+    const noise = createRandom(1).fill(new Uint8Array(20_000)); // its frame stays plain
+    await offer(peer, ["fast"]);
+    await peer.fields(RequestCode.PUT, keyOf("a"), encodeDocument(noise));
+    peer.send([1, RequestCode.GET, 60_000, keyOf("a")]);
+    while (questions.length === 0) await world.sleep(1);
+
+    const closed = world.server.close();
+    await world.sleep(2000);
+    if (isAnswered) questions[0]!([]);
+    await closed;
+
+    expect(await peer.ending()).toBe(goodbye);
+    expect(peer.answers.some(([id]) => id === 1)).toBe(isAnswered);
   });
 });

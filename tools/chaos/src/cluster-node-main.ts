@@ -8,4 +8,6 @@ const { serve } = await import("@kvs/server-app");
 const { openWorld } = await import("./cluster/host-world.ts");
 flushCompileCache();
 const [settings] = process.argv.splice(2, 1);
-await serve((trace, network) => openWorld(JSON.parse(settings!), { trace, network }));
+await serve((trace, network, compressors) =>
+  openWorld(JSON.parse(settings!), { trace, network, compressors }),
+);

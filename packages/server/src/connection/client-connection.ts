@@ -226,6 +226,11 @@ export class ClientConnection {
     return partMs < PART_MS || (this.#held !== undefined && !this.#outbox.isBlocked);
   }
 
+  /** Whether answers are still being compressed. Closing the listener would drop them. */
+  get isCompressing(): boolean {
+    return this.#outbox.compression?.connection.isCompressing === true;
+  }
+
   /** The client has abandoned this connection: its cursors and transactions end at once. */
   discard(): void {
     this.#connection.close("discard");
