@@ -129,8 +129,8 @@ export class ReplicaAccess {
    *
    * @throws {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable).
    */
-  async confirm(freshness?: Freshness): Promise<void> {
-    if (this.isFresh(freshness)) return;
+  confirm(freshness?: Freshness): Promise<void> {
+    if (this.isFresh(freshness)) return Promise.resolve();
     const { node, roster } = this.#parts;
     if (node.role !== "leader") return this.#questions.join(roster.members.length - 1);
     if (this.#confirming === undefined) {
@@ -138,29 +138,28 @@ export class ReplicaAccess {
       // Reads that ask before the next microtask share this confirmation; later ones need their own.
       void Promise.resolve().then(() => (this.#confirming = undefined));
     }
-    await this.#confirming;
+    return this.#confirming;
   }
 
   /**
    * Like `read`, for a body that can run twice: it runs at once while this node holds the lease, and again if the lease
    * expired meanwhile.
    */
-  async readShortly<T>(freshness: Freshness | undefined, body: () => Promise<T>): Promise<T> {
+  readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
     const { node, environment } = this.#parts;
     const { lease } = node.core.state.settings;
     if (lease === undefined || freshness !== undefined) return this.read(freshness, body);
-    try {
-      return await readByLease(environment, node, body);
-    } catch (error) {
+    return readByLease(environment, node, body).catch((error: unknown) => {
       throw this.explain(error);
-    }
+    });
   }
 
   /** Reads from the engine once it is new enough. @throws {KvsError} as `confirm`, and `body`. */
-  async read<T>(freshness: Freshness | undefined, body: () => Promise<T>): Promise<T> {
+  async read<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
     await this.confirm(freshness);
     try {
-      return await body();
+      const found = body();
+      return found instanceof Promise ? await found : found;
     } catch (error) {
       throw this.explain(error);
     }

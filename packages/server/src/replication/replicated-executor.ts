@@ -1,4 +1,11 @@
-import { type DocumentValue, MemberNames, MemberWalk, toExact } from "@kvs/codec";
+import {
+  ByteSlabs,
+  type DocumentValue,
+  MemberNames,
+  MemberWalk,
+  SHORT_LIVED_SLAB_BYTES,
+  toExact,
+} from "@kvs/codec";
 import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type AnswerTo,
@@ -117,9 +124,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   }
 
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
-    return this.#replica.readShortly(freshnessOf(context.consistency), async () => {
-      const found = await this.#local().execute(request, context);
-      return found && { ...found, value: found.value.slice() };
+    return this.#replica.readShortly(freshnessOf(context.consistency), () => {
+      const found = this.#local().execute(request, context);
+      return found instanceof Promise ? found.then(copyOf) : copyOf(found);
     });
   }
 
@@ -137,6 +144,13 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       this.#local().execute(request, { ...context, executedAt });
     return this.#replica.write(evaluate, answersOf(request, again), context.write);
   }
+}
+
+const copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
+
+/** The value that the engine returns is a view of its page. */
+function copyOf(found: RawEntry | undefined): RawEntry | undefined {
+  return found && { ...found, value: copies.copy(found.value, 0, found.value.length) };
 }
 
 /** Requests that are no reads, and must see every key that was acknowledged. */
