@@ -140,7 +140,8 @@ export class SpaceReservation {
   #overwrittenBytes(logBytes: number, isUrgent: boolean): number {
     const { pager, wal } = this.#parts;
     const dirtyBytes = pager.stats().dirtyFrames * PAGE_BYTES;
-    const kept = isUrgent ? 0 : 2 * keptLogBytes(wal.stats().segmentBytes);
+    // Btrfs keeps the zeros of a growth until its last page is overwritten, and reports that late.
+    const kept = isUrgent ? 0 : 2 * keptLogBytes(wal.stats().segmentBytes) + pager.growthBytes(0);
     return logBytes + dirtyBytes + kept;
   }
 

@@ -175,6 +175,27 @@ test("where overwriting takes space, neither the log's next segment nor other pr
   );
 });
 
+test("where overwriting takes space, the pages by which the file has grown last can be written once more", async () => {
+  const traits = { totalBytes: 20 << 20, overwritingTakesSpace: true };
+  const storage = new SimStorage({ random: createRandom(6), ...traits });
+  await withStore(
+    storage,
+    async (store, { clock, disk }) => {
+      for (let at = 0, refusals = 0; refusals < 2; at++) {
+        refusals = await store.batch([put(`row ${at}`, "v".repeat(20_000))]).then(
+          () => 0,
+          () => sleep(clock, 1000).then(() => refusals + 1), // a checkpoint gives log back
+        );
+      }
+
+      const { totalBytes, freeBytes } = await disk.space("store");
+      const growthBytes = (totalBytes - freeBytes) / 17; // the file grows by a sixteenth
+      expect(freeBytes).toBeGreaterThan(growthBytes + 2 * STORE.segmentBytes);
+    },
+    { store: { ...STORE, checkpointLogBytes: STORE.segmentBytes } },
+  );
+});
+
 test("deleting on a full disk makes room for writing, without a byte from outside", async () => {
   const storage = new SimStorage({ random: createRandom(2), totalBytes: DISK_BYTES });
   await withStore(
