@@ -18,8 +18,8 @@ test("transactions that have ended do not wait for a full garbage collection", a
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   writeFileSync(join(folder, "probe.cjs"), PROBE);
   writeFileSync(join(folder, "sizes"), "");
-  const flags = ["--max-semi-space-size=16", "--v8-pool-size=1", "--expose-gc"];
-  const program = [...flags, "--require", join(folder, "probe.cjs"), SERVER_MAIN];
+  const flags = ["--max-semi-space-size=16", "--v8-pool-size=1", "--expose-gc"] as const;
+  const program = [...flags, "--require", join(folder, "probe.cjs"), SERVER_MAIN] as const;
   const server = await ServerProcess.start({ dataDir: join(folder, "data"), program });
   onTestFinished(async () => void (await server.stop("SIGKILL")));
   await using database = await connect(server.url, { timeoutMs: 300_000 });
