@@ -12,8 +12,8 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * - `SERVER_HAS_DATA`: a cluster begins with empty data directories, and this one holds data of a single server; export them, and import them into the cluster.
  * - `SERVER_INSECURE`: the server would listen beyond this machine, without encryption or login; require
  *   encryption, or set `insecure` if you trust the network.
- * - `SERVER_LOST_DATA`: the node has no data, but is a member of its cluster; mount its disk, or let it join as a new
- *   one, with `--join`.
+ * - `SERVER_LOST_DATA`: the node is a member of its cluster and has no data, or its page file is missing; mount its
+ *   disk, restore a backup, or let it join as a new one, with `--join`.
  * - `SERVER_NO_ID`: an insertion was repeated whose documents had no ids; they are inserted, and the ids that they were given are not known.
  * - `SERVER_OTHER_NODE`: the data directory belongs to another node, or to another cluster; start it as that node, or
  *   use an empty directory.

@@ -79,7 +79,7 @@ export async function openEngine(
       ...(keys === undefined ? {} : sealingOf(keys)),
       ...(options.archive === undefined ? {} : { archive: options.archive }),
       ...(options.compression?.log === true ? { compression: { compressor: "fast" } } : {}),
-      ...(isNew ? {} : { readFrom: header.checkpointLsn }),
+      ...(isNew ? {} : { readFrom: header.checkpointLsn, knownRecord: header.redoLsn }),
     });
     closers.push(() => wal.close());
     return await openParts({ environment, options, lock, keys, wal, isNew, closers }, header);

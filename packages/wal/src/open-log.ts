@@ -47,7 +47,7 @@ export async function openLog(
   try {
     if (existing !== undefined) await removeLeftovers(environment, segments);
     await finishRepair(environment, segments);
-    const tail = await findTail(segments, environment.hooks);
+    const tail = await findTail(segments, environment.hooks, options.knownRecord);
     checkReadFrom(segments, tail, options.readFrom);
     const tailBase = segments.geometry.baseBefore(tail.lsn);
     if (segments.lastBegunBase() > tailBase) await segments.dropAfter(tailBase);

@@ -69,13 +69,18 @@ export interface TailSource extends SegmentSource {
 /**
  * Finds the end of the log. Reads the last segment, and whatever its last record reaches back to.
  *
+ * @param knownRecord As in `WalOptions`.
  * @throws {KvsError} `WAL_DAMAGED` if what ends the log there had been durable; errors of the disk.
  */
-export async function findTail(source: TailSource, hooks: TestHooks): Promise<Tail> {
-  const from = await findWalkStart(source);
-  const mayBeginInside = from === source.headBase + SEGMENT_HEADER_BYTES;
-  const cursor = new LogCursor({ source, from, mayBeginInside });
-  const { rejection, provenLsn } = await walkToEnd(cursor, source, from);
+export async function findTail(
+  source: TailSource,
+  hooks: TestHooks,
+  knownRecord?: number,
+): Promise<Tail> {
+  const start = await findWalkStart(source, knownRecord);
+  const mayBeginInside = start.from === source.headBase + SEGMENT_HEADER_BYTES;
+  const cursor = new LogCursor({ source, from: start.from, mayBeginInside });
+  const { rejection, provenLsn } = await walkToEnd(cursor, start.provenLsn);
   const search = new Lookahead(source, cursor.position, cursor.epoch);
   const proof = await search.run();
   if (proof !== undefined) {
@@ -121,31 +126,42 @@ export async function assertRecordEnd(source: SegmentSource, position: number): 
   assert((step.flags & IN_BLOCK) === 0, "a cut is where a block of sealed records ends");
 }
 
+/** Where a walk begins, and what is known to be durable before it has seen anything. */
+interface WalkStart {
+  readonly from: number;
+  readonly provenLsn: number;
+}
+
 /**
- * The newest segment whose first fragment begins a record: what lies before it was durable before
- * that segment was begun. Else the head.
+ * The known record, or else the newest segment whose first fragment begins a record: what lies before it was durable
+ * before that segment was begun. Else the head.
  */
-async function findWalkStart(source: TailSource): Promise<number> {
-  const options: Omit<CursorOptions, "from"> = { source, chunkBytes: 4096 };
-  let base = source.lastBegunBase();
-  while (base > source.headBase) {
+async function findWalkStart(source: TailSource, knownRecord = -1): Promise<WalkStart> {
+  const { geometry, headBase } = source;
+  for (let base = source.lastBegunBase(); ; base -= geometry.segmentBytes) {
     const from = base + SEGMENT_HEADER_BYTES;
-    const cursor = new LogCursor({ ...options, from });
-    const step = await cursor.next();
-    if (step.type === "fragment") return from; // one that continues a record is not taken here
-    base -= source.geometry.segmentBytes;
+    const isKnownHere = knownRecord > from && knownRecord < base + geometry.segmentBytes;
+    // A walk from the middle of a segment does not look at its header.
+    const isEntered = isKnownHere && (await isFragment({ source, from, mayBeginInside: true }));
+    if (isEntered && (await isFragment({ source, from: knownRecord }))) {
+      return { from: knownRecord, provenLsn: knownRecord };
+    }
+    // A segment's header is as new as its first records, but for the head's.
+    if (base <= headBase) return { from, provenLsn: from };
+    if (await isFragment({ source, from })) return { from, provenLsn: base };
   }
-  return base + SEGMENT_HEADER_BYTES;
+}
+
+async function isFragment(options: CursorOptions): Promise<boolean> {
+  const step = await new LogCursor({ ...options, chunkBytes: 4096 }).next();
+  return step.type === "fragment";
 }
 
 async function walkToEnd(
   cursor: LogCursor,
-  source: TailSource,
-  from: number,
+  provenAtStart: number,
 ): Promise<{ readonly rejection: Rejection; readonly provenLsn: number }> {
-  // A segment's header is as new as its first records, but for the head's.
-  const base = from - SEGMENT_HEADER_BYTES;
-  let provenLsn = base === source.headBase ? from : base;
+  let provenLsn = provenAtStart;
   for (;;) {
     const step = cursor.step() ?? (await cursor.next());
     if (step.type === "rejection") return { rejection: step, provenLsn };

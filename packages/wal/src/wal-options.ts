@@ -56,6 +56,12 @@ export interface WalOptions {
    * the log must hold everything from there on, and end there or later.
    */
   readonly readFrom?: number;
+  /**
+   * The start of a record that the caller knows to have been durable, and that was not cut off since. The search for
+   * the log's end begins there, so `open` neither reads what lies before it nor notices damage there. Default: the
+   * search begins with the last segment.
+   */
+  readonly knownRecord?: number;
   /** Dropped segments kept for reuse, 0 to `SPARE_SEGMENTS_MAX`. Default 2. */
   readonly spareSegments?: number;
   /**
@@ -98,6 +104,7 @@ export interface ResolvedWalOptions {
   readonly maxRecordBytes: number;
   readonly startPosition: number;
   readonly readFrom: number | undefined;
+  readonly knownRecord: number | undefined;
   readonly spareSegments: number;
   readonly reserveBytes: number;
   readonly archive: WalArchive | undefined;
@@ -110,7 +117,7 @@ export interface ResolvedWalOptions {
 
 /** Fills in the defaults and checks the ranges. */
 export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
-  const { path, readFrom } = options;
+  const { path, readFrom, knownRecord } = options;
   const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
   const maxRecordBytes = options.maxRecordBytes ?? RECORD_BYTES_DEFAULT;
   const startPosition = options.startPosition ?? 0;
@@ -122,6 +129,7 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   assertWithin("maxRecordBytes", maxRecordBytes, 1, RECORD_BYTES_MAX);
   assertWithin("startPosition", startPosition, 0, Number.MAX_SAFE_INTEGER);
   assertWithin("readFrom", readFrom ?? 0, 0, Number.MAX_SAFE_INTEGER);
+  assertWithin("knownRecord", knownRecord ?? 0, 0, Number.MAX_SAFE_INTEGER);
   assertWithin("spareSegments", spareSegments, 0, SPARE_SEGMENTS_MAX);
   assertWithin("reserveBytes", reserveBytes, 0, RESERVE_BYTES_MAX);
   const sizes = {
@@ -130,6 +138,7 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
     maxRecordBytes,
     startPosition,
     readFrom,
+    knownRecord,
     spareSegments,
   };
   const { keys, archive, sealedFrom = Infinity } = options;

@@ -57,7 +57,7 @@ export class Wal implements AsyncDisposable {
    *   files are missing, or if the log does not hold `readFrom`; `WAL_UNSUPPORTED` if a newer
    *   program wrote it; errors of the disk.
    *
-   * Cost: reads the last segment and the spare ones; zero-fills the first segment of a new log.
+   * Cost: reads the last segment, from `knownRecord` on, and the spare ones; zero-fills the first segment of a new log.
    */
   static async open(environment: Environment, options: WalOptions): Promise<Wal> {
     return new Wal(await openParts(environment, resolveWalOptions(options)));

@@ -231,3 +231,25 @@ test("a damaged intent of a repair is damage", async () => {
 
   await expect(openWal(storage)).rejects.toMatchObject({ details: { path: "log/repair" } });
 });
+
+test("with a known record, open finds the same end and reads nothing before that record", async () => {
+  const { storage, records } = await writeLog();
+  const end = records.at(-1)!.lsn;
+  for (const knownRecord of [...records.flatMap(({ start }) => [start, start + 1]), end, 1e6]) {
+    const wal = await openWal(storage.clone(), { knownRecord });
+    expect([wal.endLsn, wal.stats().epoch]).toEqual([end, 3]);
+  }
+  const [before, known, after] = records.slice(-4);
+  const damagedAt = ({ start }: WalRecord): SimStorage => {
+    const copy = storage.clone();
+    const base = start - (start % 1024);
+    copy.flipBit(`log/${String(base).padStart(20, "0")}.wal`, 8 * (start - base + 40));
+    return copy;
+  };
+  const options = { knownRecord: known!.start };
+
+  await expect(openWal(damagedAt(before!))).rejects.toEqual(walError("WAL_DAMAGED"));
+  expect((await openWal(damagedAt(before!), options)).endLsn).toBe(end);
+  await expect(openWal(damagedAt(known!), options)).rejects.toEqual(walError("WAL_DAMAGED"));
+  await expect(openWal(damagedAt(after!), options)).rejects.toEqual(walError("WAL_DAMAGED"));
+});

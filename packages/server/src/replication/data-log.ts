@@ -1,14 +1,18 @@
-import { type DataKeys, type Environment } from "@kvs/env";
+import { type DataKeys, type Environment, isKvsError } from "@kvs/env";
 import { type NodeRecord } from "@kvs/protocol";
 import { type LogIndex } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { KeyRing, type Store, type StoreOptions } from "@kvs/txn";
 import { type NodeFile } from "./node-file.ts";
+import { type StoreMachine } from "./store-machine.ts";
 
 /** The only group so far: the data. */
 export const DATA_GROUP = 1;
 /** A new replicated store counts its timestamps from 0; those of a single server are times, and larger. */
 const FRESH_TS = 4096;
+/** A log that fills less of a segment is replayed in about the time that it takes to drop it. */
+const DROPPED_FROM_SHARE = 1 / 16;
+
 /**
  * Opens the log of the data group. If the store already has data, from a single server, the new log starts after them,
  * so new members receive a snapshot first.
@@ -67,4 +71,33 @@ export async function noteCommitted(groupLog: WalGroupLog, commitIndex: LogIndex
     entries: [],
   });
   await groupLog.sync();
+}
+
+/**
+ * Drops the applied entries when a node closes that is the only member, so that its next start replays nothing. Members
+ * of a larger cluster keep theirs for those who lag. If the disk is full or fails, the entries stay.
+ *
+ * Call it after `noteCommitted`: a log begins at a committed entry.
+ */
+export async function dropApplied(parts: {
+  readonly environment: Environment;
+  readonly log: WalLogStore;
+  readonly groupLog: WalGroupLog;
+  readonly machine: StoreMachine;
+}): Promise<void> {
+  const { environment, log, groupLog, machine } = parts;
+  const { head, end } = log.extent;
+  if (end - head < log.segmentBytes * DROPPED_FROM_SHARE) return;
+  try {
+    const point = await machine.makeDurable();
+    if (point === undefined) return;
+    const newBase = { point, keepsSuffix: true };
+    groupLog.write({ hardState: undefined, newBase, cutFrom: 0, entries: [] });
+    await groupLog.sync();
+    await log.prune();
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    const fields = { code: error.code };
+    environment.trace.event("warn", "server.cluster", "the log was not truncated", fields);
+  }
 }

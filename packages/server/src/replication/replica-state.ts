@@ -1,6 +1,8 @@
 import { type Disk, type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
 import { Store, type StoreOptions, restoreCopy, storePaths } from "@kvs/txn";
+import { serverError } from "../server-error.ts";
 import { type NodeFile } from "./node-file.ts";
+import { SessionFile } from "./session-table.ts";
 
 /** Snapshots for other nodes are not throttled. */
 const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
@@ -38,9 +40,10 @@ export class ReplicaState {
     this.#store = store;
   }
 
-  /** @throws {KvsError} as `Store.open` and `NodeFile.otherStates`. */
+  /** @throws {KvsError} `SERVER_LOST_DATA`; as `Store.open` and `NodeFile.otherStates`. */
   static async open(parts: ReplicaStateParts): Promise<ReplicaState> {
     const { environment, file } = parts;
+    await requireStoreOrWholeLog(environment, file);
     // First its lock: what looks left over may be the snapshot that a running node installs.
     const { store, useCopy } = await openStore(parts, file.statePath);
     try {
@@ -117,6 +120,17 @@ export class ReplicaState {
   close(): Promise<void> {
     return this.#store.close();
   }
+}
+
+/** A missing store is built again from the log. Once the log has been truncated, it would lack the older writes. */
+async function requireStoreOrWholeLog(environment: Environment, file: NodeFile): Promise<void> {
+  const { pages: path } = storePaths(file.statePath);
+  if ((await environment.disk.stat(path)) !== undefined) return;
+  if (!(await new SessionFile(environment, file.pathOf("")).exists())) return;
+  const message =
+    `${path} is missing, and the log does not reach back far enough to build it again. Put the file back, or use an ` +
+    "empty directory: restore a backup into it, or let the node join its cluster again";
+  throw serverError("SERVER_LOST_DATA", message, { details: { path } });
 }
 
 /**

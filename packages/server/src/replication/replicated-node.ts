@@ -35,7 +35,14 @@ import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts"
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { type ClusterOptions } from "./cluster-options.ts";
-import { DATA_GROUP, hasOwnData, logKeys, noteCommitted, openLog } from "./data-log.ts";
+import {
+  DATA_GROUP,
+  dropApplied,
+  hasOwnData,
+  logKeys,
+  noteCommitted,
+  openLog,
+} from "./data-log.ts";
 import { COMMAND_HEAD_BYTES_MAX } from "./command.ts";
 import { isCompressibleCommand } from "./compressible-command.ts";
 import { DiskSpace } from "./disk-space.ts";
@@ -291,7 +298,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     await closed;
     await machine.close();
     await kept;
-    if (node.failure === undefined) await noteCommitted(groupLog, node.core.commitIndex);
+    if (node.failure === undefined) {
+      await noteCommitted(groupLog, node.core.commitIndex);
+      const { isSoleVoter, membership } = node.core.state;
+      if (isSoleVoter && membership.current.learners.length === 0) await dropApplied(this.#parts);
+    }
     await log.close();
     await state.close();
   }

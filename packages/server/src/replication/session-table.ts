@@ -223,10 +223,15 @@ export class SessionFile {
     await replaceFile(this.#environment, this.#directory, this.#path, writer.view());
   }
 
+  /** Without the file, nothing was cut from the log yet. */
+  async exists(): Promise<boolean> {
+    return (await this.#environment.disk.stat(this.#path)) !== undefined;
+  }
+
   /** @throws {KvsError} `SERVER_DAMAGED_NODE`; errors of the disk. */
   async load(table: SessionTable): Promise<void> {
     const { disk } = this.#environment;
-    if ((await disk.stat(this.#path)) === undefined) return; // nothing was cut from the log yet
+    if (!(await this.exists())) return;
     const file = await disk.open(this.#path, { readOnly: true });
     try {
       const bytes = new Uint8Array(await file.size());

@@ -162,6 +162,17 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   }
 
   /**
+   * Makes all that was applied durable, and returns its last entry. Call it after `close`.
+   *
+   * @throws {KvsError} as `Store.checkpoint`; errors of the disk.
+   */
+  async makeDurable(): Promise<LogPoint | undefined> {
+    await this.#state.store.checkpoint();
+    await this.#file.save(this.sessions.encode());
+    return this.#applied;
+  }
+
+  /**
    * Checks that the store's newest batch is in the log. If the nodes that committed it lost their disks, the others may
    * have committed different commands in its place, and this node would skip those forever.
    */
