@@ -69,7 +69,8 @@ async function bundle() {
   });
   for (const { fileName } of output) {
     const file = join(dist, fileName);
-    writeFileSync(file, withLateNames(readFileSync(file, "utf8").replace(/^#!.*\n/, "")));
+    const code = readFileSync(file, "utf8").replace(/^#!.*\n/, "");
+    writeFileSync(file, fileName === "main.js" ? withRequire(code) : withLateNames(code));
   }
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
 }
@@ -99,4 +100,12 @@ function withLateNames(code) {
     const whole = `node_${name.replaceAll(/\W/g, "_")}`;
     return `import * as ${whole} from "node:${name}";\nconst { ${names.replaceAll(" as ", ": ")} } = ${whole};`;
   });
+}
+
+/** An import of a module of Node.js also loads all that the module has put off, and one of CommonJS loads a parser. */
+function withRequire(code) {
+  const required = code
+    .replaceAll(/^import (\{ [^}]* \}) from ("node:[^"]+");$/gm, "const $1 = require($2);")
+    .replace('await import("./serve.cjs")', 'require("./serve.cjs")');
+  return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);\n${required}`;
 }

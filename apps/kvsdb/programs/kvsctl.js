@@ -5,5 +5,5 @@ try {
   console.error(`kvsctl: ${error.message}`);
   process.exit(1);
 }
-await import("./name-programs.js");
+await import("./name-programs.cjs");
 await import("./kvsctl-main.js");

@@ -1,11 +1,11 @@
+"use strict";
 /**
  * Messages name our programs as a checkout or a global installation has them: `kvsctl get`, `npm start`. Where they
  * are in a project's `node_modules`, another shell finds them with npx. So what people read is changed on its way out;
  * what programs read, standard output, is not, but for greetings.
  */
-import { existsSync } from "node:fs";
-import { delimiter, join, sep } from "node:path";
-import { fileURLToPath } from "node:url";
+const { existsSync } = require("node:fs");
+const { delimiter, join, sep } = require("node:path");
 
 const GREETING = /^\n(?:KVS is ready at|In another terminal:)/;
 const PROGRAM = /(?<![\w./-])(?:kvsctl|kvs-server)(?= [a-z-]|$)/gm;
@@ -21,7 +21,7 @@ function findPrefix() {
   if (others.some((folder) => existsSync(join(folder, "kvsctl")))) return "";
   // npx keeps what it fetched in a folder that only the same command finds again.
   const fetched = /^.*[/\\]_npx[/\\][^/\\]+[/\\]node_modules[/\\]/.exec(
-    fileURLToPath(import.meta.url),
+    __filename,
   );
   return fetched === null ? "npx " : `${fetched[0]}.bin${sep}`;
 }
