@@ -1,4 +1,4 @@
-import { FreshMap, assert } from "@kvs/env";
+import { type Clock, FreshMap, assert } from "@kvs/env";
 import { type Batch, type Batches, type ItemWriter, protocolError } from "@kvs/protocol";
 import { type ClientTransaction } from "./client-transaction.ts";
 
@@ -23,7 +23,9 @@ interface OpenCursor {
 
 export interface CursorTableOptions {
   readonly cursorsMax: number;
+  /** Counted from the end of the last step. */
   readonly idleMs: number;
+  readonly clock: Pick<Clock, "monotonicMs">;
 }
 
 /**
@@ -87,7 +89,6 @@ export class CursorTable {
       throw protocolError("PROTOCOL_BAD_REQUEST", message, { details: { cursor: id } });
     }
     cursor.isBusy = true;
-    cursor.lastUsedMs = bounds.nowMs;
     try {
       const { batches, format, transaction } = cursor.source;
       const waiting = bounds.pace?.(transaction);
@@ -103,6 +104,7 @@ export class CursorTable {
       throw error;
     } finally {
       cursor.isBusy = false;
+      cursor.lastUsedMs = this.#options.clock.monotonicMs();
     }
   }
 
@@ -133,7 +135,6 @@ export class CursorTable {
 export interface StepBounds {
   readonly itemsMax: number;
   readonly bytesMax: number;
-  readonly nowMs: number;
   /** Called at once. Returns what the step waits for, unless it waits in the queue of the transaction. */
   readonly pace?: ((transaction?: ClientTransaction) => Promise<void> | undefined) | undefined;
 }

@@ -191,6 +191,7 @@ export class Exchange implements HandledRequest {
     this.cursors = new CursorTable({
       cursorsMax: limits.cursorsMax,
       idleMs: limits.cursorIdleMs,
+      clock: parts.clock,
     });
     this.transactions = new TransactionTable({
       transactionsMax: limits.transactionsMax,

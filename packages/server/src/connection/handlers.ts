@@ -147,13 +147,13 @@ interface AnsweredStep {
 }
 
 async function stepOf(
-  { cursors, itemsMax, stepBytes, nowMs }: HandledRequest,
+  { cursors, itemsMax, stepBytes }: HandledRequest,
   id: number,
   asked: number,
   pace?: StepBounds["pace"],
 ): Promise<AnsweredStep> {
   const bounds = { itemsMax: Math.max(1, Math.min(asked, itemsMax)), bytesMax: stepBytes };
-  const { items, isEnd, format } = await cursors.step(id, { ...bounds, nowMs, pace });
+  const { items, isEnd, format } = await cursors.step(id, { ...bounds, pace });
   return { cursor: isEnd ? 0 : id, items, format };
 }
 
