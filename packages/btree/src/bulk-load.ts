@@ -113,8 +113,8 @@ export class BulkLoad {
     writer.begin("pages");
     writePageAs(root, this.#tree.rootId, page);
     writer.image(frame);
-    writer.end();
     this.#tree.structureVersion++;
+    writer.end();
     this.#tree.changeVersion++;
   }
 

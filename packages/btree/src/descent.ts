@@ -14,7 +14,7 @@ import {
   separatorVersion,
   treeIdOf,
 } from "./tree-page.ts";
-import { type TreeState } from "./tree-state.ts";
+import { type TreeState, childOf } from "./tree-state.ts";
 
 /**
  * A way from the root to the page that a probe belongs to. It survives page misses: the next
@@ -105,10 +105,9 @@ export class Descent {
       if (treeIdOf(view) !== this.tree.treeId) throw damagedPage(id, "it is of another tree");
       if (level === target) return frame;
       assert(level > target, "a way goes down");
-      const { probe } = this;
-      const slot = isBefore ? findChildBefore(view, probe) : findChild(view, probe);
-      if (withFences) this.#follow(slot);
-      this.#path[level - 1] = childAt(view, slot);
+      this.#path[level - 1] = withFences
+        ? this.#follow(isBefore)
+        : childOf(this.tree, id, view, this.probe);
       this.#level = level - 1;
     }
   }
@@ -121,9 +120,13 @@ export class Descent {
     this.high.clear();
   }
 
-  #follow(slot: number): void {
+  /** Takes the fences of the child that the probe belongs to, and returns that child. */
+  #follow(isBefore: boolean): PageId {
+    const { view, probe } = this;
+    const slot = isBefore ? findChildBefore(view, probe) : findChild(view, probe);
     if (slot >= 0) this.#take(this.low, slot);
-    if (slot + 1 < entryCount(this.view)) this.#take(this.high, slot + 1);
+    if (slot + 1 < entryCount(view)) this.#take(this.high, slot + 1);
+    return childAt(view, slot);
   }
 
   #take(fence: Fence, slot: number): void {

@@ -72,8 +72,8 @@ export class PageMove {
       writer.image(beforeFrame);
     }
     writer.free({ first: id, count: 1 });
-    writer.end();
     this.#tree.structureVersion++;
+    writer.end();
     this.#tree.changeVersion++;
     return to;
   }

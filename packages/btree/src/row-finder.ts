@@ -3,9 +3,9 @@ import { damagedPage } from "./btree-error.ts";
 import { type Descent } from "./descent.ts";
 import { type PageReader } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
-import { findChild, findRow, hasKey } from "./search.ts";
-import { childAt, entryCount, nextPage, pageLevel, treeIdOf } from "./tree-page.ts";
-import { type TreeState } from "./tree-state.ts";
+import { findRow, hasKey } from "./search.ts";
+import { entryCount, nextPage, pageLevel, treeIdOf } from "./tree-page.ts";
+import { type TreeState, childOf } from "./tree-state.ts";
 
 /**
  * Finds single rows. Hot: the way down is a loop over resident pages that allocates nothing.
@@ -31,13 +31,14 @@ export class RowFinder {
   find(tree: TreeState, probe: Probe): boolean {
     const { view } = this;
     const pages = this.#pages;
-    pages.fetch(tree.rootId, view);
+    let id = tree.rootId;
+    pages.fetch(id, view);
     let level = pageLevel(view);
     while (level > 0) {
-      const child = childAt(view, findChild(view, probe));
-      pages.fetch(child, view);
+      id = childOf(tree, id, view, probe);
+      pages.fetch(id, view);
       level--;
-      if (pageLevel(view) !== level) throw damagedPage(child, "its level is wrong");
+      if (pageLevel(view) !== level) throw damagedPage(id, "its level is wrong");
     }
     if (treeIdOf(view) !== tree.treeId) throw damagedPage(tree.rootId, "a leaf of another tree");
     this.slot = findRow(view, probe);

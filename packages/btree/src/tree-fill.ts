@@ -233,8 +233,8 @@ export class TreeFill {
   }
 
   #end(): void {
-    this.#writer.end();
     this.#tree.structureVersion++;
+    this.#writer.end();
     this.#tree.changeVersion++;
   }
 }

@@ -263,9 +263,9 @@ export class TreeMerge {
   }
 
   #end(): void {
+    this.#tree.structureVersion++;
     this.#writer.end();
     this.#hasMerged = true;
-    this.#tree.structureVersion++;
     this.#tree.changeVersion++;
   }
 }

@@ -110,6 +110,7 @@ export class TreeSplit {
     writeSeparatorInsert(writer.ops, this.#parent, at, this.#separatorTo(rightId));
     writer.apply(parentFrame);
     this.#end();
+    if (this.#level === 0) this.#tree.children?.noteSplit(parentId, this.#tree.structureVersion);
     return true;
   }
 
@@ -141,8 +142,8 @@ export class TreeSplit {
   }
 
   #end(): void {
-    this.#writer.end();
     this.#tree.structureVersion++;
+    this.#writer.end();
     this.#tree.changeVersion++;
   }
 

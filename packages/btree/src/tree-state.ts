@@ -1,4 +1,8 @@
-import { type PageId } from "@kvs/pager";
+import { type PageId, type PageView } from "@kvs/pager";
+import { ChildFinder } from "./child-finder.ts";
+import { type Probe } from "./probe.ts";
+import { findChild } from "./search.ts";
+import { childAt } from "./tree-page.ts";
 
 /** What is known in memory of one tree. Its pages are the truth; this only tells of changes. */
 export interface TreeState {
@@ -6,12 +10,24 @@ export interface TreeState {
   readonly treeId: number;
   /** Never changes: a split of the root moves its content, not its number. */
   readonly rootId: PageId;
-  /** Grows with each split or merge: ways remembered from before are void. */
+  /**
+   * Grows with each change of an interior page: ways and directories remembered from before are void. It grows before
+   * the mini-transaction ends, for the pages stay changed if the log refuses it.
+   */
   structureVersion: number;
   /** Grows with each change of an entry or page: positions remembered from before are void. */
   changeVersion: number;
+  /** Makes the way down faster. Without one, every interior page is searched. */
+  readonly children?: ChildFinder;
 }
 
 export function newTreeState(treeId: number, rootId: PageId): TreeState {
-  return { treeId, rootId, structureVersion: 0, changeVersion: 0 };
+  return { treeId, rootId, structureVersion: 0, changeVersion: 0, children: new ChildFinder() };
+}
+
+/** The child that a probe belongs to, of the interior page `id` of this tree. */
+export function childOf(tree: TreeState, id: PageId, page: PageView, probe: Probe): PageId {
+  const { children } = tree;
+  if (children === undefined) return childAt(page, findChild(page, probe));
+  return children.find(id, page, probe, tree.structureVersion);
 }
