@@ -137,8 +137,12 @@ export class Scan {
     this.#cursor.place(startOf(range));
   }
 
-  /** The next entries, in order; none at the end. */
-  async next(): Promise<EntryBatch> {
+  /**
+   * The next entries, in order; none at the end.
+   *
+   * @param isLent Whether they may lie in the gatherer's memory, valid until the next call.
+   */
+  async next(isLent: boolean): Promise<EntryBatch> {
     const found = this.#found;
     while (found.count === 0 && !this.#isDone && this.#left > 0) {
       await this.#pager.attempt(() => this.#gather());
@@ -146,7 +150,7 @@ export class Scan {
     }
     this.#entryCount += found.count;
     this.#batchEntries = Math.min(2 * this.#batchEntries, BATCH_ENTRIES_MAX);
-    return found.take(found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong());
+    return found.take(found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong(), isLent);
   }
 
   /** The long values of the entries found, by their index. */
@@ -546,12 +550,13 @@ export class EntryGatherer {
     this.#versions = versions;
   }
 
-  /** The entries so far as a batch; begins the next. */
-  take(long: ReadonlyMap<number, Uint8Array>): EntryBatch {
+  /** The entries so far as a batch, a copy unless it is lent; begins the next. */
+  take(long: ReadonlyMap<number, Uint8Array>, isLent: boolean): EntryBatch {
+    const cut = isLent ? "subarray" : "slice";
     const batch = new EntryBatch({
-      bytes: this.#bytes.slice(0, this.#end),
-      ends: this.#ends.slice(0, 2 * this.#count),
-      versions: this.#versions.slice(0, this.#count),
+      bytes: this.#bytes[cut](0, this.#end),
+      ends: this.#ends[cut](0, 2 * this.#count),
+      versions: this.#versions[cut](0, this.#count),
       long,
     });
     this.clear();

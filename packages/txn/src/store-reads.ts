@@ -160,8 +160,15 @@ export class StoreReads {
     return typeof rows === "number" ? rows : rows.catch(tellClosed);
   }
 
-  /** See `Store.scanBatches`. */
-  async *scanBatches(options: ScanOptions): AsyncGenerator<EntryBatch, void, undefined> {
+  /**
+   * See `Store.scanBatches`.
+   *
+   * @param isLent Whether the caller is done with a batch when it asks for the next, or ends the scan.
+   */
+  async *scanBatches(
+    options: ScanOptions,
+    isLent = false,
+  ): AsyncGenerator<EntryBatch, void, undefined> {
     const { gt, gte, lt, lte } = options;
     for (const bound of [gt, gte, lt, lte]) checkKeySize(bound?.length ?? 0);
     const tree = this.#treeToRead(NO_KEY, options);
@@ -180,7 +187,7 @@ export class StoreReads {
       };
       scan = new Scan(source, options, snapshot.timestamp);
       for (;;) {
-        const batch = await scan.next().catch(tellClosed);
+        const batch = await scan.next(isLent).catch(tellClosed);
         if (batch.count === 0) return;
         yield batch;
         this.#requireOpen();
@@ -246,6 +253,9 @@ export interface VersionedValue {
   readonly version: Timestamp;
 }
 
+/** A descent has 4.5 KB outside of V8's heap, where garbage is collected late. */
+const SPARE_DESCENTS_MAX = 64;
+
 /**
  * Reads single rows as of a timestamp. The first try is synchronous over resident pages; what misses
  * goes on from where it stopped, page by page.
@@ -264,6 +274,8 @@ class RowReader {
   readonly #copies = new ByteSlabs();
   /** Of the blocking read before: it is kilobytes large, and there is one at a time. */
   #descent: Descent | undefined = undefined;
+  /** Of reads that waited. */
+  readonly #spareDescents: Descent[] = [];
 
   constructor(pager: Pager, packing: ValuePacking, memory?: ValueMemory) {
     this.#pager = pager;
@@ -340,8 +352,10 @@ class RowReader {
     timestamp: Timestamp,
     holdsLocks: boolean,
   ): Promise<VersionedValue | undefined> {
-    const step = this.#steps(new Descent(tree, this.#pager), key, timestamp);
-    const found = await this.#pager.attempt(step);
+    const spare = this.#spareDescents.pop();
+    const descent = spare?.tree === tree ? spare : new Descent(tree, this.#pager);
+    const found = await this.#pager.attempt(this.#steps(descent, key, timestamp));
+    if (this.#spareDescents.length < SPARE_DESCENTS_MAX) this.#spareDescents.push(descent);
     if (!(found instanceof LongValue)) return found;
     const memory = this.#memory;
     if (holdsLocks) memory?.charge(found.length);

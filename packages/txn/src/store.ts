@@ -238,7 +238,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<Entry, void, undefined> {
     const copies = this.#copies;
-    for await (const batch of this.scanBatches(options)) {
+    for await (const batch of this.#reads.scanBatches(options, true)) {
       for (let index = 0; index < batch.count; index++) {
         const key = batch.key(index).slice();
         const found = batch.value(index);

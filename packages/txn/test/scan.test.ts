@@ -99,6 +99,20 @@ test("deleted keys, old versions and long values, in both directions", async () 
   });
 });
 
+test("entries that are kept stay as they were while this scan and the next go on", async () => {
+  await withStore(newStorage(), async (store) => {
+    const names = Array.from({ length: 40 }, (_, at) => `key ${10 + at}`);
+    await store.batch(names.map((name) => put(name, name.repeat(20))));
+    const kept = [];
+
+    for await (const entry of store.scan({ firstBatch: 1 })) kept.push(entry);
+    await keysOf(store, { reverse: true });
+
+    const found = kept.map(({ key, value }) => [text(key), text(value)]);
+    expect(found).toEqual(names.map((name) => [name, name.repeat(20)]));
+  });
+});
+
 test("a scan of many entries, or of many bytes, goes in steps", async () => {
   await withStore(
     newStorage(),
