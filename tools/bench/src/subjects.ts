@@ -29,6 +29,12 @@ export class Subjects {
     return opened;
   }
 
+  /** The one subject of this class, which all rows share until the end of any run. */
+  keep<T extends Subject>(kind: new () => T): T {
+    if (!this.#opened.has(kind)) this.#opened.set(kind, new kind());
+    return this.#opened.get(kind) as T;
+  }
+
   /** A row is done with it. */
   async release(subject: Subject): Promise<void> {
     if (!this.#isShared) await subject.close();

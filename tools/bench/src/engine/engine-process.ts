@@ -1,8 +1,10 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { assert } from "@kvs/env";
+import { type RunContext } from "../suite.ts";
 import {
   type TaskName,
   type TaskParameters,
@@ -14,11 +16,31 @@ import {
 const PROGRAM = join(import.meta.dirname, "engine-host.ts");
 /** What `kvs-server` is started with. */
 const NODE_FLAGS = ["--max-semi-space-size=16"];
-/**
- * Compiled code is kept between starts, as the server's is: the compiler of TypeScript alone would hold more memory
- * than the engine does beside its cache. A call in the program would come too late for the program's own file.
- */
+/** Compiled code is kept between starts. A call in the program would come too late for the program's own file. */
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../node_modules/.cache/compile");
+
+const BUNDLER = join(import.meta.dirname, "../../bundle.mjs");
+
+/** How a process is started. */
+export interface Launch {
+  /** A command that becomes the program whose command line follows it. */
+  readonly prefix?: readonly string[];
+  /** Of Node.js. Default: those of `kvs-server`. */
+  readonly flags?: readonly string[];
+  /** Default: the sources. */
+  readonly program?: string;
+}
+
+/**
+ * The program built into JavaScript, as an installed package has it: the compiler of TypeScript holds more memory
+ * than the engine does beside its cache. A quick run takes the sources, for the build would be most of its time.
+ */
+export async function launchFor({ folder, isQuick }: RunContext): Promise<Launch> {
+  if (isQuick) return {};
+  const program = join(folder, "engine-host.mjs");
+  if (!existsSync(program)) await promisify(execFile)(process.execPath, [BUNDLER, folder]);
+  return { program };
+}
 
 /** A store in a process of its own: see `EngineTasks`. */
 export class EngineProcess {
@@ -31,26 +53,23 @@ export class EngineProcess {
     this.#exited = once(process, "exit");
   }
 
-  /**
-   * Starts a process whose store is, or will be, in this folder. The folder is made if absent.
-   *
-   * @param prefix A command that becomes the program whose command line follows it.
-   */
-  static start(folder: string, prefix: readonly string[] = []): EngineProcess {
+  /** Starts a process whose store is, or will be, in this folder. The folder is made if absent. */
+  static start(folder: string, launch: Launch = {}): EngineProcess {
+    const { prefix = [], flags = NODE_FLAGS, program = PROGRAM } = launch;
     mkdirSync(folder, { recursive: true });
     const stdio = ["ignore", "inherit", "inherit", "ipc"] as const;
-    const [program, ...parameters] = [...prefix, process.execPath, ...NODE_FLAGS, PROGRAM, folder];
+    const [command, ...parameters] = [...prefix, process.execPath, ...flags, program, folder];
     const env = { NODE_COMPILE_CACHE, ...process.env };
-    return new EngineProcess(spawn(program, parameters, { stdio: [...stdio], env }));
+    return new EngineProcess(spawn(command, parameters, { stdio: [...stdio], env }));
   }
 
   /** Starts a process, runs `body` with it, and ends the process, whatever becomes of `body`. */
   static async use<T>(
     folder: string,
     body: (engine: EngineProcess) => Promise<T>,
-    prefix: readonly string[] = [],
+    launch: Launch = {},
   ): Promise<T> {
-    const engine = EngineProcess.start(folder, prefix);
+    const engine = EngineProcess.start(folder, launch);
     try {
       return await body(engine);
     } finally {

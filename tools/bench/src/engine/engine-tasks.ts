@@ -10,8 +10,11 @@ import { type LoopDelay, LoopDelayWatch } from "../loop-delay.ts";
 import { type Sample } from "../sample.ts";
 import { type EmbeddedStore } from "../stores/embedded-store.ts";
 import { toEmbedded } from "../stores/kvs-store.ts";
+import { openLmdbWith } from "../stores/lmdb-store.ts";
 import { fill } from "../stores/loaded-store.ts";
 import { keyOf, randomValues } from "../stores/sample-pairs.ts";
+import { type Contender, type Prepared, type RunContext, createContext } from "../suite.ts";
+import { untilQuiet } from "../until-quiet.ts";
 import { WriteCounter, countingDisk } from "./counting-disk.ts";
 
 const STORE = "kvs";
@@ -80,6 +83,14 @@ export interface MixParameters extends Shape {
   readonly milliseconds: number;
 }
 
+/** A contender of one of `IN_PROCESS_MEASURES`. */
+export interface SideRequest {
+  readonly index: number;
+  /** `undefined`: ours. */
+  readonly peer: string | undefined;
+  readonly isWarmUp: boolean;
+}
+
 /**
  * One store in a folder, and what can be asked of it from outside: what a benchmark does in a
  * process of its own, so that it can be killed, and its memory and its event loop are its own.
@@ -91,6 +102,7 @@ export class EngineTasks {
   #store: Store | undefined;
   /** That store, or a peer's. */
   #embedded: EmbeddedStore | undefined;
+  #prepared: Prepared | undefined;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -112,7 +124,6 @@ export class EngineTasks {
   /** Opens LMDB in its place, for `fill`, `putCount` and `close`, as its manual advises for data larger than memory. */
   async openLmdb(): Promise<void> {
     assert(this.#embedded === undefined, "a process has one store");
-    const { openLmdbWith } = await import("../stores/lmdb-store.ts"); // only here: it takes memory
     this.#embedded = await openLmdbWith(this.#folder, { noReadAhead: true });
   }
 
@@ -233,6 +244,31 @@ export class EngineTasks {
     this.#embedded = undefined;
   }
 
+  /** As `Contender.prepare`, with this process's folder as that of the run. */
+  async prepareSide(request: SideRequest): Promise<Prepared> {
+    this.#prepared = await (await sideOf(request)).prepare?.(this.#contextOf(request));
+    return this.#prepared ?? { type: "ready" };
+  }
+
+  async runSide(request: SideRequest): Promise<Sample> {
+    const side = await sideOf(request);
+    globalThis.gc?.(); // no sample pays for the garbage of the one before
+    return side.run(this.#contextOf(request));
+  }
+
+  async disposeSide(): Promise<void> {
+    if (this.#prepared?.type === "ready") await this.#prepared.dispose?.();
+  }
+
+  /** Waits until no thread of this process is at work. */
+  rest(): Promise<void> {
+    return untilQuiet();
+  }
+
+  #contextOf({ isWarmUp }: SideRequest): RunContext {
+    return createContext({ isQuick: false, isWarmUp, folder: this.#folder });
+  }
+
   get #anyOpened(): EmbeddedStore {
     assert(this.#embedded !== undefined, "the store was opened");
     return this.#embedded;
@@ -253,4 +289,10 @@ export class EngineTasks {
       return store.put(keyOf(random.below(keys)), value);
     };
   }
+}
+
+async function sideOf({ index, peer }: SideRequest): Promise<Contender> {
+  const { IN_PROCESS_MEASURES } = await import("../measures/in-process.ts"); // only here: it takes memory
+  const measure = IN_PROCESS_MEASURES[index]!;
+  return peer === undefined ? measure : measure.peers!.find(({ name }) => name === peer)!;
 }

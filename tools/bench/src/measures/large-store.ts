@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { EngineProcess } from "../engine/engine-process.ts";
+import { EngineProcess, launchFor } from "../engine/engine-process.ts";
 import { type CopyResult, type Shape } from "../engine/engine-tasks.ts";
 import { memoryOf } from "../process-memory.ts";
 import { type Sample } from "../sample.ts";
@@ -36,7 +36,9 @@ export function residentMemory(): Measure {
       if (context.isWarmUp) return { value: 0 };
       const milliseconds = context.isQuick ? MIX_QUICK_MS : MIX_MS;
       const shape = largeShapeOf(context);
-      return EngineProcess.use(folder, (engine) => watchMemory(engine, { ...shape, milliseconds }));
+      const watch = (engine: EngineProcess): Promise<Sample> =>
+        watchMemory(engine, { ...shape, milliseconds });
+      return EngineProcess.use(folder, watch, await launchFor(context));
     },
   };
 }

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { MemoryGroup, Sandbox } from "@kvs/chaos-tool/loads";
-import { EngineProcess } from "../engine/engine-process.ts";
+import { EngineProcess, launchFor } from "../engine/engine-process.ts";
 import { type Shape } from "../engine/engine-tasks.ts";
 import { type Contender, type Measure, type Prepared, type RunContext } from "../suite.ts";
 import { largeShapeOf } from "./large-store.ts";
@@ -47,8 +47,9 @@ function confined(name: string, open: (engine: EngineProcess) => Promise<unknown
       await filling.call("fill", shape);
       await filling.call("close", undefined);
     };
-    await EngineProcess.use(folder, fill, command);
-    engine = EngineProcess.start(folder, command);
+    const launch = { ...(await launchFor(context)), prefix: command };
+    await EngineProcess.use(folder, fill, launch);
+    engine = EngineProcess.start(folder, launch);
     const dispose = async (): Promise<void> => {
       await engine.kill();
       sandbox.clean();

@@ -1,4 +1,3 @@
-import { ClassicLevel } from "classic-level";
 import { CACHE_BYTES, type EmbeddedStore, type Pair } from "./embedded-store.ts";
 
 /** Entries that its iterator fetches at a time: it has no default for reading all. */
@@ -6,6 +5,7 @@ const SCAN_ENTRIES = 1000;
 
 /** LevelDB through its package for Node; `sync` makes writes durable. */
 export async function openClassicLevel(folder: string): Promise<EmbeddedStore> {
+  const { ClassicLevel } = await import("classic-level"); // only into a process that measures it
   const store = new ClassicLevel<Uint8Array, Uint8Array>(`${folder}/classic-level`, {
     keyEncoding: "view",
     valueEncoding: "view",

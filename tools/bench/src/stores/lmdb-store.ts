@@ -1,4 +1,3 @@
-import { open } from "lmdb";
 import { type EmbeddedStore } from "./embedded-store.ts";
 
 /**
@@ -14,6 +13,7 @@ export async function openLmdbWith(
   folder: string,
   options: { readonly noReadAhead?: boolean },
 ): Promise<EmbeddedStore> {
+  const { open } = await import("lmdb"); // only into a process that measures it
   const store = open<Uint8Array, Uint8Array>({
     ...options,
     path: `${folder}/lmdb`,
