@@ -1,11 +1,11 @@
 import { parentPort, workerData } from "node:worker_threads";
-import { connect } from "@kvs/client";
+import { type ClientOptions, connect } from "@kvs/client";
 import { type SmallGetsReport } from "./small-gets.ts";
 
 // Another client of a server under load, in a thread of its own: what it waits is not the load's own doing. It keeps
 // the figures itself, for the thread that loads the server may be too busy to hear of them in time.
 const PAUSE_MS = 20;
-const { url } = workerData as { readonly url: string };
+const { url, options } = workerData as { readonly url: string; readonly options: ClientOptions };
 const failures: string[] = [];
 let count = 0;
 let longestMs = 0;
@@ -18,7 +18,7 @@ parentPort!.on("message", () => {
   parentPort!.postMessage(report, []);
 });
 
-const database = await connect(url, { timeoutMs: 60_000, connectTimeoutMs: 60_000 });
+const database = await connect(url, options);
 await database.kv.put("small", "value");
 parentPort!.postMessage("begun", []);
 for (;;) {

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
+import type { ClientOptions } from "@kvs/client";
 
 /** What another client met. */
 export interface SmallGetsReport {
@@ -14,9 +15,12 @@ export class SmallGets {
   readonly begun: Promise<unknown>;
   readonly #worker: Worker;
 
-  constructor(url: string) {
+  constructor(
+    url: string,
+    options: ClientOptions = { timeoutMs: 60_000, connectTimeoutMs: 60_000 },
+  ) {
     this.#worker = new Worker(new URL("./small-gets-worker.ts", import.meta.url), {
-      workerData: { url },
+      workerData: { url, options },
     });
     this.begun = once(this.#worker, "message");
     this.begun.catch(() => undefined); // told by `stop`

@@ -26,7 +26,16 @@ const LOOK_MS = 20;
 const GIVE_UP_MS = 1000;
 /** A prime: its multiples reach each rank once. */
 const RANK_STEP = 7919;
-const PATIENCE = { timeoutMs: 150_000, connectTimeoutMs: 60_000 };
+/** Memory is judged, so no request ends before its load. */
+const PATIENCE = { timeoutMs: LOAD_MS, connectTimeoutMs: LOAD_MS };
+/** On a busy machine a client that encodes or decodes a long list is silent for a long time. */
+const TIME_FLAGS: Readonly<Record<LoadSize, readonly string[]>> = {
+  full: [],
+  least: ["idle", "slow-sender", "slow-reader"].flatMap((limit) => [
+    `--${limit}-timeout`,
+    `${LOAD_MS}ms`,
+  ]),
+};
 /** What may be said of a request that takes too much memory. */
 const REFUSALS = [
   "MEMORY_LIMIT",
@@ -142,9 +151,12 @@ const LOADS: readonly Load[] = [
         else await transaction.rollback();
       }
       for (const transaction of open) await server.all([transaction.commit()]);
-      await client.transaction(async (transaction) => {
-        for (let at = 0; at < 50; at++) await transaction.put(`fits-${at}`, text(MIB));
-      });
+      await client.transaction(
+        async (transaction) => {
+          for (let at = 0; at < 50; at++) await transaction.put(`fits-${at}`, text(MIB));
+        },
+        { timeoutMs: LOAD_MS },
+      );
     },
   },
   {
@@ -247,7 +259,7 @@ const LOADS: readonly Load[] = [
           lists.count({ list: { $size: length } }),
           lists.find({ sort: { list: 1 }, projection: { _id: 1 } }).toArray(),
           lists.find({ sort: { within: 1 }, projection: { _id: 1 } }).toArray(),
-          lists.find({ projection: { "list.a": 1 }, limit: 1 }).toArray(),
+          lists.findOne({}, { projection: { "list.a": 1 } }),
         ]);
       }
       const longest = client.collection("lists-1");
@@ -482,11 +494,12 @@ async function loadServer(
       String(LIMIT_BYTES),
       "--wal-segment-size",
       "64MB",
+      ...TIME_FLAGS[size],
       ...load.flags,
     ],
   });
   const peak = new PeakMemory(server.pid);
-  const others = new SmallGets(server.url);
+  const others = new SmallGets(server.url, PATIENCE);
   const clients: ConnectedDatabase[] = [];
   const sockets: Socket[] = [];
   const unexpected = new Set<string>();
