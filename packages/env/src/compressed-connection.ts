@@ -10,10 +10,10 @@
  *    soon as its head is read, possibly before an earlier frame in pieces, and the two could wait for each other.
  * 5. After a bad piece nothing more is delivered.
  */
+import { type CompressionMethod } from "./compressors.ts";
 import { type Environment } from "./environment.ts";
 import {
   type CompressibleRange,
-  type CompressionMethod,
   FrameCutter,
   FrameJoiner,
   badPiece,

@@ -18,6 +18,9 @@ export interface Compressor {
   decompress(packed: Uint8Array, plainBytes: number): Uint8Array;
 }
 
+/** A method of `Environment.compressors`. */
+export type CompressionMethod = "zstd" | "fast";
+
 export interface Compressors {
   /** Dense: values at rest, backups. RFC 8878. */
   readonly zstd: Compressor;
@@ -37,7 +40,7 @@ export interface CompressionThread {
    * @returns `false` if the thread does not take the work; then `done` is not called.
    */
   compress(
-    method: "zstd" | "fast",
+    method: CompressionMethod,
     plains: readonly Uint8Array[],
     done: (results: readonly Uint8Array[]) => void,
   ): boolean;

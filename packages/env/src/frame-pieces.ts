@@ -16,11 +16,8 @@
  * Format: docs/formats/compression.md.
  */
 import { assert } from "./assert.ts";
-import { type Compressor, type Compressors } from "./compressors.ts";
+import { type CompressionMethod, type Compressor, type Compressors } from "./compressors.ts";
 import { KvsError } from "./kvs-error.ts";
-
-/** A method of `Environment.compressors`. */
-export type CompressionMethod = "zstd" | "fast";
 
 /** Bytes [from, to) of a frame that may be compressed together. */
 export type CompressibleRange = readonly [from: number, to: number];
@@ -44,6 +41,13 @@ interface Part {
   readonly plainBytes: number;
   /** Compressed if they are fewer than `plainBytes`. */
   readonly bytes: Uint8Array;
+}
+
+/** The bytes of one range within one piece. */
+interface Candidate {
+  readonly from: number;
+  readonly plain: Uint8Array;
+  readonly rangeTo: number;
 }
 
 /** Cuts one frame into pieces. Each is compressed when it is asked for. */
@@ -73,15 +77,9 @@ export class FrameCutter {
    */
   prepare({ thread }: Compressors, method: CompressionMethod, done: () => void): boolean {
     if (thread === undefined || this.#prepared !== undefined) return false;
-    const to = this.#offset + PIECE_BYTES;
-    const candidates: Uint8Array[] = [];
-    for (let at = this.#rangeAt; (this.#ranges[at]?.[0] ?? to) < to; at++) {
-      const [rangeFrom, rangeTo] = this.#ranges[at]!;
-      const bytes = this.#frame.subarray(Math.max(this.#offset, rangeFrom), Math.min(to, rangeTo));
-      if (bytes.length >= COMPRESSED_BYTES_MIN) candidates.push(bytes);
-    }
-    if (candidates.reduce((sum, { length }) => sum + length, 0) < THREAD_BYTES_MIN) return false;
-    return thread.compress(method, candidates, (results) => {
+    const plains = this.#candidates().map(({ plain }) => plain);
+    if (plains.reduce((sum, { length }) => sum + length, 0) < THREAD_BYTES_MIN) return false;
+    return thread.compress(method, plains, (results) => {
       this.#prepared = results;
       done();
     });
@@ -91,10 +89,7 @@ export class FrameCutter {
   next(compressors: Compressors, method: CompressionMethod): Uint8Array {
     assert(this.remainingBytes > 0, "a piece has at least one byte");
     const [frame, from] = [this.#frame, this.#offset];
-    const to = Math.min(frame.length, from + PIECE_BYTES);
-    const parts = this.#parts(compressors[method], from, to);
-    this.#offset = to;
-    this.#prepared = undefined;
+    const parts = this.#takeParts(compressors[method]);
     if (parts.length === 1 && parts[0]!.bytes.length === frame.length) return frame;
     let at = HEAD_BYTES;
     const piece = new Uint8Array(parts.reduce((sum, part) => sum + lengthOf(part), at));
@@ -112,30 +107,47 @@ export class FrameCutter {
     return piece;
   }
 
-  #parts(compressor: Compressor, from: number, to: number): Part[] {
+  get #pieceTo(): number {
+    return Math.min(this.#frame.length, this.#offset + PIECE_BYTES);
+  }
+
+  /** What is worth compressing of the next piece, in order. */
+  #candidates(): Candidate[] {
+    const to = this.#pieceTo;
+    const candidates: Candidate[] = [];
+    for (let at = this.#rangeAt; (this.#ranges[at]?.[0] ?? to) < to; at++) {
+      const [rangeFrom, rangeTo] = this.#ranges[at]!;
+      const [partFrom, partTo] = [Math.max(this.#offset, rangeFrom), Math.min(to, rangeTo)];
+      if (partTo - partFrom < COMPRESSED_BYTES_MIN) continue;
+      candidates.push({ from: partFrom, plain: this.#frame.subarray(partFrom, partTo), rangeTo });
+    }
+    return candidates;
+  }
+
+  /** The parts of the next piece, after which the cutter stands at the following one. */
+  #takeParts(compressor: Compressor): Part[] {
+    const to = this.#pieceTo;
     const parts: Part[] = [];
-    let plainFrom = from;
-    let candidateAt = 0;
+    let plainFrom = this.#offset;
+    let triedTo = to;
     const addPlain = (plainTo: number): void => {
       const bytes = this.#frame.subarray(plainFrom, plainTo);
       if (bytes.length > 0) parts.push({ plainBytes: bytes.length, bytes });
     };
-    for (; this.#rangeAt < this.#ranges.length; this.#rangeAt++) {
-      const [rangeFrom, rangeTo] = this.#ranges[this.#rangeAt]!;
-      const [partFrom, partTo] = [Math.max(from, rangeFrom), Math.min(to, rangeTo)];
-      const plainBytes = partTo - partFrom;
-      if (plainBytes >= COMPRESSED_BYTES_MIN) {
-        const bytes =
-          this.#prepared?.[candidateAt++] ??
-          compressor.compress(this.#frame.subarray(partFrom, partTo));
-        if (bytes.length > plainBytes * PACKED_SHARE_MAX) continue; // nor is the rest of this range tried
-        addPlain(partFrom);
-        parts.push({ plainBytes, bytes });
-        plainFrom = partTo;
+    for (const [at, { from, plain, rangeTo }] of this.#candidates().entries()) {
+      const bytes = this.#prepared?.[at] ?? compressor.compress(plain);
+      if (bytes.length > plain.length * PACKED_SHARE_MAX) {
+        triedTo = Math.max(to, rangeTo); // nor is the rest of this range tried
+        continue;
       }
-      if (rangeTo > to) break;
+      addPlain(from);
+      parts.push({ plainBytes: plain.length, bytes });
+      plainFrom = from + plain.length;
     }
     addPlain(to);
+    while ((this.#ranges[this.#rangeAt]?.[1] ?? Infinity) <= triedTo) this.#rangeAt++;
+    this.#offset = to;
+    this.#prepared = undefined;
     return parts;
   }
 }

@@ -18,6 +18,7 @@ export {
 export { type Clock, type Timer, scheduleUpkeep, sleep, yieldTurn } from "./clock.ts";
 export { closestName } from "./closest-name.ts";
 export {
+  type CompressionMethod,
   type CompressionThread,
   type Compressor,
   type Compressors,
@@ -47,11 +48,7 @@ export {
   type WrappedKey,
 } from "./key-provider.ts";
 export { CompressedConnection, type CompressionOptions } from "./compressed-connection.ts";
-export {
-  COMPRESSED_BYTES_MIN,
-  type CompressibleRange,
-  type CompressionMethod,
-} from "./frame-pieces.ts";
+export { COMPRESSED_BYTES_MIN, type CompressibleRange } from "./frame-pieces.ts";
 export { FreshMap } from "./fresh-map.ts";
 export { FreshSet } from "./fresh-set.ts";
 export {

@@ -33,13 +33,12 @@ export function createThreadedCompressors(trace: Trace): Compressors {
 export class WorkerThread implements CompressionThread {
   readonly #trace: Trace;
   readonly #start: (memory: SharedArrayBuffer) => Worker;
-  readonly #memory = new SharedArrayBuffer(SLOTS * SLOT_BYTES);
   /** The questions under way, oldest first. The thread keeps the process alive while there is one. */
   readonly #waiting: { readonly slot: number; readonly done: Done }[] = [];
   #questionCount = 0;
   #wasStarted = false;
   /** Present while it takes questions. */
-  #worker: Worker | undefined;
+  #running: { readonly worker: Worker; readonly memory: SharedArrayBuffer } | undefined;
 
   constructor(trace: Trace, start: (memory: SharedArrayBuffer) => Worker) {
     this.#trace = trace;
@@ -48,12 +47,13 @@ export class WorkerThread implements CompressionThread {
 
   compress(method: CompressionMethod, plains: readonly Uint8Array[], done: Done): boolean {
     if (!this.#wasStarted) this.#begin();
-    if (this.#worker === undefined || this.#waiting.length === SLOTS) return false;
+    if (this.#running === undefined || this.#waiting.length === SLOTS) return false;
+    const { worker, memory } = this.#running;
     const slot = this.#questionCount % SLOTS;
-    const lengths = writeSlot(this.#memory, slot, plains);
+    const lengths = writeSlot(memory, slot, plains);
     if (lengths.length === 0) return false;
-    this.#worker.postMessage({ slot, lengths, method } satisfies Question, []);
-    this.#worker.ref();
+    worker.postMessage({ slot, lengths, method } satisfies Question, []);
+    worker.ref();
     this.#questionCount++;
     this.#waiting.push({ slot, done });
     return true;
@@ -62,18 +62,19 @@ export class WorkerThread implements CompressionThread {
   #begin(): void {
     this.#wasStarted = true;
     try {
-      this.#watch(this.#start(this.#memory));
+      const memory = new SharedArrayBuffer(SLOTS * SLOT_BYTES);
+      this.#watch(this.#start(memory), memory);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  #watch(worker: Worker): void {
+  #watch(worker: Worker, memory: SharedArrayBuffer): void {
     worker.on("message", (answer: Answer) => {
-      if (this.#worker === undefined) {
-        this.#worker = worker;
+      if (this.#running === undefined) {
+        this.#running = { worker, memory };
         this.#trace.event("info", "node.network", "the compression thread runs");
-      } else this.#answer(answer);
+      } else this.#answer(memory, answer);
       if (this.#waiting.length === 0) worker.unref();
     });
     let cause: unknown;
@@ -81,17 +82,17 @@ export class WorkerThread implements CompressionThread {
     worker.on("exit", (code) => this.#fail(cause ?? `exit code ${code}`));
   }
 
-  #answer(lengths: Answer): void {
+  #answer(memory: SharedArrayBuffer, lengths: Answer): void {
     const { slot, done } = this.#waiting[0]!;
     try {
-      done(readSlot(this.#memory, slot, lengths));
+      done(readSlot(memory, slot, lengths));
     } finally {
       this.#waiting.shift(); // only now: `done` may ask again while it reads its slot
     }
   }
 
   #fail(cause: unknown): void {
-    this.#worker = undefined;
+    this.#running = undefined;
     const message = "the compression thread does not run; the main thread compresses";
     this.#trace.event("warn", "node.network", message, { error: String(cause) });
     for (const { done } of this.#waiting.splice(0)) done([]);

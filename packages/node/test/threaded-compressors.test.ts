@@ -1,6 +1,7 @@
 import { type CompressionMethod, createRandom, noTrace } from "@kvs/env";
 import type { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { SLOT_BYTES } from "../src/compression-calls.ts";
 import { nodeCompressors } from "../src/node-compressors.ts";
 import { startWorker } from "../src/start-worker.ts";
 import { WorkerThread } from "../src/threaded-compressors.ts";
@@ -67,4 +68,12 @@ test("a thread that cannot be made is reported once", async () => {
 
   expect([await run("fast", PLAINS), await run("fast", PLAINS)]).toEqual(["refused", "refused"]);
   expect(event.mock.calls.map((call) => call[3])).toEqual([{ error: "Error: not permitted" }]);
+});
+
+test("a thread that is asked nothing takes no memory for its slots", () => {
+  const before = process.memoryUsage().arrayBuffers;
+
+  const threads = Array.from({ length: 1000 }, () => threadOf(() => expect.unreachable()));
+
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(threads.length * SLOT_BYTES);
 });
