@@ -30,6 +30,8 @@ export default {
       "--min-semi-space-size=32",
       "--initial-old-space-size=512",
       "--external-memory-accounted-in-global-limit",
+      // Most code of a test runs too briefly to repay the slowest of V8's compilers.
+      "--invocation-count-for-turbofan=30000",
     ],
     // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
     experimental: { viteModuleRunner: false, nodeLoader: false },

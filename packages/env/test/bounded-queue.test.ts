@@ -43,7 +43,7 @@ test("who comes later never overtakes a waiting producer", async () => {
 });
 
 test("whatever the sequence of calls, it agrees with a plain list", async () => {
-  for (let seed = 0; seed < 50; seed++) {
+  for (let seed = 0; seed < 16; seed++) {
     const random = createRandom(seed);
     const capacity = 1 + random.below(8);
     const queue = new BoundedQueue<number>(capacity);

@@ -22,7 +22,7 @@ test("frames arrive whole, once, in order, in both directions", async () => {
   for (const [at, frame] of client.frames.entries()) {
     expect(numberOf(frame)).toBe(at);
     expect(frame.length).toBe(lengths[at % lengths.length]);
-    expect(frame.subarray(4).every((byte) => byte === (at & 255))).toBe(true);
+    expect(Buffer.alloc(frame.length - 4, at & 255).equals(frame.subarray(4))).toBe(true);
   }
 });
 

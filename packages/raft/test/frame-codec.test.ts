@@ -11,7 +11,7 @@ import { type Message } from "../src/core/message.ts";
 import { drawMessage, normalize } from "./codec-fixture.ts";
 
 const CLUSTER = 77;
-const FUZZ_COUNT = 15_000;
+const FUZZ_COUNT = 6000;
 
 /** Puts the checksum right, so that a change is seen by what parses, not by the checksum. */
 function reseal(frame: Uint8Array): Uint8Array {

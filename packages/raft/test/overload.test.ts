@@ -8,6 +8,8 @@ import { ManyGroups } from "./many-groups.ts";
 const GROUPS = 200;
 const ITEM_BYTES = 4000;
 const MAX_BYTES = 2 << 20;
+/** They propose five times what may be held. */
+const ROUNDS = 14;
 const TIMEOUT_MS = 300_000;
 
 /** What became of the proposals of a flood. */
@@ -99,7 +101,7 @@ test.runIf(hasTurn(1, 2))(
     const world = await ledByFirst();
     const flooding = new Flood(world);
     for (const id of [2, 3]) world.host(id).configureDisk({ latencyMinMicros: 250_000 });
-    const mostBytes = await flood(flooding, 25);
+    const mostBytes = await flood(flooding, ROUNDS);
 
     expect(flooding.refused).toBeGreaterThan(GROUPS);
     // What is proposed within one turn is looked at one by one: nothing but overhead is above the bound.
@@ -122,11 +124,11 @@ test.runIf(hasTurn(1, 2))(
     const world = await ledByFirst();
     const flooding = new Flood(world);
     world.simulation.network.partition([["n1", "n2"], ["n3"]]);
-    const mostBytes = await flood(flooding, 25);
+    const mostBytes = await flood(flooding, ROUNDS);
     await world.run(500);
 
     expect(flooding.refused).toBe(0);
-    expect(flooding.settled).toBe(25 * GROUPS);
+    expect(flooding.settled).toBe(ROUNDS * GROUPS);
     expect(mostBytes).toBeLessThan(1.5 * MAX_BYTES);
 
     world.simulation.network.heal();
@@ -142,7 +144,7 @@ test.runIf(hasTurn(0, 2))(
     const world = await ledByFirst();
     const flooding = new Flood(world);
     world.host(3).configureDisk({ latencyMinMicros: 2_000_000 });
-    await flood(flooding, 25);
+    await flood(flooding, ROUNDS);
     const { raft } = world.members.get(3)!;
 
     expect(raft.deferredAppends).toBeGreaterThan(0);

@@ -223,6 +223,7 @@ test(
     const seeds = Number(process.env["KVS_RAFT_DRIVER_SEEDS"] ?? 12);
     let reads = 0;
     for (let seed = 1; seed <= seeds; seed++) {
+      if (!hasTurn(seed, 3)) continue;
       const world = await chaos({ seed });
       expect(world.violations, `seed ${seed}\n${world.describe()}`).toEqual([]);
       expect(world.failures, `seed ${seed}`).toEqual([]);

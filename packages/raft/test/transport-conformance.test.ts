@@ -92,21 +92,25 @@ test.each(CASES)("on simulated hosts: $name", async ({ run }) => {
   }
 });
 
-/** What the cases have against a transport. */
-async function refusals(watch: (transport: RaftTransport) => RaftTransport): Promise<string[]> {
-  const found: string[] = [];
-  for (const { name, run } of CASES) {
+/** Expects each of the named cases to refuse a transport. */
+async function expectRefusals(
+  names: readonly string[],
+  watch: (transport: RaftTransport) => RaftTransport,
+): Promise<void> {
+  for (const name of names) {
+    const { run } = CASES.find((each) => each.name === name)!;
     const hub = new InProcessHub();
     const error = await runSimulated(run, 1, (environment, self) =>
       Promise.resolve(watch(hub.transport(environment, self))),
     );
-    if (error !== undefined) found.push(name);
+    expect(error, name).toBeDefined();
   }
-  return found;
 }
 
 test("a transport that changes what it carries is refused", async () => {
-  const found = await refusals((inner) => ({
+  const names = ["a message of each kind arrives as it was sent"];
+
+  await expectRefusals(names, (inner) => ({
     ...inner,
     send: (to, messages) => {
       inner.send(
@@ -115,12 +119,16 @@ test("a transport that changes what it carries is refused", async () => {
       );
     },
   }));
-  expect(found).toContain("a message of each kind arrives as it was sent");
 });
 
 test("a transport that delivers inside the call is refused", async () => {
   const all = new Map<number, TransportHandlers>();
-  const found = await refusals((inner) => ({
+  const names = [
+    "nothing is delivered inside the call that sends it",
+    "each peer gets what is meant for it, from whom it is, in both directions",
+  ];
+
+  await expectRefusals(names, (inner) => ({
     ...inner,
     start: (handlers) => {
       all.set(all.size + 1, handlers);
@@ -131,14 +139,12 @@ test("a transport that delivers inside the call is refused", async () => {
       inner.send(to, messages);
     },
   }));
-  expect(found).toContain("nothing is delivered inside the call that sends it");
-  expect(found).toContain(
-    "each peer gets what is meant for it, from whom it is, in both directions",
-  );
 });
 
 test("a transport that keeps silent about lost peers, or speaks after its end, is refused", async () => {
-  const found = await refusals((inner) => {
+  const names = ["who was closed is told to others as lost, and hears nothing any more"];
+
+  await expectRefusals(names, (inner) => {
     let given: TransportHandlers | undefined;
     return {
       ...inner,
@@ -152,10 +158,10 @@ test("a transport that keeps silent about lost peers, or speaks after its end, i
       },
     };
   });
-  expect(found).toContain("who was closed is told to others as lost, and hears nothing any more");
 });
 
 test("a transport that does not end is refused", async () => {
-  const found = await refusals((inner) => ({ ...inner, close: () => Promise.resolve() }));
-  expect(found).toContain("what a closed transport is told to send is not sent");
+  const names = ["what a closed transport is told to send is not sent"];
+
+  await expectRefusals(names, (inner) => ({ ...inner, close: () => Promise.resolve() }));
 });
