@@ -35,7 +35,14 @@ export async function installToolchain(root) {
 /** The variables under which the pinned tools run. */
 export function toolchainEnvironment(root, pnpmDirectory) {
   const path = [join(root, "node_modules", ".bin"), pnpmDirectory, process.env.PATH ?? ""];
-  return { ...process.env, PATH: path.join(delimiter), TURBO_TELEMETRY_DISABLED: "1" };
+  // Compiler and linter are written in Go. Collecting less often saves them a tenth of their time.
+  const collector = { GOGC: "300", GOMEMLIMIT: "2GiB" };
+  return {
+    ...collector,
+    ...process.env,
+    PATH: path.join(delimiter),
+    TURBO_TELEMETRY_DISABLED: "1",
+  };
 }
 
 function hashManifests(root) {

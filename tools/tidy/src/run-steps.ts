@@ -13,6 +13,8 @@ export interface Step {
   readonly name: string;
   /** Says what it found; throwing counts as one failure. */
   readonly run: () => StepResult | Promise<StepResult>;
+  /** It starts with the first step, and runs beside those before it. Later steps wait for it. */
+  readonly startsEarly?: boolean;
 }
 
 export interface RunOptions {
@@ -31,21 +33,30 @@ const NAME_COLUMNS = 12;
 export async function runSteps(steps: readonly Step[], options: RunOptions): Promise<boolean> {
   let passed = 0;
   let failed = 0;
+  const early = steps.filter(
+    ({ startsEarly }) => startsEarly === true && options.stop?.aborted !== true,
+  );
+  const started = new Map(early.map((step) => [step, timeStep(step)]));
   for (const step of steps) {
     if (options.stop?.aborted === true) {
       options.print("Stopped before the end.");
       failed += 1;
       break;
     }
-    const startMs = performance.now();
-    const result = await runStep(step);
-    options.print(describeStep(step.name, result, performance.now() - startMs));
+    const { result, tookMs } = await (started.get(step) ?? timeStep(step));
+    options.print(describeStep(step.name, result, tookMs));
     if (result.failed > 0) options.print(indent(result.output));
     passed += result.passed;
     failed += result.failed;
   }
   options.print(`${passed} passed, ${failed} failed`);
   return failed === 0;
+}
+
+async function timeStep(step: Step): Promise<{ result: StepResult; tookMs: number }> {
+  const startMs = performance.now();
+  const result = await runStep(step);
+  return { result, tookMs: performance.now() - startMs };
 }
 
 async function runStep(step: Step): Promise<StepResult> {

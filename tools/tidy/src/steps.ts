@@ -26,10 +26,8 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
   });
   return [
     command("format", "oxfmt", "--check"),
-    // The linter has the types of every project anyway, those of tests and pure packages too, and reports their errors.
-    command("lint", "oxlint", "--type-aware", "--type-check", "--deny-warnings"),
-    // It does not check declarations.
-    command("types", "tsc", "-p", "tsconfig.sources.json"),
+    // The linter does not check declarations. Each further checker would repeat a part of the work.
+    command("types", "tsc", "-p", "tsconfig.sources.json", "--checkers", "1"),
     ...CHECKS.map(({ name, check }) => ({
       name,
       run: async () => describeFindings(await check(context)),
@@ -37,6 +35,12 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
     command("unused", "knip", "--no-progress", "--no-config-hints"),
     task("packages", "package"),
     command("bundle", "node", "apps/kvsdb/build.mjs"),
+    // The linter has the types of every project anyway, those of tests and pure packages too, and reports their errors.
+    // It keeps one core busy for a minute, and ends before tests put files of their own into the tree.
+    {
+      ...command("lint", "oxlint", "--type-aware", "--type-check", "--deny-warnings"),
+      startsEarly: true,
+    },
     { name: "tests", run: () => runTests(root, stop) },
     ...(await listScriptSteps(root, stop)),
   ];

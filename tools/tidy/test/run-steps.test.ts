@@ -41,6 +41,31 @@ test("a step that throws is one failure, and the next step still runs", async ()
   expect(lines.at(-1)).toBe("3 passed, 1 failed");
 });
 
+test("an early step runs beside those before it, and has its line at its place", async () => {
+  const events: string[] = [];
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const noting = (name: string): Step => ({
+    name,
+    run: () => (events.push(name), resolve(), green.run()),
+  });
+  const early = async () => {
+    events.push("early begins");
+    await promise;
+    await new Promise(setImmediate);
+    events.push("early ends");
+    return red.run();
+  };
+
+  const [, lines] = await run([
+    noting("first"),
+    { name: "early", run: early, startsEarly: true },
+    noting("last"),
+  ]);
+
+  expect(events).toEqual(["early begins", "first", "early ends", "last"]);
+  expect(lines.join("\n")).toMatch(/^ok +first.*\nFAIL early[^]*ok +last.*\n7 passed, 2 failed$/);
+});
+
 test("all green is green", async () => {
   const [isGreen, lines] = await run([green]);
 
