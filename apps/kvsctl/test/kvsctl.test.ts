@@ -26,7 +26,8 @@ import { WarmKvsctl } from "./warm-kvsctl.ts";
 // The machine may be busy.
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
-const RECORDS = 5000;
+/** More than the batches that an import has under way. */
+const RECORDS = 2100;
 
 let folder: string;
 let server: ServerProcess;
@@ -200,7 +201,7 @@ test("databases are made by the first write, and named by the URL", async () => 
 });
 
 test.each(["json", "jsonl", "csv"])(
-  "import, export and import of a %s file of 5,000 records",
+  "import, export and import of a %s file of 2,100 records",
   async (format) => {
     const documents = Array.from({ length: RECORDS }, (_, n) => ({
       name: `city "${n}", é\n`,

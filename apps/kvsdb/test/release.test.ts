@@ -1,4 +1,4 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdir, mkdtemp, readFile, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -6,6 +6,7 @@ import { type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { hasTurn } from "../../../vitest.config.ts";
 
@@ -87,7 +88,7 @@ test("the examples of the layers run in a folder of the reader's own", async () 
     const readme = await readFile(join(user, "node_modules", "@kvs", layer, "README.md"), "utf8");
     for (const [, example] of readme.matchAll(/^```ts\n(.*?)^```$/gms)) {
       const own = join(user, `${layer}-${++count}`);
-      if (!hasTurn(count, 3)) continue;
+      if (!hasTurn(count, 7)) continue;
       await mkdir(own);
       await writeFile(join(own, "example.mts"), example!);
       const { stderr } = await run("node", ["--no-warnings", "example.mts"], { cwd: own }).catch(
@@ -225,12 +226,12 @@ test("kvsdb-memory-server serves the official driver under the name of the packa
 
 test("the second start of its server takes the bytecode that the first has saved", async () => {
   const dist = join(user, "node_modules", "kvsdb", "dist");
-  const flags = ["--port", "0", "--memory", "16MB", "--data-dir", join(folder, "twice")];
   async function startAndStop(): Promise<number[]> {
-    const server = spawn(process.execPath, [join(dist, "kvs-server.js"), ...flags]);
-    for (const stream of [server.stdout, server.stderr])
-      stream.on("data", (text) => text.includes('"ready"') && server.kill());
-    expect(await once(server, "close")).toEqual([0, null]);
+    const server = await ServerProcess.start({
+      dataDir: join(folder, "twice"),
+      program: [join(dist, "kvs-server.js")],
+    });
+    expect(await server.stop()).toMatchObject({ exitCode: 0 });
     const names = (await readdir(dist)).filter((name) => name.endsWith(".cache"));
     return Promise.all(names.map(async (name) => (await stat(join(dist, name))).mtimeMs));
   }

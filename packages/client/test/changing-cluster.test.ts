@@ -45,20 +45,20 @@ test.each([1, 4])(
   },
 );
 
-test("a node that was cut off a moment ago answers reads that may be a minute behind", async () => {
+test("a node that was cut off a moment ago answers reads that may be twelve seconds behind", async () => {
   await withReplicas({}, async (world) => {
     const leader = await world.leader();
     const lonely = NODES.find((name) => name !== leader)!;
-    const db = await world.connect({ consistency: "bounded", maxStalenessMs: 60_000 });
+    const db = await world.connect({ consistency: "bounded", maxStalenessMs: 12_000 });
     await db.kv.put("a", 1);
     await world.sleep(2000);
 
     const others = NODES.filter((name) => name !== lonely);
     world.simulation.network.partition([[lonely, "client"], others]);
-    await world.sleep(30_000);
+    await world.sleep(6000);
 
     expect(await db.kv.get("a")).toBe(1);
-    await world.sleep(40_000);
+    await world.sleep(8000);
     expect(await failureOf(db.kv.get("a"))).toMatchObject({ code: "DEADLINE_EXCEEDED" });
     world.simulation.heal();
     await db.close();
@@ -69,14 +69,14 @@ test("a node that slept knows how old its data are, though one of its clocks sto
   await withReplicas({}, async (world) => {
     const leader = await world.leader();
     const lonely = NODES.find((name) => name !== leader)!;
-    const db = await world.connect({ consistency: "bounded", maxStalenessMs: 60_000 });
+    const db = await world.connect({ consistency: "bounded", maxStalenessMs: 12_000 });
     await db.kv.put("a", 1);
     await world.sleep(2000);
     const others = NODES.filter((name) => name !== lonely);
     world.simulation.network.partition([[lonely, "client"], others]);
 
-    world.simulation.host(lonely).pause(100_000, { clock: "stops" });
-    await world.sleep(100_100);
+    world.simulation.host(lonely).pause(20_000, { clock: "stops" });
+    await world.sleep(20_100);
 
     expect(await failureOf(db.kv.get("a"))).toMatchObject({ code: "DEADLINE_EXCEEDED" });
     world.simulation.heal();

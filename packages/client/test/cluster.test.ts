@@ -204,7 +204,7 @@ test.runIf(hasTurn(0, 2))("a rolling restart is not noticed", async () => {
     const callers = Array.from({ length: 8 }, async () => {
       while (clock.monotonicMs() < endMs) {
         await (random.chance(0.5) ? ledger.write(db, random) : ledger.read(db, random));
-        await sleep(clock, random.below(10));
+        await sleep(clock, random.below(40));
       }
     });
     const order = ["n1", "n2", "n3"] as const;

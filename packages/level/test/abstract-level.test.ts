@@ -1,6 +1,6 @@
 import { MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { hasTurn } from "../../../vitest.config.ts";
 import { StoreLevel } from "../src/index.ts";
 import { runPublishedSuite } from "./published-suite.ts";
@@ -11,6 +11,11 @@ const TESTS = 1509;
 test.runIf(hasTurn(2, 3))(
   "the suite of abstract-level passes, and leaves nothing out that the manifest does not",
   async () => {
+    // The suite's comparisons tell types apart by what throws, and would spend their time on stack traces.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
+    onTestFinished(() => void (Error.stackTraceLimit = stackTraceLimit));
+
     const report = await runPublishedSuite((options) => {
       const environment = { ...createNodeEnvironment(), disk: new MemoryDisk() };
       const small = { path: "store", memoryBytes: 1 << 18, segmentBytes: 64 << 10 };

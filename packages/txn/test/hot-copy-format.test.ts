@@ -42,7 +42,7 @@ test("frames come out as they went in, in pieces of any length", async () => {
   const sealer = new FrameSealer();
   const payloads = [0, 1, 5000, 1 << 20, 3].map((length) => random.fill(new Uint8Array(length)));
   const frames = payloads.map((payload) => sealer.frame(FRAME_LOG, payload));
-  const stream = Uint8Array.from(frames.flatMap((frame) => [...frame]));
+  const stream = new Uint8Array(Buffer.concat(frames));
   for (const length of [1000, 24, 100_000, 3 << 20]) {
     const read: Uint8Array[] = [];
     for await (const { payload } of readFrames(inPieces(stream, length)))

@@ -136,9 +136,9 @@ test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
   "suite $name runs from end to end",
   async ({ name, measures }) => {
     let output = "";
-    // Five shares and six groups: in thirty commits each row has its turn.
-    const isLong = measures.length >= 5;
-    const ids = measures.filter((_, at) => !isLong || hasTurn(at, 5)).map(({ id }) => id);
+    // Primes that do not divide the number of groups, so that each row has its turn.
+    const turns = [13, 11, 7, 5].find((prime) => prime <= measures.length) ?? 1;
+    const ids = measures.filter((_, at) => hasTurn(at, turns)).map(({ id }) => id);
     const flags = ["--quick", "--peers", "none", "--filter", ids.join()];
     const exitCode = await bench([name, ...flags], suites, {
       folder: tmpdir(),

@@ -31,7 +31,7 @@ async function run(
 test(
   "a cluster of real processes keeps its promises through every fault",
   async () => {
-    const faults = FAULTS.filter((_, at) => hasTurn(at, 9));
+    const faults = FAULTS.filter((_, at) => hasTurn(at, FAULTS.length));
     const sandbox = Sandbox.create();
     try {
       const { violations, counts, acknowledged } = await run(sandbox, 1, [], faults);

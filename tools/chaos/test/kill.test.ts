@@ -5,7 +5,8 @@ import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioContext } from "../src/scenario.ts";
 import { kill } from "../src/scenarios/kill.ts";
 
-const ROUNDS = 10;
+const ROUNDS = 5;
+const MUTANT_ROUNDS = 10;
 
 function contextOf(sandbox: Sandbox, rounds: number, mutants: readonly string[]): ScenarioContext {
   return {
@@ -22,7 +23,7 @@ test.runIf(hasTurn(0, 2))(
   async () => {
     // On a slow machine all of them may come before the first answer.
     for (let acknowledged = 0, tries = 0; acknowledged === 0; tries++) {
-      expect(tries, "no batch is ever answered").toBeLessThan(10);
+      expect(tries, "no batch is ever answered").toBeLessThan(20);
       const sandbox = Sandbox.create();
       try {
         const result = await kill.run({
@@ -46,7 +47,7 @@ test.runIf(hasTurn(1, 4))(
   async () => {
     const sandbox = Sandbox.create();
     try {
-      const result = await kill.run(contextOf(sandbox, ROUNDS, ["txn.commit-before-mini"]));
+      const result = await kill.run(contextOf(sandbox, MUTANT_ROUNDS, ["txn.commit-before-mini"]));
 
       expect(result.violations).not.toEqual([]);
     } finally {

@@ -7,10 +7,9 @@ import { memoryScenarios } from "../src/scenarios/memory.ts";
 import { runOneRound } from "./one-round.ts";
 
 const lack = whatIsLacking();
-const scenarios = [
-  ...memoryScenarios("least").filter((_, at) => hasTurn(at, 5)),
-  ...(hasTurn(0, 8) ? gatewayMemoryScenarios("least") : []),
-];
+const scenarios = [...memoryScenarios("least"), ...gatewayMemoryScenarios("least")].filter(
+  (_, at, all) => hasTurn(at, all.length),
+);
 
 describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
   test.each(scenarios)("a server lives through $name", async (scenario) => {

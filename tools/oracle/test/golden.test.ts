@@ -1,6 +1,7 @@
 import { statSync } from "node:fs";
 import { open } from "@kvs/query";
 import { expect, test } from "vitest";
+import { hasTurn } from "../../../vitest.config.ts";
 import { KIND_NAMES, kindOf } from "../src/draw-scenario.ts";
 import { FAULT_SCENARIOS } from "../src/fault-scenarios.ts";
 import { GOLDEN_FILE, readGolden } from "../src/golden.ts";
@@ -15,7 +16,8 @@ test.each(KIND_NAMES)("KVS gives MongoDB's recorded answers: %s", async (kind) =
   const cases: string[] = [];
   let comparisons = 0;
 
-  for (const recording of recordings.filter((_, number) => kindOf(number) === kind)) {
+  const ofKind = recordings.filter((_, number) => kindOf(number) === kind);
+  for (const recording of ofKind.filter((_, at) => kind === "faults" || hasTurn(at, 2))) {
     const verdict = await judge(database, "c", recording);
     comparisons += verdict.comparisons;
     cases.push(

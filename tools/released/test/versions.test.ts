@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
@@ -389,6 +390,9 @@ async function transact(database: Database): Promise<void> {
   await transaction.prepare("decide me", { coordinator: "test" });
 }
 
+/** Between writes that nobody waits for: at full speed they take the processor from the nodes that start. */
+const PAUSE_MS = 150;
+
 /** Writes one thing after the other, and counts in a transaction what was answered. */
 class Writer {
   written = 0;
@@ -396,6 +400,7 @@ class Writer {
   readonly #database: ConnectedDatabase;
   readonly #writing: Promise<void>;
   #isStopping = false;
+  #wanted = 0;
 
   constructor(name: string, database: ConnectedDatabase) {
     this.#name = name;
@@ -406,7 +411,8 @@ class Writer {
 
   /** Waits until so many writes were answered. @throws what a write failed with. */
   async until(count: number): Promise<void> {
-    while (this.written < count) await Promise.race([this.#writing, nextTurn()]);
+    this.#wanted = count;
+    while (this.written < count) await Promise.race([this.#writing, wait(5)]);
   }
 
   async stop(): Promise<void> {
@@ -434,12 +440,7 @@ class Writer {
         await tx.put(`sum of ${this.#name}`, sum + 1);
       });
       this.written++;
+      if (this.written >= this.#wanted) await wait(PAUSE_MS);
     }
   }
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, 5);
-  });
 }

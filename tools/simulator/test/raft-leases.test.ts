@@ -37,7 +37,7 @@ test.each(["desert", "sleep"] as const)(
   "no lease outlives its leadership (%s)",
   async (trouble) => {
     for (let seed = 1; seed <= 6; seed++) {
-      if (hasTurn(seed, 3)) expect(await violationsOf(seed, trouble)).toEqual([]);
+      if (hasTurn(seed, 6)) expect(await violationsOf(seed, trouble)).toEqual([]);
     }
   },
   300_000,

@@ -48,6 +48,8 @@ async function isLeaderKept(seed: number): Promise<boolean> {
 test.runIf(hasTurn(0, 2))(
   "followers of a hibernating leader that lose each other do not depose it",
   async () => {
-    for (let seed = 1; seed <= 10; seed++) expect(await isLeaderKept(seed)).toBe(true);
+    for (let seed = 1; seed <= 10; seed++) {
+      if (hasTurn(seed, 5)) expect(await isLeaderKept(seed)).toBe(true);
+    }
   },
 );

@@ -33,20 +33,21 @@ async function watch(
   };
 }
 
+let longLife: ReturnType<typeof watch> | undefined;
+const watchLong = (): ReturnType<typeof watch> => (longLife ??= watch(LONG_SCRIPT));
+
 test.runIf(hasTurn(0, 2))(
   "at each answer the worst power cut leaves what was answered",
   async () => {
-    for (const subject of [SHORT_SCRIPT, LONG_SCRIPT]) {
-      const { answers } = await watch(subject);
-      expect(answers).toEqual([]);
-    }
+    expect((await watch(SHORT_SCRIPT)).answers).toEqual([]);
+    expect((await watchLong()).answers).toEqual([]);
   },
 );
 
 test.runIf(hasTurn(0, 2))(
   "no page is written before its log, nor changes while it is written",
   async () => {
-    const { disk, pages } = await watch(LONG_SCRIPT);
+    const { disk, pages } = await watchLong();
 
     expect(disk).toEqual([]);
     expect(pages).toBeGreaterThan(200);

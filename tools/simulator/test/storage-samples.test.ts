@@ -10,9 +10,10 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 
 /** What many mutants are noticed by; without them the same look finds nothing. */
 function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
+  let moment = 0;
   return exploreCrashes(subject, {
     images: function* (storage, random) {
-      if (!random.chance(share)) return;
+      if (!random.chance(share) || !hasTurn(moment++, 5)) return;
       yield storage.worstCase();
       yield storage.sampleCrashImage(random, "keep-all");
       for (let drawn = 0; drawn < 4; drawn++) yield storage.sampleCrashImage(random);

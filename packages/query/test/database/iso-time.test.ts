@@ -8,7 +8,8 @@ test("every day of 180 years is written as the platform writes it", () => {
   const random = createRandom(1);
   for (let day = 0; day < 66_000; day++) {
     const ms = day * DAY_MS + random.below(DAY_MS);
-    expect(isoTime(ms)).toBe(new Date(ms).toISOString());
+    const wanted = new Date(ms).toISOString();
+    if (isoTime(ms) !== wanted) expect(isoTime(ms)).toBe(wanted); // `expect` takes most of the time
   }
 });
 

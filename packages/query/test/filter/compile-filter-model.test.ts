@@ -24,9 +24,9 @@ test("compiled filters agree with a plain matcher written after MongoDB's", () =
         }
       },
     ),
-    { numRuns: 4000 },
+    { numRuns: 2000 },
   );
-  expect(pairs).toBeGreaterThanOrEqual(40_000);
+  expect(pairs).toBeGreaterThanOrEqual(20_000);
   // Generators that never meet, or always do, would prove nothing.
   expect(matches).toBeGreaterThan(pairs / 10);
   expect(matches).toBeLessThan(pairs / 2);

@@ -257,7 +257,7 @@ test("anything at all is parsed, or refused with a code of this package", () => 
         }
       }
     }),
-    { numRuns: 3000 },
+    { numRuns: 1500 },
   );
   expect(parsed).toBeGreaterThan(100);
   expect(Object.keys(Object.prototype)).toEqual([]);

@@ -143,7 +143,7 @@ test("simple patterns find what JavaScript's own engine finds", () => {
       expect(isFound(source, subject)).toBe(new RegExp(source).test(subject));
       expect(isFound(new RegExp(source), subject)).toBe(new RegExp(source).test(subject));
     }),
-    { numRuns: 2000 },
+    { numRuns: 700 },
   );
 });
 

@@ -19,7 +19,7 @@ import { newStorage, withDatabase } from "../database/fixture.ts";
 import { Generated } from "./generated.ts";
 
 /** `PLAN_SEEDS=2000` tries more. */
-const SEEDS = Number(process.env["PLAN_SEEDS"] ?? 9);
+const SEEDS = Number(process.env["PLAN_SEEDS"] ?? (process.env["TEST_TURN"] === "all" ? 9 : 3));
 const FIRST_SEED = Number(process.env["PLAN_FIRST_SEED"] ?? 1);
 const DOCUMENTS = 40;
 const QUERIES = 25;

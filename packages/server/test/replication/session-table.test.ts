@@ -1,3 +1,4 @@
+import { ByteWriter } from "@kvs/codec";
 import { timestampFromMs } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { type Command } from "../../src/replication/command.ts";
@@ -18,6 +19,15 @@ function open(table: SessionTable, atMs: number): number {
   const opening = command(atMs, {}, false);
   table.apply({ ...opening, session: opening.timestamp });
   return opening.timestamp;
+}
+
+/** A table of sessions without writes. Each opening looks at all others, so 10,000 of them take seconds. */
+function encodedWith(ids: readonly number[]): Uint8Array {
+  const writer = new ByteWriter();
+  writer.u8(1);
+  for (const number of [ids.at(-1)!, ids.length, ...ids.flatMap((id) => [id, id, 0, 0, 0])])
+    writer.varint(number);
+  return writer.toBytes();
 }
 
 test("a session knows its writes from the floor on, also when it was written down and read again", () => {
@@ -66,7 +76,8 @@ test("a session ends when the log is an hour past its last write, and no clock m
 
 test("of too many sessions the one goes that was idle for longest", () => {
   const table = new SessionTable();
-  const ids = Array.from({ length: 10_000 }, (_, at) => open(table, at));
+  const ids = Array.from({ length: 10_000 }, (_, at) => timestampFromMs(BEGIN_MS + at));
+  table.restore(encodedWith(ids));
   table.apply(command(10_001, { session: ids[0]!, sequence: 1, floor: 1 }));
   open(table, 10_002);
 
