@@ -3,8 +3,6 @@
 const path = require("node:path");
 const { runScript } = require("./cached-script.cjs");
 
-require("./name-programs.cjs");
-
 const LAZY = new Map([
   ["re2js", "./re2js.cjs"],
   ...["https", "tls", "node:https", "node:tls", "node:dns/promises"].map((name) => [name, name]),
