@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { SERVER_MAIN } from "@kvs/server-app/testing";
+import { builtFile } from "./built-package.ts";
 import { endChild, startChild } from "./child-process.ts";
 import { type ProbeReading } from "./probe-reading.ts";
 
-const PROBE = join(import.meta.dirname, "server-probe.ts");
+const PROBE = join(import.meta.dirname, "server-probe.mjs");
 /** What the server sets for itself, unless it is started with a channel for messages, as here. */
 const NODE_FLAGS = [
   "--max-semi-space-size=16",
@@ -41,13 +41,13 @@ export class KvsServer {
    * @param more Further settings, which win.
    */
   static start(dataFolder: string, ...more: readonly string[]): Promise<KvsServer> {
-    const program = [...NODE_FLAGS, "--import", PROBE, SERVER_MAIN];
+    const program = [...NODE_FLAGS, "--import", PROBE, builtFile("main.js")];
     return KvsServer.#start([...program, ...settingsFor(dataFolder), ...more], ["ipc"]);
   }
 
   /** As `start`, as a shell does it: the program sets its own flags, and cannot be `read`. */
-  static startProgram(file: string, dataFolder: string): Promise<KvsServer> {
-    return KvsServer.#start([file, ...settingsFor(dataFolder)], []);
+  static startProgram(dataFolder: string): Promise<KvsServer> {
+    return KvsServer.#start([builtFile("kvs-server.js"), ...settingsFor(dataFolder)], []);
   }
 
   static async #start(

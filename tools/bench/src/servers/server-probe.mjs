@@ -1,18 +1,18 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import { type ProbeReading } from "./probe-reading.ts";
 
 /** How often the probe's timer is meant to fire. The histogram counts from one firing to the next. */
 const RESOLUTION_MS = 2;
 const NS_PER_MS = 1e6;
 
 // Loaded into the server with `--import`: it asks nothing of the server, and the server knows
-// nothing of it.
+// nothing of it. It is JavaScript: once Node.js has stripped types, V8 checks each access to a typed array for a
+// detached buffer (`node --trace-protector-invalidation`).
 const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
 delays.enable();
 let turnCpuMaxMs = 0;
 
 /** Measures the processor time between two runs of a timer: how long a client would wait on an idle machine. */
-function watchTurns(): void {
+function watchTurns() {
   let before = process.threadCpuUsage();
   setInterval(() => {
     const now = process.threadCpuUsage();
@@ -27,13 +27,14 @@ process.on("message", (message) => {
     watchTurns();
     return;
   }
-  const reading: ProbeReading = {
+  /** @type {import("./probe-reading.ts").ProbeReading} */
+  const reading = {
     loopDelayMaxMs: Math.max(0, delays.max / NS_PER_MS - RESOLUTION_MS),
     turnCpuMaxMs,
     rssMaxMb: process.resourceUsage().maxRSS / 1024,
   };
   delays.reset();
   turnCpuMaxMs = 0;
-  process.send!(reading);
+  process.send(reading);
 });
-process.channel!.unref();
+process.channel.unref();
