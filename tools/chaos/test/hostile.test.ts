@@ -5,7 +5,7 @@ import { HostileStores } from "../src/hostile-store.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { hostile } from "../src/scenarios/hostile.ts";
 
-const ROUNDS = 40;
+const ROUNDS = 100;
 
 test(`${ROUNDS} stores with changed bytes answer what was written, or say what is wrong`, async () => {
   const sandbox = Sandbox.create();
