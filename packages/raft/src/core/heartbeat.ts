@@ -23,11 +23,16 @@ export function broadcastHeartbeat(state: RaftState): void {
   sendRound(state, leading.others);
 }
 
-/** Sends a round for reads. Learners are left out: their answers confirm nothing. */
+/**
+ * Sends a round for reads. Learners are left out: their answers confirm nothing. A quorum is enough, so those who were
+ * the first to answer in this tick are asked alone for the rest of it. If one of them fails, reads wait for the next tick.
+ */
 export function askVoters(state: RaftState): void {
-  const { learners, otherVoters } = leadershipOf(state);
-  if (learners.length === 0) broadcastHeartbeat(state);
-  else sendRound(state, otherVoters);
+  const leading = leadershipOf(state);
+  const { learners, otherVoters, promptVoters } = leading;
+  if (learners.length === 0 && promptVoters === undefined) broadcastHeartbeat(state);
+  else sendRound(state, promptVoters ?? otherVoters);
+  leading.fullRound ??= leading.round;
 }
 
 function sendRound(state: RaftState, peers: readonly Progress[]): void {

@@ -49,6 +49,10 @@ export class Leadership {
   hasStalled = false;
   /** The last round of heartbeats that was sent; rounds begin at 1 in each term. */
   round = 0;
+  /** The first round for reads of this tick, which went to all voters. */
+  fullRound: number | undefined;
+  /** The voters whose answers made the quorum for it. Only they are asked for the tick's later reads. */
+  promptVoters: readonly Progress[] | undefined;
   /** Reads of followers that came in this turn. */
   readonly openRemoteReads: { readonly from: NodeId; readonly context: number }[] = [];
   /** Ascending rounds. */
@@ -117,7 +121,13 @@ export class Leadership {
     this.dataVoters = [...new Set(dataVoters)].map(find);
     this.hasWitnesses = configuration.witnesses.length > 0;
     this.isBroadcastDue = true;
+    this.forgetPromptVoters();
     if (this.transfer !== undefined && !members.has(this.transfer.to)) this.transfer = undefined;
+  }
+
+  forgetPromptVoters(): void {
+    this.fullRound = undefined;
+    this.promptVoters = undefined;
   }
 }
 

@@ -126,6 +126,17 @@ function confirmReads(state: RaftState): void {
     count++;
   }
   pendingReads.splice(0, count);
+  const { fullRound = Infinity, otherVoters } = leading;
+  if (answered < fullRound) return;
+  leading.promptVoters ??= otherVoters.filter(({ ackedRound }) => ackedRound >= fullRound);
+}
+
+/** Leader, each tick: reads that still wait for the prompt voters are confirmed by whoever answers. */
+export function tickPendingReads(state: RaftState): void {
+  const leading = leadershipOf(state);
+  const areFewAsked = leading.promptVoters !== undefined;
+  leading.forgetPromptVoters();
+  if (areFewAsked && leading.pendingReads.length > 0) askVoters(state);
 }
 
 function release(state: RaftState, read: PendingRead): void {

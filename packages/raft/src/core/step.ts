@@ -53,6 +53,7 @@ import {
   stepReadRequest,
   stepReadResponse,
   tickForwardedReads,
+  tickPendingReads,
 } from "./reads.ts";
 import { sendWithTerm } from "./ready.ts";
 import { stepFetchRequest, stepFetchResponse, tickFetch } from "./repair.ts";
@@ -253,6 +254,7 @@ function tickLeader(state: RaftState): void {
   }
   tickHibernation(state);
   tickHeartbeat(state, 1);
+  tickPendingReads(state);
 }
 
 function tickHeartbeat(state: RaftState, count: number): void {
