@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
@@ -131,6 +131,10 @@ test("plain data are copied and restored, and have no keys", async () => {
   expect(copied.bytes).toBeGreaterThan(10_000);
   const absent = await run("restore", "absent", "--data-dir", "again");
   expect(absent.stderr).toBe("kvsctl: there is no file absent\n");
+  mkdirSync(join(folder, "used"));
+  writeFileSync(join(folder, "used", "sessions"), "");
+  const used = await run("restore", "data.copy", "--data-dir", "used");
+  expect([used.exitCode, used.stderr]).toEqual([1, expect.stringContaining("an empty directory")]);
   truncateSync(join(folder, "data.copy"), copied.bytes - 1);
   const cut = await run("restore", "data.copy", "--data-dir", "again");
   expect([cut.exitCode, cut.stderr]).toEqual([1, expect.stringContaining("TXN_DAMAGED_COPY")]);

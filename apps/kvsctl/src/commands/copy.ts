@@ -1,7 +1,8 @@
-import { createReadStream } from "node:fs";
+import { createReadStream, existsSync } from "node:fs";
+import { join } from "node:path";
 import { createNodeEnvironment } from "@kvs/node";
 import { restoreCopy } from "@kvs/txn";
-import { type Invocation, callersPath, unreadable } from "../invocation.ts";
+import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";
 
@@ -22,6 +23,7 @@ export async function restore(
   file: string,
   dataDir: string,
 ): Promise<void> {
+  requireNoTruncatedLog(dataDir);
   const environment = createNodeEnvironment();
   const source =
     file === "-"
@@ -38,6 +40,16 @@ export async function restore(
   const made = new Date(report.createdMs).toISOString();
   await invocation.output.say(`${dataDir} holds what was copied at ${made}, ${report.pages} pages`);
   if (report.isEncrypted) await invocation.output.say("it is encrypted: it needs its master key");
+}
+
+/**
+ * A node would apply its log to the restored store, and silently lack the writes between the copy and the log's
+ * beginning. The file of its sessions tells of such a log: docs/formats/sessions.md. A store is refused by `restoreCopy`.
+ */
+function requireNoTruncatedLog(dataDir: string): void {
+  const has = (name: string): boolean => existsSync(join(callersPath(dataDir), name));
+  if (!has("sessions") || has("pages.kvs")) return;
+  throw new CommandFailure(`${dataDir} holds the log of a node; restore into an empty directory`);
 }
 
 /** So many bytes, for people. */

@@ -25,7 +25,8 @@ export function broadcastHeartbeat(state: RaftState): void {
 
 /**
  * Sends a round for reads. Learners are left out: their answers confirm nothing. A quorum is enough, so those who were
- * the first to answer in this tick are asked alone for the rest of it. If one of them fails, reads wait for the next tick.
+ * the first to answer in this tick are asked alone for the rest of it. If one of them fails, reads wait for the next round
+ * to all: a tick later, or a heartbeat if the members change meanwhile.
  */
 export function askVoters(state: RaftState): void {
   const leading = leadershipOf(state);

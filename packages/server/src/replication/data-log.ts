@@ -19,7 +19,7 @@ const DROPPED_FROM_SHARE = 1 / 16;
  */
 export async function openLog(
   log: WalLogStore,
-  store: Store,
+  { store, machine }: { readonly store: Store; readonly machine: StoreMachine },
   founders: readonly NodeRecord[],
 ): Promise<WalGroupLog> {
   const incoming = founders.map(({ id }) => id);
@@ -27,6 +27,7 @@ export async function openLog(
   const { lastIndex, hardState, base } = groupLog.image();
   const isNew = lastIndex === 0 && hardState.term === 0;
   if (!isNew || incoming.length === 0 || !hasOwnData(store)) return groupLog;
+  await machine.saveSessions(); // their file tells that the log does not have every write
   const point = { index: 1, term: 1, configuration: base.configuration };
   groupLog.write({
     hardState: { term: 1, votedFor: 0, commitIndex: 1 },

@@ -128,7 +128,7 @@ async function requireStoreOrWholeLog(environment: Environment, file: NodeFile):
   if ((await environment.disk.stat(path)) !== undefined) return;
   if (!(await new SessionFile(environment, file.pathOf("")).exists())) return;
   const message =
-    `${path} is missing, and the log does not reach back far enough to build it again. Put the file back, or use an ` +
+    `${path} is missing, and the log may lack writes to build it again. Put the file back, or use an ` +
     "empty directory: restore a backup into it, or let the node join its cluster again";
   throw serverError("SERVER_LOST_DATA", message, { details: { path } });
 }

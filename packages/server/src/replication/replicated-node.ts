@@ -339,8 +339,8 @@ async function openParts(
   }
   const log = await openLogStore(environment, file, options.store);
   opened.push(log);
-  const groupLog = await openLog(log, state.store, file.isInvited ? [] : known);
   const machine = await StoreMachine.open(environment, state, new SessionFile(environment, path));
+  const groupLog = await openLog(log, { store: state.store, machine }, file.isInvited ? [] : known);
   const { isWitness, nodeId: self } = identity;
   let members: MemberService | undefined;
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);

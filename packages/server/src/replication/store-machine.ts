@@ -168,8 +168,13 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
    */
   async makeDurable(): Promise<LogPoint | undefined> {
     await this.#state.store.checkpoint();
-    await this.#file.save(this.sessions.encode());
+    await this.saveSessions();
     return this.#applied;
+  }
+
+  /** Call it before the first `apply`, or after `close`. @throws {KvsError} of the disk. */
+  saveSessions(): Promise<void> {
+    return this.#file.save(this.sessions.encode());
   }
 
   /**

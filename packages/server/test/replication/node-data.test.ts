@@ -206,3 +206,21 @@ async function onHost(body: (environment: Environment) => Promise<void>): Promis
   await simulation.run({ until: () => isDone, untilMs: 60_000 });
   expect(isDone).toBe(true);
 }
+
+test("a node whose log began behind a store's own data refuses to start without that store", async () => {
+  await onHost(async (environment) => {
+    const store = { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20 };
+    const before = await openEngine(environment, store);
+    await before.engine.database("app").kv.put("a", 1);
+    await before.close();
+    const cluster = { nodeName: "n1", nodes: [{ name: "n1", host: "n1", port: 5000 }] };
+    await (await ReplicatedNode.open(environment, { cluster, store })).close();
+    const { disk } = environment;
+    await disk.unlink("data/pages.kvs");
+    for (const name of await disk.list("data/log")) await disk.unlink(`data/log/${name}`);
+
+    await expect(ReplicatedNode.open(environment, { cluster, store })).rejects.toMatchObject({
+      code: "SERVER_LOST_DATA",
+    });
+  });
+});
