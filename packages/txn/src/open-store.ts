@@ -10,7 +10,7 @@ import { MiniTransaction } from "./mini-transaction.ts";
 import { MutationGuard } from "./mutation-guard.ts";
 import { type Analysis, analyzeAndRedo } from "./recovery.ts";
 import { isRestoring, restoreIncomplete } from "./restore-copy.ts";
-import { type ResolvedStoreOptions, cacheBytesOf } from "./store-options.ts";
+import { type ResolvedStoreOptions } from "./store-options.ts";
 import { makeDirectory, storePaths } from "./store-files.ts";
 import { txnError } from "./txn-error.ts";
 import { undoBatch } from "./undo.ts";
@@ -143,7 +143,7 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
   const guard = new MutationGuard();
   const pager = await Pager.open(environment, {
     path: storePaths(options.path).pages,
-    memoryBytes: cacheBytesOf(options.memoryBytes),
+    memoryBytes: options.memoryBytes,
     fileId: header.fileId,
     epoch: header.epoch,
     gate: {

@@ -2,7 +2,7 @@ import { type KeyProvider, assert } from "@kvs/env";
 import { type WalArchive } from "@kvs/wal";
 import { type RecoveryProgress } from "./recovery.ts";
 
-/** Memory unless told: a quarter of what a node of 512 MB has. */
+/** Page cache unless told: half of what a node of 512 MB has for pages. */
 const MEMORY_BYTES_DEFAULT: number = 128 << 20;
 /** Log after which a checkpoint begins by itself: recovery reads it in about two seconds. */
 const CHECKPOINT_LOG_BYTES_DEFAULT: number = 256 << 20;
@@ -12,10 +12,7 @@ const CHECKPOINT_INTERVAL_MS_DEFAULT = 60_000;
 export interface StoreOptions {
   /** The store's directory; made if absent. */
   readonly path: string;
-  /**
-   * For the page cache, its tables and the store's buffers: at least four pages of 4 KB. The cache has all of the first
-   * 16 MiB, and 103 of 128. Default 128 MiB.
-   */
+  /** Page cache: at least four pages of 4 KB. Default 128 MiB. */
   readonly memoryBytes?: number;
   /** Length of a log segment. Default 64 MiB. */
   readonly segmentBytes?: number;
@@ -95,23 +92,4 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
   };
   assert(resolved.memoryBytes >= 4 * 4096, "a page cache holds at least four pages");
   return resolved;
-}
-
-/** So little memory is all for pages: the buffers of such a store are small beside its process. */
-const ALL_CACHE_BYTES: number = 16 << 20;
-/**
- * What the store's buffers grow to: three groups of the log (12 MiB), batches, blocks read around a page and zeros for
- * files (2 MiB each), scans and pages being written (2 MiB together).
- */
-const BUFFER_BYTES: number = 20 << 20;
-/** The pager's tables take some 150 bytes for each frame. */
-const TABLES_SHARE = 1 / 25;
-/** Of the memory beyond `ALL_CACHE_BYTES`, buffers and tables get this share at most. */
-const BESIDE_SHARE_MAX = 1 / 4;
-
-/** The page cache's part of a store's memory. */
-export function cacheBytesOf(memoryBytes: number): number {
-  const wanted = BUFFER_BYTES + memoryBytes * TABLES_SHARE;
-  const allowed = Math.max(0, memoryBytes - ALL_CACHE_BYTES) * BESIDE_SHARE_MAX;
-  return memoryBytes - Math.floor(Math.min(wanted, allowed));
 }
