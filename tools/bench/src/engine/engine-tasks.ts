@@ -251,9 +251,10 @@ export class EngineTasks {
   }
 
   async runSide(request: SideRequest): Promise<Sample> {
-    const side = await sideOf(request);
-    globalThis.gc?.(); // no sample pays for the garbage of the one before
-    return side.run(this.#contextOf(request));
+    // No row pays for the garbage of the one before. A collection before each sample would undo the warm-up of a
+    // row that closes its store: V8 drops the code that was compiled for classes without instances.
+    if (request.isWarmUp) globalThis.gc?.();
+    return (await sideOf(request)).run(this.#contextOf(request));
   }
 
   async disposeSide(): Promise<void> {
