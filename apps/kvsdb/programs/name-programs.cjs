@@ -5,7 +5,7 @@
  * what programs read, standard output, is not, but for greetings.
  */
 const { existsSync } = require("node:fs");
-const { delimiter, join, sep } = require("node:path");
+const path = require("node:path");
 
 const GREETING = /^\n(?:KVS is ready at|In another terminal:)/;
 const PROGRAM = /(?<![\w./-])(?:kvsctl|kvs-server)(?= [a-z-]|$)/gm;
@@ -16,14 +16,12 @@ change(process.stdout, (text) => GREETING.test(text));
 
 /** What stands before a program's name in a shell that npm did not start. */
 function findPrefix() {
-  const folders = (process.env.PATH ?? "").split(delimiter);
-  const others = folders.filter((folder) => !folder.endsWith(join("node_modules", ".bin")));
-  if (others.some((folder) => existsSync(join(folder, "kvsctl")))) return "";
+  const folders = (process.env.PATH ?? "").split(path.delimiter);
+  const others = folders.filter((folder) => !folder.endsWith(path.join("node_modules", ".bin")));
+  if (others.some((folder) => existsSync(path.join(folder, "kvsctl")))) return "";
   // npx keeps what it fetched in a folder that only the same command finds again.
-  const fetched = /^.*[/\\]_npx[/\\][^/\\]+[/\\]node_modules[/\\]/.exec(
-    __filename,
-  );
-  return fetched === null ? "npx " : `${fetched[0]}.bin${sep}`;
+  const fetched = /^.*[/\\]_npx[/\\][^/\\]+[/\\]node_modules[/\\]/.exec(__filename);
+  return fetched === null ? "npx " : `${fetched[0]}.bin${path.sep}`;
 }
 
 function change(stream, isForPeople) {
