@@ -77,7 +77,9 @@ test("concurrent transfers keep the sum, and no account is overdrawn", async () 
         if (all[from]!.balance < 7) return false;
         const set = (_id: number, balance: number) =>
           accounts.updateOne({ _id }, { $set: { balance } }, { session });
-        await Promise.all([set(from, all[from]!.balance - 7), set(to, all[to]!.balance + 7)]);
+        // One after the other: a write that waits for a connection while the other one fails is sent without the transaction.
+        await set(from, all[from]!.balance - 7);
+        await set(to, all[to]!.balance + 7);
         return true;
       }),
     );
