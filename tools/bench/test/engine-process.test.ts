@@ -86,6 +86,7 @@ test.runIf(hasTurn(2, 3))(
   "a copy under load is as long as the store at least, and puts go on before, during and after it",
   async () => {
     await EngineProcess.use(folder, async (engine) => {
+      await engine.call("countWrites", undefined);
       await engine.call("open", {});
       await engine.call("fill", SHAPE);
       const before = await engine.call("writtenBytes", undefined);

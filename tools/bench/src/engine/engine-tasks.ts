@@ -98,7 +98,7 @@ export interface SideRequest {
 export class EngineTasks {
   readonly #folder: string;
   readonly #random: Random = createRandom(process.pid);
-  readonly #written = new WriteCounter();
+  #written: WriteCounter | undefined;
   #store: Store | undefined;
   /** That store, or a peer's. */
   #embedded: EmbeddedStore | undefined;
@@ -112,7 +112,8 @@ export class EngineTasks {
   async open(options: Omit<StoreOptions, "path">): Promise<Opened> {
     assert(this.#embedded === undefined, "a process has one store");
     const host = createNodeEnvironment({ root: this.#folder });
-    const environment = { ...host, disk: countingDisk(host.disk, this.#written) };
+    const disk = this.#written === undefined ? host.disk : countingDisk(host.disk, this.#written);
+    const environment = { ...host, disk };
     const cpuBefore = cpuMicrosOf();
     const startMs = performance.now();
     this.#store = await Store.open(environment, { path: STORE, ...options });
@@ -136,8 +137,14 @@ export class EngineTasks {
     await this.#opened.checkpoint();
   }
 
-  /** Bytes written to files since the process began. */
+  /** Call it before `open`, for `writtenBytes`. It slows every call of a file, which a peer would not pay. */
+  async countWrites(): Promise<void> {
+    this.#written = new WriteCounter();
+  }
+
+  /** Bytes written to files since the store was opened. */
   async writtenBytes(): Promise<number> {
+    assert(this.#written !== undefined, "writes are counted");
     return this.#written.bytes;
   }
 

@@ -69,6 +69,7 @@ export function writeAmplification(): Measure {
       const shape = shapeOf(context);
       const puts = Math.ceil(context.operations(UPDATES) / UPDATE_CHECKPOINTS);
       return withNewEngine(context, async (engine) => {
+        await engine.call("countWrites", undefined);
         await engine.call("open", { memoryBytes: CACHE_BYTES, ...NO_CHECKPOINTS });
         await engine.call("fill", shape);
         await engine.call("checkpoint", undefined);
