@@ -17,6 +17,7 @@ import {
   setPageLsn,
 } from "@kvs/pager";
 import { damagedOp } from "./btree-error.ts";
+import { copyBytes } from "./copy-bytes.ts";
 import { infoFault, layoutFault } from "./page-check.ts";
 import { type NewEntry, PageEditor } from "./page-editor.ts";
 import {
@@ -85,9 +86,14 @@ export function writeImage(writer: ByteWriter, page: PageView): void {
   writeOpHeader(writer, OP_IMAGE, pageIdOf(page));
   writer.u16(gapFrom);
   writer.u16(gapTo);
-  writer.bytes(u8.subarray(base + PAGE_TYPE_OFFSET, base + 8));
-  writer.bytes(u8.subarray(base + IMAGE_FROM, base + gapFrom));
-  writer.bytes(u8.subarray(base + gapTo, base + PAGE_BYTES));
+  writeRange(writer, u8, base + PAGE_TYPE_OFFSET, base + 8);
+  writeRange(writer, u8, base + IMAGE_FROM, base + gapFrom);
+  writeRange(writer, u8, base + gapTo, base + PAGE_BYTES);
+}
+
+function writeRange(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
+  const at = writer.claim(to - from);
+  copyBytes(writer.buffer, at, bytes, from, to - from);
 }
 
 /** The page's longest known run of zeros: the free space of tree pages, the tail of others. */
@@ -95,9 +101,13 @@ function gapOf(page: PageView): [from: number, to: number] {
   if (isTreePage(page)) {
     return [entriesOffset(prefixLength(page)) + ENTRY_BYTES * entryCount(page), heapStart(page)];
   }
-  let end = PAGE_BYTES;
-  while (end > IMAGE_FROM && page.u32[((page.base + end) >>> 2) - 1] === 0) end -= 4;
-  return [end, PAGE_BYTES];
+  const { u32, base } = page;
+  const first = (base + IMAGE_FROM) >>> 2;
+  let end = (base + PAGE_BYTES) >>> 2;
+  while (end > first && (u32[end - 1]! | u32[end - 2]! | u32[end - 3]! | u32[end - 4]!) === 0)
+    end -= 4;
+  while (end > first && u32[end - 1] === 0) end--;
+  return [(end << 2) - base, PAGE_BYTES];
 }
 
 /** Reads and executes page ops. Holds scratch space: one for each user. */

@@ -15,7 +15,7 @@ const SLICES = 8;
  * @param seed The checksum of the bytes before these: `crc32(b, crc32(a))` is the checksum of `a`
  *   followed by `b`. Default: 0, nothing before.
  *
- * Cost: 0.2 µs for 4 KB.
+ * Cost: 1.3 µs for 4 KB on x64, where the zlib of Node.js computes it by tables.
  * Source: ISO 3309, polynomial 0xEDB88320 reflected, as in zlib and PNG.
  */
 export function crc32(bytes: Uint8Array, seed = 0): number {

@@ -1,5 +1,5 @@
 import { assert } from "@kvs/env";
-import { PAGE_BYTES, PAGE_HEADER_BYTES, PAGE_LSN_OFFSET } from "./page-header.ts";
+import { PAGE_BYTES, PAGE_LSN_OFFSET, clearPage } from "./page-header.ts";
 import { type PageId, type PageLsn } from "./page-id.ts";
 import { type Frame } from "./page-miss.ts";
 import { ABSENT, PageTable } from "./page-table.ts";
@@ -250,10 +250,7 @@ export class FrameCache {
 
   /** Fills a frame with zeros, except for so many bytes behind the page's header. */
   clear(frame: Frame, bodyBytes: number): void {
-    const { u8, base } = this.#point(frame);
-    const body = base + PAGE_HEADER_BYTES;
-    u8.fill(0, base, body);
-    u8.fill(0, body + bodyBytes, base + PAGE_BYTES);
+    clearPage(this.#point(frame), bodyBytes);
   }
 
   #touch(frame: Frame): Frame {

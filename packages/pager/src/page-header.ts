@@ -80,9 +80,14 @@ export function pageIdOf(page: PageView): PageId {
 /** Makes the frame an empty page of this type: all zeros behind a header that names it. */
 // oxlint-disable-next-line eslint/max-params -- an object a page would be garbage
 export function formatPage(page: PageView, id: PageId, type: PageType, bodyBytes = 0): void {
-  const body = page.base + PAGE_HEADER_BYTES;
-  page.u8.fill(0, page.base, body);
-  page.u8.fill(0, body + bodyBytes, page.base + PAGE_BYTES);
+  clearPage(page, bodyBytes);
   page.u8[page.base + PAGE_TYPE_OFFSET] = type;
   page.u32[(page.base + PAGE_ID_OFFSET) >>> 2] = id;
+}
+
+/** Fills a page with zeros, except for so many bytes behind its header. */
+export function clearPage({ u8, u32, base }: PageView, bodyBytes: number): void {
+  const body = base + PAGE_HEADER_BYTES;
+  for (let word = base >>> 2; word < body >>> 2; word++) u32[word] = 0; // `fill` is a call out of the engine
+  if (body + bodyBytes < base + PAGE_BYTES) u8.fill(0, body + bodyBytes, base + PAGE_BYTES);
 }

@@ -102,12 +102,12 @@ export class RegionBits {
 
   /** Bits from here that are all free, or if negative, all used: at least one, up to a word's. */
   #stretch(bit: number, end: number): number {
-    const word = this.#words[bit >>> 5]!;
-    const isUsed = ((word >>> (bit & 31)) & 1) === 1;
-    const isWhole = (bit & 31) === 0 && bit + WORD_BITS <= end;
-    if (isWhole && word === 0) return WORD_BITS;
-    if (isWhole && word === ALL_USED) return -WORD_BITS;
-    return isUsed ? -1 : 1;
+    const rest = this.#words[bit >>> 5]! >> (bit & 31);
+    const isUsed = (rest & 1) === 1;
+    const others = isUsed ? ~rest : rest;
+    const alike = others === 0 ? WORD_BITS : 31 - Math.clz32(others & -others);
+    const count = Math.min(alike, WORD_BITS - (bit & 31), end - bit);
+    return isUsed ? -count : count;
   }
 }
 
