@@ -14,6 +14,8 @@ const SLOW_PAGE_MS = 0.03;
 const SAMPLED_FROM_BLOCKS = 8;
 /** So many slow samples in a row are not the processor's fault. */
 const SLOW_SAMPLES_MAX = 3;
+/** Fast reads in a row after which a block's memory is given up. Among slow reads it would be made again and again. */
+const WASTE_KEPT_READS = 64;
 /** Pages from one sample to the next: the system reads ahead of neighbours. */
 const SAMPLE_STRIDE = 131;
 
@@ -38,6 +40,8 @@ export class ReadAround {
   #slowSamples = 0;
   /** Whether the disk was asked for the last page of a block that was not read. */
   #isSlow = false;
+  /** Of such pages, how many in a row did not ask the disk. */
+  #fastReads = 0;
   /** What the blocks are read into; nobody looks at it. */
   #waste: Uint8Array | undefined;
 
@@ -87,7 +91,8 @@ export class ReadAround {
     const result = read();
     if (result === undefined) return result;
     this.#isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
-    if (!this.#isSlow) this.#waste = undefined;
+    this.#fastReads = this.#isSlow ? 0 : this.#fastReads + 1;
+    if (this.#fastReads === WASTE_KEPT_READS) this.#waste = undefined;
     return result;
   }
 

@@ -50,3 +50,30 @@ test("blocks are read for as long as the system keeps them", async () => {
   expect(await blocksRead(100)).toBe(100);
   expect(await blocksRead(20)).toBeLessThan(40);
 });
+
+test("among slow and fast reads, all blocks are read into the same memory", async () => {
+  const { environment } = makeWorld();
+  const file = await environment.disk.open("file", { create: true });
+  const memories = new Set<ArrayBufferLike>();
+  let nowMs = 0;
+  let isSlow = false;
+  file.readAtSync = (target) => {
+    if (target.length === BLOCK_BYTES) memories.add(target.buffer);
+    if (isSlow) nowMs++;
+    return target.length;
+  };
+  file.tryReadAt = (target, position) => file.readAtSync(target, position);
+  const clock = { ...environment.clock, monotonicMs: () => nowMs };
+  const around = new ReadAround({ ...environment, clock }, file, 4096);
+
+  for (let block = 0; block < 20; block += 2) {
+    isSlow = true;
+    around.tryRead(toPageId(block * 512), new Uint8Array(4096));
+    isSlow = false;
+    around.readSync(toPageId(block * 512), new Uint8Array(4096));
+    around.readSync(toPageId((block + 1) * 512), new Uint8Array(4096));
+    around.tryRead(toPageId(100 * 512), new Uint8Array(4096));
+  }
+
+  expect(memories.size).toBe(1);
+});
