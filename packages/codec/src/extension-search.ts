@@ -10,7 +10,8 @@ import { SHAPE_OF, Shape, Token, isLongDateAt, tokenEnd } from "./msgpack.ts";
  * value to value. A long document is first stepped through, since it mostly consists of a few texts.
  */
 export function usesNewTypes(bytes: Uint8Array): boolean {
-  const at = bytes.length > SEARCHED_BYTES_MAX ? search(bytes, 0, SLICE_VALUES) : 0;
+  // The first step passes all of a document that is one text or number.
+  const at = search(bytes, 0, bytes.length > SEARCHED_BYTES_MAX ? SLICE_VALUES : 1);
   return at === FOUND || (mayFollow(bytes, at) && search(bytes, at, bytes.length) === FOUND);
 }
 

@@ -1,4 +1,5 @@
 import { FRAME_MAX_BYTES } from "@kvs/env";
+import { endianness } from "node:os";
 
 /** The longest head: two bytes, a length of eight, a mask of four. */
 const HEAD_BYTES_MAX = 14;
@@ -16,6 +17,7 @@ const LEFT_MASKED_BYTES = 1000;
 const GATHERED_BYTES: number = 1 << 20;
 /** Memory for all of a frame is taken when more has come: a head costs its sender nothing, and may wait for room. */
 const FIRST_BYTES: number = 256 << 10;
+const IS_LITTLE_ENDIAN: boolean = endianness() === "LE";
 
 /**
  * Follows the bytes of a WebSocket before ws sees them, for three things that ws does only when all of a frame is in memory:
@@ -167,12 +169,22 @@ export function binaryFrame(payload: Uint8Array, mask: number | undefined): Uint
  * @returns The mask for the bytes that follow.
  */
 function unmask(bytes: Uint8Array, from: number, count: number, mask: number): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset + from, count);
-  let rest = mask | 0;
-  let at = 0;
-  for (; at + 4 <= count; at += 4) view.setInt32(at, view.getInt32(at, true) ^ rest, true);
-  for (; at < count; at++) {
-    bytes[from + at]! ^= rest;
+  const head = Math.min(count, -(bytes.byteOffset + from) & 3);
+  const wordCount = IS_LITTLE_ENDIAN ? (count - head) >>> 2 : 0;
+  const rest = unmaskBytes(bytes, from, head, mask | 0);
+  if (wordCount > 0) {
+    // Not a DataView: V8 may give up inlining its methods, and each word is two calls from then on.
+    const words = new Int32Array(bytes.buffer, bytes.byteOffset + from + head, wordCount);
+    for (let at = 0; at < wordCount; at++) words[at]! ^= rest;
+  }
+  const done = head + 4 * wordCount;
+  return unmaskBytes(bytes, from + done, count - done, rest);
+}
+
+function unmaskBytes(bytes: Uint8Array, from: number, count: number, mask: number): number {
+  let rest = mask;
+  for (let at = from; at < from + count; at++) {
+    bytes[at]! ^= rest;
     rest = (rest >>> 8) | (rest << 24);
   }
   return rest;

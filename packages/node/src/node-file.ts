@@ -46,9 +46,9 @@ import { type WriteTimes } from "./write-times.ts";
 
 /**
  * Zeros that `allocate` writes and syncs at a time: a sync of another file on the same disk waits for
- * these, too. 2 MiB take some 2 ms.
+ * these, too. 2 MiB take some 2 ms. They are never written to, so the system needs no memory for them.
  */
-const ZEROS_BYTES = 2 << 20;
+const ZEROS: Uint8Array = new Uint8Array(2 << 20);
 
 /** How to open a file. */
 export interface NodeFileOptions {
@@ -197,10 +197,9 @@ class NodeFile implements File {
     assert(from <= to, "what is allocated begins before it ends");
     return this.#call("allocate", async () => {
       this.#checkWritable("allocate");
-      const zeros = new Uint8Array(Math.min(ZEROS_BYTES, to - from));
       for (let at = from; at < to;) {
-        const rest = Math.min(zeros.length, to - at);
-        at += await this.#write(this.#fd, zeros.subarray(0, rest), at);
+        const rest = Math.min(ZEROS.length, to - at);
+        at += await this.#write(this.#fd, ZEROS.subarray(0, rest), at);
         await this.#syncs.sync();
       }
     });
