@@ -73,6 +73,15 @@ export class Descent {
     return this.#reach(level, true, true);
   }
 
+  /** The leaf that the probe belongs to, which need not be resident. @throws as `reach`. */
+  findLeaf(): PageId {
+    const { tree, view } = this;
+    this.#pages.fetch(tree.rootId, view);
+    if (pageLevel(view) === 0) return tree.rootId;
+    this.reach(1);
+    return childOf(tree, this.pageAt(1), view, this.probe);
+  }
+
   /** The page on the way at `level`, which was passed or reached. */
   pageAt(level: number): PageId {
     assert(level <= this.#rootLevel && level >= this.#level, "the way passed this level");

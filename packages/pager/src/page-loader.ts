@@ -96,10 +96,15 @@ export class PageLoader {
       allocator.pin(attempt, frame);
       return;
     }
-    const loading: Loading = { frame, attempts: [attempt], done: Promise.resolve() };
-    this.#loading.set(id, loading);
-    loading.done = this.#read(id, loading);
-    await loading.done;
+    await this.#beginRead(id, frame, [attempt]);
+  }
+
+  /** See `Pager.preload`. */
+  preload(id: PageId): Promise<void> | undefined {
+    if (this.#parts.cache.frameOf(id) !== ABSENT || this.quarantine.has(id)) return undefined;
+    const frame = this.#takeFrameFor(id);
+    if (frame === ABSENT || this.#tryRead(id, frame)) return undefined;
+    return this.#beginRead(id, frame, []);
   }
 
   /**
@@ -108,13 +113,10 @@ export class PageLoader {
    * @returns Whether the page is resident now. If not, {@link load} tells why.
    */
   loadNow(id: PageId): boolean {
-    const { cache, allocator } = this.#parts;
-    if (id === NO_PAGE || allocator.isWaitedFor || this.#loading.has(id)) return false;
-    cache.endPeriod();
-    if (cache.freeCount === 0 && !cache.evict(false)) return false;
-    const frame = cache.take();
+    const frame = this.#takeFrameFor(id);
+    if (frame === ABSENT) return false;
     const isRead = this.#tryRead(id, frame);
-    if (!isRead) cache.giveBack(frame);
+    if (!isRead) this.#parts.cache.giveBack(frame);
     return isRead;
   }
 
@@ -158,6 +160,21 @@ export class PageLoader {
     if (frame === ABSENT) return false;
     this.#parts.allocator.pin(attempt, frame);
     return true;
+  }
+
+  /** A frame that is at hand, and that no attempt waits for; `ABSENT` also if the page is being read. */
+  #takeFrameFor(id: PageId): Frame {
+    const { cache, allocator } = this.#parts;
+    if (id === NO_PAGE || allocator.isWaitedFor || this.#loading.has(id)) return ABSENT;
+    cache.endPeriod();
+    return cache.freeCount > 0 || cache.evict(false) ? cache.take() : ABSENT;
+  }
+
+  #beginRead(id: PageId, frame: Frame, attempts: Attempt[]): Promise<void> {
+    const loading: Loading = { frame, attempts, done: Promise.resolve() };
+    this.#loading.set(id, loading);
+    loading.done = this.#read(id, loading);
+    return loading.done;
   }
 
   async #read(id: PageId, loading: Loading): Promise<void> {

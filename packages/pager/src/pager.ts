@@ -159,6 +159,16 @@ export class Pager {
     return this.fetch(id, view);
   }
 
+  /**
+   * Begins to bring in a page that will be wanted soon, unless it is resident or on its way, or no frame is at hand.
+   * The page is not pinned. Call it outside of attempts: another page may leave its frame.
+   *
+   * @returns The end of the read, if one is under way now. It rejects as an attempt on that page would.
+   */
+  preload(id: PageId): Promise<void> | undefined {
+    return id < HEADER_COPIES || this.#attempts.isClosed ? undefined : this.#loader.preload(id);
+  }
+
   /** Points `view` at the page in this frame. */
   point(frame: Frame, view: PageView): void {
     this.#cache.memory.point(frame, view);
@@ -321,8 +331,8 @@ export class Pager {
    *
    * @throws {KvsError} `DISK_FULL` or another retryable error: call again. `PAGER_WRITE_FAILED`.
    */
-  flushBefore(lsn: PageLsn, options?: FlushOptions): Promise<void> {
-    return this.#writeBack.flushBefore(lsn, options);
+  flushBefore(lsn: PageLsn, options: FlushOptions = {}): Promise<void> {
+    return this.#writeBack.flushBefore(lsn, options, () => this.datasync());
   }
 
   /**

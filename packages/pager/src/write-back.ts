@@ -62,6 +62,11 @@ export interface WriteBackParts {
 export interface FlushOptions {
   /** Frames looked at in one turn. Default: 4,096. */
   readonly sliceFrames?: number;
+  /**
+   * The file is synced after every so many pages. One sync of all of them would keep the disk from the log for as long
+   * as it takes. Default: never.
+   */
+  readonly syncPages?: number;
 }
 
 /**
@@ -174,18 +179,23 @@ export class WriteBack {
    *
    * @throws {KvsError} `DISK_FULL`: call again. `PAGER_WRITE_FAILED`, or what it was poisoned with.
    */
-  async flushBefore(lsn: PageLsn, options: FlushOptions = {}): Promise<void> {
-    const slice = options.sliceFrames ?? SLICE_FRAMES;
-    assert(slice >= 1, "a slice has a frame at least");
-    while (await this.#sweepBefore(lsn, slice)) if (!this.isIdle) await this.#nextSettled();
+  async flushBefore(lsn: PageLsn, options: FlushOptions, sync: () => Promise<void>): Promise<void> {
+    const { sliceFrames = SLICE_FRAMES, syncPages = Infinity } = options;
+    assert(sliceFrames >= 1, "a slice has a frame at least");
+    const pace = { sliceFrames, syncPages, sync };
+    while (await this.#sweepBefore(lsn, pace)) if (!this.isIdle) await this.#nextSettled();
     if (this.#poison !== undefined) throw this.#poison;
   }
 
   /** Begins the write of each such page, in the file's order. Returns whether there was one. */
-  async #sweepBefore(lsn: PageLsn, slice: number): Promise<boolean> {
+  async #sweepBefore(
+    lsn: PageLsn,
+    pace: Required<FlushOptions> & { readonly sync: () => Promise<void> },
+  ): Promise<boolean> {
     const { cache } = this.#parts;
     const isDue = (frame: Frame): boolean => cache.recLsn[frame]! <= lsn;
     let page = 0;
+    let syncAt = this.pagesWritten + pace.syncPages;
     for (let count = 1; ; count++) {
       const frame = cache.findDirty(page, isDue);
       if (frame < 0) return count > 1;
@@ -194,7 +204,11 @@ export class WriteBack {
         await this.#nextSettled();
       }
       page++;
-      if (count % slice === 0) await yieldTurn(this.#environment.clock);
+      if (this.pagesWritten >= syncAt) {
+        await pace.sync();
+        syncAt = this.pagesWritten + pace.syncPages;
+      }
+      if (count % pace.sliceFrames === 0) await yieldTurn(this.#environment.clock);
     }
   }
 

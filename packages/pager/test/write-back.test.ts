@@ -129,6 +129,32 @@ test("a checkpoint writes what was first changed up to its LSN, and leaves later
   await pager.close();
 });
 
+test("a checkpoint that is told to syncs between its pages, and a sync that fails is final", async () => {
+  const world = makeWorld();
+  const pager = await openPager(world, { frames: 64 });
+  await pager.grow(80);
+  const writeApart = async (): Promise<void> => {
+    for (let id = 4; id < 64; id += 2) await writePage(pager, toPageId(id), id);
+  };
+  const calls: string[] = [];
+  await writeApart();
+  world.onCall = ({ operation }) => void calls.push(operation === "datasync" ? "|" : "w");
+
+  await pager.flushBefore(toPageLsn(1), { syncPages: 5 });
+
+  const stretches = calls.join("").split("|");
+  expect(stretches.join("")).toHaveLength(30);
+  expect(Math.max(...stretches.map(({ length }) => length))).toBeLessThanOrEqual(5 + 2 * 4); // four are under way
+  await writeApart();
+  world.onCall = ({ operation }) =>
+    operation === "datasync" ? { type: "error", code: "DISK_IO" } : undefined;
+  await expect(pager.flushBefore(toPageLsn(1), { syncPages: 5 })).rejects.toThrow(
+    "PAGER_WRITE_FAILED",
+  );
+  expect(() => pager.requireFrames(1)).toThrow("PAGER_WRITE_FAILED");
+  await pager.close();
+});
+
 test("LSNs near 2^31, 2^32 and 2^53 are ordered as numbers", async () => {
   for (const near of [2 ** 31, 2 ** 32, 2 ** 53 - 100]) {
     const world = makeWorld();
