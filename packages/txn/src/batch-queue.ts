@@ -78,7 +78,7 @@ export class BatchQueue {
     const mustWait = this.#isBusy || this.#mustWait(batch.length, rows);
     return mustWait
       ? this.#submitLater(batch, timestamp, writer)
-      : this.#submitNow(batch, timestamp, writer);
+      : this.#submitNow(batch, timestamp, writer, false);
   }
 
   /** See `ReplicatedWrites.applyRun`. */
@@ -145,12 +145,24 @@ export class BatchQueue {
 
   readonly #run = (): ApplicationState => this.#parts.application.run();
 
-  #submitNow(batch: Uint8Array, given?: Timestamp, writer?: BatchWriter): Published {
+  /** @param hasTurn Whether it has waited for its turn, and so passes that on. */
+  #submitNow(
+    batch: Uint8Array,
+    given: Timestamp | undefined,
+    writer: BatchWriter | undefined,
+    hasTurn: boolean,
+  ): Published {
     const { application, pager } = this.#parts;
     const timestamp = this.#timestamp(given);
     application.begin(batch, timestamp);
     try {
-      if (pager.attemptNow(this.#run) === "done") return this.#publish(timestamp, writer);
+      if (pager.attemptNow(this.#run) === "done") {
+        const isPublished = this.#publish(timestamp, writer);
+        if (!hasTurn) return isPublished;
+        this.#release();
+        // One more promise, as `#finish` has: or it would be answered before earlier batches of its group.
+        return Promise.resolve(isPublished).then((published) => published);
+      }
     } catch (error) {
       if (!(error instanceof PageMiss)) {
         this.#isBusy = true;
@@ -166,9 +178,20 @@ export class BatchQueue {
     given?: Timestamp,
     writer?: BatchWriter,
   ): Promise<Timestamp> {
-    await this.#acquireFor(batch);
-    const { application, clock, delayMs } = this.#parts;
+    const { application, clock, delayMs, prefetch } = this.#parts;
     const demand = demandOf(batch, this.#counter);
+    if (this.#isBusy) {
+      const held = batch.length + WAITING_BATCH_BYTES;
+      if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloaded();
+      this.#waitingBytes += held;
+      prefetch.note(batch);
+      await this.#nextTurn();
+      prefetch.forget(batch);
+      this.#waitingBytes -= held;
+      if (!this.#mustWait(batch.length, demand.rows))
+        return this.#submitNow(batch, given, writer, true);
+    }
+    this.#isBusy = true;
     try {
       await this.#budget.begin();
       const delay = delayMs();
@@ -264,24 +287,13 @@ export class BatchQueue {
     throw guard.isPoisoned ? guard.error(outcome) : withoutEffect(error);
   }
 
-  async #acquireFor(batch: Uint8Array): Promise<void> {
-    if (!this.#isBusy) return this.#acquire();
-    const { prefetch } = this.#parts;
-    const held = batch.length + WAITING_BATCH_BYTES;
-    if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloaded();
-    this.#waitingBytes += held;
-    prefetch.note(batch);
-    await this.#acquire();
-    prefetch.forget(batch);
-    this.#waitingBytes -= held;
+  async #acquire(): Promise<void> {
+    if (this.#isBusy) await this.#nextTurn();
+    this.#isBusy = true;
   }
 
-  async #acquire(): Promise<void> {
-    if (!this.#isBusy) {
-      this.#isBusy = true;
-      return;
-    }
-    await new Promise<void>((resolve) => {
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => {
       this.#waiting.push(resolve);
     });
   }
@@ -377,15 +389,25 @@ export class LeafPrefetch {
     const descent = spare?.tree === state ? spare : new Descent(state, pager);
     descent.restart();
     descent.probe.copyFrom(this.#probe);
+    const loading = this.#load(descent);
+    if (loading === undefined) return void this.#spare.push(descent);
     this.#running++;
-    pager
-      .attempt(() => void descent.reach(0))
-      .catch(() => undefined) // the batch itself will be told
-      .finally(() => {
-        this.#running--;
-        this.#spare.push(descent);
-        this.#goOn();
-      });
+    const end = (): void => {
+      this.#running--;
+      this.#spare.push(descent);
+      this.#goOn();
+    };
+    loading.then(end, end); // of a failure the batch itself will be told
+  }
+
+  /** Mostly only the leaf is missing. That takes no attempt, whose miss and promises cost as much as the read. */
+  #load(descent: Descent): Promise<unknown> | undefined {
+    const { pager } = this.#parts;
+    try {
+      return pager.preload(descent.findLeaf());
+    } catch {
+      return pager.attempt(() => descent.reach(0)); // meets the same miss, or the same error
+    }
   }
 }
 

@@ -52,3 +52,31 @@ test("no leaves are read so far ahead that the cache drops them before their tur
 
   expect(reads).toBeLessThan(2200);
 });
+
+test("batches of one turn are answered in their order, whichever of them miss a page", async () => {
+  const storage = newStorage();
+  const rows = Array.from({ length: 50 }, (_, row) => ({
+    key: bytes(keyOf(row)),
+    value: new Uint8Array(900),
+  }));
+  await withStore(storage, (store) => store.load(rows).then(() => store.close()));
+  const onCall = ({ operation }: DiskCall): DiskVerdict | undefined => ({
+    type: "delay",
+    micros: operation.startsWith("write") ? 100_000 : 100,
+  });
+  const targets = [0, 0, 10, 10, 0, 20, 20, 30, 0, 40, 40];
+
+  const answered = await withStore(
+    storage,
+    async (store) => {
+      const order: number[] = [];
+      const putOne = (row: number, at: number): Promise<unknown> =>
+        store.batch([put(keyOf(row), "short")]).then(() => order.push(at));
+      await Promise.all(targets.map(putOne));
+      return order;
+    },
+    { store: { memoryBytes: 64 * PAGE_BYTES }, world: { disk: { onCall } } },
+  );
+
+  expect(answered).toEqual([...targets.keys()]);
+});
