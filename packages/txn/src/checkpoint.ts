@@ -12,10 +12,17 @@ import { type Forest } from "./forest.ts";
 import { type MiniTransaction } from "./mini-transaction.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Publisher } from "./publisher.ts";
+import { type ResolvedStoreOptions } from "./store-options.ts";
 import { withoutEffect } from "./txn-error.ts";
 
 /** Log that a checkpoint writes. */
 const LOG_BYTES = 1024;
+/** Pages from one sync to the next: 8 MiB. A write of the log may wait for as long as the disk takes for them. */
+const SYNC_PAGES = 2048;
+/** Spare segments of the log: each is an open file, and is searched after a crash. */
+const SPARES_MAX = 8;
+/** They are kept only where so many times their size is free: else pages may need the space. */
+const SPARES_FREE_FACTOR = 4;
 
 export interface CheckpointerParts {
   readonly environment: Environment;
@@ -27,6 +34,7 @@ export interface CheckpointerParts {
   readonly forest: Forest;
   /** Who still reads the log. */
   readonly holds: LogHolds;
+  readonly options: Pick<ResolvedStoreOptions, "path" | "checkpointLogBytes">;
   /** What the page file's header says now; replaced by each checkpoint. */
   header: PageFileHeader;
 }
@@ -36,7 +44,7 @@ export interface CheckpointerParts {
  *
  * 1. BEGIN goes to the log, with the batches that are not decided. From here on, the first change of
  *    each page is logged as an image.
- * 2. Every page that was changed before is written, in slices, then synced. One that is freed meanwhile
+ * 2. Every page that was changed before is written and synced, in slices. One that is freed meanwhile
  *    is not written, so the record that frees it is made durable in its place.
  * 3. Both copies of the header say where redo begins: at BEGIN. One may be damaged later.
  * 4. END goes to the log, and the log before BEGIN, or before the first record of the oldest batch
@@ -131,11 +139,12 @@ export class Checkpointer {
   async #make(isClean: boolean): Promise<void> {
     const { environment, pager, wal, guard, mini, publisher, forest } = this.#parts;
     guard.requireSound();
+    const isLogLong = this.logBytes > this.#parts.options.checkpointLogBytes;
     await ensureLastLog(wal, LOG_BYTES);
     const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin();
     const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
     await wal.sync(beginLsn);
-    await pager.flushBefore(toPageLsn(beginLsn));
+    await pager.flushBefore(toPageLsn(beginLsn), { syncPages: SYNC_PAGES });
     await wal.sync(mini.freedLsn);
     await pager.datasync();
     guard.requireSound();
@@ -158,10 +167,28 @@ export class Checkpointer {
     this.#writer.u64(beginLsn);
     wal.append(RECORD_END_CHECKPOINT, this.#writer.view());
     const { holds } = this.#parts;
-    await wal.truncateBefore(Math.min(keepFrom, holds.lowest));
+    const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
+    await wal.truncateBefore(Math.min(keepFrom, holds.lowest), spares);
     this.#count++;
     // Whoever reads an older part of the log may come to pages that were in use then.
     if (!holds.isHeld) await pager.trimTail();
+  }
+
+  /**
+   * The segments that a busy log fills until its next checkpoint. With fewer spare ones it would remove files only to
+   * make them again, and a new one is written twice: first with zeros. `undefined`: as few as usual.
+   */
+  async #sparesForNextRound(): Promise<number | undefined> {
+    const { environment, wal, options } = this.#parts;
+    const { segmentBytes } = wal.stats();
+    const count = Math.min(Math.ceil(options.checkpointLogBytes / segmentBytes) + 1, SPARES_MAX);
+    try {
+      const { freeBytes } = await environment.disk.space(options.path);
+      return freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes ? count : undefined;
+    } catch (error) {
+      if (isKvsError(error)) return undefined;
+      throw error;
+    }
   }
 
   #begin(): { beginLsn: number; beginStart: number; keepFrom: number; regionCount: number } {

@@ -1,4 +1,4 @@
-import { type Environment, TurnBudget } from "@kvs/env";
+import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
 import { BatchApplication } from "./batch-application.ts";
 import { BatchQueue, LeafPrefetch } from "./batch-queue.ts";
@@ -119,7 +119,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
   const { path, isReplicated, mayBlock } = options;
   const { clock } = environment;
   const checkpointing = { environment, pager, wal, guard, mini, publisher, forest, holds, header };
-  const checkpointer = new Checkpointer(checkpointing);
+  const checkpointer = new Checkpointer({ ...checkpointing, options });
   const { checkpointLogBytes: logBytes, checkpointIntervalMs: intervalMs } = options;
   const schedule = new CheckpointSchedule({ environment, checkpointer, logBytes, intervalMs });
   const onLogFull = (): void => schedule.noteFullLog();
@@ -217,11 +217,25 @@ export async function endStore(parts: StoreParts): Promise<void> {
   await rotation?.idle(); // it ends by itself once the store closes
   await queue.drain();
   try {
-    if (!guard.isPoisoned) await checkpointer.run(true);
+    if (!guard.isPoisoned) {
+      await checkpointer.run(true);
+      await dropSpares(parts);
+    }
   } finally {
     logSync.stop();
     await closeFiles(parts);
     publisher.fail(guard.error("unknown")); // whom a full disk kept waiting
+  }
+}
+
+/** The next open would search them. One stays if the log would make it again at once. */
+async function dropSpares({ environment, engine: { wal } }: StoreParts): Promise<void> {
+  try {
+    await wal.dropSpares(wal.stats().segmentBytes / 2);
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    const message = "spare segments of the log were not removed";
+    environment.trace.event("warn", "txn.store", message, { code: error.code });
   }
 }
 

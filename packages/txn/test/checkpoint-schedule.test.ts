@@ -36,6 +36,41 @@ test("a checkpoint begins by itself after so much log, and the log stays short",
   );
 });
 
+/** Writes four times what makes a checkpoint due, twice. Counts the segments made each time, and the files of the log. */
+async function writeRounds(freeBytes: number) {
+  let made = 0;
+  const onCall = ({ operation, path }: DiskCall): undefined => {
+    if (operation === "allocate" && path.endsWith("segment.new")) made++;
+  };
+  const options = { segmentBytes: 256 << 10, checkpointLogBytes: 1 << 20, memoryBytes: 1 << 20 };
+  return withStore(
+    newStorage(),
+    async (store, { disk, clock }) => {
+      disk.space = () => Promise.resolve({ freeBytes, totalBytes: 2 ** 40 });
+      const round = async (): Promise<number> => {
+        const before = made;
+        for (let at = 0; at < 80; at++) {
+          await store.batch([put("key", "v".repeat(50_000))]);
+          await sleep(clock, 100);
+        }
+        return made - before;
+      };
+      const [, madeLater] = [await round(), await round()];
+      await store.close();
+      return { madeLater, filesLeft: (await disk.list("store/log")).length };
+    },
+    { store: options, world: { disk: { onCall } } },
+  );
+}
+
+test("a busy log reuses all its segments if the disk has room, and gives them back at its close", async () => {
+  const [roomy, tight] = [await writeRounds(2 ** 30), await writeRounds(1 << 20)];
+
+  expect(roomy.madeLater).toBeLessThanOrEqual(1);
+  expect(tight.madeLater).toBeGreaterThan(3);
+  expect(roomy.filesLeft).toBeLessThanOrEqual(3);
+});
+
 test("a checkpoint that fails is noted, and the timer tries again", async () => {
   let failures = 0;
   const noted: TraceFields[] = [];

@@ -37,7 +37,8 @@ async function filledStorage(rows = 60): Promise<SimStorage> {
 /** A copy of an engine without the store around it. */
 function copyOfEngine(environment: Environment, engine: OpenedEngine): HotCopy {
   const publisher = new Publisher(engine.analysis.committedTs);
-  const checkpointer = new Checkpointer({ ...engine, environment, publisher });
+  const options = resolveStoreOptions(SMALL);
+  const checkpointer = new Checkpointer({ ...engine, environment, publisher, options });
   const rewriter = {
     rewrite: (ids: readonly number[]): Promise<number> => {
       throw new Error(`page ${ids[0]} is taken for damaged`);

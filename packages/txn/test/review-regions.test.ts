@@ -21,13 +21,11 @@ test("a region that begins during a checkpoint may be lost with the log's tail",
   };
   const world = new InstantWorld(storage, { hooks: { probe } });
   await world.run(async (environment) => {
-    const engine = await openEngine(
-      environment,
-      resolveStoreOptions({ ...SMALL, memoryBytes: 2 << 20 }),
-    );
+    const options = resolveStoreOptions({ ...SMALL, memoryBytes: 2 << 20 });
+    const engine = await openEngine(environment, options);
     const { pager, mini, analysis } = engine;
     const publisher = new Publisher(analysis.committedTs);
-    const checkpointer = new Checkpointer({ ...engine, environment, publisher });
+    const checkpointer = new Checkpointer({ ...engine, environment, publisher, options });
     await pager.grow(BITMAP_BITS + 2000);
     pager.space.take(BITMAP_BITS - 1000);
     beginRegion = () => {

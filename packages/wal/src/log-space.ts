@@ -68,10 +68,10 @@ export class LogSpace {
   }
 
   /** See `Wal.dropSpares`. */
-  async dropSpares(): Promise<void> {
+  async dropSpares(keptBytes: number): Promise<void> {
     const { segments, commit } = this.#parts;
     try {
-      await segments.dropBehind(() => this.#baseFor(0, false));
+      await segments.dropBehind(() => this.#baseFor(keptBytes, false));
     } catch (error) {
       throw failureOf(commit, error);
     }

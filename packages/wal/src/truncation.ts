@@ -30,9 +30,9 @@ export class HeadTruncation {
   }
 
   /** Notes that what lies before `position` is not needed, and drops what may go now. */
-  async dropBefore(position: number): Promise<void> {
+  async dropBefore(position: number, spareSegments?: number): Promise<void> {
     this.#wanted = Math.max(this.#wanted, Math.min(position, this.#retainedFrom));
-    await this.#drop();
+    await this.#drop(spareSegments);
   }
 
   /** Drops what the archive has taken meanwhile. Never rejects. */
@@ -66,8 +66,8 @@ export class HeadTruncation {
     return this.#parts.archiver?.archivedTo ?? Infinity;
   }
 
-  async #drop(): Promise<void> {
-    const { segments, commit, spareSegments } = this.#parts;
+  async #drop(spareSegments: number = this.#parts.spareSegments): Promise<void> {
+    const { segments, commit } = this.#parts;
     const { geometry } = segments;
     const position = Math.min(this.#wanted, this.#retainedFrom, commit.durableLsn);
     const isOver = this.#isClosed || commit.failure !== undefined;

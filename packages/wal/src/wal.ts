@@ -301,23 +301,24 @@ export class Wal implements AsyncDisposable {
    *
    * What somebody retains stays (`retain`).
    * @param position At most `durableLsn`, the default: where reading will begin from now on.
+   * @param spareSegments How many are kept for reuse this time. Default: as in `WalOptions`.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable): some are left, drop them later.
    *   `WAL_SYNC_FAILED`: the log is unusable from now on.
    */
-  async truncateBefore(position: number = this.durableLsn): Promise<void> {
+  async truncateBefore(position: number = this.durableLsn, spareSegments?: number): Promise<void> {
     this.#assertOpen();
     assert(position <= this.durableLsn, "only what is durable can be dropped");
     void this.#parts.archiver?.start(); // what it takes later is dropped then
-    await this.#parts.truncation.dropBefore(position);
+    await this.#parts.truncation.dropBefore(position, spareSegments);
   }
 
   /**
-   * Gives spare segments back, but for the reserve. What `ensureSpace` granted counts no more: call
+   * Gives spare segments back, but for the reserve and room for `keptBytes`. What `ensureSpace` granted counts no more: call
    * it while nobody is about to append. @throws {KvsError} as `truncateBefore`.
    */
-  dropSpares(): Promise<void> {
+  dropSpares(keptBytes: number = 0): Promise<void> {
     this.#assertOpen();
-    return this.#parts.space.dropSpares();
+    return this.#parts.space.dropSpares(keptBytes);
   }
 
   /** The file of the segment that begins at `base`: it can be copied while it is claimed. */
