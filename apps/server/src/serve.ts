@@ -17,7 +17,7 @@ import { type RunningServer, explainStart, runServer } from "./run-server.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 import { shellPathLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";
-import { keepObjectsYoung } from "./young-objects.ts";
+import { tuneGarbageCollector } from "./garbage-collector.ts";
 
 /**
  * Runs the server as its command line says, until it is told to stop, and ends the process.
@@ -47,7 +47,7 @@ export async function serve(
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
   });
   const memory = makeMemoryBudget(config, log);
-  const { hasNetworkThread } = splitMemory(config);
+  const { hasNetworkThread, totalBytes } = splitMemory(config);
   const network = hasNetworkThread ? createThreadedNetwork(log) : undefined;
   const compressors = hasNetworkThread ? createThreadedCompressors(log) : undefined;
   server = await start({ ...createEnvironment(log, network, compressors), memory }, config);
@@ -56,7 +56,7 @@ export async function serve(
   const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };
   log.event("info", "server", "ready", { ...fields, ...gateway, duration_ms: durationMs });
   if (isText) greet(config, server);
-  keepObjectsYoung();
+  tuneGarbageCollector(totalBytes);
 }
 
 function readConfig(): ServerConfig {

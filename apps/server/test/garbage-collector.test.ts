@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { collectorFlags } from "../src/garbage-collector.ts";
 import { SERVER_MAIN, ServerProcess } from "../src/testing/server-process.ts";
 
 /**
@@ -59,3 +60,13 @@ test("transactions that have ended do not wait for a full garbage collection", a
     .map(({ oldBytes }, at) => (oldBytes - looks[at]!.oldBytes) / ROUND);
   expect(growths.toSorted((a, b) => a - b)[2]).toBeLessThan(1200); // half of a transaction's objects
 }, 300_000);
+
+test.each([
+  { gibibytes: 16, given: [], growth: ["--heap-growing-percent=200"] },
+  { gibibytes: 0.5, given: [], growth: [] },
+  { gibibytes: 16, given: ["--heap_growing_percent=30"], growth: [] },
+])("with $gibibytes GiB and $given, the server sets $growth", ({ gibibytes, given, growth }) => {
+  const flags = collectorFlags(gibibytes * 1024 ** 3, given);
+
+  expect(flags).toEqual(["--no-allocation-site-pretenuring", ...growth]);
+});
