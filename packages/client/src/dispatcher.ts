@@ -56,12 +56,13 @@ const RELEASING_CODES: ReadonlySet<number> = new Set([
   RequestCode.CURSOR_CLOSE,
 ]);
 
-/** Fewer answers are not worth a second frame, and neither are requests for one key: it costs up to a sixth of their work. */
+/** Fewer answers are not worth a second frame. */
 const HALVED_ANSWERS_MIN = 32;
-const CHEAP_CODES: ReadonlySet<number> = new Set([
-  RequestCode.GET,
-  RequestCode.PUT,
-  RequestCode.DELETE,
+/** Requests for one key are cheap: with fewer than these, a second frame costs up to a sixth of their work. */
+const HALVED_CHEAP_MIN: ReadonlyMap<number, number> = new Map([
+  [RequestCode.GET, 128],
+  [RequestCode.PUT, 256],
+  [RequestCode.DELETE, 256],
 ]);
 
 /** How a server refuses a request that only later releases know. */
@@ -213,7 +214,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
    */
   #sendsHalf(lane: RequestFrames, { code }: RequestKind): boolean {
     if (lane !== this.#frames || this.#settings.connections > 1) return false;
-    return this.#pending.size === lane.count && !CHEAP_CODES.has(code);
+    return this.#pending.size === lane.count && 2 * lane.count >= (HALVED_CHEAP_MIN.get(code) ?? 0);
   }
 
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {

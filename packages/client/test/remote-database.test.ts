@@ -350,6 +350,7 @@ test.each([
   { what: "documents", callers: 16, connections: 1, expected: 1 },
   { what: "documents", callers: 64, connections: 2, expected: 1 },
   { what: "keys", callers: 64, connections: 1, expected: 1 },
+  { what: "keys", callers: 256, connections: 1, expected: 2 },
 ])(
   "$callers callers that ask again for $what on $connections connections send $expected frames, in order",
   async ({ what, callers, connections, expected }) => {
