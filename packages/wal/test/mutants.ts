@@ -146,8 +146,8 @@ export const mutants = [
     id: "wal.drop-reserve",
     breaks: "spare segments go back to the disk with the reserve in them",
     file: "packages/wal/src/log-space.ts",
-    find: "await segments.dropBehind(() => this.#baseFor(0, false));",
-    replace: "await segments.dropBehind(() => this.#baseFor(0, true));",
+    find: "await segments.dropBehind(() => this.#baseFor(keptBytes, false));",
+    replace: "await segments.dropBehind(() => this.#baseFor(keptBytes, true));",
     tests: { "packages/wal/test/log-space.test.ts": "spare segments go back to the disk" },
   },
   {
