@@ -80,6 +80,11 @@ export class Checkpointer {
     return this.#parts.wal.endLsn - this.#beginLsn;
   }
 
+  /** Whether that is so much that a checkpoint is due. */
+  get isLogLong(): boolean {
+    return this.logBytes > this.#parts.options.checkpointLogBytes;
+  }
+
   /** Whether a checkpoint now would set segments of the log free: none that a copy or an archive needs. */
   get hasLogToDrop(): boolean {
     const { wal, holds } = this.#parts;
@@ -139,7 +144,7 @@ export class Checkpointer {
   async #make(isClean: boolean): Promise<void> {
     const { environment, pager, wal, guard, mini, publisher, forest } = this.#parts;
     guard.requireSound();
-    const isLogLong = this.logBytes > this.#parts.options.checkpointLogBytes;
+    const { isLogLong } = this;
     await ensureLastLog(wal, LOG_BYTES);
     const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin();
     const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
@@ -254,8 +259,7 @@ export class CheckpointSchedule {
 
   /** Looks whether the log has become long enough. */
   noteLog(): void {
-    const isDue = this.#parts.checkpointer.logBytes > this.#parts.logBytes;
-    if (isDue && !this.#hasFailed) this.#begin();
+    if (this.#parts.checkpointer.isLogLong && !this.#hasFailed) this.#begin();
   }
 
   /**
