@@ -1,7 +1,7 @@
 import { createReadStream, existsSync } from "node:fs";
 import { join } from "node:path";
 import { createNodeEnvironment } from "@kvs/node";
-import { restoreCopy } from "@kvs/txn";
+import { restoreCopy, storePaths } from "@kvs/txn";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";
@@ -47,8 +47,8 @@ export async function restore(
  * beginning. The file of its sessions tells of such a log: docs/formats/sessions.md. A store is refused by `restoreCopy`.
  */
 function requireNoTruncatedLog(dataDir: string): void {
-  const has = (name: string): boolean => existsSync(join(callersPath(dataDir), name));
-  if (!has("sessions") || has("pages.kvs")) return;
+  const path = callersPath(dataDir);
+  if (!existsSync(join(path, "sessions")) || existsSync(storePaths(path).pages)) return;
   throw new CommandFailure(`${dataDir} holds the log of a node; restore into an empty directory`);
 }
 
