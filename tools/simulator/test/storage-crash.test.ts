@@ -6,7 +6,7 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 import { summaryOf } from "./storage-report.ts";
 
 const TIMEOUT_MS = 600_000;
-/** Of so many moments at which the disk has changed, one has its power cuts tried. */
+/** A run tries one in so many power cuts. */
 const TURNS = 37;
 
 // The two scripts take turns as well.
@@ -14,12 +14,16 @@ test.runIf(hasTurn(0, 2))(
   "a crash at any disk call of fifty operations loses nothing that was answered",
   { timeout: TIMEOUT_MS },
   async () => {
-    let moment = 0;
+    // Images take turns, not moments: a moment has between one image and 512.
+    let at = 0;
     const report = await exploreCrashes(SHORT_SCRIPT, {
       images: function* (storage, random) {
-        if (!hasTurn(moment++, TURNS)) return;
-        yield* storage.crashImages({ lastSectors: 8 });
-        for (let drawn = 0; drawn < 8; drawn++) yield storage.sampleCrashImage(random);
+        for (const image of storage.crashImages({ lastSectors: 8 })) {
+          if (hasTurn(at++, TURNS)) yield image;
+        }
+        for (let drawn = 0; drawn < 8; drawn++) {
+          if (hasTurn(at++, TURNS)) yield storage.sampleCrashImage(random);
+        }
       },
       crashesRecovery: (_, { recoveries }) => recoveries % 200 === 20,
     });
