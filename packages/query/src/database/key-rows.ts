@@ -106,24 +106,29 @@ export class KeyRows {
     return this.visible(await rows.readForUpdate(rowKey(await this.#ensureSpace(), key)));
   }
 
-  put(key: Uint8Array, value: Uint8Array, options: RawPutOptions): Promise<number> {
+  put(key: Uint8Array, value: Uint8Array, options: RawPutOptions): number | Promise<number> {
     const space = this.#ensureSpace();
     if (typeof space !== "number") return this.#putLater(space, key, value, options);
     const row = rowKey(space, key);
     return this.#putBlind(row, value, options) ?? this.#put(row, value, options);
   }
 
-  /** The short way, for a client's put that needs nothing but its own bytes. `undefined` if that way is closed now. */
+  /**
+   * The short way, for a put of a client or a transaction that needs nothing but its own bytes. `undefined` if that way
+   * is closed now.
+   */
   #putBlind(
     row: Uint8Array,
     value: Uint8Array,
     { ifVersion, ttlMs, write: number }: RawPutOptions,
-  ): Promise<number> | undefined {
+  ): number | Promise<number> | undefined {
     const rows = this.#rows;
-    if (number === undefined || ifVersion !== undefined || ttlMs !== undefined) return undefined;
+    if (number === undefined && rows.writeRow === undefined) return undefined;
+    if (ifVersion !== undefined || ttlMs !== undefined) return undefined;
     if (value.length > BLIND_BYTES_MAX || row.length > KEY_BYTES_MAX) return undefined;
     if (!rows.isEnabled(NEW_VALUES) && usesNewTypes(value)) return undefined;
-    return rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number);
+    if (rows.writeRow) return rows.writeRow(row, encodeValueRow(value, undefined, this.#memory));
+    return number && rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number);
   }
 
   #putLater(

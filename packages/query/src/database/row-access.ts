@@ -77,6 +77,11 @@ export interface RowAccess {
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined>;
+  /**
+   * As `write` of one row that reads nothing. It answers within the call unless it waits for the lock, and fails through
+   * a promise. Absent outside a transaction.
+   */
+  writeRow?(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp>;
   /** As `Transactions.writeBlind`. Absent within a transaction. */
   writeBlind?(
     row: Uint8Array,

@@ -103,7 +103,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   /** What is long is checked over several turns, unless the caller cannot hold what it asks for next: then order counts. */
-  put(request: PutRequest, context: RequestContext): Promise<number> {
+  put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
     const options = { ifVersion, ttlMs, write: context.write };
     if (!(value instanceof Encoded)) {
@@ -112,7 +112,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     }
     const key = keyBytes(request.key);
     if (value.bytes.length > SHORT_DOCUMENT_BYTES && context.hold !== undefined) {
-      const put = (): Promise<number> => this.keys.put(key, value.bytes, options);
+      const put = async (): Promise<number> => this.keys.put(key, value.bytes, options);
       return this.#whenChecked(
         context,
         checkDocumentInTurns(value.bytes, this.#parts.rows.budget),

@@ -145,6 +145,24 @@ export class TransactionRows implements RowAccess {
     return only === undefined ? undefined : 0;
   }
 
+  writeRow(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp> {
+    const transaction = this.#transaction;
+    if (transaction.options.mode === "optimistic" && !this.#isChecked) {
+      return this.write([row], () => [{ type: "put", key: row, value }]) as Promise<Timestamp>;
+    }
+    try {
+      return transaction.write(row, value)?.then(() => this.#noteWrite()) ?? this.#noteWrite();
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** @returns The version of what a transaction has written, until it commits. */
+  #noteWrite(): Timestamp {
+    this.#writeCount++;
+    return 0;
+  }
+
   /** Locks the keys from this place on. `undefined` if they are locked now, or need no lock. */
   #lockAll(keys: readonly Uint8Array[], from: number): Promise<void> | undefined {
     if (this.#isChecked) return undefined;
@@ -199,8 +217,7 @@ export class TransactionRows implements RowAccess {
       if (transaction.isOpen) transaction.rollbackTo(before);
       throw error;
     }
-    this.#writeCount++;
-    return 0;
+    return this.#noteWrite();
   }
 
   async atomically<T>(

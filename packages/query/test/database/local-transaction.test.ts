@@ -1,4 +1,6 @@
+import { encodeDocument } from "@kvs/codec";
 import { TurnBudget, isKvsError, sleep } from "@kvs/env";
+import { hostedExecutor } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { codeIs, collect, newStorage, withDatabase } from "./fixture.ts";
 
@@ -400,3 +402,21 @@ test("closing waits for a commit that waits for a lock", async () => {
 
   expect(await withDatabase(storage, (db) => db.kv.get("a"))).toBe(1);
 });
+
+test("a plain put is answered within its call, unless it waits for a lock or fails", () =>
+  withDatabase(newStorage(), async (db) => {
+    await db.kv.put("k", 0);
+    const executor = hostedExecutor(db);
+    const [first, second] = [await executor.begin({}), await executor.begin({})];
+    const put = { type: "put", key: "k", value: 1 } as const;
+
+    expect(first.execute(put, {})).toBe(0);
+    const waiting = second.execute({ ...put, value: 2 }, {});
+    const behind = second.execute({ type: "get", key: "k" }, {});
+    await first.execute({ type: "commit" }, {});
+
+    expect([await waiting, await behind]).toEqual([0, { value: encodeDocument(2), version: 0 }]);
+    await second.execute({ type: "commit" }, {});
+    expect(await db.kv.get("k")).toBe(2);
+    await expect(second.execute(put, {})).rejects.toMatchObject({ code: "TXN_ENDED" });
+  }));

@@ -205,10 +205,12 @@ export class RightsGuard implements DatabaseExecutor {
     };
   }
 
-  #write(executor: Executor, request: DataRequest, given: RequestContext): Promise<unknown> {
+  #write(executor: Executor, request: DataRequest, given: RequestContext): unknown {
     const context = this.#owned(given);
     if (request.type === "changeAccounts") return this.#changeAccounts(request, context);
-    const answer = Promise.resolve<unknown>(executor.execute(request, context));
+    const done = executor.execute(request, context);
+    if (request.type === "put" && !(done instanceof Promise)) return done; // noted in a transaction
+    const answer = Promise.resolve<unknown>(done);
     const writes = this.#writes;
     writes.count++;
     return answer.then(

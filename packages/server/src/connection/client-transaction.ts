@@ -24,7 +24,7 @@ export class ClientTransaction implements Executor {
   /** Why the server rolled it back. */
   #endedBy: KvsError | undefined;
   /** Walks that are open. Their clients may never ask for another step, nor close them. */
-  readonly #walks = new Set<Batches<unknown>>();
+  #walks: Set<Batches<unknown>> | undefined;
 
   constructor(inner: TransactionExecutor) {
     this.#inner = inner;
@@ -52,13 +52,13 @@ export class ClientTransaction implements Executor {
     if (REQUEST_FORMATS[type].answer.type === "batches") {
       return this.#walk(request, context) as AnswerTo<R>;
     }
-    if (type === "get" && this.#pending === 0) return this.#getAtOnce(request, context);
+    const isOfKey = type === "get" || type === "put";
+    if (isOfKey && this.#pending === 0) return this.#executeAtOnce(request, context);
     if (type !== "commit" && type !== "prepare") {
       return this.#enqueue(() => this.#inner.execute(request, context));
     }
     this.#isCommitAsked = true;
-    const end = async (): Promise<AnswerTo<R>> => this.#inner.execute(request, context);
-    return this.#enqueue(() => end().finally(() => this.#closeWalks()));
+    return this.#enqueue(() => this.#end(request, context));
   }
 
   /**
@@ -101,8 +101,16 @@ export class ClientTransaction implements Executor {
     await this.#inner.execute({ type: "rollback" }, {});
   }
 
-  /** Answers synchronously if no call is queued and the key is in memory. */
-  #getAtOnce<R extends DataRequest>(
+  async #end<R extends DataRequest>(request: R, context: RequestContext): Promise<AnswerTo<R>> {
+    try {
+      return await this.#inner.execute(request, context);
+    } finally {
+      this.#closeWalks();
+    }
+  }
+
+  /** Answers synchronously unless the call waits for a page or a lock. No other call is queued. */
+  #executeAtOnce<R extends DataRequest>(
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
@@ -112,14 +120,14 @@ export class ClientTransaction implements Executor {
 
   #walk(request: DataRequest, context: RequestContext): Batches<unknown> {
     const batches = new OpenBatches(this.#inner.execute(request, context) as Batches<unknown>);
-    this.#walks.add(batches);
+    (this.#walks ??= new Set()).add(batches);
     return {
       next: (itemsMax, bytesMax) =>
         this.#enqueue(() =>
           batches.next(itemsMax, bytesMax).finally(() => this.#requireNotEnded()),
         ),
       close: () => {
-        this.#walks.delete(batches);
+        this.#walks?.delete(batches);
         return batches.close();
       },
     };
@@ -137,8 +145,9 @@ export class ClientTransaction implements Executor {
 
   #closeWalks(): void {
     this.#hasEnded = true;
+    if (this.#walks === undefined) return;
     for (const walk of this.#walks) walk.close().catch(() => undefined); // a step under way reports its own failure
-    this.#walks.clear();
+    this.#walks = undefined;
   }
 
   #enqueue<T>(call: () => T | Promise<T>): Promise<T> {

@@ -106,7 +106,7 @@ export class ConflictWindow {
 
   /** Whether the key was written after this timestamp, or is being written. */
   isWrittenAfter(name: string, timestamp: Timestamp): boolean {
-    if (this.#pinned.has(name)) return true;
+    if (this.#pinned.size > 0 && this.#pinned.has(name)) return true;
     if (this.#sets.size + this.#pinnedSets.size > 0) {
       for (const names of this.#pinnedSets) if (names.has(name)) return true;
       for (const [large, names] of this.#sets) {

@@ -349,7 +349,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
       if (place !== undefined) order!.leave(place);
       underWay.end(isCounted);
     }
-    return this.decided;
+    return await this.decided; // takes two steps fewer than returning the promise
   }
 
   get #isLong(): boolean {

@@ -52,7 +52,7 @@ export class WriteSet {
   #sorted: string[] | undefined;
   #hasNewNames = false;
 
-  /** @param copies Where the first value is copied to. Default: memory of its own. */
+  /** @param copies Where the first two chunks come from. Default: memory of its own. */
   constructor(copies?: ByteSlabs) {
     this.#copies = copies;
   }
@@ -94,7 +94,7 @@ export class WriteSet {
 
   put(name: string, value: Uint8Array): void {
     if (this.#chunks.length === 0) {
-      const chunk = this.#copies?.take(value.length) ?? new Uint8Array(value.length);
+      const chunk = this.#take(value.length);
       chunk.set(value); // `slice` of a Buffer does not copy
       this.#chunks.push(chunk);
     } else {
@@ -214,10 +214,14 @@ export class WriteSet {
     assert(last !== undefined, "the first value has a chunk of its own");
     if (this.#used < CHUNK_BYTES && this.#used + bytes <= last.length) return last;
     const usual = this.#chunks.length === 1 ? SECOND_CHUNK_BYTES : CHUNK_BYTES;
-    const chunk = new Uint8Array(Math.max(bytes, usual));
+    const chunk = this.#take(Math.max(bytes, usual));
     this.#chunks.push(chunk);
     this.#used = 0;
     return chunk;
+  }
+
+  #take(bytes: number): Uint8Array {
+    return this.#copies?.take(bytes) ?? new Uint8Array(bytes);
   }
 
   #entriesFor(place: number): Int32Array {
