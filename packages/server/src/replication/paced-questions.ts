@@ -13,13 +13,13 @@ const QUESTIONS_PER_MS = 4;
  */
 export class PacedQuestions {
   readonly #clock: Clock;
-  readonly #ask: () => Promise<void>;
+  readonly #ask: () => Promise<unknown>;
   /** The question that is not asked yet. */
   #next: Promise<void> | undefined;
-  #open: Promise<void> | undefined;
+  #open: Promise<unknown> | undefined;
   #askedMs = -Infinity;
 
-  constructor(clock: Clock, ask: () => Promise<void>) {
+  constructor(clock: Clock, ask: () => Promise<unknown>) {
     this.#clock = clock;
     this.#ask = ask;
   }

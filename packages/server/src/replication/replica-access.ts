@@ -1,10 +1,11 @@
-import { type Environment, type Timer, isKvsError } from "@kvs/env";
+import { type Environment, type Timer, TurnBudget, isKvsError } from "@kvs/env";
 import { DatabaseEngine, type EngineParts, enginePartsOf } from "@kvs/query/engine";
-import { type Freshness, type NumberedWrite, notLeader } from "@kvs/protocol";
+import { type Freshness, type NumberedWrite, type RawEntry, notLeader } from "@kvs/protocol";
 import { type RaftNode, readByLease } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
+import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
 import { CLUSTER_DATABASE } from "./member-book.ts";
 import { PacedQuestions } from "./paced-questions.ts";
@@ -46,7 +47,8 @@ export class ReplicaAccess {
   enable: EngineParts["enable"];
   readonly #parts: ReplicaAccessParts;
   readonly #questions: PacedQuestions;
-  #confirming: Promise<void> | undefined;
+  readonly #gets: GetRounds;
+  #confirming: Promise<number> | undefined;
   /** The replica has every write that was acknowledged before this time. */
   #confirmed = { monotonicMs: -Infinity, wallMs: -Infinity };
   /** Callbacks that reject the waiting reads, unless this node leads. */
@@ -60,6 +62,12 @@ export class ReplicaAccess {
     this.#reader = reader;
     const { environment, node, machine, diskSpace, state } = parts;
     this.#questions = new PacedQuestions(environment.clock, () => this.#readIndex());
+    this.#gets = new GetRounds({
+      budget: TurnBudget.of(environment.clock),
+      currentIndex: () =>
+        node.appliedIndex < node.core.commitIndex ? undefined : node.appliedIndex,
+      explain: (error) => this.explain(error),
+    });
     this.leadership = new Leadership({
       environment,
       node,
@@ -133,6 +141,11 @@ export class ReplicaAccess {
     if (this.isFresh(freshness)) return Promise.resolve();
     const { node, roster } = this.#parts;
     if (node.role !== "leader") return this.#questions.join(roster.members.length - 1);
+    return this.#confirmAsLeader().then(() => undefined);
+  }
+
+  /** @returns The read index. */
+  #confirmAsLeader(): Promise<number> {
     if (this.#confirming === undefined) {
       this.#confirming = this.#readIndex();
       // Reads that ask before the next microtask share this confirmation; later ones need their own.
@@ -152,6 +165,15 @@ export class ReplicaAccess {
     return readByLease(environment, node, body).catch((error: unknown) => {
       throw this.explain(error);
     });
+  }
+
+  /** As `readShortly`, of one key on a node that is not fresh. */
+  get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined> {
+    const { node } = this.#parts;
+    const asksQuorum = node.role === "leader" && node.core.state.settings.lease === undefined;
+    return asksQuorum
+      ? this.#gets.add(this.#confirmAsLeader(), get)
+      : this.readShortly(freshness, get);
   }
 
   /** Reads from the engine once it is new enough. @throws {KvsError} as `confirm`, and `body`. */
@@ -237,21 +259,22 @@ export class ReplicaAccess {
     });
   }
 
-  async #readIndex(): Promise<void> {
+  async #readIndex(): Promise<number> {
     const { clock } = this.#parts.environment;
     const asked = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     try {
-      await this.#catchUp();
+      const index = await this.#catchUp();
+      if (asked.monotonicMs > this.#confirmed.monotonicMs) this.#confirmed = asked;
+      return index;
     } catch (error) {
       throw this.explain(error);
     }
-    if (asked.monotonicMs > this.#confirmed.monotonicMs) this.#confirmed = asked;
   }
 
   /** Waits until the state has what is committed now. @throws {KvsError} as `confirm`. */
-  #catchUp(): Promise<void> {
+  #catchUp(): Promise<number> {
     const { environment, node, roster } = this.#parts;
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const { promise, resolve, reject } = Promise.withResolvers<number>();
     const leave = (): void => {
       const isTakingOver = node.leader === roster.self; // the hint would name this node
       if (this.leadership.engine === undefined) {
@@ -260,7 +283,7 @@ export class ReplicaAccess {
     };
     const timer = environment.clock.schedule(CATCH_UP_MS, leave);
     this.#waiting.add(leave);
-    node.readIndex().then(() => resolve(), reject);
+    node.readIndex().then(resolve, reject);
     if (this.#isRetired) leave();
     return promise.finally(() => {
       timer.cancel();

@@ -124,7 +124,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   }
 
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
-    return this.#replica.readShortly(freshnessOf(context.consistency), () => {
+    return this.#replica.get(freshnessOf(context.consistency), () => {
       const found = this.#local().execute(request, context);
       return found instanceof Promise ? found.then(copyOf) : copyOf(found);
     });

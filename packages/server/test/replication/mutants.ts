@@ -131,6 +131,17 @@ export const mutants = [
     seeds: { cluster: 2 },
   },
   {
+    id: "server.keep-what-was-read-too-early",
+    breaks: "a leader answers with what it read before it had applied the read index",
+    file: "packages/server/src/replication/get-rounds.ts",
+    find: "round.aheadIndex >= index ? ahead.length : 0",
+    replace: "ahead.length",
+    tests: {
+      "packages/server/test/replication/get-rounds.test.ts":
+        "what was read before the read index was applied",
+    },
+  },
+  {
     id: "server.refuse-without-proof",
     breaks: "a failed condition is reported without proof that the node still leads",
     file: "packages/server/src/replication/replica-access.ts",

@@ -1,0 +1,121 @@
+import { type TurnBudget } from "@kvs/env";
+import { type RawEntry } from "@kvs/protocol";
+
+type Found = RawEntry | undefined;
+
+/** Reads a key into bytes of its own. */
+export type Get = () => Found | Promise<Found>;
+
+/** More gets take longer than a round of heartbeats, whose answers would then wait for them. */
+const AHEAD_GETS_MAX = 64;
+/** Values that wait for their confirmation. The one that exceeds this is the last. */
+const AHEAD_BYTES_MAX: number = 256 << 10;
+
+export interface GetRoundsParts {
+  readonly budget: Pick<TurnBudget, "defer">;
+  /** The index that the state has applied; `undefined` while it lacks entries that are known to be committed. */
+  readonly currentIndex: () => number | undefined;
+  /** Translates what a get throws. */
+  readonly explain: (error: unknown) => unknown;
+}
+
+interface WaitingGet {
+  readonly get: Get;
+  readonly resolve: (found: Found | Promise<Found>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** The gets that share a confirmation. */
+interface Round {
+  readonly confirmed: Promise<number>;
+  readonly gets: WaitingGet[];
+  /** What the first of them have found, in a state that had applied `aheadIndex`. */
+  readonly ahead: (Found | Promise<Found>)[];
+  aheadIndex: number;
+  isOver: boolean;
+}
+
+/**
+ * Lets a leader read keys while its followers confirm that it leads, in place of afterwards.
+ *
+ * 1. No get is answered before its read index is confirmed.
+ * 2. What was read ahead counts only if the state had applied that index. It then had every write that was acknowledged
+ *    before the get began, which is all that waiting would ensure. Otherwise the key is read again.
+ * 3. A round reads ahead only if no other waits. The answers of that one would be delayed, and a leader that is cut off
+ *    would hold ever more values.
+ */
+export class GetRounds {
+  readonly #parts: GetRoundsParts;
+  /** The latest round, until it is over. */
+  #latest: Round | undefined;
+  #openCount = 0;
+
+  constructor(parts: GetRoundsParts) {
+    this.#parts = parts;
+  }
+
+  /** @param confirmed Resolves with a read index that was asked for in this turn, once the state has applied it. */
+  add(confirmed: Promise<number>, get: Get): Promise<Found> {
+    const round = this.#latest?.confirmed === confirmed ? this.#latest : this.#begin(confirmed);
+    return new Promise((resolve, reject) => void round.gets.push({ get, resolve, reject }));
+  }
+
+  #begin(confirmed: Promise<number>): Round {
+    const round: Round = { confirmed, gets: [], ahead: [], aheadIndex: -1, isOver: false };
+    this.#latest = round;
+    // Behind Raft's turn, which sends the heartbeats.
+    if (this.#openCount++ === 0) this.#parts.budget.defer(() => this.#readAhead(round));
+    confirmed.then(
+      (index) => this.#answer(round, index),
+      (error: unknown) => {
+        this.#end(round);
+        for (const { reject } of round.gets) reject(error);
+      },
+    );
+    return round;
+  }
+
+  #readAhead(round: Round): void {
+    const index = this.#parts.currentIndex();
+    if (index === undefined || round.isOver) return;
+    round.aheadIndex = index;
+    let bytes = 0;
+    for (const { get } of round.gets) {
+      const found = this.#read(get);
+      round.ahead.push(found);
+      // Its length is not known yet. A failure is told with the answer, unless the key is read again.
+      if (found instanceof Promise) return void found.catch(() => undefined);
+      bytes += found?.value.length ?? 0;
+      if (bytes > AHEAD_BYTES_MAX || round.ahead.length === AHEAD_GETS_MAX) return;
+    }
+  }
+
+  #answer(round: Round, index: number): void {
+    this.#end(round);
+    const { gets, ahead } = round;
+    const count = round.aheadIndex >= index ? ahead.length : 0;
+    for (let at = 0; at < gets.length; at++) {
+      const { get, resolve } = gets[at]!;
+      resolve(at < count ? ahead[at] : this.#read(get));
+    }
+  }
+
+  #read(get: Get): Found | Promise<Found> {
+    try {
+      const found = get();
+      return found instanceof Promise ? found.catch(this.#rethrow) : found;
+    } catch (error) {
+      return Promise.reject(this.#parts.explain(error));
+    }
+  }
+
+  readonly #rethrow = (error: unknown): never => {
+    throw this.#parts.explain(error);
+  };
+
+  #end(round: Round): void {
+    round.isOver = true;
+    if (this.#latest === round) this.#latest = undefined;
+    this.#openCount--;
+  }
+}
