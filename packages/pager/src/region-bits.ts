@@ -87,7 +87,7 @@ export class RegionBits {
     for (let bit = 0; bit < end;) {
       const step = this.#stretch(bit, end);
       if (step < 0) {
-        bit -= step;
+        bit = this.#behindUsedWords(bit - step);
         first = bit;
         continue;
       }
@@ -98,6 +98,15 @@ export class RegionBits {
     }
     if (end >= BITMAP_BITS) this.#longest = best.count;
     return best;
+  }
+
+  /** Passes the whole words from `bit` on that have no free bit. */
+  #behindUsedWords(bit: number): number {
+    if ((bit & (WORD_BITS - 1)) !== 0) return bit;
+    const words = this.#words;
+    let word = bit >>> 5;
+    while (word < WORDS && words[word] === ALL_USED) word++;
+    return word * WORD_BITS;
   }
 
   /** Bits from here that are all free, or if negative, all used: at least one, up to a word's. */

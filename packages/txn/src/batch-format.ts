@@ -477,16 +477,38 @@ export class BatchMemory {
     this.#copies = copies;
   }
 
+  /** Mutations as a batch. `writer` is scratch space. @throws {KvsError} as `encodeBatch`. */
+  encode(writer: ByteWriter, mutations: readonly Mutation[]): Uint8Array {
+    const only = mutations.length === 1 ? mutations[0] : undefined;
+    if (only?.type !== "put" || !isKept(only.value.length)) {
+      encodeBatch(writer, mutations);
+      return this.copy(writer.buffer, writer.position);
+    }
+    // A lone long value is copied once.
+    checkKeySize(only.key.length);
+    writer.reset();
+    writer.varint(1);
+    writeMutationHead(writer, treeOf(only), only.key, only.value);
+    const batch = this.#take(writer.position + only.value.length);
+    batch.set(writer.view());
+    batch.set(only.value, writer.position);
+    return batch;
+  }
+
   /** A copy of the first `length` bytes of `source`. */
   copy(source: Uint8Array, length: number): Uint8Array {
     if (!isKept(length)) return this.#copies.copy(source, 0, length);
+    const copy = this.#take(length);
+    copy.set(source.subarray(0, length));
+    return copy;
+  }
+
+  #take(length: number): Uint8Array {
+    if (!isKept(length)) return new Uint8Array(length);
     const bits = bitsOf(length);
     const found = this.#free.get(bits)?.pop();
     if (found !== undefined) this.#keptBytes -= found.length;
-    const buffer = found ?? new Uint8Array(2 ** bits);
-    buffer.set(source.subarray(0, length));
-    const copy = buffer.subarray(0, length);
-    return copy;
+    return (found ?? new Uint8Array(2 ** bits)).subarray(0, length);
   }
 
   /** Takes back a copy that nobody reads any more. */

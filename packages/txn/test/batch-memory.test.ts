@@ -1,7 +1,7 @@
-import { ByteSlabs } from "@kvs/codec";
+import { ByteSlabs, ByteWriter } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { BatchMemory } from "../src/batch-format.ts";
+import { BatchMemory, encodeBatch } from "../src/batch-format.ts";
 import { bytes, newStorage, put, withStore } from "./fixture.ts";
 
 test("copies that are out at the same time share nothing", () => {
@@ -52,3 +52,19 @@ function countMixedUp(): Promise<number> {
 test("long values that are put at the same time are not mixed up", async () => {
   expect(await countMixedUp()).toBe(0);
 });
+
+test.each([4095, 4096, 16_384, (128 << 10) - 1, 128 << 10, 1 << 20])(
+  "a lone value of %i bytes is encoded as in any batch",
+  (length) => {
+    const value = createRandom(1).fill(new Uint8Array(length));
+    const mutations = [{ type: "put", tree: 300, key: bytes("key"), value }] as const;
+    const expected = new ByteWriter();
+    encodeBatch(expected, mutations);
+    const memory = new BatchMemory(new ByteSlabs());
+
+    const batch = memory.encode(new ByteWriter(), mutations);
+
+    expect(Buffer.compare(batch, expected.view())).toBe(0);
+    memory.giveBack(batch);
+  },
+);
