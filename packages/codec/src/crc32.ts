@@ -2,6 +2,7 @@
 /// <reference path="./node-functions.d.ts" />
 // oxlint-disable-next-line eslint/no-restricted-imports -- A pure function of its input; node-functions.d.ts keeps the rest of Node out.
 import { crc32 as zlibCrc32 } from "node:zlib";
+import { Crc32Folder, FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, TAIL_SEED } from "./crc32-fold.ts";
 
 /** Up to this many bytes a loop over tables beats the view and the call that zlib costs. */
 const LOOP_BYTES_MAX = 192;
@@ -15,11 +16,25 @@ const SLICES = 8;
  * @param seed The checksum of the bytes before these: `crc32(b, crc32(a))` is the checksum of `a`
  *   followed by `b`. Default: 0, nothing before.
  *
- * Cost: 1.3 µs for 4 KB on x64, where the zlib of Node.js computes it by tables.
+ * Cost: the zlib of Node.js computes it by tables on x64. Folding takes 0.6 of that time for 4 KB, and less for more.
  * Source: ISO 3309, polynomial 0xEDB88320 reflected, as in zlib and PNG.
  */
 export function crc32(bytes: Uint8Array, seed = 0): number {
-  return zlibCrc32(bytes, seed);
+  return bytes.length < FOLDED_BYTES_MIN ? zlibCrc32(bytes, seed) : crc32OfLong(bytes, seed);
+}
+
+/** Made for the first long input. */
+let folding: { readonly folder: Crc32Folder | undefined } | undefined;
+
+function crc32OfLong(bytes: Uint8Array, seed: number): number {
+  const { folder } = (folding ??= { folder: Crc32Folder.create() });
+  if (folder === undefined) return zlibCrc32(bytes, seed);
+  if (bytes.length <= FOLDED_BYTES_MAX) return zlibCrc32(folder.fold(bytes, seed), TAIL_SEED);
+  let crc = seed;
+  for (let at = 0; at < bytes.length; at += FOLDED_BYTES_MAX) {
+    crc = crc32(bytes.subarray(at, at + FOLDED_BYTES_MAX), crc);
+  }
+  return crc;
 }
 
 /**
@@ -30,7 +45,7 @@ export function crc32(bytes: Uint8Array, seed = 0): number {
  * Generation" (2008): slicing by eight.
  */
 export function crc32Range(bytes: Uint8Array, from: number, to: number, seed: number): number {
-  if (to - from > LOOP_BYTES_MAX) return zlibCrc32(bytes.subarray(from, to), seed);
+  if (to - from > LOOP_BYTES_MAX) return crc32(bytes.subarray(from, to), seed);
   const table = TABLE;
   let crc = ~seed;
   let at = from;

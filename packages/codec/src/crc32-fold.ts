@@ -1,0 +1,170 @@
+import { varintLength, writeVarint } from "./varint.ts";
+
+/**
+ * Shortens a message to some 300 bytes with the same CRC-32, sixteen bytes at a time.
+ *
+ * x^300 + x^155 + x^117 + x^89 + 1 is a multiple of the checksum's polynomial, and so is its eighth power, whose
+ * exponents count bytes. A byte may therefore be left out, if it is XORed onto the bytes 145, 183, 211 and 300 places
+ * behind it. Done from the first byte on, that leaves a tail.
+ *
+ *     memory   │ tail │ zeros │ message …
+ *
+ * JavaScript has no vectors, so the loop is WebAssembly. Decision: docs/decisions/0105-checksums-by-folding.md.
+ * Source: Russell, "Chorba: A novel CRC32 implementation" (2024), arXiv:2412.16398.
+ */
+export class Crc32Folder {
+  readonly #xorBehind: FoldExports["xorBehind"];
+  readonly #memory: Uint8Array;
+  /** Views of the tail, by what it has beyond `REACH` bytes. */
+  readonly #tails: readonly Uint8Array[];
+
+  private constructor({ xorBehind, memory }: FoldExports) {
+    this.#xorBehind = xorBehind;
+    this.#memory = new Uint8Array(memory.buffer);
+    this.#tails = Array.from({ length: VECTOR_BYTES }, (_, more) =>
+      this.#memory.subarray(0, REACH + more),
+    );
+  }
+
+  /** `undefined` where the process has no WebAssembly, no vectors, or no address space for its memory. */
+  static create(): Crc32Folder | undefined {
+    try {
+      const { Instance, Module } = (globalThis as unknown as Globals).WebAssembly;
+      return new Crc32Folder(new Instance(new Module(assemble())).exports);
+    } catch {
+      return undefined;
+    }
+  }
+
+  /**
+   * @param message `FOLDED_BYTES_MIN` to `FOLDED_BYTES_MAX` bytes.
+   * @returns Bytes whose checksum with `TAIL_SEED` is that of the message with `seed`; valid until the next call.
+   */
+  fold(message: Uint8Array, seed: number): Uint8Array {
+    const memory = this.#memory;
+    const foldedBytes = (message.length - REACH) & -VECTOR_BYTES;
+    const end = MESSAGE + foldedBytes;
+    memory.set(message, MESSAGE);
+    for (let at = 0; at < SEED_BYTES; at++) memory[MESSAGE + at]! ^= ~seed >>> (8 * at);
+    memory.copyWithin(0, end, MESSAGE + message.length);
+    memory.fill(0, end, end + REACH); // bytes of the tail stay, so they are XORed onto none
+    this.#xorBehind(MESSAGE, MESSAGE - REACH, end);
+    this.#xorBehind(0, end - REACH, REACH);
+    return this.#tails[message.length - foldedBytes - REACH]!;
+  }
+}
+
+/** For a shorter message, copying and the tail cost what folding saves. */
+export const FOLDED_BYTES_MIN: number = 3 << 10;
+/** A message stays in the processor's first cache. */
+export const FOLDED_BYTES_MAX: number = 24 << 10;
+/** With this seed the checksum's register begins as zero. */
+export const TAIL_SEED = 0xffff_ffff;
+
+/** The exponents of the multiple, but for the highest, which is `REACH`. */
+const EXPONENTS: readonly number[] = [0, 89, 117, 155];
+const REACH = 300;
+const VECTOR_BYTES = 16;
+const SEED_BYTES = 4;
+/** Where the message begins in the memory. */
+const MESSAGE = 1024;
+
+interface FoldExports {
+  /**
+   * For each vector from `target` on, up to `end`: XORs onto it the vectors at `source` plus each exponent. `source`
+   * moves with `target`.
+   */
+  readonly xorBehind: (target: number, source: number, end: number) => void;
+  readonly memory: { readonly buffer: ArrayBuffer };
+}
+
+/** What is used of the global, whose types come only with those of browsers. */
+interface Globals {
+  readonly WebAssembly: {
+    readonly Module: new (bytes: Uint8Array) => object;
+    readonly Instance: new (module: object) => { readonly exports: FoldExports };
+  };
+}
+
+// The binary format: WebAssembly Core Specification 2.0, chapter 5.
+const MAGIC_AND_VERSION = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
+const SECTION = { type: 1, function: 3, memory: 5, export: 7, code: 10 } as const;
+const TYPE = { function: 0x60, i32: 0x7f, none: 0x40 } as const;
+const EXPORT = { function: 0, memory: 2 } as const;
+const OP = {
+  loop: [0x03],
+  end: [0x0b],
+  brIf: [0x0d],
+  localGet: [0x20],
+  localSet: [0x21],
+  i32Const: [0x41],
+  i32LtU: [0x49],
+  i32Add: [0x6a],
+  v128Load: [0xfd, 0x00],
+  v128Store: [0xfd, 0x0b],
+  v128Xor: [0xfd, 0x51],
+} as const;
+const UNALIGNED = 0;
+
+/** A module with `FoldExports`, and one page of 64 KiB. */
+function assemble(): Uint8Array {
+  const exports = [
+    [...name("xorBehind"), EXPORT.function, 0],
+    [...name("memory"), EXPORT.memory, 0],
+  ];
+  const noLocals = 0;
+  const atLeastOnePage = [0, 1];
+  return Uint8Array.from([
+    ...MAGIC_AND_VERSION,
+    ...section(SECTION.type, [[TYPE.function, 3, TYPE.i32, TYPE.i32, TYPE.i32, 0]]),
+    ...section(SECTION.function, [[0]]),
+    ...section(SECTION.memory, [atLeastOnePage]),
+    ...section(SECTION.export, exports),
+    ...section(SECTION.code, [sized([noLocals, ...xorBehindCode(), ...OP.end])]),
+  ]);
+}
+
+function xorBehindCode(): number[] {
+  const [target, source, end] = [0, 1, 2];
+  return [
+    [...OP.loop, TYPE.none],
+    get(target),
+    load(target, 0),
+    ...EXPONENTS.flatMap((exponent) => [load(source, exponent), OP.v128Xor]),
+    [...OP.v128Store, UNALIGNED, 0],
+    advance(target),
+    advance(source),
+    [...get(target), ...get(end), ...OP.i32LtU, ...OP.brIf, 0],
+    OP.end,
+  ].flat();
+}
+
+function get(local: number): number[] {
+  return [...OP.localGet, local];
+}
+
+function load(local: number, offset: number): number[] {
+  return [...get(local), ...OP.v128Load, UNALIGNED, ...varint(offset)];
+}
+
+function advance(local: number): number[] {
+  return [...get(local), ...OP.i32Const, VECTOR_BYTES, ...OP.i32Add, ...OP.localSet, local];
+}
+
+function section(id: number, items: readonly (readonly number[])[]): number[] {
+  return [id, ...sized([items.length, ...items.flat()])];
+}
+
+function name(text: string): number[] {
+  return sized(Array.from(text, (character) => character.charCodeAt(0)));
+}
+
+function sized(bytes: readonly number[]): number[] {
+  return [...varint(bytes.length), ...bytes];
+}
+
+function varint(value: number): number[] {
+  const bytes = new Uint8Array(varintLength(value));
+  writeVarint(bytes, 0, value);
+  return [...bytes];
+}
