@@ -4,7 +4,7 @@ import { damagedPage } from "./btree-error.ts";
 import { Fence } from "./fence.ts";
 import { type PageReader } from "./page-writer.ts";
 import { Probe } from "./probe.ts";
-import { findChild, findChildBefore } from "./search.ts";
+import { findChild, findChildBefore, touchLeaf } from "./search.ts";
 import {
   LEVEL_MAX,
   childAt,
@@ -104,6 +104,7 @@ export class Descent {
     for (;;) {
       const id = this.#level < 0 ? this.tree.rootId : (this.#path[this.#level]! as PageId);
       const frame = this.#pages.fetch(id, view);
+      if (this.#level === 0) touchLeaf(view, this.probe);
       const level = pageLevel(view);
       if (this.#level < 0 && level <= LEVEL_MAX) {
         this.#rootLevel = level;

@@ -64,10 +64,9 @@ function writeRow(
 ): void {
   const prefix = prefixLength(page);
   const length = leafCellLength(page, probe, value);
-  writeEntryWords(writer, slot, (probe.length - prefix) | value.flags, probe.headFrom(prefix));
-  writer.u16(length);
+  const info = (probe.length - prefix) | value.flags;
   const rest = length - LEAF_REST_OFFSET - (value.to - value.from);
-  const at = writer.claim(length);
+  const at = claimCell(writer, slot, info, probe.headFrom(prefix), length);
   const { buffer } = writer;
   writeVersion(buffer, at, probe);
   const valueBytes = value.to - value.from;
@@ -102,9 +101,7 @@ export function writeSeparatorInsert(
   const length = separatorCellLength(page, probe, hasVersion);
   const info = (probe.length - prefix) | (hasVersion ? INFO_VERSION : 0);
   writeOpHeader(writer, OP_INSERT, pageIdOf(page));
-  writeEntryWords(writer, slot, info, probe.headFrom(prefix));
-  writer.u16(length);
-  const at = writer.claim(length);
+  const at = claimCell(writer, slot, info, probe.headFrom(prefix), length);
   const { buffer } = writer;
   buffer[at] = child;
   buffer[at + 1] = child >>> 8;
@@ -114,8 +111,19 @@ export function writeSeparatorInsert(
   if (hasVersion) writeVersion(buffer, at + length - VERSION_BYTES, probe);
 }
 
-function writeEntryWords(writer: ByteWriter, slot: number, info: number, head: number): void {
-  const at = writer.claim(8);
+/** Slot, info, head and the length of the cell. */
+const ENTRY_WORDS_BYTES = 10;
+
+/** Writes what stands before a cell in an op, and returns where the cell's bytes go. */
+// oxlint-disable-next-line eslint/max-params -- the fields of an entry; an object would be made for each row
+function claimCell(
+  writer: ByteWriter,
+  slot: number,
+  info: number,
+  head: number,
+  length: number,
+): number {
+  const at = writer.claim(ENTRY_WORDS_BYTES + length);
   const { buffer } = writer;
   buffer[at] = slot;
   buffer[at + 1] = slot >>> 8;
@@ -125,6 +133,9 @@ function writeEntryWords(writer: ByteWriter, slot: number, info: number, head: n
   buffer[at + 5] = head >>> 8;
   buffer[at + 6] = head >>> 16;
   buffer[at + 7] = head >>> 24;
+  buffer[at + 8] = length;
+  buffer[at + 9] = length >>> 8;
+  return at + ENTRY_WORDS_BYTES;
 }
 
 function writeVersion(buffer: Uint8Array, at: number, probe: Probe): void {

@@ -35,7 +35,6 @@ const PREFIX_LENGTH_WORD: number = PREFIX_LENGTH_OFFSET >>> 2;
 export function lowerBound(page: PageView, probe: Probe): number {
   const { u32 } = page;
   const words = page.base >>> 2;
-  probe.touched = touchAhead(u32, words);
   const prefix = u32[words + PREFIX_LENGTH_WORD]! & 0xffff;
   const entries = words + (entriesOffset(prefix) >>> 2);
   const count = u32[words + COUNT_WORD]! >>> 16;
@@ -89,6 +88,12 @@ export function findRow(page: PageView, probe: Probe): number {
  */
 function touchAhead(u32: Uint32Array, words: number): number {
   return (u32[words + 34]! ^ u32[words + 50]! ^ u32[words + 66]!) & 1;
+}
+
+/** As `touchAhead`, with the lines that a change needs too. Call it before anything else of the leaf is looked at. */
+export function touchLeaf({ u32, base }: PageView, probe: Probe): void {
+  const words = base >>> 2;
+  probe.touched = touchAhead(u32, words) ^ ((u32[words]! ^ u32[words + 82]!) & 1);
 }
 
 /** The lower bound among entries [low, high) of a leaf, which have the probe's head. */

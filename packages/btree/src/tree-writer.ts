@@ -74,7 +74,13 @@ export class TreeWriter {
 
   /** Begins an operation at this position. The probe's bytes must stay unchanged until it is done. */
   begin(probe: Probe): void {
-    this.#descent.probe.copyFrom(probe);
+    this.beginAt(probe.bytes, 0, probe.length, probe.version);
+  }
+
+  /** As `begin`, at the key in [from, to), which is copied. */
+  // oxlint-disable-next-line eslint/max-params -- as `Probe.setRange`
+  beginAt(bytes: Uint8Array, from: number, to: number, version: number): void {
+    this.#descent.probe.setRange(bytes, from, to, version);
     this.#descent.restart();
     this.#removal.begin();
     this.#detour = "none";

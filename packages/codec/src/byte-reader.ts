@@ -103,6 +103,14 @@ export class ByteReader {
 
   /** An integer in [0, 2^53); also throws as `readVarint` does. */
   varint(): number {
+    const at = this.#position;
+    if (at >= this.#end || this.#bytes[at]! >= 0x80) return this.#longVarint();
+    this.#position = at + 1;
+    return this.#bytes[at]!;
+  }
+
+  /** Apart, so that `varint` is short enough to be inlined. */
+  #longVarint(): number {
     const value = readVarint(this.#bytes, this.#position, this.#end);
     this.#position += varintLength(value);
     return value;

@@ -4,7 +4,6 @@ import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   OverflowWriter,
-  Probe,
   type RowValue,
   type ValuePacking,
   isLongValue,
@@ -47,7 +46,6 @@ export interface ApplicationParts {
  */
 export class BatchApplication {
   readonly #parts: ApplicationParts;
-  readonly #probe = new Probe();
   readonly #overflow: OverflowWriter;
   readonly #descriptor = new ByteWriter();
   readonly #record = new ByteWriter();
@@ -148,16 +146,21 @@ export class BatchApplication {
     owner.key = batch.bytes;
     owner.keyFrom = batch.keyFrom;
     owner.keyTo = batch.keyTo;
-    this.#probe.setRange(batch.bytes, batch.keyFrom, batch.keyTo, this.#timestamp);
     const value = this.#value;
     value.flags = batch.type === MUTATION_DELETE ? INFO_TOMBSTONE : 0;
     value.bytes = batch.bytes;
     value.from = batch.valueFrom;
     value.to = batch.valueTo;
     const isLong = isLongValue(batch.keyTo - batch.keyFrom, value.to - value.from);
-    if (isLong) this.#overflow.begin(batch.bytes.subarray(value.from, value.to));
-    else this.#tree.writer.begin(this.#probe);
-    this.#phase = isLong ? "value" : "row";
+    if (!isLong) return this.#beginInsert();
+    this.#overflow.begin(batch.bytes.subarray(value.from, value.to));
+    this.#phase = "value";
+  }
+
+  #beginInsert(): void {
+    const { bytes, keyFrom, keyTo } = this.#batch;
+    this.#tree!.writer.beginAt(bytes, keyFrom, keyTo, this.#timestamp);
+    this.#phase = "row";
   }
 
   /** One mini-transaction. Returns whether the row is complete. */
@@ -185,8 +188,7 @@ export class BatchApplication {
     value.bytes = this.#descriptor.toBytes();
     value.from = 0;
     value.to = value.bytes.length;
-    this.#tree!.writer.begin(this.#probe);
-    this.#phase = "row";
+    this.#beginInsert();
   }
 
   /** With the record of the last rows, if they share one; else with one of its own. */

@@ -393,15 +393,15 @@ export function sortMutations(mutations: readonly Mutation[]): readonly Mutation
   }
   const order = orderByHead(mutations, commonPrefix(mutations, first.key));
   for (let from = 0; from < order.length;) {
-    const nextHead = order[from]! - (order[from]! % SORTED_MAX) + SORTED_MAX;
+    const head = Math.floor(order[from]! / SORTED_MAX) * SORTED_MAX; // `%` of such a number is a call
     let to = from + 1;
-    while (to < order.length && order[to]! < nextHead) to++;
-    if (to === from + 1) sorted.push(mutations[order[from]! % SORTED_MAX]!);
+    while (to < order.length && order[to]! < head + SORTED_MAX) to++;
+    if (to === from + 1) sorted.push(mutations[order[from]! - head]!);
     else {
       const ties = order.subarray(from, to);
       pushByComparing(
         sorted,
-        Array.from(ties, (number) => mutations[number % SORTED_MAX]!),
+        Array.from(ties, (number) => mutations[number - head]!),
       );
     }
     from = to;

@@ -1,4 +1,4 @@
-import { INFO_TOMBSTONE, Probe, type RowValue, isLongValue } from "@kvs/btree";
+import { INFO_TOMBSTONE, type RowValue, isLongValue } from "@kvs/btree";
 import { assert, isKvsError } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
@@ -41,7 +41,6 @@ export interface BatchRunParts {
 export class BatchRun {
   readonly #parts: BatchRunParts;
   readonly #reader = new BatchReader();
-  readonly #probe = new Probe();
   readonly #value: { -readonly [Field in keyof RowValue]: RowValue[Field] } = {
     flags: 0,
     bytes: NO_BYTES,
@@ -112,7 +111,7 @@ export class BatchRun {
     value.from = row.valueFrom;
     value.to = row.valueTo;
     const { writer } = forest.tree(row.tree);
-    writer.begin(this.#probe.setRange(batch, row.keyFrom, row.keyTo, timestamp));
+    writer.beginAt(batch, row.keyFrom, row.keyTo, timestamp);
     mini.owner.timestamp = timestamp;
     for (;;) {
       mini.startAttempt();

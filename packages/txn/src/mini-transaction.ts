@@ -239,7 +239,7 @@ export class MiniTransaction implements PageWriter {
       this.image(frame);
     } else {
       this.#opStart = this.ops.position;
-      if (!this.#changed.includes(frame)) this.#changed.push(frame);
+      this.#changed.push(frame); // perhaps twice, which costs less than looking
     }
   }
 
