@@ -179,8 +179,8 @@ export const mutants = [
     id: "txn.reuse-batch-early",
     breaks: "memory is given out again while the batch in it still waits",
     file: "packages/txn/src/batch-format.ts",
-    find: "const copy = buffer.subarray(0, length);",
-    replace: "const copy = buffer.subarray(0, length);\n    this.giveBack(copy);",
+    find: "batch.set(only.value, writer.position);",
+    replace: "batch.set(only.value, writer.position);\n    this.giveBack(batch);",
     tests: {
       "packages/txn/test/batch-memory.test.ts": "long values that are put at the same time",
     },

@@ -1,4 +1,4 @@
-import { ByteSlabs, ByteWriter, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
+import { ByteSlabs, ByteWriter } from "@kvs/codec";
 import {
   type Environment,
   FreshMap,
@@ -50,7 +50,7 @@ import {
   transactionError,
 } from "./transaction-error.ts";
 import { WriteOrder } from "./write-order.ts";
-import { WriteMemory } from "./write-set.ts";
+import { FREE_BYTES, WriteMemory } from "./write-set.ts";
 
 /** A longer batch is handed over as it was encoded, and not copied. */
 const LONG_BATCH_BYTES: number = 1 << 20;
@@ -129,7 +129,8 @@ export class Transactions {
   /** By age. */
   readonly #open = new FreshMap<number, Transaction>();
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
-  readonly #copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
+  /** An open transaction keeps two slabs in memory at most, which no budget counts. */
+  readonly #copies = new ByteSlabs(FREE_BYTES / 2);
   readonly #writeMemory: WriteMemory | undefined;
   readonly #context: TransactionContext;
   readonly #singleWrites: SingleWrites;
