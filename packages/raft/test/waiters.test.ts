@@ -1,4 +1,6 @@
 import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
@@ -50,6 +52,26 @@ class Watched {
     return this.#outcomes;
   }
 }
+
+test("a submitter that was answered is in memory no more, while later ones still wait", async () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc") as () => void;
+  const proposals = new Proposals(new EntryMemory(Infinity));
+  const submitters = [1, 2, 3].map((index) => {
+    const submitter = { resolve: () => undefined, reject: () => undefined };
+    proposals.add(bytes(1), false, submitter);
+    proposals.flush(() => ({ firstIndex: index, lastIndex: index, term: 1 }), index);
+    return new WeakRef(submitter);
+  });
+
+  proposals.applied(entries(1, 1, 1));
+  proposals.expire(2, 1);
+  await setImmediate();
+  collect();
+
+  expect(submitters.map((each) => each.deref() !== undefined)).toEqual([false, false, true]);
+  expect(proposals.count).toBe(1);
+});
 
 test("a batch is done once its last entry is", async () => {
   const watched = new Watched();

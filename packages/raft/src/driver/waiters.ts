@@ -235,7 +235,7 @@ export class Proposals {
   readonly #memory: EntryMemory;
   #parked: Proposal[] = [];
   /** In the order of the log. */
-  #logged: Proposal[] = [];
+  #logged: (Proposal | undefined)[] = [];
   /** Those before it are settled: the array is copied now and then, not for each. */
   #head = 0;
   /** Those before it are settled, or were answered when they were committed. */
@@ -337,16 +337,16 @@ export class Proposals {
       const next = this.#logged[this.#head];
       if (next === undefined || next.term > batch.term || next.firstIndex > last) break;
       if (next.term < batch.term) {
-        this.#head++;
+        this.#shift();
         next.submitter.reject(dropped(batch.firstIndex, batch.firstIndex > next.firstIndex));
       } else if (next.lastIndex <= last) {
-        this.#head++;
+        this.#shift();
         next.submitter.resolve(answerTo(next, batch, results));
       } else break;
     }
     // A later term before what they wait for: none of them will ever be committed.
     while ((this.#logged[this.#head]?.term ?? Infinity) < batch.term) {
-      const next = this.#logged[this.#head++]!;
+      const next = this.#shift();
       next.submitter.reject(dropped(next.firstIndex, false));
     }
     this.#compact();
@@ -388,10 +388,17 @@ export class Proposals {
     for (;;) {
       const next = this.#logged[this.#head];
       if (next === undefined || !isOver(next)) break;
-      this.#head++;
+      this.#shift();
       next.submitter.reject(undecided(next.lastIndex, why));
     }
     this.#compact();
+  }
+
+  /** The place stays for a while. Its submitter must not: it may hold its command, and a thousand of these end a process. */
+  #shift(): Proposal {
+    const first = this.#logged[this.#head]!;
+    this.#logged[this.#head++] = undefined;
+    return first;
   }
 
   #compact(): void {
