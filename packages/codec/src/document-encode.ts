@@ -45,10 +45,10 @@ export function encodeDocument(value: DocumentValue, limits: DocumentLimits = {}
   const wasEncoding = isEncoding;
   isEncoding = true;
   try {
-    writer.reset();
     encodeDocumentInto(value, writer, limits);
     return results.copy(writer.buffer, 0, writer.position);
   } finally {
+    writer.reset(); // lets go of the room for a long document
     isEncoding = wasEncoding;
   }
 }

@@ -75,6 +75,7 @@ export class BatchQueue {
    */
   submit(batch: Uint8Array, timestamp?: Timestamp, writer?: BatchWriter): Published {
     const rows = this.#counter.reset(batch).remaining;
+    this.#counter.release();
     const mustWait = this.#isBusy || this.#mustWait(batch.length, rows);
     return mustWait
       ? this.#submitLater(batch, timestamp, writer)
@@ -317,6 +318,7 @@ function demandOf(batch: Uint8Array, reader: BatchReader): Demand {
   const rows = reader.remaining;
   let isUrgent = rows > 0;
   while (isUrgent && reader.next()) isUrgent = reader.type === MUTATION_DELETE;
+  reader.release();
   return { batchBytes: batch.length, rows, isUrgent };
 }
 
