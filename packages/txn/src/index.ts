@@ -38,7 +38,12 @@ export {
   type EncryptionOptions,
   type StoreOptions,
 } from "./store-options.ts";
-export { type ReadOptions, type ScanOptions, type VersionedValue } from "./store-reads.ts";
+export {
+  type ReadOptions,
+  type ReaderMemory,
+  type ScanOptions,
+  type VersionedValue,
+} from "./store-reads.ts";
 export { type TemporaryFile } from "./temporary-file.ts";
 export { HybridClock, type Timestamp, timestampFromMs, timestampToMs } from "./timestamp.ts";
 export { type DeadlockStep, type LockErrorCode } from "./transactions/lock-table.ts";

@@ -45,6 +45,17 @@ export interface ReadOptions {
   readonly isNewest?: boolean;
   /** Whether others may wait for the reader: long values do not wait for memory then, as with `isNewest`. */
   readonly holdsLocks?: boolean;
+  /** Where a single row with a long value waits for memory. If it gives nothing, the store's own rules hold. */
+  readonly memoryFor?: (key: Uint8Array) => ReaderMemory | undefined;
+}
+
+/** Memory for long values, by their lengths. */
+export interface ReaderMemory {
+  /** Takes it, unless the reader has to wait. */
+  tryTake(valueBytes: number): boolean;
+  take(valueBytes: number): Promise<void>;
+  /** The value was handed over, or could not be read. */
+  give(valueBytes: number): void;
 }
 
 export interface ScanOptions extends ScanRange, ReadOptions {}
@@ -111,12 +122,7 @@ export class StoreReads {
   ): VersionedValue | undefined | Promise<VersionedValue | undefined> {
     const tree = this.#treeToRead(key, options);
     try {
-      return this.#reader.readResident(
-        tree,
-        key,
-        this.#timestampOf(options),
-        readsUnderLocks(options),
-      );
+      return this.#reader.readResident(tree, key, this.#timestampOf(options), options);
     } catch (error) {
       if (!(error instanceof PageMiss) && !(error instanceof MemoryMiss)) throw error;
     }
@@ -208,9 +214,7 @@ export class StoreReads {
     const snapshot = this.#hold(options);
     try {
       const timestamp = options.isNewest === true ? TIMESTAMP_MAX : snapshot.timestamp;
-      return await this.#reader
-        .read(tree, key, timestamp, readsUnderLocks(options))
-        .catch(tellClosed);
+      return await this.#reader.read(tree, key, timestamp, options).catch(tellClosed);
     } finally {
       snapshot.close();
     }
@@ -288,7 +292,6 @@ class RowReader {
   /**
    * The row of `key` at `timestamp`, `undefined` if there is none, without waiting.
    *
-   * @param holdsLocks Whether others may wait for the reader. If so, it does not wait for memory that they may hold.
    * @throws {PageMiss} if a page is not resident. {MemoryMiss} if a long value has to wait for memory.
    */
   // oxlint-disable-next-line eslint/max-params -- an object for them would be most of the garbage
@@ -296,24 +299,26 @@ class RowReader {
     tree: TreeState,
     key: Uint8Array,
     timestamp: Timestamp,
-    holdsLocks: boolean,
+    options: ReadOptions,
   ): VersionedValue | undefined {
     this.#probe.set(key, key.length, timestamp);
     if (!this.#loadingFinder.find(tree, this.#probe)) return undefined;
     const found = this.#found(this.#loadingFinder);
-    return found instanceof LongValue ? this.#readLong(found, holdsLocks) : found;
-  }
-
-  #readLong(found: LongValue, holdsLocks: boolean): VersionedValue {
-    const memory = this.#memory;
+    if (!(found instanceof LongValue)) return found;
+    const memory = this.#memoryFor(key, found, options);
     if (memory === undefined) return found.read();
-    if (holdsLocks) memory.charge(found.length);
-    else if (!memory.tryTake(found.length)) throw new MemoryMiss();
+    if (!memory.tryTake(found.length)) throw new MemoryMiss();
     try {
       return found.read();
     } finally {
       memory.give(found.length);
     }
+  }
+
+  #memoryFor(key: Uint8Array, found: LongValue, options: ReadOptions): ReaderMemory | undefined {
+    if (found.length <= LONG_BYTES) return undefined;
+    const memory = this.#memory;
+    return options.memoryFor?.(key) ?? (readsUnderLocks(options) ? memory?.withoutWaiting : memory);
   }
 
   /**
@@ -350,16 +355,15 @@ class RowReader {
     tree: TreeState,
     key: Uint8Array,
     timestamp: Timestamp,
-    holdsLocks: boolean,
+    options: ReadOptions,
   ): Promise<VersionedValue | undefined> {
     const spare = this.#spareDescents.pop();
     const descent = spare?.tree === tree ? spare : new Descent(tree, this.#pager);
     const found = await this.#pager.attempt(this.#steps(descent, key, timestamp));
     if (this.#spareDescents.length < SPARE_DESCENTS_MAX) this.#spareDescents.push(descent);
     if (!(found instanceof LongValue)) return found;
-    const memory = this.#memory;
-    if (holdsLocks) memory?.charge(found.length);
-    else await memory?.take(found.length);
+    const memory = this.#memoryFor(key, found, options);
+    await memory?.take(found.length);
     try {
       return await this.#pager.attempt(() => found.read());
     } finally {
@@ -443,14 +447,26 @@ const OVERDRAFT = 1.25;
  *    ever go on: so one that waits while nothing is given back goes on without any.
  * 4. Each value is read in a turn of its own: sixty of 10 MB take a second.
  */
-export class ValueMemory {
+export class ValueMemory implements ReaderMemory {
+  /** For a reader that others may wait for: it does not wait for memory that they may hold. */
+  readonly withoutWaiting: ReaderMemory = {
+    tryTake: (valueBytes) => {
+      this.charge(valueBytes);
+      return true;
+    },
+    take: async (valueBytes) => this.charge(valueBytes),
+    give: (valueBytes) => this.give(valueBytes),
+  };
   readonly #memory: MemoryBudget;
   readonly #clock: Clock;
   readonly #turns: TurnBudget;
+  readonly #willGive: () => boolean;
   /** When a reader last went on without memory. */
   #overdrawnMs = -Infinity;
 
-  constructor(memory: MemoryBudget, clock: Clock) {
+  /** @param willGive Whether some of the memory is certain to come back without the help of those who wait. */
+  constructor(memory: MemoryBudget, clock: Clock, willGive: () => boolean = () => false) {
+    this.#willGive = willGive;
     this.#memory = memory;
     this.#clock = clock;
     this.#turns = TurnBudget.of(clock);
@@ -477,7 +493,7 @@ export class ValueMemory {
     const isVain = (): boolean => {
       const isStill = givenBytes === memory.givenBytes;
       givenBytes = memory.givenBytes;
-      return isStill && this.#tryOverdraw(bytes);
+      return isStill && !this.#willGive() && this.#tryOverdraw(bytes);
     };
     await memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain });
   }

@@ -171,7 +171,11 @@ export class LockTable {
   }
 
   holds(owner: LockOwner, key: string): boolean {
-    return holderOf(this.#find(key)) === owner;
+    return this.holderOf(key) === owner;
+  }
+
+  holderOf(key: string): LockOwner | undefined {
+    return holderOf(this.#find(key));
   }
 
   /**

@@ -12,7 +12,7 @@ import {
 import { MAIN_TREE, encodeBatch } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
 import { LockTable } from "./lock-table.ts";
-import { type VersionedValue } from "../store-reads.ts";
+import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import {
   CallsUnderWay,
@@ -34,6 +34,7 @@ import {
 } from "./key-name.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
+import { RewriteMemory } from "./rewrite-memory.ts";
 import {
   type Isolation,
   Transaction,
@@ -66,7 +67,6 @@ const SNAPSHOT_AGE_MS_MAX = 600_000;
 const ENDS_PER_TRIM = 32;
 /** How long a favoured transaction waits for the holders of locks: they may be waiting for it. */
 const FAVOUR_WAIT_MS = 200;
-const NEWEST = { isNewest: true };
 
 /** Keys of the main tree. */
 interface KeyRange {
@@ -132,6 +132,11 @@ export class Transactions {
   /** An open transaction keeps two slabs in memory at most, which no budget counts. */
   readonly #copies = new ByteSlabs(FREE_BYTES / 2);
   readonly #writeMemory: WriteMemory | undefined;
+  readonly #rewriteMemory: RewriteMemory | undefined;
+  readonly #newest: ReadOptions = {
+    isNewest: true,
+    memoryFor: (key) => this.#rewriteMemory?.memoryFor(key),
+  };
   readonly #context: TransactionContext;
   readonly #singleWrites: SingleWrites;
   readonly #blindWrites: BlindWrites;
@@ -165,6 +170,11 @@ export class Transactions {
     const { memory } = environment;
     this.#writeMemory =
       memory === undefined ? undefined : new WriteMemory(memory, environment.clock);
+    // Writes in order wait for earlier ones, which must not wait for their memory.
+    this.#rewriteMemory =
+      memory === undefined || this.#order !== undefined
+        ? undefined
+        : new RewriteMemory(memory, clock, this.#locks);
     this.#context = this.#makeContext();
     this.#singleWrites = new SingleWrites({
       clock,
@@ -267,7 +277,8 @@ export class Transactions {
     const { source } = this.#options;
     const row = this.#proposed.find(key);
     // A batch is applied a moment before its writer hears of it, and by then a later one may be applied, too.
-    if (row === undefined || row.version <= source.publishedTs) return source.read(key, NEWEST);
+    if (row === undefined || row.version <= source.publishedTs)
+      return source.read(key, this.#newest);
     return row.value && { value: row.value, version: row.version };
   }
 
@@ -517,6 +528,7 @@ export class Transactions {
 
   #endWrite(write: SingleWrite): void {
     write.end();
+    this.#rewriteMemory?.end(write);
     this.underWay.end(write.isCounted);
     this.#trimSometimes();
   }

@@ -1,0 +1,101 @@
+import { type Environment, MemoryBudget, sleep } from "@kvs/env";
+import { expect, test } from "vitest";
+import { type CommitPipe, Store, Transactions } from "../../src/index.ts";
+import { SMALL, bytes, newStorage, put, withStore } from "../fixture.ts";
+
+const VALUE_BYTES = 100_000;
+/** What one write holds. Writes have half of the budget, which is room for one. */
+const WRITE_BYTES = 4 * VALUE_BYTES;
+const BUDGET_BYTES = 1_000_000;
+
+interface World {
+  readonly budget: MemoryBudget;
+  /** The keys that were read so far. */
+  readonly read: string[];
+  /** Reads these keys and writes the first. The commit takes 100 ms. */
+  readonly rewrite: (keys: string, afterReading?: () => Promise<unknown>) => Promise<unknown>;
+  readonly pause: (ms: number) => Promise<void>;
+}
+
+/** The keys a, b and c have long values, and s a short one. */
+function withWorld(body: (world: World) => Promise<void>, commitMs = 100): Promise<void> {
+  const budget = new MemoryBudget(BUDGET_BYTES);
+  return withStore(newStorage(), async (first, plain) => {
+    for (const key of "abc") await first.batch([put(key, key.repeat(VALUE_BYTES))]);
+    await first.batch([put("s", "short")]);
+    await first.close();
+    const environment = Object.create(plain, { memory: { value: budget } }) as Environment;
+    const store = await Store.open(environment, SMALL);
+    const pause = (ms: number): Promise<void> => sleep(environment.clock, ms);
+    const pipe: CommitPipe = {
+      propose: (batch) => pause(commitMs).then(() => store.propose(batch)),
+    };
+    const transactions = new Transactions(environment, { source: store, pipe });
+    const read: string[] = [];
+    const rewrite: World["rewrite"] = (names, afterReading) => {
+      const keys = names.split("").map((name) => ({ name, key: bytes(name) }));
+      return transactions.write(keys, async () => {
+        for (const { name, key } of keys) if (await transactions.readNewest(key)) read.push(name);
+        await afterReading?.();
+        return [put(names[0]!, "new")];
+      });
+    };
+    await body({ budget, read, rewrite, pause });
+    await pause(10);
+    expect([budget.usedBytes, budget.waitingCount]).toEqual([0, 0]);
+    await store.close();
+  });
+}
+
+test("a write holds memory for a long value until it is decided, and others wait for it before they read", () =>
+  withWorld(async ({ budget, read, rewrite, pause }) => {
+    const writes = ["a", "b", "c", "s"].map((key) => rewrite(key));
+    await pause(90);
+
+    expect(read).toHaveLength(2);
+    expect(read).toContain("s");
+    expect(budget.usedBytes).toBe(WRITE_BYTES);
+    await Promise.all(writes);
+    expect(read.toSorted()).toEqual(["a", "b", "c", "s"]);
+  }));
+
+test("a write waits neither for the memory of requests, nor for its own", () =>
+  withWorld(async ({ budget, read, rewrite, pause }) => {
+    await budget.take(BUDGET_BYTES);
+
+    const write = rewrite("abc");
+    await pause(500);
+
+    expect(read).toEqual(["a", "b", "c"]);
+    await write;
+    budget.give(BUDGET_BYTES);
+  }));
+
+test("a write that fails gives its memory to the next", () =>
+  withWorld(async ({ read, rewrite, pause }) => {
+    await expect(rewrite("a", () => Promise.reject(new Error("no")))).rejects.toThrow("no");
+
+    const write = rewrite("b");
+    await pause(90);
+
+    expect(read).toEqual(["a", "b"]);
+    await write;
+  }));
+
+test("a write waits for one that is submitted, however long that takes", () =>
+  withWorld(async ({ read, rewrite, pause }) => {
+    const writes = [rewrite("a"), rewrite("b")];
+    await pause(9000);
+
+    expect(read).toHaveLength(1);
+    await Promise.all(writes);
+  }, 10_000));
+
+test("a write does not wait for ever for one that may be waiting for it", () =>
+  withWorld(async ({ read, rewrite, pause }) => {
+    const second = pause(50).then(() => rewrite("b"));
+
+    await rewrite("a", () => second);
+
+    expect(read).toEqual(["a", "b"]);
+  }));
