@@ -230,11 +230,10 @@ export class ChangeLog {
     let [count, staged] = [0, 0];
     const stage = async (): Promise<void> => {
       this.end += writer.position;
-      const pieces = answerParts(writer.take());
       staged = count;
-      await this.#write(
-        pieces.map((value, at) => ({ type: "put", key: offsetKey(offset, count, at), value })),
-      );
+      // One by one: each exists three times on its way into the log.
+      for (const [at, value] of answerParts(writer.take()).entries())
+        await this.#write([{ type: "put", key: offsetKey(offset, count, at), value }]);
     };
     for await (const change of changes.changesIn(batch)) {
       await writeChange(writer, ++count, change, this.#turns);

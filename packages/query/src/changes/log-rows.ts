@@ -9,7 +9,7 @@
  *
  * An offset counts the bytes that were logged before. The version of a head is that of its commit.
  */
-import { ByteReader, ByteWriter, decodeDocument, encodeUtf8 } from "@kvs/codec";
+import { ByteReader, ByteWriter, decodeDocument, encodeUtf8, varintLength } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import { type ChangeRetention, checkedRetention, protocolError } from "@kvs/protocol";
 import { type Entry, type Mutation, type ScanRange, type Timestamp } from "@kvs/txn";
@@ -163,7 +163,9 @@ export async function writeChange(
   writer.varint(ordinal);
   writer.u8(TYPES.indexOf(type));
   for (const name of [database, collection, to]) writer.varString(name);
-  for (const bytes of [key ?? NOTHING, value ?? NOTHING, previous ?? NOTHING]) {
+  const fields = [key ?? NOTHING, value ?? NOTHING, previous ?? NOTHING];
+  writer.reserve(fields.reduce((sum, { length }) => sum + varintLength(length) + length, 0));
+  for (const bytes of fields) {
     writer.varint(bytes.length);
     if (bytes.length <= SHORT_BYTES) writer.bytes(bytes);
     else await writer.bytesInTurns(bytes, turns);

@@ -29,6 +29,8 @@ import { type Teller, tellerOf } from "./tellers.ts";
 
 /** What a step passes of the log, and what it keeps while memory is short. */
 const PASSED_BYTES_MAX: number = 4 << 20;
+/** Of a change while it is told: as read, as told, and in the answer. */
+const COPIES = 3;
 const SHORT_STEP_BYTES: number = 16 << 10;
 /** About what a change takes beside its values. */
 const CHANGE_BYTES = 200;
@@ -129,14 +131,14 @@ export class Watchers {
     const { start, found, place, isAll, heldBytes } = read;
     const step = { changes: [], place, isAll, beganWithin: start.ordinal < start.count };
     const { memory } = this.#rows.sortSpace;
-    memory.charge(heldBytes);
+    memory.charge(COPIES * heldBytes);
     try {
       if (itemsMax === 0 || start.phase !== 1)
         return { ...step, ...(await tellAll(start, found, teller)) };
       const end = { ...start, phase: 2 };
       return { ...step, changes: await teller.invalidate(end), place: end };
     } finally {
-      memory.give(heldBytes);
+      memory.give(COPIES * heldBytes);
     }
   }
 
