@@ -1,7 +1,7 @@
 import { availableParallelism, totalmem } from "node:os";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { getHeapStatistics } from "node:v8";
 import { MemoryBudget, type Trace } from "@kvs/env";
+import { watchedBudget } from "./garbage-watch.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 
 /** What the process takes besides the page cache and requests: code, buffers, and garbage that waits to be collected. */
@@ -25,12 +25,6 @@ const MIB: number = 1 << 20;
 const HEAP_SHARE = 3 / 4;
 /** Open transactions have as much again as this leaves. */
 const REQUESTS_SHARE = 3 / 4;
-/** When garbage is looked for: so much of a group is left, and of a large one so many bytes. */
-const TIGHT_SHARE = 0.4;
-const TIGHT_BYTES: number = 256 << 20;
-/** How much of it there has to be since the last time. */
-const GARBAGE_BYTES: number = 32 << 20;
-const LOOK_MS = 200;
 /** With less a server could hardly answer anything. */
 const BYTES_MIN: number = 16 << 20;
 
@@ -124,41 +118,9 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
       limit_bytes: hasBytes,
     });
   }
-  if (limits.groupBytes !== undefined || config.totalMemory) collectWhenTight(totalBytes);
-  return new MemoryBudget(Math.floor(requestBytes * REQUESTS_SHARE));
-}
-
-/**
- * Collects garbage while the process uses most of what its control group has. V8 looks at its own heap, which is small: it
- * lets 100 MB and more of long buffers lie outside of it, and in a group of 512 MB these are what ends the process.
- */
-function collectWhenTight(groupBytes: number): void {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc") as () => void;
-  setFlagsFromString("--no-expose-gc"); // bytecode that is saved under other flags is useless to the next start
-  let leftBytes = 0;
-  const look = (): void => {
-    const { rss, arrayBuffers, heapUsed } = process.memoryUsage();
-    leftBytes = Math.min(leftBytes, arrayBuffers); // V8 has collected some itself
-    if (!isCollectionDue(groupBytes - rss, arrayBuffers - leftBytes, { groupBytes, heapUsed }))
-      return;
-    collect();
-    leftBytes = process.memoryUsage().arrayBuffers;
-  };
-  setInterval(look, LOOK_MS).unref();
-}
-
-/**
- * Whether to stop and collect. That takes 15 ms of the processor for a heap of 30 MB, 80 ms for one of 200 MB: the more
- * is on the heap, the more garbage it has to be worth.
- */
-export function isCollectionDue(
-  freeBytes: number,
-  garbageBytes: number,
-  { groupBytes, heapUsed }: { readonly groupBytes: number; readonly heapUsed: number },
-): boolean {
-  const isTight = freeBytes <= Math.min(groupBytes * TIGHT_SHARE, TIGHT_BYTES);
-  return isTight && garbageBytes >= Math.max(GARBAGE_BYTES, heapUsed / 2);
+  const limitBytes = Math.floor(requestBytes * REQUESTS_SHARE);
+  const isLimited = limits.groupBytes !== undefined || Boolean(config.totalMemory);
+  return isLimited ? watchedBudget(limitBytes, totalBytes) : new MemoryBudget(limitBytes);
 }
 
 /** Without a limit Node tells 0 or a number beyond any machine: "process.constrainedMemory()", nodejs.org/api/process.html. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isCollectionDue, splitMemory } from "../src/request-memory.ts";
+import { splitMemory } from "../src/request-memory.ts";
 
 const MIB = 1 << 20;
 
@@ -78,16 +78,4 @@ test.each([
   expect(found).toMatchObject({ hasNetworkThread: runs, cacheBytes: cache * MIB });
   const compressing = splitMemory({ ...settings, networkCompression: "fast" }, limits);
   expect(compressing.ownBytes - found.ownBytes).toBe(runs ? 60 * MIB : 0);
-});
-
-test("garbage is collected where the group is nearly full, and if it is worth a walk over the heap", () => {
-  const isDue = (group: number, free: number, garbage: number, heap: number): boolean =>
-    isCollectionDue(free * MIB, garbage * MIB, { groupBytes: group * MIB, heapUsed: heap * MIB });
-
-  expect(isDue(512, 200, 32, 30)).toBe(true);
-  expect(isDue(512, 300, 32, 30)).toBe(false);
-  expect(isDue(512, 200, 31, 30)).toBe(false);
-  expect(isDue(16_384, 4000, 500, 400)).toBe(false); // a large page cache fills most of a group for good
-  expect(isDue(16_384, 200, 100, 400)).toBe(false);
-  expect(isDue(16_384, 200, 400, 400)).toBe(true);
 });

@@ -1,0 +1,61 @@
+import { expect, test } from "vitest";
+import { WatchedBudget, isCollectionDue } from "../src/garbage-watch.ts";
+
+const MIB = 1 << 20;
+
+test("garbage is collected where the group is nearly full, and if it is worth a walk over the heap", () => {
+  const isDue = (group: number, free: number, garbage: number, heap: number): boolean =>
+    isCollectionDue(free * MIB, garbage * MIB, { groupBytes: group * MIB, heapUsed: heap * MIB });
+
+  expect(isDue(512, 200, 32, 30)).toBe(true);
+  expect(isDue(512, 300, 32, 30)).toBe(false);
+  expect(isDue(512, 200, 31, 30)).toBe(false);
+  expect(isDue(16_384, 4000, 500, 400)).toBe(false); // a large page cache fills most of a group for good
+  expect(isDue(16_384, 200, 100, 400)).toBe(false);
+  expect(isDue(16_384, 200, 400, 400)).toBe(true);
+});
+
+/** Runs 100 requests that each leave their memory as garbage, in a group of 512 MB, and no timer ever fires. */
+function afterRequests(requestBytes: number, kind: "buffers" | "texts", diesYoung = false) {
+  const seen = { peakMb: 0, collections: 0, looks: 0 };
+  let garbage = 0;
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+    usage: () => {
+      seen.looks++;
+      const arrayBuffers = kind === "buffers" ? garbage : 0;
+      return { rss: 300 * MIB + garbage, arrayBuffers, heapUsed: 30 * MIB };
+    },
+    collect: (among) => {
+      if (among === "all") seen.collections++;
+      if (among === "all" || diesYoung) garbage = 0;
+    },
+  });
+  for (let request = 0; request < 100; request++) {
+    expect(budget.tryTake(requestBytes)).toBe(true);
+    garbage += requestBytes;
+    seen.peakMb = Math.max(seen.peakMb, 300 + garbage / MIB);
+    budget.give(requestBytes);
+  }
+  return seen;
+}
+
+test.each(["buffers", "texts"] as const)(
+  "the %s of long requests are collected as fast as they come",
+  (kind) => {
+    const { peakMb, collections } = afterRequests(10 * MIB, kind);
+
+    expect(peakMb).toBeLessThan(450);
+    expect(collections).toBeLessThan(40);
+  },
+);
+
+test.each(["buffers", "texts"] as const)("%s that die young cause no full collection", (kind) => {
+  const { peakMb, collections } = afterRequests(10 * MIB, kind, true);
+
+  expect(peakMb).toBeLessThan(450);
+  expect(collections).toBe(0);
+});
+
+test("short requests cause no look", () => {
+  expect(afterRequests(200 << 10, "buffers").looks).toBe(0);
+});
