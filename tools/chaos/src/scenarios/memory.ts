@@ -313,6 +313,27 @@ const LOADS: readonly Load[] = [
     },
   },
   {
+    name: "memory-rewrites",
+    isLight: true,
+    description:
+      "30 documents of 15 MB are changed at once and deleted at once, then eight of 1 MB without a pause",
+    run: async (server) => {
+      const large = (await server.client()).collection("rewritten");
+      const content = text(server.size({ full: 15, least: 1 }) * MIB);
+      const ids: string[] = [];
+      while (ids.length < server.size({ full: 30, least: 2 }))
+        ids.push(await large.insert({ content }));
+      await server.all(ids.map((_id) => large.updateOne({ _id }, SET_ONE)));
+      await server.all(ids.map((_id) => large.delete(_id)));
+      const countUp = async (): Promise<void> => {
+        const _id = await large.insert({ content: text(MIB) });
+        for (let left = server.size({ full: 150, least: 1 }); left > 0; left--)
+          await large.updateOne({ _id }, { $inc: { count: 1 } });
+      };
+      await server.all(Array.from({ length: 8 }, countUp));
+    },
+  },
+  {
     name: "memory-pipelines",
     isLight: true,
     description: "pipelines that sort 300 MB, collect 800 MB in a group, and copy 8 MB 200 times",
