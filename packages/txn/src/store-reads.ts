@@ -46,7 +46,7 @@ export interface ReadOptions {
   /** Whether others may wait for the reader: long values do not wait for memory then, as with `isNewest`. */
   readonly holdsLocks?: boolean;
   /** Where a single row with a long value waits for memory. If it gives nothing, the store's own rules hold. */
-  readonly memoryFor?: (key: Uint8Array) => ReaderMemory | undefined;
+  readonly memoryFor?: (key: Uint8Array, valueBytes: number) => ReaderMemory | undefined;
 }
 
 /** Memory for long values, by their lengths. */
@@ -318,7 +318,10 @@ class RowReader {
   #memoryFor(key: Uint8Array, found: LongValue, options: ReadOptions): ReaderMemory | undefined {
     if (found.length <= LONG_BYTES) return undefined;
     const memory = this.#memory;
-    return options.memoryFor?.(key) ?? (readsUnderLocks(options) ? memory?.withoutWaiting : memory);
+    return (
+      options.memoryFor?.(key, found.length) ??
+      (readsUnderLocks(options) ? memory?.withoutWaiting : memory)
+    );
   }
 
   /**
@@ -427,7 +430,7 @@ class LongValue {
 }
 
 /** Shorter values come without asking: there are limits to the requests for them. */
-const LONG_BYTES: number = 64 << 10;
+export const LONG_BYTES: number = 64 << 10;
 /** What a long value takes until it is sent, in its own length: as read, decoded, encoded, and the answer. */
 const COPIES = 4;
 /** A value is read in one turn, its answer may be written in the next, and is given to the connection in the one after. */

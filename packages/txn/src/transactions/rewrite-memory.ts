@@ -1,6 +1,6 @@
 import { type Clock, MemoryBudget } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
-import { type ReaderMemory, ValueMemory } from "../store-reads.ts";
+import { LONG_BYTES, type ReaderMemory, ValueMemory } from "../store-reads.ts";
 import { keyName } from "./key-name.ts";
 import { type LockTable } from "./lock-table.ts";
 import { SingleWrite } from "./single-writes.ts";
@@ -21,7 +21,9 @@ interface Held {
  * 1. A write takes the memory before it reads the value, and keeps it until it ends.
  * 2. It holds locks, so it does not wait for the memory of requests, which may wait for these. It waits for
  *    other such writes. While none of these is submitted, they may wait for it: then it goes on as `ValueMemory` says.
- * 3. It waits once. Its further long values count as those of any reader under locks.
+ * 3. It holds memory for one value, and none while it waits: for one of more than twice the length it gives that
+ *    back first. Its other long values count as those of any reader under locks.
+ * 4. A write that is submitted never waits. Later ones may hold the memory, and be queued behind it in the pipe.
  */
 export class RewriteMemory {
   readonly #locks: LockTable;
@@ -37,19 +39,22 @@ export class RewriteMemory {
   }
 
   /** As `ReadOptions.memoryFor`, for the write that has locked this key of the main tree. */
-  memoryFor(key: Uint8Array): ReaderMemory | undefined {
+  memoryFor(key: Uint8Array, valueBytes: number): ReaderMemory | undefined {
+    if (valueBytes <= LONG_BYTES) return undefined;
     const name = keyName(MAIN_TREE, key);
     const write = this.#locks.holderOf(name);
     if (!(write instanceof SingleWrite) || isSubmitted(write)) return undefined;
     const held = this.#held.get(write);
-    if (held !== undefined) return held.name === name ? TAKEN : undefined;
+    if (held?.name === name) return TAKEN;
+    if (held !== undefined && valueBytes <= 2 * held.valueBytes) return undefined;
+    this.release(write);
     return {
-      tryTake: (valueBytes) => {
+      tryTake: () => {
         const isTaken = this.#share.tryTake(valueBytes);
         if (isTaken) this.#hold(write, { name, valueBytes });
         return isTaken;
       },
-      take: async (valueBytes) => {
+      take: async () => {
         await this.#share.take(valueBytes);
         this.#hold(write, { name, valueBytes });
       },
@@ -57,13 +62,13 @@ export class RewriteMemory {
     };
   }
 
-  /** The write has ended, however it did. */
-  end(write: SingleWrite): void {
+  /** Gives back what a write holds. Call it when the write has ended, however it did. */
+  release(write: SingleWrite): void {
     const held = this.#held.size === 0 ? undefined : this.#held.get(write);
     if (held === undefined) return;
     this.#held.delete(write);
+    this.#all.give(held.valueBytes); // first, so that requests that wait are not passed by the next write
     this.#share.give(held.valueBytes);
-    this.#all.give(held.valueBytes);
   }
 
   #hold(write: SingleWrite, held: Held): void {

@@ -135,7 +135,7 @@ export class Transactions {
   readonly #rewriteMemory: RewriteMemory | undefined;
   readonly #newest: ReadOptions = {
     isNewest: true,
-    memoryFor: (key) => this.#rewriteMemory?.memoryFor(key),
+    memoryFor: (key, valueBytes) => this.#rewriteMemory?.memoryFor(key, valueBytes),
   };
   readonly #context: TransactionContext;
   readonly #singleWrites: SingleWrites;
@@ -279,7 +279,20 @@ export class Transactions {
     // A batch is applied a moment before its writer hears of it, and by then a later one may be applied, too.
     if (row === undefined || row.version <= source.publishedTs)
       return source.read(key, this.#newest);
-    return row.value && { value: row.value, version: row.version };
+    const { value, version } = row;
+    if (value === undefined) return undefined;
+    const memory = this.#rewriteMemory?.memoryFor(key, value.length);
+    if (memory === undefined || memory.tryTake(value.length)) return { value, version };
+    return this.#readWithMemory(key, memory.take(value.length));
+  }
+
+  /** A function of its own, so that the row is not kept meanwhile. */
+  async #readWithMemory(
+    key: Uint8Array,
+    taken: Promise<void>,
+  ): Promise<VersionedValue | undefined> {
+    await taken;
+    return this.readNewest(key);
   }
 
   /**
@@ -528,7 +541,7 @@ export class Transactions {
 
   #endWrite(write: SingleWrite): void {
     write.end();
-    this.#rewriteMemory?.end(write);
+    this.#rewriteMemory?.release(write);
     this.underWay.end(write.isCounted);
     this.#trimSometimes();
   }

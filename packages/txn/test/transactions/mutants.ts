@@ -1,6 +1,17 @@
 /** Deliberate bugs of transactions, and the tests and seeds that notice them. */
 export const mutants = [
   {
+    id: "txn.submitted-write-waits",
+    breaks: "a submitted write waits for the memory of one that is queued behind it",
+    file: "packages/txn/src/transactions/rewrite-memory.ts",
+    find: " || isSubmitted(write)) return undefined;",
+    replace: ") return undefined;",
+    tests: {
+      "packages/txn/test/transactions/rewrite-memory.test.ts":
+        "a submitted write that reads its old value",
+    },
+  },
+  {
     id: "txn.skip-point-validation",
     breaks: "a key that was read may have changed when the transaction commits",
     file: "packages/txn/src/transactions/read-set.ts",

@@ -10,6 +10,8 @@ const BUDGET_BYTES = 1_000_000;
 
 interface World {
   readonly budget: MemoryBudget;
+  readonly transactions: Transactions;
+  beforeCommit?: () => unknown;
   /** The keys that were read so far. */
   readonly read: string[];
   /** Reads these keys and writes the first. The commit takes 100 ms. */
@@ -17,30 +19,37 @@ interface World {
   readonly pause: (ms: number) => Promise<void>;
 }
 
-/** The keys a, b and c have long values, and s a short one. */
+/** The keys a, b and c have long values, x one of three times that length, and s a short one. */
 function withWorld(body: (world: World) => Promise<void>, commitMs = 100): Promise<void> {
   const budget = new MemoryBudget(BUDGET_BYTES);
   return withStore(newStorage(), async (first, plain) => {
     for (const key of "abc") await first.batch([put(key, key.repeat(VALUE_BYTES))]);
-    await first.batch([put("s", "short")]);
+    await first.batch([put("s", "short"), put("x", "x".repeat(3 * VALUE_BYTES))]);
     await first.close();
     const environment = Object.create(plain, { memory: { value: budget } }) as Environment;
     const store = await Store.open(environment, SMALL);
     const pause = (ms: number): Promise<void> => sleep(environment.clock, ms);
+    let version = store.publishedTs + 2 ** 40;
     const pipe: CommitPipe = {
-      propose: (batch) => pause(commitMs).then(() => store.propose(batch)),
+      propose: async (batch, _origin, writer) => {
+        await world.beforeCommit?.();
+        writer?.link?.onProposed(++version);
+        await pause(commitMs);
+        return store.propose(batch);
+      },
     };
-    const transactions = new Transactions(environment, { source: store, pipe });
+    const transactions = new Transactions(environment, { source: store, pipe, readsNewest: true });
     const read: string[] = [];
     const rewrite: World["rewrite"] = (names, afterReading) => {
       const keys = names.split("").map((name) => ({ name, key: bytes(name) }));
       return transactions.write(keys, async () => {
         for (const { name, key } of keys) if (await transactions.readNewest(key)) read.push(name);
         await afterReading?.();
-        return [put(names[0]!, "new")];
+        return [put(names[0]!, "n".repeat(VALUE_BYTES))];
       });
     };
-    await body({ budget, read, rewrite, pause });
+    const world: World = { budget, transactions, read, rewrite, pause };
+    await body(world);
     await pause(10);
     expect([budget.usedBytes, budget.waitingCount]).toEqual([0, 0]);
     await store.close();
@@ -98,4 +107,42 @@ test("a write does not wait for ever for one that may be waiting for it", () =>
     await rewrite("a", () => second);
 
     expect(read).toEqual(["a", "b"]);
+  }));
+
+test("a write that follows another of its key takes memory for the proposed value", () =>
+  withWorld(async ({ read, rewrite, pause }) => {
+    const writes = [rewrite("a"), rewrite("a"), rewrite("a")];
+    await pause(90);
+
+    expect(read).toEqual(["a"]);
+    await Promise.all(writes);
+    expect(read).toEqual(["a", "a", "a"]);
+  }));
+
+test("a write that has memory for one value waits again for a much longer one", () =>
+  withWorld(async ({ budget, read, rewrite, pause }) => {
+    const write = rewrite("ax");
+    while (read.length < 2) await pause(5);
+    await pause(5);
+
+    expect(budget.usedBytes).toBe(BUDGET_BYTES);
+    await write;
+  }));
+
+test("a submitted write that reads its old value does not wait for one that is behind it in the pipe", () =>
+  withWorld(async (world) => {
+    const { transactions, read, rewrite, pause } = world;
+    const isFirstRead = Promise.withResolvers<unknown>();
+    world.beforeCommit = async () => {
+      world.beforeCommit = () => isFirstRead.promise;
+      while (read.length === 0) await pause(10);
+      isFirstRead.resolve(await transactions.readNewest(bytes("a")));
+    };
+
+    await Promise.all([
+      transactions.write([{ key: bytes("a") }], () => [put("a", "new")]),
+      rewrite("b"),
+    ]);
+
+    expect(await isFirstRead.promise).toMatchObject({ value: { length: VALUE_BYTES } });
   }));

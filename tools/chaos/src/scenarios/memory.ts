@@ -316,7 +316,7 @@ const LOADS: readonly Load[] = [
     name: "memory-rewrites",
     isLight: true,
     description:
-      "30 documents of 15 MB are changed at once and deleted at once, then eight of 1 MB without a pause",
+      "30 documents of 15 MB are changed at once, some several times, and deleted, then eight of 1 MB without a pause",
     run: async (server) => {
       const large = (await server.client()).collection("rewritten");
       const content = text(server.size({ full: 15, least: 1 }) * MIB);
@@ -324,6 +324,10 @@ const LOADS: readonly Load[] = [
       while (ids.length < server.size({ full: 30, least: 2 }))
         ids.push(await large.insert({ content }));
       await server.all(ids.map((_id) => large.updateOne({ _id }, SET_ONE)));
+      const again = ids
+        .slice(0, 3)
+        .flatMap((_id) => Array.from({ length: server.size({ full: 8, least: 2 }) }, () => _id));
+      await server.all(again.map((_id) => large.updateOne({ _id }, { $inc: { count: 1 } })));
       await server.all(ids.map((_id) => large.delete(_id)));
       const countUp = async (): Promise<void> => {
         const _id = await large.insert({ content: text(MIB) });
