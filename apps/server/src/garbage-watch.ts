@@ -5,7 +5,12 @@ import { MemoryBudget } from "@kvs/env";
 /** When garbage is looked for: so much of a group is left, and of a large one so many bytes. */
 const TIGHT_SHARE = 0.4;
 const TIGHT_BYTES: number = 256 << 20;
-/** How much of it there has to be since the last time. */
+/** When long requests cause collections themselves. Earlier, that costs them a tenth of their rate. */
+const NEAR_END_SHARE = 0.25;
+const NEAR_END_BYTES: number = 128 << 20;
+/** What requests give back is an estimate. After collections in vain it counts for less, down to this part. */
+const TRUST_MIN = 1 / 8;
+/** How much garbage there has to be since the last time. */
 const GARBAGE_BYTES: number = 32 << 20;
 const LOOK_MS = 200;
 /** Long requests leave 100 MB of garbage between two such looks, so they cause one whenever they have moved this much. */
@@ -46,17 +51,20 @@ export function watchedBudget(limitBytes: number, groupBytes: number): MemoryBud
 /** Looks for garbage as long requests take memory and give it back, however fast the machine is. */
 export class WatchedBudget extends MemoryBudget {
   readonly #groupBytes: number;
+  readonly #nearEndBytes: number;
   readonly #process: WatchedProcess;
   /** Taken or given back since the last look. */
   #movedBytes = 0;
   /** Given back since the last collection. */
   #releasedBytes = 0;
+  #trust = 1;
   /** The least that buffers have taken since then. */
   #leastBytes = 0;
 
   constructor(limitBytes: number, groupBytes: number, watched: WatchedProcess) {
     super(limitBytes);
     this.#groupBytes = groupBytes;
+    this.#nearEndBytes = Math.min(groupBytes * NEAR_END_SHARE, NEAR_END_BYTES);
     this.#process = watched;
   }
 
@@ -77,36 +85,48 @@ export class WatchedBudget extends MemoryBudget {
     if (bytes >= LONG_BYTES) this.#releasedBytes += bytes; // after the look: the caller still holds them
   }
 
-  /** Collects garbage if that is due: first among young objects, which takes a tenth of the time and often suffices. */
-  look(): void {
-    const watched = this.#process;
+  /** Collects garbage if that is due, and if at most so much of the group is free. */
+  look(freeBytesMax: number = Infinity): void {
     this.#movedBytes = 0;
-    const before = watched.usage();
-    if (!this.#isDue(before)) return;
+    try {
+      const usage = this.#process.usage();
+      this.#leastBytes = Math.min(this.#leastBytes, usage.arrayBuffers); // V8 has collected some itself
+      if (this.#groupBytes - usage.rss <= freeBytesMax && this.#isDue(usage)) this.#collect(usage);
+    } catch {
+      // A process without a free file descriptor cannot read its usage. The next look may.
+    }
+  }
+
+  /** First among young objects, which is quick and often suffices. */
+  #collect(before: Usage): void {
+    const watched = this.#process;
     watched.collect("young");
-    const after = watched.usage();
-    this.#releasedBytes = Math.max(0, this.#releasedBytes - (before.rss - after.rss));
-    if (!this.#isDue(after)) return;
+    const between = watched.usage();
+    this.#releasedBytes = Math.max(0, this.#releasedBytes - (before.rss - between.rss));
+    if (!this.#isDue(between)) return;
     watched.collect("all");
+    const { rss, arrayBuffers } = watched.usage();
+    this.#trust = between.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
-    this.#leastBytes = watched.usage().arrayBuffers;
+    this.#leastBytes = arrayBuffers;
   }
 
   #isDue({ rss, arrayBuffers, heapUsed }: Usage): boolean {
     const groupBytes = this.#groupBytes;
-    this.#leastBytes = Math.min(this.#leastBytes, arrayBuffers); // V8 has collected some itself
     const freeBytes = groupBytes - rss;
-    // Growth misses texts, and buffers that were in use at the last collection. Near the end, all that was given back counts.
-    const isNearEnd = freeBytes <= tightBytesOf(groupBytes) / 2;
     const grownBytes = arrayBuffers - this.#leastBytes;
-    const garbageBytes = Math.max(grownBytes, isNearEnd ? this.#releasedBytes : 0);
-    return isCollectionDue(freeBytes, garbageBytes, { groupBytes, heapUsed });
+    // Growth misses texts, and buffers that were in use at the last collection. Near the end, what was given back counts.
+    const releasedBytes = freeBytes <= this.#nearEndBytes ? this.#releasedBytes * this.#trust : 0;
+    return isCollectionDue(freeBytes, Math.max(grownBytes, releasedBytes), {
+      groupBytes,
+      heapUsed,
+    });
   }
 
   #note(bytes: number): void {
     if (bytes < LONG_BYTES) return;
     this.#movedBytes += bytes;
-    if (this.#movedBytes >= LOOK_BYTES) this.look();
+    if (this.#movedBytes >= LOOK_BYTES) this.look(this.#nearEndBytes);
   }
 }
 
@@ -119,10 +139,6 @@ export function isCollectionDue(
   garbageBytes: number,
   { groupBytes, heapUsed }: { readonly groupBytes: number; readonly heapUsed: number },
 ): boolean {
-  const isTight = freeBytes <= tightBytesOf(groupBytes);
+  const isTight = freeBytes <= Math.min(groupBytes * TIGHT_SHARE, TIGHT_BYTES);
   return isTight && garbageBytes >= Math.max(GARBAGE_BYTES, heapUsed / 2);
-}
-
-function tightBytesOf(groupBytes: number): number {
-  return Math.min(groupBytes * TIGHT_SHARE, TIGHT_BYTES);
 }

@@ -59,3 +59,31 @@ test.each(["buffers", "texts"] as const)("%s that die young cause no full collec
 test("short requests cause no look", () => {
   expect(afterRequests(200 << 10, "buffers").looks).toBe(0);
 });
+
+test("a group that stays full is collected less and less often", () => {
+  let collections = 0;
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+    usage: () => ({ rss: 450 * MIB, arrayBuffers: 0, heapUsed: 30 * MIB }),
+    collect: (among) => void (collections += among === "all" ? 1 : 0),
+  });
+
+  for (let request = 0; request < 320; request++) {
+    budget.charge(8 * MIB);
+    budget.give(8 * MIB);
+  }
+
+  expect(collections).toBeGreaterThan(5);
+  expect(collections).toBeLessThan(15);
+});
+
+test("requests go on while the usage cannot be read", () => {
+  let looks = 0;
+  const usage = (): never => {
+    throw new Error(`EMFILE ${++looks}`);
+  };
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, { usage, collect: () => undefined });
+
+  budget.charge(10 * MIB);
+
+  expect([budget.usedBytes, looks]).toEqual([10 * MIB, 1]);
+});
