@@ -5,7 +5,7 @@ import { MemoryBudget } from "@kvs/env";
 /** When garbage is looked for: so much of a group is left, and of a large one so many bytes. */
 const TIGHT_SHARE = 0.4;
 const TIGHT_BYTES: number = 256 << 20;
-/** When long requests cause collections themselves. Earlier, that costs them a tenth of their rate. */
+/** When it is collected as fast as it comes. Earlier, that would cost long requests a tenth of their rate. */
 const NEAR_END_SHARE = 0.25;
 const NEAR_END_BYTES: number = 128 << 20;
 /** What requests give back is an estimate. After collections in vain it counts for less, down to this part. */
@@ -13,7 +13,8 @@ const TRUST_MIN = 1 / 8;
 /** How much garbage there has to be since the last time. */
 const GARBAGE_BYTES: number = 32 << 20;
 const LOOK_MS = 200;
-/** Long requests leave 100 MB of garbage between two such looks, so they cause one whenever they have moved this much. */
+/** Long requests leave 150 MB of garbage in that time. So near the end it looks more often, and whenever they have moved so much. */
+const NEAR_END_LOOK_MS = 25;
 const LOOK_BYTES: number = 8 << 20;
 /** Shorter pieces of memory die young, and V8 collects them in time. */
 const LONG_BYTES: number = 256 << 10;
@@ -45,6 +46,7 @@ export function watchedBudget(limitBytes: number, groupBytes: number): MemoryBud
   const usage = (): NodeJS.MemoryUsage => process.memoryUsage();
   const budget = new WatchedBudget(limitBytes, groupBytes, { usage, collect });
   setInterval(() => budget.look(), LOOK_MS).unref();
+  setInterval(() => budget.lookNearEnd(), NEAR_END_LOOK_MS).unref();
   return budget;
 }
 
@@ -58,8 +60,9 @@ export class WatchedBudget extends MemoryBudget {
   /** Given back since the last collection. */
   #releasedBytes = 0;
   #trust = 1;
-  /** The least that buffers have taken since then. */
+  /** The least that buffers and heap have taken since then. */
   #leastBytes = 0;
+  #leastHeapBytes = 0;
 
   constructor(limitBytes: number, groupBytes: number, watched: WatchedProcess) {
     super(limitBytes);
@@ -91,10 +94,15 @@ export class WatchedBudget extends MemoryBudget {
     try {
       const usage = this.#process.usage();
       this.#leastBytes = Math.min(this.#leastBytes, usage.arrayBuffers); // V8 has collected some itself
+      this.#leastHeapBytes = Math.min(this.#leastHeapBytes, usage.heapUsed);
       if (this.#groupBytes - usage.rss <= freeBytesMax && this.#isDue(usage)) this.#collect(usage);
     } catch {
       // A process without a free file descriptor cannot read its usage. The next look may.
     }
+  }
+
+  lookNearEnd(): void {
+    this.look(this.#nearEndBytes);
   }
 
   /** First among young objects, which is quick and often suffices. */
@@ -105,28 +113,29 @@ export class WatchedBudget extends MemoryBudget {
     this.#releasedBytes = Math.max(0, this.#releasedBytes - (before.rss - between.rss));
     if (!this.#isDue(between)) return;
     watched.collect("all");
-    const { rss, arrayBuffers } = watched.usage();
+    const { rss, arrayBuffers, heapUsed } = watched.usage();
     this.#trust = between.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
     this.#leastBytes = arrayBuffers;
+    this.#leastHeapBytes = heapUsed;
   }
 
   #isDue({ rss, arrayBuffers, heapUsed }: Usage): boolean {
     const groupBytes = this.#groupBytes;
     const freeBytes = groupBytes - rss;
-    const grownBytes = arrayBuffers - this.#leastBytes;
-    // Growth misses texts, and buffers that were in use at the last collection. Near the end, what was given back counts.
-    const releasedBytes = freeBytes <= this.#nearEndBytes ? this.#releasedBytes * this.#trust : 0;
-    return isCollectionDue(freeBytes, Math.max(grownBytes, releasedBytes), {
-      groupBytes,
-      heapUsed,
-    });
+    let garbageBytes = arrayBuffers - this.#leastBytes;
+    if (freeBytes <= this.#nearEndBytes) {
+      const grownBytes = garbageBytes + heapUsed - this.#leastHeapBytes;
+      // Growth misses what was in use at the last collection.
+      garbageBytes = Math.max(grownBytes, this.#releasedBytes * this.#trust);
+    }
+    return isCollectionDue(freeBytes, garbageBytes, { groupBytes, heapUsed });
   }
 
   #note(bytes: number): void {
     if (bytes < LONG_BYTES) return;
     this.#movedBytes += bytes;
-    if (this.#movedBytes >= LOOK_BYTES) this.look(this.#nearEndBytes);
+    if (this.#movedBytes >= LOOK_BYTES) this.lookNearEnd();
   }
 }
 

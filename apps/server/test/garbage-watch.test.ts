@@ -87,3 +87,18 @@ test("requests go on while the usage cannot be read", () => {
 
   expect([budget.usedBytes, looks]).toEqual([10 * MIB, 1]);
 });
+
+test("near the end, garbage on the heap is collected although no request has counted it", () => {
+  let heapUsed = 100 * MIB;
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+    usage: () => ({ rss: 400 * MIB, arrayBuffers: 0, heapUsed }),
+    collect: (among) => void (heapUsed = among === "all" ? 40 * MIB : heapUsed),
+  });
+  const afterLook = (heapMb: number): number => {
+    heapUsed = heapMb * MIB;
+    budget.lookNearEnd();
+    return heapUsed / MIB;
+  };
+
+  expect([100, 60, 90].map(afterLook)).toEqual([40, 60, 40]);
+});
