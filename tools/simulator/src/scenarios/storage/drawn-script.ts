@@ -57,7 +57,9 @@ function drawLoadSteps(random: Random): ScriptStep[] {
   const changed = random.below(rows - 10);
   return [
     drawStep(random, false),
-    (script) => script.openTree(tree),
+    async (script) => {
+      if (!script.store.knows(tree)) await script.openTree(tree); // the step before may have been a load
+    },
     (script) => Promise.all([script.load(tree, range(0, rows, bytes, tree)), script[beside]()]),
     (script) => script.batch(range(changed, changed + 10, 20, tree)),
     (script) => script.checkpoint(),
