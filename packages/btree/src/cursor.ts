@@ -1,6 +1,7 @@
 import { assert } from "@kvs/env";
 import { NO_PAGE, type PageId, PageView } from "@kvs/pager";
 import { Descent } from "./descent.ts";
+import { LeafLinks } from "./leaf-links.ts";
 import { type PageReader } from "./page-writer.ts";
 import { BEHIND_ALL_VERSIONS, type Probe } from "./probe.ts";
 import { hasKey, lowerBound } from "./search.ts";
@@ -53,6 +54,7 @@ export class Cursor {
   readonly #tree: TreeState;
   readonly #pages: PageReader;
   readonly #descent: Descent;
+  readonly #links = new LeafLinks();
   #mode: Mode = "lost";
   /** `changeVersion` while standing, `structureVersion` while entering. */
   #seen = -1;
@@ -105,13 +107,14 @@ export class Cursor {
   /**
    * Moves to the next row. Returns whether there is one; at the end it stays where it is.
    *
-   * @throws {PageMiss}
+   * @throws {PageMiss}. {KvsError} `BTREE_DAMAGED_PAGE`.
    */
   next(): boolean {
     let slot = this.#nextSlot();
     while (slot >= entryCount(this.view)) {
       const next = nextPage(this.view);
       if (next === NO_PAGE) return this.#lose();
+      this.#links.follow(next);
       this.#leaf = next;
       this.#mode = "entering"; // so that an empty leaf is passed once, however often a miss comes
       this.#seen = this.#tree.structureVersion;
@@ -205,6 +208,7 @@ export class Cursor {
 
   #aim(mode: "forward" | "backward"): void {
     this.#mode = mode;
+    this.#links.restart();
     this.#descent.probe.set(this.key, this.keyBytes, this.version);
     this.#descent.restart();
   }

@@ -1,6 +1,7 @@
 import { NO_PAGE, PageView } from "@kvs/pager";
 import { damagedPage } from "./btree-error.ts";
 import { type Descent } from "./descent.ts";
+import { LeafLinks } from "./leaf-links.ts";
 import { type PageReader } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
 import { findRow, hasKey } from "./search.ts";
@@ -17,6 +18,7 @@ export class RowFinder {
   readonly view: PageView = new PageView();
   slot = 0;
   readonly #pages: PageReader;
+  readonly #links = new LeafLinks();
 
   constructor(pages: PageReader) {
     this.#pages = pages;
@@ -50,9 +52,11 @@ export class RowFinder {
     const { view } = this;
     this.slot = ~this.slot;
     if (this.slot < entryCount(view)) return false;
+    this.#links.restart();
     while (this.slot === entryCount(view)) {
       const next = nextPage(view);
       if (next === NO_PAGE) return false;
+      this.#links.follow(next);
       this.#pages.fetch(next, view);
       this.slot = 0;
     }
