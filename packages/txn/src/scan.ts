@@ -24,7 +24,7 @@ import { compareBytes } from "@kvs/codec";
 import { type TurnBudget, assert } from "@kvs/env";
 import { type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
-import { type ValueMemory } from "./store-reads.ts";
+import { type ReaderMemory } from "./store-reads.ts";
 
 /** Which keys to scan, and how. Bounds are keys; an absent one is open. */
 export interface ScanRange {
@@ -62,9 +62,7 @@ export interface ScanSource {
   /** The scan's alone until it ends. */
   readonly gatherer: EntryGatherer;
   /** Where long values wait for memory. */
-  readonly memory: ValueMemory | undefined;
-  /** See `ReadOptions`. */
-  readonly holdsLocks: boolean;
+  readonly memory: ReaderMemory | undefined;
   readonly budget: TurnBudget;
 }
 
@@ -93,8 +91,7 @@ const ROWS_PER_ENTRY_MAX = 4;
 export class Scan {
   readonly #pager: Pager;
   readonly #packing: ValuePacking;
-  readonly #memory: ValueMemory | undefined;
-  readonly #holdsLocks: boolean;
+  readonly #memory: ReaderMemory | undefined;
   readonly #budget: TurnBudget;
   readonly #cursor: Cursor;
   readonly #range: ScanRange;
@@ -126,7 +123,6 @@ export class Scan {
     this.#pager = pager;
     this.#packing = packing;
     this.#memory = source.memory;
-    this.#holdsLocks = source.holdsLocks;
     this.#budget = source.budget;
     this.#range = range;
     this.#timestamp = timestamp;
@@ -161,8 +157,7 @@ export class Scan {
     for (const { overflow } of found.long) {
       longBytes += Math.max(overflow.length, overflow.plainLength);
     }
-    if (this.#holdsLocks) this.#memory?.charge(longBytes);
-    else await this.#memory?.take(longBytes);
+    await this.#memory?.take(longBytes);
     try {
       for (const { index, overflow } of found.long) {
         const reader = new OverflowReader(this.#pager, overflow, this.#packing);

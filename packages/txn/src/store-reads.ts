@@ -187,8 +187,7 @@ export class StoreReads {
         tree,
         packing: this.#packing,
         gatherer,
-        memory: this.#memory,
-        holdsLocks: readsUnderLocks(options),
+        memory: memoryUnder(options, this.#memory),
         budget: this.#budget,
       };
       scan = new Scan(source, options, snapshot.timestamp);
@@ -239,8 +238,12 @@ export class StoreReads {
   }
 }
 
-function readsUnderLocks(options: ReadOptions): boolean {
-  return options.isNewest === true || options.holdsLocks === true;
+/** A reader under locks does not wait for memory. */
+function memoryUnder(
+  options: ReadOptions,
+  memory: ValueMemory | undefined,
+): ReaderMemory | undefined {
+  return options.isNewest === true || options.holdsLocks === true ? memory?.withoutWaiting : memory;
 }
 
 const NO_KEY = new Uint8Array(0);
@@ -317,11 +320,7 @@ class RowReader {
 
   #memoryFor(key: Uint8Array, found: LongValue, options: ReadOptions): ReaderMemory | undefined {
     if (found.length <= LONG_BYTES) return undefined;
-    const memory = this.#memory;
-    return (
-      options.memoryFor?.(key, found.length) ??
-      (readsUnderLocks(options) ? memory?.withoutWaiting : memory)
-    );
+    return options.memoryFor?.(key, found.length) ?? memoryUnder(options, this.#memory);
   }
 
   /**

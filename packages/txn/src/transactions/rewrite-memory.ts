@@ -64,7 +64,7 @@ export class RewriteMemory {
 
   /** Gives back what a write holds. Call it when the write has ended, however it did. */
   release(write: SingleWrite): void {
-    const held = this.#held.size === 0 ? undefined : this.#held.get(write);
+    const held = this.#held.get(write);
     if (held === undefined) return;
     this.#held.delete(write);
     this.#all.give(held.valueBytes); // first, so that requests that wait are not passed by the next write
