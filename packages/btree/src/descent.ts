@@ -37,6 +37,8 @@ export class Descent {
   #rootLevel = -1;
   /** Level of the page to look at next, -1 before the root was seen. */
   #level = -1;
+  /** Whether the way began at its leaf. */
+  #hasSkipped = false;
 
   constructor(tree: TreeState, pages: PageReader) {
     this.tree = tree;
@@ -47,6 +49,15 @@ export class Descent {
   /** Forgets the way. Call it after `probe` was set to another position, or for another kind of `reach`. */
   restart(): void {
     this.#structure = -1;
+  }
+
+  /** In place of `restart`, for `reach(0)`: the probe belongs to this leaf of the tree as it is now. */
+  skipTo(leaf: PageId, rootLevel: number): void {
+    this.#structure = this.tree.structureVersion;
+    this.#rootLevel = rootLevel;
+    this.#hasSkipped = true;
+    this.#level = 0;
+    this.#path[0] = leaf;
   }
 
   /**
@@ -85,6 +96,7 @@ export class Descent {
   /** The page on the way at `level`, which was passed or reached. */
   pageAt(level: number): PageId {
     assert(level <= this.#rootLevel && level >= this.#level, "the way passed this level");
+    assert(level === 0 || !this.#hasSkipped, "the way began above this level");
     return this.#path[level]! as PageId;
   }
 
@@ -125,6 +137,7 @@ export class Descent {
   #begin(): void {
     this.#structure = this.tree.structureVersion;
     this.#rootLevel = -1;
+    this.#hasSkipped = false;
     this.#level = -1;
     this.low.clear();
     this.high.clear();

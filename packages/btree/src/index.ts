@@ -12,6 +12,7 @@ export {
 export { copyBytes } from "./copy-bytes.ts";
 export { Cursor } from "./cursor.ts";
 export { type RangeEstimate, RangeEstimator } from "./range-estimate.ts";
+export { LOOKAHEAD_ROWS, LeafLookahead } from "./leaf-lookahead.ts";
 export { Descent } from "./descent.ts";
 export { type LoadRowsOptions, type MapEntry, loadRows } from "./load-rows.ts";
 export { type ValuePacking } from "./overflow-packing.ts";

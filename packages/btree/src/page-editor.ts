@@ -98,7 +98,7 @@ export class PageEditor {
     const { u8, u16, u32, base } = page;
     const word = entryWord(page, slot);
     const at = word << 2;
-    u8.copyWithin(at + ENTRY_BYTES, at, at + ENTRY_BYTES * (count - slot));
+    moveEntries(u32, at + ENTRY_BYTES, at, at + ENTRY_BYTES * (count - slot));
     const start = heapStart(page) - length;
     copyBytes(u8, base + start, cell, from, length);
     u32[word] = entry.head;
@@ -132,8 +132,8 @@ export class PageEditor {
     const from = entryWord(page, gone) << 2;
     const to = entryWord(page, slot) << 2;
     const start = u16[(from >>> 1) + 2]!;
-    if (to < from) u8.copyWithin(to + ENTRY_BYTES, to, from);
-    else if (to > from) u8.copyWithin(from, from + ENTRY_BYTES, to + ENTRY_BYTES);
+    if (to < from) moveEntries(u32, to + ENTRY_BYTES, to, from);
+    else moveEntries(u32, from, from + ENTRY_BYTES, to + ENTRY_BYTES);
     copyBytes(u8, base + start, cell, entry.from, length);
     u32[to >>> 2] = entry.head;
     u16[(to >>> 1) + 2] = start;
@@ -323,4 +323,18 @@ export class PageEditor {
     u16[(base + HEAP_START_OFFSET) >>> 1] = start;
     u16[(base + COUNT_OFFSET) >>> 1] = count + 1;
   }
+}
+
+/** Up to so many words a loop is faster than `copyWithin`, which leaves compiled code. */
+const MOVE_LOOP_WORDS = 32;
+
+/** As `copyWithin` of the page's bytes, with offsets that are multiples of four. */
+function moveEntries(u32: Uint32Array, at: number, from: number, to: number): void {
+  const target = at >>> 2;
+  const source = from >>> 2;
+  const count = (to - from) >>> 2;
+  if (count > MOVE_LOOP_WORDS) u32.copyWithin(target, source, source + count);
+  else if (target < source) {
+    for (let word = 0; word < count; word++) u32[target + word] = u32[source + word]!;
+  } else for (let word = count - 1; word >= 0; word--) u32[target + word] = u32[source + word]!;
 }

@@ -1,6 +1,7 @@
 import { assert } from "@kvs/env";
 import { type PageId, type Extent } from "@kvs/pager";
 import { Descent } from "./descent.ts";
+import { type LeafLookahead } from "./leaf-lookahead.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
 import { type LeafPlace, RowRemoval } from "./row-removal.ts";
@@ -85,6 +86,11 @@ export class TreeWriter {
     this.#removal.begin();
     this.#detour = "none";
     this.#hasVacuumed = false;
+  }
+
+  /** Says that the insert just begun is the next row of this group. */
+  follow(lookahead: LeafLookahead): void {
+    lookahead.lead(this.#descent);
   }
 
   /**

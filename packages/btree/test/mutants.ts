@@ -12,6 +12,17 @@ export const mutants = [
     },
   },
   {
+    id: "btree.lookahead-outlives-split",
+    breaks: "a row goes into the leaf that it belonged to before a split",
+    file: "packages/btree/src/leaf-lookahead.ts",
+    find: " || tree.structureVersion !== this.#structure",
+    replace: "",
+    tests: {
+      "packages/btree/test/leaf-lookahead.test.ts": "after a split",
+      "packages/txn/test/batch-application.test.ts": "batches all over a tall tree",
+    },
+  },
+  {
     id: "txn.prune-tombstone-early",
     breaks: "a delete goes before the versions that it hides, which may stand on the next page",
     file: "packages/btree/src/vacuum.ts",

@@ -14,6 +14,8 @@ test("the package exports these names", () => {
       "INFO_TOMBSTONE",
       "INLINE_CELL_BYTES_MAX",
       "LEAF_REST_OFFSET",
+      "LOOKAHEAD_ROWS",
+      "LeafLookahead",
       "NEWEST_VERSION",
       "OP_BITS",
       "OP_IMAGE",

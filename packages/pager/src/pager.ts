@@ -169,6 +169,11 @@ export class Pager {
     return id < HEADER_COPIES || this.#attempts.isClosed ? undefined : this.#loader.preload(id);
   }
 
+  /** As `fetch`, for a page that the caller can do without: false if it is not resident. It counts no hit. */
+  peek(id: PageId, view: PageView): boolean {
+    return this.#cache.fetch(id, view) !== ABSENT;
+  }
+
   /** Points `view` at the page in this frame. */
   point(frame: Frame, view: PageView): void {
     this.#cache.memory.point(frame, view);

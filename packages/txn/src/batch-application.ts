@@ -3,12 +3,15 @@ import { assert } from "@kvs/env";
 import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
+  LOOKAHEAD_ROWS,
+  LeafLookahead,
   OverflowWriter,
   type RowValue,
   type ValuePacking,
   isLongValue,
   writeOverflow,
 } from "@kvs/btree";
+import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type ActiveBatch, NO_START, RECORD_COMMIT } from "./engine-record.ts";
@@ -22,11 +25,14 @@ const SLICE_ROWS = 256;
 export const SLICE_LOG_BYTES: number = 1 << 20;
 /** Bytes of values compressed in one turn: about two milliseconds. */
 const SLICE_PACKED_BYTES: number = 512 << 10;
+/** Rows that go without looking ahead, after a group for which it did not pay. */
+const LOOKAHEAD_PAUSE_ROWS = 512;
 
 /** What `run` came to. */
 export type ApplicationState = "done" | "slice-over";
 
 export interface ApplicationParts {
+  readonly pager: Pager;
   readonly forest: Forest;
   readonly mini: MiniTransaction;
   readonly wal: Wal;
@@ -35,6 +41,8 @@ export interface ApplicationParts {
   readonly horizon: () => Timestamp;
   /** What compresses long values; `undefined` if they are kept as they are. */
   readonly packing?: ValuePacking | undefined;
+  /** For simulations, whose trees and batches are too small for it to pay. */
+  readonly alwaysLooksAhead: boolean;
 }
 
 /**
@@ -56,6 +64,10 @@ export class BatchApplication {
     to: 0,
   };
   readonly #batch = new BatchReader();
+  readonly #ahead = new BatchReader();
+  readonly #lookahead: LeafLookahead;
+  /** Rows until the next group is looked ahead for. */
+  #rowsToLook = 0;
   #isUnderWay = false;
   #timestamp: Timestamp = 0;
   #tree: TreeHandle | undefined = undefined;
@@ -64,6 +76,7 @@ export class BatchApplication {
 
   constructor(parts: ApplicationParts) {
     this.#parts = parts;
+    this.#lookahead = new LeafLookahead(parts.pager);
     this.#overflow = new OverflowWriter(parts.mini, parts.packing);
   }
 
@@ -71,6 +84,7 @@ export class BatchApplication {
   begin(batch: Uint8Array, timestamp: Timestamp): void {
     const { mini } = this.#parts;
     this.#batch.reset(batch);
+    this.#lookahead.clear(); // the batch before may have ended within a group
     this.#isUnderWay = true;
     this.#timestamp = timestamp;
     this.#phase = "next";
@@ -124,7 +138,10 @@ export class BatchApplication {
     let rows = 0;
     for (;;) {
       if (this.#phase === "next") {
-        if (!batch.next()) break;
+        if (batch.remaining === 0) break;
+        if (this.#rowsToLook > 0) this.#rowsToLook--;
+        else this.#lookAhead();
+        batch.next();
         this.#beginRow(batch);
       }
       mini.startAttempt();
@@ -136,6 +153,23 @@ export class BatchApplication {
     else mini.closeRows();
     this.#end();
     return "done";
+  }
+
+  /** Finds the leaves of the next rows, as far as they are of one tree. */
+  #lookAhead(): void {
+    const { forest, alwaysLooksAhead } = this.#parts;
+    if (this.#batch.remaining < LOOKAHEAD_ROWS && !alwaysLooksAhead) return;
+    const lookahead = this.#lookahead;
+    const row = this.#ahead.resetTo(this.#batch);
+    row.next();
+    const { tree } = row;
+    let count = 0;
+    lookahead.clear();
+    do lookahead.add(row.bytes, row.keyFrom, row.keyTo, this.#timestamp);
+    while (++count < LOOKAHEAD_ROWS && row.next() && row.tree === tree);
+    row.release();
+    const pays = lookahead.find(forest.tree(tree).state);
+    this.#rowsToLook = pays || alwaysLooksAhead ? count - 1 : LOOKAHEAD_PAUSE_ROWS;
   }
 
   #beginRow(batch: BatchReader): void {
@@ -159,7 +193,9 @@ export class BatchApplication {
 
   #beginInsert(): void {
     const { bytes, keyFrom, keyTo } = this.#batch;
-    this.#tree!.writer.beginAt(bytes, keyFrom, keyTo, this.#timestamp);
+    const { writer } = this.#tree!;
+    writer.beginAt(bytes, keyFrom, keyTo, this.#timestamp);
+    writer.follow(this.#lookahead);
     this.#phase = "row";
   }
 

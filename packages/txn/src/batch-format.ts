@@ -192,6 +192,15 @@ export class BatchReader {
     return this;
   }
 
+  /** Goes on where another reader is: `next` gives both the same mutation. */
+  resetTo(other: BatchReader): this {
+    this.bytes = other.bytes;
+    this.#reader.reset(other.bytes);
+    this.#reader.skip(other.position);
+    this.remaining = other.remaining;
+    return this;
+  }
+
   /** Lets go of the batch: a reader that is kept would keep it in memory. */
   release(): void {
     this.bytes = NO_BYTES;
@@ -376,6 +385,8 @@ const HEAD_BYTES = 5;
 export const SORTED_MAX: number = 2 ** 13;
 
 const numbers = new Float64Array(SORTED_MAX);
+/** Numbers that are not negative have the order of their bits, which V8 compares without a call. */
+const numberBits = new BigUint64Array(numbers.buffer);
 
 /**
  * Up to `SORTED_MAX` mutations by tree and key, without those that a later one of the same key makes void.
@@ -428,7 +439,8 @@ function orderByHead(mutations: readonly Mutation[], prefix: number): Float64Arr
   for (let at = 0; at < order.length; at++) {
     order[at] = headOf(mutations[at]!.key, prefix) * SORTED_MAX + at;
   }
-  return order.sort(); // oxlint-disable-line unicorn/no-array-sort -- in place is what it is for
+  numberBits.subarray(0, order.length).sort();
+  return order;
 }
 
 /** How many bytes all keys begin with. */

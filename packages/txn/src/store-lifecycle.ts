@@ -130,6 +130,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
   const onRowUndone = (tree: number, key: Uint8Array): void => janitor.noteUndone(tree, key);
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
+  const alwaysLooksAhead = environment.hooks.buggify("txn.look-ahead");
   const applying = { forest, mini, wal, guard, horizon, packing };
   const queue = new BatchQueue({
     clock,
@@ -138,7 +139,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
     wal,
     guard,
     publisher,
-    application: new BatchApplication(applying),
+    application: new BatchApplication({ ...applying, pager, alwaysLooksAhead }),
     run: new BatchRun({ ...applying, pager, publisher }),
     space,
     logSync,

@@ -1,6 +1,14 @@
 /** Deliberate bugs of the store, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
   {
+    id: "txn.lookahead-outlives-batch",
+    breaks: "rows go into the leaves that were found for a batch that failed",
+    file: "packages/txn/src/batch-application.ts",
+    find: "this.#lookahead.clear();",
+    replace: "",
+    tests: { "packages/txn/test/batch-application.test.ts": "the leaves of a batch that failed" },
+  },
+  {
     id: "txn.ack-before-durable",
     breaks: "a batch is answered once it is applied, durable or not",
     file: "packages/txn/src/publisher.ts",
