@@ -37,6 +37,26 @@ test("what one frame asks for is answered in one frame", async () => {
   });
 });
 
+test("answers leave with that of the last request under way, before the turn ends", async () => {
+  const done = Promise.withResolvers<void>();
+  const change: WorldOptions["change"] = (database) => {
+    database.checkpoint = () => done.promise;
+  };
+  await withServer({ knobs: { buggify: false }, change }, async ({ peer, metric, sleep }) => {
+    const client = await peer();
+    client.send([1, RequestCode.CHECKPOINT, 60_000], [2, RequestCode.CHECKPOINT, 60_000]);
+    await sleep(1000);
+    const before = metric("kvs_frames_sent_total");
+
+    done.resolve();
+    for (let step = 0; step < 100; step++) await done.promise; // promises settle, and the turn goes on
+
+    expect(metric("kvs_frames_sent_total") - before).toBe(1);
+    await client.answerTo(2);
+    expect(metric("kvs_frames_sent_total") - before).toBe(1);
+  });
+});
+
 test("a long frame is handled over several turns, and others come between", async () => {
   await withServer({ knobs: { buggify: false } }, async ({ peer, simulation }) => {
     simulation.network.configure({ delayMeanMs: 0 });

@@ -565,6 +565,8 @@ export class ClientConnection {
   #settled(): void {
     if (this.#state === "closed") this.#release();
     else if (this.#held !== undefined) this.#continue();
+    // No other answer is under way, and the end of the turn would come after a poll and Raft's next step.
+    else if (this.#host.admission.requests === 0) this.#outbox.flush();
   }
 
   #drained(): void {

@@ -17,8 +17,8 @@ const ANSWERS_MAX: number = FRAME_MESSAGES_MAX - 1;
 const UNREAD_SHARE = 1 / 16;
 
 /**
- * Sends the answers of a turn at its end, in one frame for each connection. Writers are pooled, because only the
- * connections that answer in a turn need one.
+ * Sends the answers of a turn at its end at the latest, in one frame for each connection. Writers are pooled, because
+ * only the connections that answer in a turn need one.
  */
 export class AnswerFlusher {
   readonly #turns: TurnBudget;
