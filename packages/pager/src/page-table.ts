@@ -110,7 +110,7 @@ export class PageTable {
     const reused = this.#freeLeaves.pop();
     if (reused !== undefined) return reused << LEAF_BITS;
     if (this.#leafCount === this.#counts.length) {
-      const leaves = new Int32Array(2 * this.#leaves.length).fill(ABSENT);
+      const leaves = new Int32Array(2 * this.#leaves.length);
       leaves.set(this.#leaves);
       this.#leaves = leaves;
       const counts = new Uint16Array(2 * this.#counts.length);
@@ -120,6 +120,8 @@ export class PageTable {
       marks.set(this.#marks);
       this.#marks = marks;
     }
-    return this.#leafCount++ << LEAF_BITS;
+    const from = this.#leafCount++ << LEAF_BITS;
+    this.#leaves.fill(ABSENT, from, from + LEAF_ENTRIES); // only now: leaves that are never written take no memory
+    return from;
   }
 }

@@ -15,7 +15,7 @@ const SAMPLED_FROM_BLOCKS = 8;
 /** So many slow samples in a row are not the processor's fault. */
 const SLOW_SAMPLES_MAX = 3;
 /** Fast reads in a row after which a block's memory is given up. Among slow reads it would be made again and again. */
-const WASTE_KEPT_READS = 64;
+const WASTE_KEPT_READS = 4096;
 /** Pages from one sample to the next: the system reads ahead of neighbours. */
 const SAMPLE_STRIDE = 131;
 

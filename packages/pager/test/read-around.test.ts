@@ -72,7 +72,8 @@ test("among slow and fast reads, all blocks are read into the same memory", asyn
     isSlow = false;
     around.readSync(toPageId(block * 512), new Uint8Array(4096));
     around.readSync(toPageId((block + 1) * 512), new Uint8Array(4096));
-    around.tryRead(toPageId(100 * 512), new Uint8Array(4096));
+    for (let fast = 0; fast < 500; fast++)
+      around.tryRead(toPageId(100 * 512), new Uint8Array(4096));
   }
 
   expect(memories.size).toBe(1);
