@@ -176,7 +176,8 @@ function bulkLoad(peers: readonly string[]): Measure {
 
 /** Random keys, a thousand in a transaction, one after the other. */
 function batchInsert(peers: readonly string[]): Measure {
-  return onStores({ id: "embedded.batch-insert", unit: "1/s", peers }, (subject, context) =>
+  const shape = { id: "embedded.batch-insert", unit: "1/s", beginsQuiet: true, peers };
+  return onStores(shape, (subject, context) =>
     putTransactions(subject, context.operations(50_000), LOAD_BATCH),
   );
 }
