@@ -47,7 +47,6 @@ catalog:
   decimal.js: 10.6.0
   express: 5.3.0
   fast-check: 4.10.2
-  hdr-histogram-js: 3.0.1
   ioredis: 6.0.0
   ipaddr.js: 2.5.0
   jose: 6.3.1

@@ -10,8 +10,6 @@ const build = await rolldown({
   ...bundleOptions,
   input: join(import.meta.dirname, "src/engine/engine-host.ts"),
   plugins: [{ name: "peers", resolveId: resolvePeer }, ...bundleOptions.plugins],
-  // hdr-histogram-js has an `eval` in code that is not called.
-  onLog: (level, log) => log.code === "EVAL" || bundleOptions.onLog(level, log),
 });
 await build.write({
   dir: process.argv[2],

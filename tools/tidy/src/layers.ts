@@ -117,7 +117,6 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/bench": [
     "classic-level",
     "commander",
-    "hdr-histogram-js",
     "ioredis",
     "lmdb",
     "mongodb",
