@@ -160,16 +160,6 @@ test("a program requires it", async () => {
   expect(stdout).toBe("function function\n");
 });
 
-test("a program that only opens a folder loads neither HTTP nor TLS", async () => {
-  const code = `require("kvsdb").open("embedded-only").then((db) => db.close())
-    .then(() => console.log(process.moduleLoadList.join()));`;
-
-  const { stdout } = await run("node", ["-e", code], { cwd: user });
-
-  expect(stdout).toMatch(/NativeModule zlib\b/);
-  expect(stdout).not.toMatch(/NativeModule (https?|tls)\b/);
-});
-
 test("pnpm, which gives a package only what it names, installs it", async () => {
   const own = join(folder, "pnpm-user");
   await mkdir(own);

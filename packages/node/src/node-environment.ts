@@ -8,7 +8,6 @@ import {
   noTestHooks,
   noTrace,
 } from "@kvs/env";
-import { lazyNetwork } from "./lazy-network.ts";
 import { nodeCiphers } from "./node-ciphers.ts";
 import { NodeClock } from "./node-clock.ts";
 import { nodeCompressors } from "./node-compressors.ts";
@@ -16,6 +15,7 @@ import { NodeDisk } from "./node-disk.ts";
 import { createNodeHashes } from "./node-hashes.ts";
 import { NodeRandom } from "./node-random.ts";
 import { NodeTimeZones } from "./node-time-zones.ts";
+import { WsNetwork } from "./ws-network.ts";
 
 export interface NodeEnvironmentOptions {
   /** The directory that relative paths start from. Default: the current directory, now. */
@@ -44,7 +44,7 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
     clock: new NodeClock(),
     random: new NodeRandom(),
     disk: new NodeDisk(options.root ?? process.cwd(), trace),
-    network: options.network ?? lazyNetwork(trace),
+    network: options.network ?? new WsNetwork(trace),
     ciphers: nodeCiphers,
     compressors: options.compressors ?? nodeCompressors,
     hashes: createNodeHashes(),

@@ -15,6 +15,7 @@ import {
   isKvsError,
 } from "@kvs/env";
 import { readFile, stat } from "node:fs/promises";
+import { httpRequest } from "./http-client.ts";
 import {
   KEY_TIMEOUT_MS,
   type ServiceContext,
@@ -115,7 +116,6 @@ async function post(
   ]);
   if (namespace !== undefined) headers.set("x-vault-namespace", namespace);
   const tls = authority === undefined ? {} : { authority: await readText(vault, authority) };
-  const { httpRequest } = await import("./http-client.ts"); // late, as in lazy-network.ts
   let response: HttpResponse;
   try {
     const bytes = new TextEncoder().encode(JSON.stringify(body));
