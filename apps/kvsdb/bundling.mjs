@@ -52,7 +52,8 @@ export async function bundleScript(input, loader) {
     mangle: false,
     codegen: { asciiOnly: true, removeWhitespace: false },
   };
-  const { code, moduleIds } = await bundleOne(input, { minify });
+  const plugins = [...bundleOptions.plugins, { name: "static", transform: withStaticImports }];
+  const { code, moduleIds } = await bundleOne({ ...input, plugins }, { minify });
   if (Buffer.byteLength(code) !== code.length) throw new Error("the server is not all ASCII");
   const loaderText = readFileSync(join(import.meta.dirname, loader), "utf8");
   return {
@@ -82,6 +83,20 @@ function listWorkspaceEntries() {
 function withStaticRequire(code) {
   const own = /^const require = createRequire\(import\.meta\.url\);$/m;
   return own.test(code) ? code.replace(own, "") : null;
+}
+
+/**
+ * Within one file, the bundler wraps a module that is imported late into a function, and all that it imports too. The
+ * constants of `env`, `codec` and `protocol` would become variables, which V8 has to load and check at each use.
+ */
+function withStaticImports(code) {
+  const imports = [];
+  const body = code.replaceAll(/(?<=await )import\(("(?:\.|@kvs)\/[^"]+")\)/g, (_call, from) => {
+    const name = `lateModule${imports.length}`;
+    imports.push(`import * as ${name} from ${from};`);
+    return name;
+  });
+  return imports.length === 0 ? null : [body, ...imports].join("\n");
 }
 
 /** @throws {Error} if a library comes without a licence. */

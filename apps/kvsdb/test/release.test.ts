@@ -242,6 +242,13 @@ test("the second start of its server takes the bytecode that the first has saved
   expect(await startAndStop()).toEqual(written);
 });
 
+test("no module of its server is wrapped for loading late, which makes variables of constants", async () => {
+  const code = await readFile(join(user, "node_modules", "kvsdb", "dist", "server.cjs"), "latin1");
+
+  expect(/^const DOCUMENT_MAX_BYTES = /m.test(code)).toBe(true);
+  expect(code.match(/^var init_\w+/gm)).toBeNull();
+});
+
 test("its programs start on every system", async () => {
   for (const program of ["kvs-server", "kvsctl"]) {
     const file = join(user, "node_modules", ".bin", program);
