@@ -166,7 +166,9 @@ class MeasureRun {
   }
 
   async #sample(contender: Contender, isWarmUp = false): Promise<Sample> {
-    globalThis.gc?.(); // nobody pays for the garbage of the one before
+    // No row pays for the garbage of the one before. A collection before each sample would undo the warm-up of the
+    // clients in this process: V8 drops the code that was compiled for classes without instances.
+    if (isWarmUp) globalThis.gc?.();
     if (this.#measure.beginsQuiet === true && !this.#options.isQuick) await untilQuiet();
     return contender.run(this.#context(isWarmUp));
   }

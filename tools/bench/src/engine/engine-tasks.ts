@@ -258,9 +258,7 @@ export class EngineTasks {
   }
 
   async runSide(request: SideRequest): Promise<Sample> {
-    // No row pays for the garbage of the one before. A collection before each sample would undo the warm-up of a
-    // row that closes its store: V8 drops the code that was compiled for classes without instances.
-    if (request.isWarmUp) globalThis.gc?.();
+    if (request.isWarmUp) globalThis.gc?.(); // as in runner.ts
     return (await sideOf(request)).run(this.#contextOf(request));
   }
 
