@@ -1,4 +1,4 @@
-import { type PageId, PageView, type Pager } from "@kvs/pager";
+import { NO_PAGE, PAGE_BYTES, type PageId, PageView, type Pager } from "@kvs/pager";
 import { type Descent } from "./descent.ts";
 import { Probe } from "./probe.ts";
 import { touchLeaf } from "./search.ts";
@@ -16,7 +16,7 @@ import { type TreeState, childOf } from "./tree-state.ts";
 export const LOOKAHEAD_ROWS = 16;
 /** Words of a cache line. */
 const LINE_WORDS = 16;
-const PAGE_WORD_MASK = 1023;
+const PAGE_WORD_MASK: number = (PAGE_BYTES >>> 2) - 1;
 
 /**
  * Finds the leaves of a group of rows before they are inserted, and reads the cache lines that the inserts will need.
@@ -121,7 +121,7 @@ export class LeafLookahead {
 class Row {
   readonly probe: Probe = new Probe();
   readonly view: PageView = new PageView();
-  page = 0 as PageId;
+  page: PageId = NO_PAGE;
   /** Words of two entries: the key's newest version, and the one before the row that is likely to be replaced. */
   #own = 0;
   #kept = 0;

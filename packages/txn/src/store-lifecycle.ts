@@ -131,7 +131,7 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
   const alwaysLooksAhead = environment.hooks.buggify("txn.look-ahead");
-  const applying = { forest, mini, wal, guard, horizon, packing };
+  const applying = { pager, forest, mini, wal, guard, horizon, packing };
   const queue = new BatchQueue({
     clock,
     time,
@@ -139,8 +139,8 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
     wal,
     guard,
     publisher,
-    application: new BatchApplication({ ...applying, pager, alwaysLooksAhead }),
-    run: new BatchRun({ ...applying, pager, publisher }),
+    application: new BatchApplication({ ...applying, alwaysLooksAhead }),
+    run: new BatchRun({ ...applying, publisher }),
     space,
     logSync,
     liveUndo,
