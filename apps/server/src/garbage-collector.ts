@@ -7,11 +7,6 @@ import { setFlagsFromString } from "node:v8";
  */
 const YOUNG_FLAG = "--no-allocation-site-pretenuring";
 /**
- * Keeps connections and transactions, with up to 29 private fields, from becoming dictionaries after a collection at the
- * wrong moment: docs/decisions/0107-objects-keep-their-layout.md.
- */
-const FIELDS_FLAG = "--fast-properties-soft-limit=32";
-/**
  * Lets the old space grow to three times what is alive before the next full collection. Left to itself V8 takes 1.1 to 4
  * times, and for the small heap of a server so little that it collects once a second under writes.
  */
@@ -23,8 +18,8 @@ const GROWTH_FROM_BYTES = 2 * 1024 ** 3;
 /**
  * Sets V8's collector for a server that may take so much memory, from the next turn on.
  *
- * V8 reads these flags at each use (pretenuring-handler.cc, compilation-dependencies.cc, heap-controller.cc, map-inl.h). They
- * are set after the start, because V8 rejects the bytecode that Node.js and this server have saved once a flag differs.
+ * V8 reads these flags at each use (pretenuring-handler.cc, compilation-dependencies.cc, heap-controller.cc). They are set
+ * after the start, because V8 rejects the bytecode that Node.js and this server have saved once a flag differs.
  */
 export function tuneGarbageCollector(memoryBytes: number): void {
   setImmediate(() => {
@@ -35,6 +30,6 @@ export function tuneGarbageCollector(memoryBytes: number): void {
 /** The flags for a process that may take so much memory, and that was started with these. */
 export function collectorFlags(memoryBytes: number, given: readonly string[]): string[] {
   const isGiven = given.some((flag) => flag.replaceAll("_", "-").startsWith(GROWTH_FLAG));
-  if (isGiven || memoryBytes < GROWTH_FROM_BYTES) return [YOUNG_FLAG, FIELDS_FLAG];
-  return [YOUNG_FLAG, FIELDS_FLAG, `${GROWTH_FLAG}=${GROWTH_PERCENT}`];
+  if (isGiven || memoryBytes < GROWTH_FROM_BYTES) return [YOUNG_FLAG];
+  return [YOUNG_FLAG, `${GROWTH_FLAG}=${GROWTH_PERCENT}`];
 }

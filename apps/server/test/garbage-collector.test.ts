@@ -68,9 +68,5 @@ test.each([
 ])("with $gibibytes GiB and $given, the server sets $growth", ({ gibibytes, given, growth }) => {
   const flags = collectorFlags(gibibytes * 1024 ** 3, given);
 
-  expect(flags).toEqual([
-    "--no-allocation-site-pretenuring",
-    "--fast-properties-soft-limit=32",
-    ...growth,
-  ]);
+  expect(flags).toEqual(["--no-allocation-site-pretenuring", ...growth]);
 });

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import { PAGE_BYTES, type PageId, type PageView } from "@kvs/pager";
 import { copyBytes } from "./copy-bytes.ts";
 import { type TreePageShape, PageEditor } from "./page-editor.ts";
@@ -39,7 +39,7 @@ const ROOM_BYTES: number = BODY_BYTES - SLACK_BYTES - 3;
  * if its prefix is as long as that of the page before. It mostly is, or makes no difference, as all keys
  * end within their heads; then a page takes one copy. Else its cells are put together anew.
  */
-export class PageFiller {
+export class PageFiller extends ManyFields {
   readonly #level: number;
   readonly #treeId: number;
   readonly #fixedBytes: number;
@@ -66,6 +66,7 @@ export class PageFiller {
   #firstChild = 0;
 
   constructor(level: number, treeId: number) {
+    super();
     this.#level = level;
     this.#treeId = treeId;
     this.#fixedBytes = level === 0 ? LEAF_REST_OFFSET : INTERIOR_REST_OFFSET;

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import { type Frame, NO_PAGE, PAGE_BYTES, type PageId, PageView, pageIdOf } from "@kvs/pager";
 import { Descent } from "./descent.ts";
 import { Fence, commonPrefix } from "./fence.ts";
@@ -46,7 +46,7 @@ export function isUnderfull(page: PageView): boolean {
  * A page that is an only child has no sibling: its parent is looked at first, and the page once more
  * if that changed anything.
  */
-export class TreeMerge {
+export class TreeMerge extends ManyFields {
   readonly #tree: TreeState;
   readonly #writer: PageWriter;
   /** The way to the page that may be underfull. */
@@ -72,6 +72,7 @@ export class TreeMerge {
   #hasMerged = false;
 
   constructor(tree: TreeState, pages: PageReader, writer: PageWriter) {
+    super();
     this.#tree = tree;
     this.#writer = writer;
     this.#look = new Descent(tree, pages);

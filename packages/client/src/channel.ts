@@ -14,6 +14,7 @@ import {
   type Connection,
   type Environment,
   KvsError,
+  ManyFields,
   type Timer,
   assert,
   isKvsError,
@@ -114,7 +115,7 @@ interface Greeting {
   readonly refused: (error: KvsError) => void;
 }
 
-export class Channel {
+export class Channel extends ManyFields {
   readonly address: HostAddress;
   readonly #environment: Environment;
   readonly #connection: CompressedConnection;
@@ -154,6 +155,7 @@ export class Channel {
     connection: Connection,
     handlers: ChannelHandlers,
   ) {
+    super();
     this.address = address;
     this.#environment = environment;
     this.#connection = new CompressedConnection(environment, connection, {

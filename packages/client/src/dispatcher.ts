@@ -10,7 +10,7 @@
  *    and not answered fails with outcome `unknown` (retry-policy.ts).
  * 5. While a server refuses requests with `RATE_LIMITED`, those of its channel wait in order (pacer.ts).
  */
-import { type Clock, type Environment, type KvsError, type Timer } from "@kvs/env";
+import { type Clock, type Environment, type KvsError, ManyFields, type Timer } from "@kvs/env";
 import {
   type ClusterStatus,
   type FrameReader,
@@ -71,7 +71,7 @@ const UNREADABLE_CODES: ReadonlySet<string> = new Set([
   "PROTOCOL_BAD_REQUEST",
 ]);
 
-export class Dispatcher implements RequestPath, ChannelPath {
+export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly pinned: ChannelPath = this;
   readonly isRepeatable = true;
   readonly #environment: Environment;
@@ -102,6 +102,7 @@ export class Dispatcher implements RequestPath, ChannelPath {
   #connectError: KvsError | undefined;
 
   constructor(environment: Environment, options: NodeOptions) {
+    super();
     this.#environment = environment;
     this.#settings = options.settings;
     this.#ids = new UuidSource(environment.clock, environment.random);

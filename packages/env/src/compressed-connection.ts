@@ -20,6 +20,7 @@ import {
   isFramePiece,
 } from "./frame-pieces.ts";
 import { type KvsError, isKvsError } from "./kvs-error.ts";
+import { ManyFields } from "./many-fields.ts";
 import {
   type Connection,
   type ConnectionHandlers,
@@ -43,7 +44,7 @@ export interface CompressionOptions {
   readonly frameBytesMax?: number;
 }
 
-export class CompressedConnection implements Connection {
+export class CompressedConnection extends ManyFields implements Connection {
   readonly #environment: Pick<Environment, "clock" | "compressors">;
   readonly #inner: Connection;
   readonly #options: CompressionOptions;
@@ -68,6 +69,7 @@ export class CompressedConnection implements Connection {
     inner: Connection,
     options: CompressionOptions,
   ) {
+    super();
     const { frameBytesMax = FRAME_MAX_BYTES } = options;
     this.#environment = environment;
     this.#inner = inner;

@@ -59,6 +59,7 @@ export {
   isKvsError,
   withoutCode,
 } from "./kvs-error.ts";
+export { ManyFields } from "./many-fields.ts";
 export { MemoryBudget } from "./memory-budget.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export { Mutex } from "./mutex.ts";

@@ -16,6 +16,7 @@ test("the package exports these names", () => {
       "KEY_BYTES",
       "KvsError",
       "LONG_FRAME_BYTES",
+      "ManyFields",
       "MemoryBudget",
       "MemoryDisk",
       "Mutex",

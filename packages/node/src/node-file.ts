@@ -22,6 +22,7 @@ import {
   type DiskErrorCode,
   type File,
   type KvsError,
+  ManyFields,
   type Outcome,
   type Trace,
   assert,
@@ -82,7 +83,7 @@ export async function openNodeFile(options: NodeFileOptions): Promise<File> {
 }
 
 /** A file of the host. */
-class NodeFile implements File {
+class NodeFile extends ManyFields implements File {
   readonly path: string;
   readonly #fd: number;
   readonly #readOnly: boolean;
@@ -101,6 +102,7 @@ class NodeFile implements File {
   #closing: Promise<void> | undefined;
 
   constructor(fd: number, options: NodeFileOptions) {
+    super();
     this.path = options.path;
     this.#fd = fd;
     this.#readOnly = options.readOnly;

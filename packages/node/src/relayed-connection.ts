@@ -13,6 +13,7 @@ import {
   type Connection,
   type ConnectionHandlers,
   LONG_FRAME_BYTES,
+  ManyFields,
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
   type StreamHandlers,
@@ -27,7 +28,7 @@ import {
 } from "./thread-calls.ts";
 import type { Progress, ThreadChannel } from "./thread-channel.ts";
 
-export class RelayedConnection implements Connection, ByteStream {
+export class RelayedConnection extends ManyFields implements Connection, ByteStream {
   readonly id: number;
   readonly remote: Peer["remote"];
   readonly path: string;
@@ -58,6 +59,7 @@ export class RelayedConnection implements Connection, ByteStream {
     id: number,
     peer: Peer,
   ) {
+    super();
     this.#channel = channel;
     this.#relay = relay;
     this.id = id;

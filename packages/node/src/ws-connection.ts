@@ -23,6 +23,7 @@ import {
   type ConnectionHandlers,
   FRAME_MAX_BYTES,
   LONG_FRAME_BYTES,
+  ManyFields,
   type PeerIdentity,
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
@@ -74,7 +75,7 @@ export function frameLimit(maxFrameBytes: number = FRAME_MAX_BYTES): number {
 }
 
 /** A connection of `WsNetwork`, on either side. */
-export class WsConnection implements Connection {
+export class WsConnection extends ManyFields implements Connection {
   readonly id: number;
   readonly remote: { readonly host: string; readonly port: number };
   readonly path: string;
@@ -111,6 +112,7 @@ export class WsConnection implements Connection {
   #isClosed = false;
 
   constructor(parts: WsConnectionParts) {
+    super();
     const { webSocket, socket } = parts;
     this.id = parts.id;
     this.path = parts.path;

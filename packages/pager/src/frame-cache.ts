@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import { PAGE_BYTES, PAGE_LSN_OFFSET, clearPage } from "./page-header.ts";
 import { type PageId, type PageLsn } from "./page-id.ts";
 import { type Frame } from "./page-miss.ts";
@@ -37,7 +37,7 @@ const DROPPED = 3;
  *
  * A frame takes memory from its first use on, so a cache of gigabytes costs a small store nothing.
  */
-export class FrameCache {
+export class FrameCache extends ManyFields {
   readonly frameCount: number;
   readonly spare: Frame;
   readonly memory: FrameMemory;
@@ -66,6 +66,7 @@ export class FrameCache {
 
   /** @param frameCount Frames within the budget, at least 4. */
   constructor(frameCount: number) {
+    super();
     assert(frameCount >= 4, "a pager has four frames at least");
     this.frameCount = frameCount;
     this.spare = frameCount;

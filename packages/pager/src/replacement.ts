@@ -1,3 +1,4 @@
+import { ManyFields } from "@kvs/env";
 import { type PageId } from "./page-id.ts";
 import { type Frame } from "./page-miss.ts";
 
@@ -45,7 +46,7 @@ const BLOCKED_STEPS = 16;
  * Jiang & Zhang, "LIRS" (SIGMETRICS 2002); correlated uses after O'Neil et al., "LRU-K" (SIGMOD 1993).
  * Measured: docs/decisions/0014-replacement.md.
  */
-export class Replacement {
+export class Replacement extends ManyFields {
   /** The period in which a frame was used last. Written by the cache on every use. */
   readonly used: Int32Array;
   /** The last use that a hand has seen. */
@@ -70,6 +71,7 @@ export class Replacement {
 
   /** @param canGo Whether this frame may be taken now. */
   constructor(frames: number, canGo: (frame: Frame) => boolean) {
+    super();
     this.used = new Int32Array(frames);
     this.#seen = new Int32Array(frames);
     this.#newer = new Int32Array(frames + 2);

@@ -3,6 +3,7 @@ import {
   type Environment,
   FreshMap,
   type KvsError,
+  ManyFields,
   TurnBudget,
   assert,
   isKvsError,
@@ -90,7 +91,7 @@ export interface FlushOptions {
  * whoever waits. Any other failure poisons: no write is begun from then on, for nobody knows what
  * the page on disk holds now; the log does.
  */
-export class WriteBack {
+export class WriteBack extends ManyFields {
   writes = 0;
   pagesWritten = 0;
   readonly #parts: WriteBackParts;
@@ -113,6 +114,7 @@ export class WriteBack {
   #poison: KvsError | undefined;
 
   constructor(environment: Environment, parts: WriteBackParts) {
+    super();
     const { frameCount } = parts.cache;
     this.#environment = environment;
     this.#parts = parts;

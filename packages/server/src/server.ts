@@ -3,6 +3,7 @@ import {
   type HttpRequest,
   type HttpResponse,
   type Listener,
+  ManyFields,
   type Timer,
   TurnBudget,
   assert,
@@ -71,7 +72,7 @@ const LATE_REQUESTS_MS = 100;
  * await server.close();
  * ```
  */
-export class Server implements AsyncDisposable {
+export class Server extends ManyFields implements AsyncDisposable {
   readonly #environment: Environment;
   readonly #settings: ServerSettings;
   readonly #databases: OpenDatabases;
@@ -99,6 +100,7 @@ export class Server implements AsyncDisposable {
   #closing: Promise<void> | undefined;
 
   private constructor(environment: Environment, options: ServerOptions) {
+    super();
     this.#environment = environment;
     this.#settings = resolveOptions(options, environment.memory);
     this.#peers = options.peers;

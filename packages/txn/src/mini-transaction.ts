@@ -7,7 +7,7 @@ import {
   writeOpHeader,
 } from "@kvs/btree";
 import { ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import {
   BITMAP_BITS,
   type Frame,
@@ -66,7 +66,7 @@ export interface MiniTransactionParts {
  *
  * One object serves all mini-transactions, one after the other.
  */
-export class MiniTransaction implements PageWriter {
+export class MiniTransaction extends ManyFields implements PageWriter {
   readonly ops: ByteWriter = new ByteWriter({ initialBytes: 8192 });
   readonly runPagesMax: number;
   /** Its fields may be set between two mini-transactions. */
@@ -93,6 +93,7 @@ export class MiniTransaction implements PageWriter {
   #lastStart = NO_START;
 
   constructor(parts: MiniTransactionParts) {
+    super();
     this.#pager = parts.pager;
     this.#wal = parts.wal;
     this.#guard = parts.guard;

@@ -1,5 +1,5 @@
 import { PageOps } from "@kvs/btree";
-import { type Environment, assert, yieldTurn } from "@kvs/env";
+import { type Environment, ManyFields, assert, yieldTurn } from "@kvs/env";
 import {
   BITMAP_BITS,
   type Frame,
@@ -45,7 +45,7 @@ const SLICE_PAGES = 256;
  *
  * Source: Mohan et al., "ARIES" (1992), §10.2: repeating history.
  */
-export class Redo {
+export class Redo extends ManyFields {
   readonly #environment: Environment;
   readonly #pager: Pager;
   readonly #ops = new PageOps();
@@ -70,6 +70,7 @@ export class Redo {
   #regionCount = 0;
 
   constructor(environment: Environment, pager: Pager) {
+    super();
     this.#environment = environment;
     this.#pager = pager;
     const isSmall = environment.hooks.buggify("txn.small-redo-window");

@@ -21,7 +21,7 @@ import {
   readOverflow,
 } from "@kvs/btree";
 import { compareBytes } from "@kvs/codec";
-import { type TurnBudget, assert } from "@kvs/env";
+import { ManyFields, type TurnBudget, assert } from "@kvs/env";
 import { type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./store-reads.ts";
@@ -88,7 +88,7 @@ const ROWS_PER_ENTRY_MAX = 4;
  *
  * Cost, forward: rows of one leaf are read in one go; two copies an entry, no object.
  */
-export class Scan {
+export class Scan extends ManyFields {
   readonly #pager: Pager;
   readonly #packing: ValuePacking;
   readonly #memory: ReaderMemory | undefined;
@@ -118,6 +118,7 @@ export class Scan {
   readonly #edge: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
 
   constructor(source: ScanSource, range: ScanRange, timestamp: Timestamp) {
+    super();
     const { pager, tree, packing } = source;
     this.#found = source.gatherer;
     this.#pager = pager;

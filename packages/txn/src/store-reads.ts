@@ -12,18 +12,16 @@ import {
   entryInfo,
   leafVersion,
   readOverflow,
-  newTreeState,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
 import { type Clock, type MemoryBudget, TurnBudget, isKvsError } from "@kvs/env";
-import { NO_PAGE, PageMiss, type Pager } from "@kvs/pager";
+import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type Publisher } from "./publisher.ts";
 import {
   type Entry,
   type EntryBatch,
-  EntryGatherer,
   GathererPool,
   type KeySpan,
   Scan,
@@ -89,11 +87,6 @@ export class StoreReads {
   readonly #gatherers = new GathererPool();
   #onWaste: ((tree: number, span: KeySpan) => void) | undefined;
   readonly snapshots: SnapshotRegistry = new SnapshotRegistry();
-  /**
-   * Never runs. If no scan is alive when garbage is collected before the seventh is made, V8 makes dictionaries of all
-   * later ones, which take twice as long: docs/decisions/0107-objects-keep-their-layout.md.
-   */
-  readonly keptScan: Scan;
 
   constructor(parts: StoreReadsParts) {
     this.#pager = parts.pager;
@@ -105,8 +98,6 @@ export class StoreReads {
     this.#budget = parts.budget;
     this.#reader = new RowReader(parts.pager, parts.packing, parts.memory);
     this.#short = new ShortScan(parts.pager);
-    const blank = { tree: newTreeState(MAIN_TREE, NO_PAGE), gatherer: new EntryGatherer() };
-    this.keptScan = new Scan({ ...parts, ...blank, memory: undefined }, {}, 0);
   }
 
   /** Has the listener told of each scan that passed mostly rows that gave no entry. */

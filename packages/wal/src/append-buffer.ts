@@ -19,7 +19,7 @@
  * such as sealing it, keeps `#free` at 0, and so happens in the slow path.
  */
 import { concatBytes } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import { type FragmentSealer, type SealKey } from "./fragment-seal.ts";
 import { FRAGMENT_MIN_BYTES, type Geometry, type Lsn, toLsn } from "./geometry.ts";
 import { type RecordCompressor } from "./record-compression.ts";
@@ -42,7 +42,7 @@ import { positionsUsedUp, recordTooLarge } from "./wal-error.ts";
 const LOOP_COPY_BYTES = 48;
 
 /** Takes records and hands out groups. Synchronous throughout. */
-export class AppendBuffer {
+export class AppendBuffer extends ManyFields {
   readonly #geometry: Geometry;
   readonly #identity: LogIdentity;
   readonly #groupBytesMax: number;
@@ -72,6 +72,7 @@ export class AppendBuffer {
   #refusal: (() => Error) | undefined;
 
   constructor(options: AppendBufferOptions) {
+    super();
     const { geometry, identity, lsn, epoch, groupBytesMax = GROUP_BYTES_MAX } = options;
     this.#geometry = geometry;
     this.#identity = identity;

@@ -18,6 +18,7 @@ import {
   type Clock,
   type Environment,
   type KvsError,
+  ManyFields,
   TurnBudget,
   assert,
   isKvsError,
@@ -34,7 +35,7 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-export class GroupCommit {
+export class GroupCommit extends ManyFields {
   readonly #environment: Environment;
   readonly #segments: SegmentSet;
   readonly #buffer: AppendBuffer;
@@ -58,6 +59,7 @@ export class GroupCommit {
   #writtenBytes = 0;
 
   constructor(environment: Environment, segments: SegmentSet, buffer: AppendBuffer) {
+    super();
     this.#environment = environment;
     this.#segments = segments;
     this.#buffer = buffer;

@@ -19,7 +19,7 @@
  * Reads are of large chunks; a fragment's payload is a view into the chunk, valid until the next
  * `fill`. Memory: a chunk, or the largest fragment.
  */
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 
 import { type Geometry, type Lsn } from "./geometry.ts";
 import {
@@ -124,7 +124,7 @@ interface OpenRecord {
   bytes: number;
 }
 
-export class LogCursor {
+export class LogCursor extends ManyFields {
   readonly #source: SegmentSource;
   readonly #geometry: Geometry;
   readonly #chunkBytes: number;
@@ -150,6 +150,7 @@ export class LogCursor {
   #epoch = 1;
 
   constructor(options: CursorOptions) {
+    super();
     this.#source = options.source;
     this.#geometry = options.source.geometry;
     this.#chunkBytes = options.chunkBytes ?? CHUNK_BYTES;

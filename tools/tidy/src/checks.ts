@@ -1,5 +1,6 @@
 import { checkDocuments } from "./check-documents.ts";
 import { checkFaults } from "./check-faults.ts";
+import { checkFields } from "./check-fields.ts";
 import { checkLayers } from "./check-layers.ts";
 import { checkLengths } from "./check-lengths.ts";
 import { checkManifests } from "./check-manifests.ts";
@@ -28,6 +29,7 @@ export const CHECKS: readonly NamedCheck[] = [
   { name: "fence", check: ({ tree, root, stop }) => checkFence(tree, root, stop) },
   { name: "manifests", check: ({ tree }) => checkManifests(tree) },
   { name: "lengths", check: ({ tree }) => checkLengths(tree) },
+  { name: "fields", check: ({ tree }) => checkFields(tree) },
   { name: "words", check: ({ tree }) => checkWords(tree) },
   { name: "documents", check: ({ tree }) => checkDocuments(tree) },
   { name: "faults", check: ({ tree }) => checkFaults(tree) },

@@ -12,7 +12,7 @@ import {
   decodeObjectInto,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { KvsError, assert } from "@kvs/env";
+import { KvsError, ManyFields, assert } from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQueryInTurns } from "@kvs/protocol";
 import { PAUSE_WORK } from "../element-stack.ts";
 import { isChangedByPlain } from "../filter/filter-node.ts";
@@ -45,7 +45,7 @@ export interface Match {
  * 1. A query that was given up ends at its next pause, `CANCELED`: some milliseconds later.
  * 2. What it holds is given back when its generator ends, however that is.
  */
-export class QueryExecution implements Turns {
+export class QueryExecution extends ManyFields implements Turns {
   /** A query that came encoded is planned when it begins. */
   #plan: QueryPlan | Encoded;
   readonly #source: DocumentSource;
@@ -76,6 +76,7 @@ export class QueryExecution implements Turns {
     source: DocumentSource,
     decodesMatches: boolean,
   ) {
+    super();
     this.#plan = query instanceof Encoded || isPlan(query) ? query : planOf(query);
     this.#source = source;
     this.#meter = new QueryMeter(source.clock);

@@ -1,6 +1,7 @@
 import { ByteSlabs, FIRST_FORMAT, type Feature } from "@kvs/codec";
 import {
   type Clock,
+  ManyFields,
   type Random,
   type TimeZones,
   type Trace,
@@ -65,7 +66,7 @@ export interface RowStoreParts {
  * Rows, read from a store and written one evaluated write after the other: what databases and
  * collections are made of. Writes keep out of each other's way, and out of that of transactions.
  */
-export class RowStore implements RowAccess {
+export class RowStore extends ManyFields implements RowAccess {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;
@@ -87,6 +88,7 @@ export class RowStore implements RowAccess {
   #openWalks = 0;
 
   constructor(parts: RowStoreParts) {
+    super();
     this.clock = parts.clock;
     this.random = parts.valueSource?.random ?? parts.random;
     this.valueSource = parts.valueSource;

@@ -7,7 +7,7 @@
  * 3. `leading` is there if and only if `role` is "leader".
  * 4. `role` is not "follower" only if this node is a voter with data, and nothing of it is lost.
  */
-import { assert, type Random } from "@kvs/env";
+import { ManyFields, assert, type Random } from "@kvs/env";
 
 import { Membership } from "./configuration.ts";
 import { type EntryBatch } from "./entry.ts";
@@ -64,7 +64,7 @@ export interface Election {
 const FIRST_FORMATS: NodeFormats = { newest: 1, current: 1 };
 const promoteNobody = (): boolean => false;
 
-export class RaftState {
+export class RaftState extends ManyFields {
   readonly self: NodeId;
   readonly group: GroupId;
   readonly isWitness: boolean;
@@ -147,6 +147,7 @@ export class RaftState {
   #drops: Partial<Record<DropReason, number>> | undefined;
 
   constructor(options: RaftOptions) {
+    super();
     this.settings = checkOptions(options);
     const { image: loaded } = options;
     this.self = options.self;

@@ -7,6 +7,7 @@
  * was sent meanwhile was not read, and the silence says nothing about leaders.
  */
 import {
+  ManyFields,
   assert,
   createRandom,
   type Environment,
@@ -56,7 +57,7 @@ const MEMORY_MAX_BYTES: number = 512 << 20;
 /** A timer that is later than this many ticks means that the process stood still. */
 const STALL_TICKS = 8;
 
-export class MultiRaft implements AsyncDisposable {
+export class MultiRaft extends ManyFields implements AsyncDisposable {
   readonly self: NodeId;
   readonly #environment: Environment;
   readonly #transport: RaftTransport;
@@ -79,6 +80,7 @@ export class MultiRaft implements AsyncDisposable {
   #isClosed = false;
 
   constructor(environment: Environment, options: MultiRaftOptions) {
+    super();
     assert(isId(options.self), "a node id is an integer in [1, 2^53)");
     this.self = options.self;
     this.#environment = environment;

@@ -2,6 +2,7 @@ import {
   type ClientTls,
   type Connection,
   type Environment,
+  ManyFields,
   isKvsError,
   type Timer,
 } from "@kvs/env";
@@ -48,7 +49,7 @@ interface LinkOptions {
 }
 
 /** What this node says to one peer. */
-export class PeerLink {
+export class PeerLink extends ManyFields {
   readonly #environment: Environment;
   readonly #options: LinkOptions;
   #queue: Message[] = [];
@@ -73,6 +74,7 @@ export class PeerLink {
   #timer: Timer | undefined;
 
   constructor(environment: Environment, options: LinkOptions) {
+    super();
     this.#environment = environment;
     this.#options = options;
   }

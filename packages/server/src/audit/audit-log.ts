@@ -11,7 +11,7 @@
  *    waiting, since a caller without rights can cause any number of them.
  * 4. The record of a stop is a batch of its own, and the last of its file.
  */
-import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Environment, ManyFields, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { KnownOptions, type Principal, protocolError } from "@kvs/protocol";
 import { type CheckStatus } from "../observe/health.ts";
 import { type Metrics } from "../observe/metrics.ts";
@@ -104,7 +104,7 @@ const AUDIT_OPTIONS: KnownOptions<AuditOptions> = new KnownOptions("audit", {
   onFailure: true,
 });
 
-export class AuditLog implements AuditSink {
+export class AuditLog extends ManyFields implements AuditSink {
   readonly rules: readonly AuditRule[];
   readonly data: AuditData;
   /** Whether answers wait for their records. */
@@ -136,6 +136,7 @@ export class AuditLog implements AuditSink {
 
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(environment: Environment, given: AuditOptions, nodeId: string) {
+    super();
     const options = AUDIT_OPTIONS.read(given);
     this.#environment = environment;
     this.#options = options;

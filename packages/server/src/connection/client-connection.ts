@@ -26,6 +26,7 @@ import {
   type Environment,
   type KvsError,
   LONG_FRAME_BYTES,
+  ManyFields,
   assert,
   type TurnBudget,
 } from "@kvs/env";
@@ -97,7 +98,7 @@ const PART_MS = 2000;
 /** One request of a longer frame can take milliseconds. */
 const TIMED_FRAME_BYTES: number = 16 << 10;
 
-export class ClientConnection {
+export class ClientConnection extends ManyFields {
   /** A secret shared with the client, so that no other client can end this connection. */
   readonly connectionId: string;
   readonly #host: ConnectionHost;
@@ -138,6 +139,7 @@ export class ClientConnection {
   #endedMs = 0;
 
   constructor(host: ConnectionHost, accepted: Connection) {
+    super();
     const { environment, flusher, metrics, compression: method } = host;
     const { frameBytesMax } = host.limits;
     const failed = (error: KvsError): void => this.#hangUp(error);

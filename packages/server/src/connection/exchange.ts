@@ -4,6 +4,7 @@ import {
   type Clock,
   type KvsError,
   LONG_FRAME_BYTES,
+  ManyFields,
   type TestHooks,
   type TurnBudget,
   assert,
@@ -146,7 +147,7 @@ export interface ExchangeParts {
  *    would fill the memory budget, and the long reads of all other clients would wait. They are dropped instead, and read
  *    again one by one as the client takes them; unless it has begun a write since, which they must not see.
  */
-export class Exchange implements HandledRequest {
+export class Exchange extends ManyFields implements HandledRequest {
   readonly executor: DatabaseExecutor;
   readonly replica: HostedReplica | undefined;
   readonly cursors: CursorTable;
@@ -183,6 +184,7 @@ export class Exchange implements HandledRequest {
   readonly #answeredAtOnce: number[] = countsByCode();
 
   constructor(parts: ExchangeParts) {
+    super();
     const { limits, hooks } = parts;
     this.#parts = parts;
     this.executor = parts.executor;

@@ -1,4 +1,4 @@
-import { type Environment, KvsError, Mutex, sleep } from "@kvs/env";
+import { type Environment, KvsError, ManyFields, Mutex, sleep } from "@kvs/env";
 import { type RaftNode } from "@kvs/raft";
 import { type WalLogStore } from "@kvs/raft/wal";
 import { type Store } from "@kvs/txn";
@@ -49,7 +49,7 @@ export interface DiskSpaceParts {
  * A leader without space first truncates the logs, then transfers leadership, then refuses the write. Deletes may use
  * the reserve of both logs.
  */
-export class DiskSpace {
+export class DiskSpace extends ManyFields {
   readonly #parts: DiskSpaceParts;
   readonly #plentyBytes: number;
   #freeBytes = 0;
@@ -68,6 +68,7 @@ export class DiskSpace {
   #isClosed = false;
 
   private constructor(parts: DiskSpaceParts) {
+    super();
     this.#parts = parts;
     this.#plentyBytes = PLENTY_BYTES + PLENTY_SEGMENTS * parts.log.segmentBytes;
   }

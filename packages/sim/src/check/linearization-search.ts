@@ -1,3 +1,4 @@
+import { ManyFields } from "@kvs/env";
 import { ConfigurationMemo, spread } from "./configuration-memo.ts";
 import { EventList } from "./event-list.ts";
 import { ContentLedger } from "./content-ledger.ts";
@@ -31,7 +32,7 @@ import { IMPOSSIBLE, type Model, type Primitive, type TimedOperation } from "./m
  * Source: Wing & Gong, "Testing and verifying concurrent objects" (1993); the memo is from Lowe,
  * "Testing for linearizability" (2017).
  */
-export class LinearizationSearch<State, Operation> {
+export class LinearizationSearch<State, Operation> extends ManyFields {
   readonly #model: Model<State, Operation>;
   readonly #operations: readonly TimedOperation<Operation>[];
   readonly #stepsMax: number;
@@ -63,6 +64,7 @@ export class LinearizationSearch<State, Operation> {
     operations: readonly TimedOperation<Operation>[],
     stepsMax: number,
   ) {
+    super();
     this.#model = model;
     this.#stepsMax = stepsMax;
     const sorted = operations.toSorted((a, b) => a.invokedAt - b.invokedAt);

@@ -8,6 +8,7 @@
  * `handlers.closed` is called once, in an event of its own, after the last frame.
  */
 import {
+  ManyFields,
   assert,
   type CloseReason,
   type Connection,
@@ -56,7 +57,7 @@ export interface SimConnectionOptions {
   readonly forget: (connection: SimConnection) => void;
 }
 
-export class SimConnection implements Connection, StreamReceiver, StreamSender {
+export class SimConnection extends ManyFields implements Connection, StreamReceiver, StreamSender {
   readonly id: number;
   readonly remote: { readonly host: string; readonly port: number };
   readonly path: string;
@@ -84,6 +85,7 @@ export class SimConnection implements Connection, StreamReceiver, StreamSender {
   #receivedBytes = 0;
 
   constructor(options: SimConnectionOptions) {
+    super();
     this.id = options.fabric.nextConnectionId();
     this.remote = options.remote;
     this.path = options.path;

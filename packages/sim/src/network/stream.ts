@@ -10,6 +10,7 @@
  * 3. While the link is blocked nothing arrives; what is on the wire waits, as TCP sends it again.
  *    After `giveUpMicros` of that the sender's side breaks; the receiver is not told.
  */
+import { ManyFields } from "@kvs/env";
 import { EVENT_DEFERRED, EVENT_INTERNAL } from "../event-queue.ts";
 import { Scheduler } from "../scheduler.ts";
 import { type Fabric, transmit } from "./fabric.ts";
@@ -51,7 +52,7 @@ interface Segment {
   readonly atMicros: number;
 }
 
-export class Stream implements LinkWaiter {
+export class Stream extends ManyFields implements LinkWaiter {
   readonly #fabric: Fabric;
   readonly #link: Link;
   readonly #backLink: Link;
@@ -76,6 +77,7 @@ export class Stream implements LinkWaiter {
     sender: StreamSender;
     receiver: StreamReceiver;
   }) {
+    super();
     this.#fabric = options.fabric;
     this.#link = options.fabric.link(options.from, options.to);
     this.#backLink = options.fabric.link(options.to, options.from);

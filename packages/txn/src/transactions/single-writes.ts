@@ -1,4 +1,4 @@
-import { type Clock, type KvsError, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
+import { type Clock, type KvsError, ManyFields, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
 import { MAIN_TREE, type Mutation, encodeBatchInTurns } from "../batch-format.ts";
 import { type BatchLink, type CommitPipe } from "../commit-pipe.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
@@ -392,7 +392,7 @@ export interface SingleWriteParts {
  * published. One that only waits for the disk passes its locks on to the next single write, if that reads
  * what it wrote; others wait until it is published.
  */
-export class SingleWrite implements LockOwner, BatchLink, Proposal {
+export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Proposal {
   readonly isSingle = true;
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
@@ -415,6 +415,7 @@ export class SingleWrite implements LockOwner, BatchLink, Proposal {
   #followed: Map<string, LockOwner> | undefined = undefined;
 
   constructor(parts: SingleWriteParts) {
+    super();
     this.#parts = parts;
     this.written = parts;
     // One that is in order may have to wait for its turn, and a set for keys that it has not looked at yet.

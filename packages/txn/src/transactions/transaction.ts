@@ -1,5 +1,5 @@
 import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
-import { type KvsError, type TurnBudget } from "@kvs/env";
+import { type KvsError, ManyFields, type TurnBudget } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe } from "../commit-pipe.ts";
 import { type LockOwner } from "./lock-table.ts";
@@ -45,7 +45,7 @@ const LONG_WRITES_BYTES: number = 1 << 20;
  *
  * Calls may overlap; each sees the writes whose calls have returned. Keys and values are copied.
  */
-export class Transaction implements LockOwner, AsyncDisposable {
+export class Transaction extends ManyFields implements LockOwner, AsyncDisposable {
   readonly age: number;
   readonly options: ResolvedTransactionOptions;
   /** When it began, on the monotonic clock. */
@@ -77,6 +77,7 @@ export class Transaction implements LockOwner, AsyncDisposable {
   #joint: (PromiseWithResolvers<{ readonly version: Timestamp }> & { missing: number }) | undefined;
 
   constructor(context: TransactionContext, options: ResolvedTransactionOptions) {
+    super();
     this.#context = context;
     this.age = context.nextAge();
     this.options = options;

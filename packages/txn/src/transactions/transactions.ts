@@ -3,6 +3,7 @@ import {
   type Environment,
   FreshMap,
   type KvsError,
+  ManyFields,
   type Timer,
   TurnBudget,
   isKvsError,
@@ -117,7 +118,7 @@ export interface TransactionsOptions {
  * How: writes lock their keys from before they are evaluated until they are published; commits are
  * validated against the window of what was written since, in the turn in which they are proposed.
  */
-export class Transactions {
+export class Transactions extends ManyFields {
   /** Single writes, and what their callers do before and after. */
   readonly underWay: CallsUnderWay = new CallsUnderWay();
   readonly #environment: Environment;
@@ -155,6 +156,7 @@ export class Transactions {
   #isClosed = false;
 
   constructor(environment: Environment, options: TransactionsOptions) {
+    super();
     const { clock, random } = environment;
     this.#environment = environment;
     this.#options = options;

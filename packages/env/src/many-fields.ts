@@ -1,0 +1,28 @@
+/**
+ * The base of classes with many private fields: it keeps V8 from making dictionaries of their instances, which take up
+ * to twice the time. It has no members.
+ *
+ * When V8 makes the seventh instance of a class, it gives up the room for fields that no living layout uses. Right after
+ * a collection that may be all of it. So each class gets a placeholder, which uses all the room and holds no data.
+ *
+ * Decision, with the measured gain: docs/decisions/0107-objects-keep-their-layout.md.
+ */
+// oxlint-disable-next-line typescript/no-extraneous-class -- only a base class can make an object without the fields of its class
+export abstract class ManyFields {
+  constructor() {
+    if (!PLACEHOLDERS.has(new.target)) keepPlaceholder(new.target);
+  }
+}
+
+const PLACEHOLDERS = new WeakMap<object, object | undefined>();
+/** More than any class has. Fields that are defined by name stay fast up to 128. */
+const PLACEHOLDER_FIELDS = 64;
+
+function keepPlaceholder(type: typeof ManyFields): void {
+  PLACEHOLDERS.set(type, undefined); // the constructor runs for the placeholder too
+  const placeholder: object = Reflect.construct(ManyFields, [], type);
+  for (let field = 0; field < PLACEHOLDER_FIELDS; field++) {
+    Object.defineProperty(placeholder, `field${field}`, { value: 0 });
+  }
+  PLACEHOLDERS.set(type, placeholder);
+}
