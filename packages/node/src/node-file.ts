@@ -44,12 +44,7 @@ import { type DiskFault, diskError, errnoOf, fromSystemError } from "./disk-erro
 import { type HeldLock } from "./file-lock.ts";
 import { QuickCalls } from "./quick-calls.ts";
 import { type WriteTimes } from "./write-times.ts";
-
-/**
- * Zeros that `allocate` writes and syncs at a time: a sync of another file on the same disk waits for
- * these, too. 2 MiB take some 2 ms. They are never written to, so the system needs no memory for them.
- */
-const ZEROS: Uint8Array = new Uint8Array(2 << 20);
+import { type ZeroTarget, fillWithZeros } from "./zero-fill.ts";
 
 /** How to open a file. */
 export interface NodeFileOptions {
@@ -197,13 +192,13 @@ class NodeFile extends ManyFields implements File {
   allocate(from: number, to: number): Promise<void> {
     assert(isPosition(from) && isPosition(to), "a position is an integer in [0, 2^53)");
     assert(from <= to, "what is allocated begins before it ends");
-    return this.#call("allocate", async () => {
+    const target: ZeroTarget = {
+      write: (zeros, position) => this.#write(this.#fd, zeros, position),
+      sync: () => this.#syncs.sync(),
+    };
+    return this.#call("allocate", () => {
       this.#checkWritable("allocate");
-      for (let at = from; at < to;) {
-        const rest = Math.min(ZEROS.length, to - at);
-        at += await this.#write(this.#fd, ZEROS.subarray(0, rest), at);
-        await this.#syncs.sync();
-      }
+      return fillWithZeros(target, from, to);
     });
   }
 

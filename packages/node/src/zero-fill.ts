@@ -1,0 +1,32 @@
+/**
+ * Zeros between two syncs: a sync of another file on the same disk waits for these, too. 2 MiB take some 2 ms. They are
+ * never written to, so the system needs no memory for them.
+ */
+const ZEROS: Uint8Array = new Uint8Array(2 << 20);
+/** The shortest write, and what a write takes on for each millisecond of the one before. */
+const PIECE_BYTES: number = 128 << 10;
+
+/** The calls of a file that `fillWithZeros` needs. */
+export interface ZeroTarget {
+  /** Answers how many bytes were written, one at least. */
+  write(zeros: Uint8Array, position: number): Promise<number>;
+  sync(): Promise<void>;
+}
+
+/**
+ * Makes [from, to) durable zeros, in short writes. Each waits for a turn of the event loop, so they grow with the
+ * turns' length.
+ *
+ * Decision, with the measured gain: docs/decisions/0108-zeros-in-short-writes.md.
+ */
+export async function fillWithZeros(target: ZeroTarget, from: number, to: number): Promise<void> {
+  let pieces = 1;
+  for (let at = from; at < to;) {
+    for (const end = Math.min(to, at + ZEROS.length); at < end;) {
+      const startMs = performance.now();
+      at += await target.write(ZEROS.subarray(0, Math.min(pieces * PIECE_BYTES, end - at)), at);
+      pieces = Math.max(1, Math.round(performance.now() - startMs));
+    }
+    await target.sync();
+  }
+}
