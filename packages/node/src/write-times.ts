@@ -3,7 +3,7 @@ const SHORT_MS = 1;
 /** A disk that was slow a moment ago may be so again: so many writes must have been short since. */
 const SHORT_WRITES_MIN = 16;
 /** Longer writes take their time on any disk. */
-const BLOCKING_BYTES_MAX: number = 64 << 10;
+const BLOCKING_BYTES_MAX: number = 256 << 10;
 
 /**
  * Knows how long the disk took for its latest durable writes, and so whether the next one may block the

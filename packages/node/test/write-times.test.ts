@@ -22,6 +22,6 @@ test("after a slow write the disk has to be quick again for a while", () => {
 });
 
 test("a long write never blocks", () => {
-  expect(timesAfter(...SHORT).mayBlock(65_536)).toBe(true);
-  expect(timesAfter(...SHORT).mayBlock(65_537)).toBe(false);
+  expect(timesAfter(...SHORT).mayBlock(262_144)).toBe(true);
+  expect(timesAfter(...SHORT).mayBlock(262_145)).toBe(false);
 });

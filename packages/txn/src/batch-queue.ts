@@ -250,7 +250,7 @@ export class BatchQueue {
         return { isPublished: this.#publish(timestamp, writer) };
       });
       if (applied !== undefined) return applied;
-      logSync.request();
+      logSync.requestSlices();
       await yieldTurn(clock);
       await space.reserveSlice(demand);
     }

@@ -7,6 +7,8 @@ import { type Publisher } from "./publisher.ts";
 const REPLICATED_DELAY_MS = 500;
 /** Or after so much: well before batches have to wait for room in memory. */
 const REPLICATED_BYTES: number = BUFFERED_BYTES_MAX >> 2;
+/** Log of an unfinished batch that is worth a write. For less, the batch would mostly wait for two writes at its end. */
+const SLICES_BYTES_MIN: number = 256 << 10;
 /** Pause before a log that found the disk full is asked to go on. */
 const PAUSE_MS = 100;
 /** Tries after which those who wait are told that nobody knows: five seconds. */
@@ -73,6 +75,11 @@ export class LogSync {
       this.#wasAlone = this.#waitingMost <= 1;
       this.#waitingMost = 0;
     });
+  }
+
+  /** As `request`, between two slices of a batch, for which nobody waits yet. */
+  requestSlices(): void {
+    if (this.#parts.wal.bufferedBytes >= SLICES_BYTES_MIN) this.request();
   }
 
   /** Whether one caller asks for one batch after the other: a single first one may be of many. */

@@ -129,6 +129,25 @@ test("the log may block for one caller who goes on and on, not for several, nor 
   expect(await kindsOf({ mayBlock: false }, 1)).toEqual([false]);
 });
 
+test.each([
+  { valueBytes: 10, writes: "one write", isSplit: false },
+  { valueBytes: 900, writes: "several writes", isSplit: true },
+])("a batch of 1,000 values of $valueBytes bytes takes $writes", ({ valueBytes, isSplit }) =>
+  withStore(
+    newStorage(),
+    async (store) => {
+      const value = "v".repeat(valueBytes);
+      await store.sync();
+      const before = store.stats().wal.groupCount;
+
+      await store.batch(Array.from({ length: 1000 }, (_, at) => put(`${at}`, value)));
+
+      expect(store.stats().wal.groupCount - before > 1).toBe(isSplit);
+    },
+    { store: { memoryBytes: 16 << 20, segmentBytes: 8 << 20 } },
+  ),
+);
+
 test("a store that is closed while batches wait for space answers them", async () => {
   const { state, onCall } = fullLog();
   const storage = newStorage();
