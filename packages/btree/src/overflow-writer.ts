@@ -96,7 +96,7 @@ export class OverflowWriter {
       const from = (this.#pagesDone + page) * OVERFLOW_PAGE_BYTES;
       const part = this.#bytes.subarray(from, from + OVERFLOW_PAGE_BYTES);
       writer.create(id, this.#view, part.length);
-      formatPage(this.#view, id, PAGE_OVERFLOW, part.length);
+      formatPage(this.#view, id, PAGE_OVERFLOW, OVERFLOW_PAGE_BYTES); // `create` has cleared the rest
       this.#view.u8.set(part, this.#view.base + PAGE_HEADER_BYTES);
     }
     writer.end();

@@ -1,3 +1,4 @@
+import { copyBytes } from "@kvs/btree";
 import {
   ByteReader,
   type ByteSlabs,
@@ -165,7 +166,9 @@ function writeMutationHead(
 ): void {
   writer.u8(value === undefined ? MUTATION_DELETE : MUTATION_PUT);
   writer.varint(tree);
-  writer.varBytes(key);
+  writer.varint(key.length);
+  const at = writer.claim(key.length);
+  copyBytes(writer.buffer, at, key, 0, key.length); // `set` would look at the key's buffer, which is in no cache
   if (value !== undefined) writer.varint(value.length);
 }
 

@@ -222,7 +222,7 @@ export class MiniTransaction extends ManyFields implements PageWriter {
     else this.#writeHead(undo);
     this.#opStart = this.ops.position;
     for (const extent of this.#picked) this.#use(extent);
-    this.#picked.length = 0;
+    while (this.#picked.length > 0) this.#picked.pop();
   }
 
   #beginNextRow(): void {
@@ -300,10 +300,9 @@ export class MiniTransaction extends ManyFields implements PageWriter {
   #append(kind: number, record: ByteWriter): void {
     const lsn = toPageLsn(this.#wal.append(kind, record.buffer, record.position));
     if (this.#isInBatch && !this.owner.isRun) this.#noteStart(this.#wal.lastStart);
-    for (const frame of this.#images) this.#pager.dirtied(frame, lsn);
-    for (const frame of this.#changed) this.#pager.dirtied(frame, lsn);
-    this.#images.length = 0;
-    this.#changed.length = 0;
+    // Setting the length of a list is a call out of the engine, and gives up its memory.
+    while (this.#images.length > 0) this.#pager.dirtied(this.#images.pop()!, lsn);
+    while (this.#changed.length > 0) this.#pager.dirtied(this.#changed.pop()!, lsn);
     if (this.#freed.length > 0) this.#giveBack(lsn);
     this.#guard.leave();
   }
