@@ -6,13 +6,13 @@ import { setTimeout as wait } from "node:timers/promises";
 import { Server } from "@kvs/server";
 import { EngineDatabases } from "@kvs/server/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { connectWith } from "../src/connect-with.ts";
 import { connect } from "../wiring/connect.ts";
 import { failureOf } from "./world.ts";
 
 const PATIENCE = { timeoutMs: 300_000, connectTimeoutMs: 300_000 };
 
-async function startServer(): Promise<string> {
-  const environment = createNodeEnvironment();
+async function startServer(environment = createNodeEnvironment()): Promise<string> {
   const server = await Server.start(environment, {
     databases: new EngineDatabases(environment),
     port: 0,
@@ -50,12 +50,20 @@ test("over real sockets: a value of 16 MiB there and back", async () => {
 });
 
 test("over real sockets: a value that takes seconds on a slow line is sent once", async () => {
-  const { port, hostname } = new URL(await startServer());
+  // Time passes with the line's bytes, so that a busy machine does not look like a line that has stopped.
+  let lineMs = 0;
+  const environment = createNodeEnvironment();
+  environment.clock.monotonicMs = () => lineMs;
+  const { port, hostname } = new URL(await startServer(environment));
   const slow = createServer((near) => {
     const far = connectTcp(Number(port), hostname);
     const brake = new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
-        void wait(chunk.length / 250).then(() => done(null, chunk)); // 250 kB a second
+        const delayMs = chunk.length / 250; // 250 kB a second
+        void wait(delayMs).then(() => {
+          lineMs += delayMs;
+          done(null, chunk);
+        });
       },
     });
     for (const socket of [near, far]) socket.on("error", () => undefined);
@@ -63,13 +71,15 @@ test("over real sockets: a value that takes seconds on a slow line is sent once"
   }).listen(0, hostname);
   await once(slow, "listening");
   onTestFinished(() => void slow.close());
-  const db = await connect(
+  const db = await connectWith(
+    environment,
     `kvs://${hostname}:${(slow.address() as AddressInfo).port}/app`,
     PATIENCE,
   );
 
   await db.kv.put("large", new Uint8Array(1 << 20)); // without numbers it would fail with its connection
 
+  expect(lineMs).toBeLessThan((2 << 20) / 250);
   await db.close();
 });
 
