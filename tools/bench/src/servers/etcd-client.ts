@@ -1,8 +1,7 @@
 import { type ChildProcess, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { type Interface, createInterface } from "node:readline";
+import { createInterface } from "node:readline";
 import { ensureFile, ensureProgram } from "../debian.ts";
 import { endChild, startChild } from "./child-process.ts";
 import { GRPC_QUIET } from "./etcd-cluster.ts";
@@ -35,7 +34,7 @@ export interface EtcdAnswer {
 /** One client of etcd, the one in Go, in a process of its own. */
 export class EtcdClient {
   readonly #process: ChildProcess;
-  readonly #answers: Interface;
+  readonly #answers: AsyncIterator<string>;
 
   /** @param program What {@link buildEtcdClient} made. */
   constructor(program: string, endpoints: readonly string[]) {
@@ -43,17 +42,15 @@ export class EtcdClient {
       stdio: ["pipe", "pipe", "inherit"],
       env: { ...process.env, ...GRPC_QUIET },
     });
-    this.#answers = createInterface({ input: this.#process.stdout! });
+    this.#answers = createInterface({ input: this.#process.stdout! })[Symbol.asyncIterator]();
   }
 
   /** Has a sample taken; one at a time. @throws Error if the client ended instead. */
   async sample(request: EtcdRequest): Promise<EtcdAnswer> {
-    const answered = once(this.#answers, "line");
-    const ended = once(this.#answers, "close").then(() => undefined);
     this.#process.stdin!.write(`${JSON.stringify(request)}\n`);
-    const line = await Promise.race([answered, ended]);
-    if (line === undefined) throw new Error("the client of etcd ended without an answer");
-    return JSON.parse((line as [string])[0]) as EtcdAnswer;
+    const line = await this.#answers.next();
+    if (line.done === true) throw new Error("the client of etcd ended without an answer");
+    return JSON.parse(line.value) as EtcdAnswer;
   }
 
   async close(): Promise<void> {
