@@ -14,6 +14,7 @@ export abstract class ManyFields {
   }
 }
 
+/** Shared by the whole process, as the layouts are. No result depends on it. */
 const PLACEHOLDERS = new WeakMap<object, object | undefined>();
 /** More than any class has. Fields that are defined by name stay fast up to 128. */
 const PLACEHOLDER_FIELDS = 64;

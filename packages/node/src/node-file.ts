@@ -278,7 +278,7 @@ class NodeFile extends ManyFields implements File {
         if (blocks) done += this.#notEmpty(writeSync(fd, rest, 0, rest.length, at));
         else done += await this.#write(fd, rest, at);
       }
-      times.note(performance.now() - startMs);
+      times.note(performance.now() - startMs, source.length);
     } catch (error) {
       const known = fromSystemError(error, this.#fault("write"));
       // A full disk fails before anything is sent to it. Had it failed the sync all the same, then

@@ -1,5 +1,5 @@
 /**
- * Zeros between two syncs: a sync of another file on the same disk waits for these, too. 2 MiB take some 2 ms. They are
+ * Zeros between two syncs: a sync of another file on the same disk waits for these, too. They are
  * never written to, so the system needs no memory for them.
  */
 const ZEROS: Uint8Array = new Uint8Array(2 << 20);

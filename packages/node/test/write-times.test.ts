@@ -3,7 +3,7 @@ import { WriteTimes } from "../src/write-times.ts";
 
 function timesAfter(...ms: number[]): WriteTimes {
   const times = new WriteTimes();
-  for (const time of ms) times.note(time);
+  for (const time of ms) times.note(time, 100);
   return times;
 }
 
@@ -21,7 +21,16 @@ test("after a slow write the disk has to be quick again for a while", () => {
   expect(timesAfter(...SHORT, 5, ...SHORT).mayBlock(100)).toBe(true);
 });
 
-test("a long write never blocks", () => {
-  expect(timesAfter(...SHORT).mayBlock(262_144)).toBe(true);
-  expect(timesAfter(...SHORT).mayBlock(262_145)).toBe(false);
+test.each([
+  { bytes: 100, ms: 0.001, bytesMax: 65_536 },
+  { bytes: 100_000, ms: 0.5, bytesMax: 200_000 },
+  { bytes: 100_000, ms: 0, bytesMax: 262_144 },
+  { bytes: 100_000, ms: 20, bytesMax: 65_536 },
+])("after $bytes bytes in $ms ms, up to $bytesMax bytes may block", ({ bytes, ms, bytesMax }) => {
+  const times = new WriteTimes();
+
+  times.note(ms, bytes);
+  for (const time of SHORT) times.note(time, 100);
+
+  expect([times.mayBlock(bytesMax), times.mayBlock(bytesMax + 1)]).toEqual([true, false]);
 });
