@@ -195,6 +195,7 @@ class NodeFile extends ManyFields implements File {
     const target: ZeroTarget = {
       write: (zeros, position) => this.#write(this.#fd, zeros, position),
       sync: () => this.#syncs.sync(),
+      loggedBytes: () => this.#writeTimes.writtenBytes,
     };
     return this.#call("allocate", () => {
       this.#checkWritable("allocate");

@@ -5,17 +5,21 @@
 const ZEROS: Uint8Array = new Uint8Array(2 << 20);
 /** The shortest write, and what a write takes on for each millisecond of the one before. */
 const PIECE_BYTES: number = 128 << 10;
+/** Zeros for each byte that was logged meanwhile. A log needs two, for it begins its next segment half way through one. */
+const LEAD_FACTOR = 8;
 
 /** The calls of a file that `fillWithZeros` needs. */
 export interface ZeroTarget {
   /** Answers how many bytes were written, one at least. */
   write(zeros: Uint8Array, position: number): Promise<number>;
   sync(): Promise<void>;
+  /** Bytes of all durable writes to its disk so far. */
+  loggedBytes(): number;
 }
 
 /**
  * Makes [from, to) durable zeros, in short writes. Each waits for a turn of the event loop, so they grow with the
- * turns' length.
+ * turns' length, and with what the logs write meanwhile.
  *
  * Decision, with the measured gain: docs/decisions/0108-zeros-in-short-writes.md.
  */
@@ -24,8 +28,10 @@ export async function fillWithZeros(target: ZeroTarget, from: number, to: number
   for (let at = from; at < to;) {
     for (const end = Math.min(to, at + ZEROS.length); at < end;) {
       const startMs = performance.now();
+      const logged = target.loggedBytes();
       at += await target.write(ZEROS.subarray(0, Math.min(pieces * PIECE_BYTES, end - at)), at);
-      pieces = Math.max(1, Math.round(performance.now() - startMs));
+      const lead = (LEAD_FACTOR * (target.loggedBytes() - logged)) / PIECE_BYTES;
+      pieces = Math.round(Math.max(1, performance.now() - startMs, lead));
     }
     await target.sync();
   }

@@ -15,10 +15,20 @@ test("a write may block once the disk was quick for a while", () => {
   expect(timesAfter(...SHORT).mayBlock(100)).toBe(true);
 });
 
-test("after a slow write the disk has to be quick again for a while", () => {
-  expect(timesAfter(...SHORT, 5).mayBlock(100)).toBe(false);
-  expect(timesAfter(...SHORT, 5, ...SHORT.slice(1)).mayBlock(100)).toBe(false);
-  expect(timesAfter(...SHORT, 5, ...SHORT).mayBlock(100)).toBe(true);
+test("after it has hung, the disk has to be quick again for a while", () => {
+  expect(timesAfter(...SHORT, 5000).mayBlock(100)).toBe(false);
+  expect(timesAfter(...SHORT, 5000, ...SHORT.slice(1)).mayBlock(100)).toBe(false);
+  expect(timesAfter(...SHORT, 5000, ...SHORT).mayBlock(100)).toBe(true);
+});
+
+test("a short delay costs a write for each of its milliseconds, and delays add up", () => {
+  expect(timesAfter(...SHORT, 2.5, 0.1, 0.1).mayBlock(100)).toBe(false);
+  expect(timesAfter(...SHORT, 2.5, 0.1, 0.1, 0.1).mayBlock(100)).toBe(true);
+  expect(timesAfter(...SHORT, 2.5, 0.1, 2.5, 0.1, 0.1, 0.1).mayBlock(100)).toBe(false);
+});
+
+test("the bytes of all writes are counted", () => {
+  expect(timesAfter(0.1, 5, 0.1).writtenBytes).toBe(300);
 });
 
 test.each([

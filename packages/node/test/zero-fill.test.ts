@@ -4,7 +4,7 @@ import { fillWithZeros } from "../src/zero-fill.ts";
 const KIB = 1024;
 
 /** The calls for so many KiB: the KiB of each write, and "sync". */
-async function callsFor(kib: number, writeMs: number, writtenMax = Infinity) {
+async function callsFor(kib: number, { writeMs = 0, loggedKib = 0, writtenMax = Infinity }) {
   const calls: (number | "sync")[] = [];
   let nowMs = 0;
   let end = 7;
@@ -18,21 +18,41 @@ async function callsFor(kib: number, writeMs: number, writtenMax = Infinity) {
     nowMs += writeMs;
     return count;
   };
-  await fillWithZeros({ write, sync: async () => void calls.push("sync") }, end, end + kib * KIB);
+  const sync = async () => void calls.push("sync");
+  const loggedBytes = () => calls.length * loggedKib * KIB;
+  await fillWithZeros({ write, sync, loggedBytes }, end, end + kib * KIB);
   return calls;
 }
 
 test("zeros go in writes of 128 KiB, with a sync after 2 MiB and at the end", async () => {
   const first = Array.from({ length: 16 }, () => 128);
 
-  expect(await callsFor(2200, 0.1)).toEqual([...first, "sync", 128, 24, "sync"]);
+  expect(await callsFor(2200, { writeMs: 0.1, loggedKib: 16 })).toEqual([
+    ...first,
+    "sync",
+    128,
+    24,
+    "sync",
+  ]);
 });
 
 test("writes grow with the turns that they wait for, up to 2 MiB", async () => {
-  expect(await callsFor(2048, 5)).toEqual([128, 640, 640, 640, "sync"]);
-  expect(await callsFor(4097, 900)).toEqual([128, 1920, "sync", 2048, "sync", 1, "sync"]);
+  expect(await callsFor(2048, { writeMs: 5 })).toEqual([128, 640, 640, 640, "sync"]);
+  expect(await callsFor(4097, { writeMs: 900 })).toEqual([
+    128,
+    1920,
+    "sync",
+    2048,
+    "sync",
+    1,
+    "sync",
+  ]);
+});
+
+test("writes stay ahead of a busy log", async () => {
+  expect(await callsFor(2048, { loggedKib: 128 })).toEqual([128, 1024, 896, "sync"]);
 });
 
 test("a write that is cut short is continued", async () => {
-  expect(await callsFor(250, 0, 100 * KIB)).toEqual([100, 100, 50, "sync"]);
+  expect(await callsFor(250, { writtenMax: 100 * KIB })).toEqual([100, 100, 50, "sync"]);
 });
