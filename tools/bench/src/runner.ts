@@ -134,8 +134,7 @@ class MeasureRun {
     const measure = this.#measure;
     const ours: Sample[] = [];
     const theirs: Sample[] = [];
-    await this.#warmUp(measure);
-    await this.#warmUp(peer);
+    await this.#warmUp(measure, peer);
     for (const { side } of alternate(this.#pairs)) {
       if (side === "ours") ours.push(await this.#sample(measure));
       else theirs.push(await this.#sample(peer));
@@ -161,14 +160,15 @@ class MeasureRun {
   }
 
   /** A quick run shows that everything works, warm or not. */
-  async #warmUp(contender: Contender): Promise<void> {
-    if (!this.#options.isQuick) await this.#sample(contender, true);
+  async #warmUp(...contenders: readonly Contender[]): Promise<void> {
+    if (this.#options.isQuick) return;
+    // No row pays for the garbage of the one before. Any later collection would undo the warm-up of the
+    // clients in this process: V8 drops the code that was compiled for classes without instances.
+    globalThis.gc?.();
+    for (const contender of contenders) await this.#sample(contender, true);
   }
 
   async #sample(contender: Contender, isWarmUp = false): Promise<Sample> {
-    // No row pays for the garbage of the one before. A collection before each sample would undo the warm-up of the
-    // clients in this process: V8 drops the code that was compiled for classes without instances.
-    if (isWarmUp) globalThis.gc?.();
     if (this.#measure.beginsQuiet === true && !this.#options.isQuick) await untilQuiet();
     return contender.run(this.#context(isWarmUp));
   }

@@ -29,7 +29,7 @@ const openOneEtcd = openEtcd(1);
 const openWithThread = openKvsForMany("on");
 const openWithoutThread = openKvsForMany("off");
 const TRANSACTIONS = 20_000;
-/** Five pairs vary by more than the 5 % that roles and audit may cost. Many short ones see the same machine. */
+/** Five pairs cannot tell a difference of 5 %. Many short ones see the same machine. */
 const CLOSE_PAIRS = 41;
 
 /** The server as a process of its own, over loopback, with one client in this process. */
@@ -60,8 +60,8 @@ export const serverSuite: Suite = {
     auditedPuts(),
     overTls("get", 60_000),
     overTls("put", 20_000),
-    latency("get", 2500),
-    latency("put", 1500),
+    latency("get", 1000),
+    latency("put", 500),
     cpuMicros("get", 200_000),
     cpuMicros("put", 100_000),
     mainThreadMicros(),
@@ -170,6 +170,7 @@ function latency(operation: KeyLoad["operation"], operations: number): Measure {
     operation,
     callers: 1,
     operations,
+    samples: CLOSE_PAIRS,
     open: openKvs,
     peers: { etcd: openOneEtcd, redis: openRedis },
     figureOf: ({ p50 }) => p50,
