@@ -3,11 +3,13 @@ import { type Database } from "@kvs/protocol";
 import { Store } from "@kvs/txn";
 import { findStoppedNode } from "@kvs/server";
 import { findDifference, rowsOf } from "@kvs/simulator-tool";
-import { type Fleet, NODES, PATIENCE_MS, WITNESS } from "./fleet.ts";
+import { type Fleet, NODES, type NodeName, PATIENCE_MS, WITNESS } from "./fleet.ts";
 
 /** Keys that clients remove: a request that was given up may still do so, late. */
 const REMOVED_KEYS = "gone-";
 const CHECK_MEMORY_BYTES: number = 64 << 20;
+/** A new cluster has written all that it knows of its members before it was stopped so often. */
+const STOPS_MAX = 5;
 
 /** What databases held when their clients had gone: it stays, whatever happens to the cluster afterwards. */
 export class KeptData {
@@ -53,33 +55,53 @@ async function versionsOf({ kv }: Database): Promise<Map<string, number>> {
   return versions;
 }
 
+/** What the store of a stopped node holds. */
+interface Replica {
+  readonly name: NodeName;
+  /** The timestamp of its newest write. */
+  readonly newestTs: number;
+  readonly rows: ReadonlyMap<string, number>;
+  readonly damage: readonly string[];
+}
+
 /**
  * Ends all nodes in good order, and compares their stores, row by row with their versions.
+ *
+ * A leader also writes without clients, for example that a member has joined, and two nodes commit that after the
+ * third has stopped. Stores that end at different writes cannot be compared, so the nodes run and stop once more.
  *
  * @returns What is wrong.
  */
 export async function compareReplicas(fleet: Fleet): Promise<string[]> {
-  if (!(await fleet.settle())) return ["healed nodes do not come to the same state"];
-  const leader = await fleet.findLeader();
-  // Whoever follows goes first: then nothing is decided any more that others would not hear of.
-  for (const name of NODES) if (name !== leader) await fleet.stop(name);
-  await fleet.stop(leader);
-  const violations: string[] = [];
-  let first: ReadonlyMap<string, number> | undefined;
-  for (const name of NODES) {
-    const environment = createNodeEnvironment();
-    const { store: options } = await findStoppedNode(environment, fleet.folderOf(name));
-    await using store = await Store.open(environment, {
-      ...options,
-      memoryBytes: CHECK_MEMORY_BYTES,
-    });
-    for (const { message } of await store.check()) violations.push(`${name}: ${message}`);
-    const rows = await rowsOf(store);
-    first ??= rows;
-    const difference = findDifference(first, rows);
-    if (difference !== undefined) {
-      violations.push(`${NODES[0]} and ${name} differ in ${difference}`);
-    }
+  for (let stops = 1; ; stops++) {
+    if (!(await fleet.settle())) return ["healed nodes do not come to the same state"];
+    const leader = await fleet.findLeader();
+    for (const name of NODES) if (name !== leader) await fleet.stop(name);
+    await fleet.stop(leader);
+    const replicas = await Promise.all(NODES.map((name) => readReplica(fleet, name)));
+    const damage = replicas.flatMap((replica) => replica.damage);
+    const ends = replicas.map(({ newestTs }) => newestTs);
+    if (new Set(ends).size === 1) return [...damage, ...findDifferences(replicas)];
+    if (damage.length > 0) return damage;
+    if (stops === STOPS_MAX) return [`stores keep ending at different writes: ${ends.join(", ")}`];
+    await fleet.mend();
   }
-  return violations;
+}
+
+async function readReplica(fleet: Fleet, name: NodeName): Promise<Replica> {
+  const environment = createNodeEnvironment();
+  const { store: options } = await findStoppedNode(environment, fleet.folderOf(name));
+  await using store = await Store.open(environment, {
+    ...options,
+    memoryBytes: CHECK_MEMORY_BYTES,
+  });
+  const damage = (await store.check()).map(({ message }) => `${name}: ${message}`);
+  return { name, newestTs: store.publishedTs, rows: await rowsOf(store), damage };
+}
+
+function findDifferences([first, ...others]: readonly Replica[]): string[] {
+  return others.flatMap(({ name, rows }) => {
+    const key = findDifference(first!.rows, rows);
+    return key === undefined ? [] : [`${first!.name} and ${name} differ in ${key}`];
+  });
 }
