@@ -1,6 +1,7 @@
 import type { Clock, Random } from "@kvs/env";
 
 const HEX = "0123456789abcdef";
+const HYPHEN = 0x2d;
 const UUID_BYTES = 16;
 /** Ids whose random bytes are drawn at once. The system call costs more than the rest of the work. */
 const POOL_IDS = 64;
@@ -14,6 +15,8 @@ export class UuidSource {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #pool = new Uint8Array(POOL_IDS * UUID_BYTES);
+  /** The characters of the latest id. */
+  readonly #codes: number[] = [];
   #used = POOL_IDS;
 
   constructor(clock: Clock, random: Random) {
@@ -31,7 +34,7 @@ export class UuidSource {
     writeTime(bytes, this.#clock.wallMs());
     bytes[6] = 0x70 | (bytes[6]! & 0x0f);
     bytes[8] = 0x80 | (bytes[8]! & 0x3f);
-    return format(bytes);
+    return format(bytes, this.#codes);
   }
 }
 
@@ -44,11 +47,12 @@ function writeTime(bytes: Uint8Array, ms: number): void {
   bytes[5] = ms;
 }
 
-function format(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < UUID_BYTES; at++) {
-    if (at === 4 || at === 6 || at === 8 || at === 10) text += "-";
-    text += HEX[bytes[at]! >>> 4]! + HEX[bytes[at]! & 15]!;
+/** Makes the text in one piece. Added up from its digits, it would be a chain of strings that its first reader has to join. */
+function format(bytes: Uint8Array, codes: number[]): string {
+  for (let at = 0, to = 0; at < UUID_BYTES; at++) {
+    if (at === 4 || at === 6 || at === 8 || at === 10) codes[to++] = HYPHEN;
+    codes[to++] = HEX.charCodeAt(bytes[at]! >>> 4);
+    codes[to++] = HEX.charCodeAt(bytes[at]! & 15);
   }
-  return text;
+  return String.fromCharCode(...codes);
 }

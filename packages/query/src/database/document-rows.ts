@@ -435,7 +435,7 @@ export class DocumentRows {
     const add = (existing: VersionedValue | undefined): void => {
       const at = changes.length;
       if (existing !== undefined) throw duplicateId(collection, ids[at]!);
-      changes.push({ type: "put", key: keys[at]!, value: rows[at]!, before: undefined });
+      changes.push(new InsertedRow(keys[at]!, rows[at]!));
     };
     const addRest = async (): Promise<Evaluated> => {
       while (changes.length < keys.length) {
@@ -458,6 +458,22 @@ export class DocumentRows {
     if (session === undefined) return this.rows.write(keys, evaluate, number, call);
     const withRow = session.around(evaluate, () => ({ inserted: [...ids.entries()] }));
     return this.rows.write([...keys, session.key], withRow, number, call);
+  }
+}
+
+/**
+ * The change that stores a new document. It is no object literal, because V8 may come to make all objects of a literal
+ * in the old space, where they keep their rows until a full collection: docs/decisions/0037-fresh-maps.md.
+ */
+class InsertedRow {
+  readonly type = "put";
+  readonly before = undefined;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+
+  constructor(key: Uint8Array, value: Uint8Array) {
+    this.key = key;
+    this.value = value;
   }
 }
 
