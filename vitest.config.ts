@@ -1,11 +1,12 @@
-import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
 
-/** A number that follows from the commit, or `all`. Tests inherit it from the process that starts them. */
-const TURN = process.env["TEST_TURN"] ?? turnOfCommit();
-// Any other word would leave every case out.
-if (!/^(?:all|\d+)$/.test(TURN)) throw new Error(`TEST_TURN is "${TURN}": give a number, or "all"`);
+/** How many times as many seeds as usual are tried. */
+const SEEDS_FACTOR = process.env["TEST_SEEDS"] ?? "1";
+// Any other word would leave every seed out.
+if (!/^[1-9]\d*$/.test(SEEDS_FACTOR)) {
+  throw new Error(`TEST_SEEDS is "${SEEDS_FACTOR}": give a whole number from 1`);
+}
 
 /**
  * The tests of one package: `vitest run --config ../../vitest.config.ts`, started in its folder.
@@ -38,7 +39,6 @@ export default {
     // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
     env: {
       NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile"),
-      TEST_TURN: TURN,
     },
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
@@ -57,14 +57,10 @@ export default {
 } satisfies ViteUserConfig;
 
 /**
- * Whether this run tries a case of a long row, such as every byte of a file: it tries one in `turns`, and the commit
- * decides which. `TEST_TURN=all` tries every case, `TEST_TURN=3` those of one turn.
+ * The seeds of a test that repeats one experiment: 1 to `count`, the same on every commit. For a soak,
+ * `TEST_SEEDS=10` makes them ten times as many.
  */
-export function hasTurn(at: number, turns: number): boolean {
-  return TURN === "all" || at % turns === Number(TURN) % turns;
-}
-
-function turnOfCommit(): string {
-  const git = spawnSync("git", ["rev-parse", "HEAD"], { cwd: import.meta.dirname });
-  return String(git.status === 0 ? Number.parseInt(String(git.stdout).slice(0, 6), 16) : 0);
+export function seeds(count: number): number[] {
+  if (!Number.isInteger(count) || count < 1) throw new Error(`${count} seeds would try nothing`);
+  return Array.from({ length: count * Number(SEEDS_FACTOR) }, (_, at) => at + 1);
 }

@@ -2,16 +2,19 @@
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { expect } from "vitest";
+import { seeds } from "./vitest.config.ts";
 
 const FAST_CHECK = "node_modules/fast-check/lib/fast-check.js";
-const seed = Number(process.env["TEST_TURN"]);
 
-// Property tests get the seed of the commit, so that a failure comes again. `TEST_TURN=all` draws new ones.
-if (Number.isInteger(seed) && existsSync(FAST_CHECK)) {
+// Property tests have a fixed seed, so that every run tries the same values. A soak has another seed and more runs.
+if (existsSync(FAST_CHECK)) {
   const { configureGlobal } = (await import(pathToFileURL(FAST_CHECK).href)) as {
-    readonly configureGlobal: (parameters: { readonly seed: number }) => void;
+    readonly configureGlobal: (parameters: {
+      readonly seed: number;
+      readonly numRuns: number;
+    }) => void;
   };
-  configureGlobal({ seed });
+  configureGlobal({ seed: seeds(1).length, numRuns: seeds(100).length });
 }
 
 // `toEqual` walks through arrays of bytes element by element, several times. It is left to say where they differ.

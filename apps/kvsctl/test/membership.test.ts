@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 // The machine may be busy.
@@ -62,36 +61,33 @@ async function roles(at: string): Promise<Map<string, string>> {
   return new Map(members.map(({ name, role }) => [name, role]));
 }
 
-test.runIf(hasTurn(0, 2))(
-  "a server grows to three nodes, loses one, and is recovered from the last",
-  async () => {
-    const [one, two, three] = (await freePorts(3)) as [number, number, number];
-    await start("n1", one);
-    await run("n1", "put", "key", "value");
-    await grow("n2", two);
-    await grow("n3", three);
-    expect(await run("n3", "get", "key")).toBe("value");
+test("a server grows to three nodes, loses one, and is recovered from the last", async () => {
+  const [one, two, three] = (await freePorts(3)) as [number, number, number];
+  await start("n1", one);
+  await run("n1", "put", "key", "value");
+  await grow("n2", two);
+  await grow("n3", three);
+  expect(await run("n3", "get", "key")).toBe("value");
 
-    expect(await run("n1", "cluster", "remove", "n2")).toContain("n2 is no member any more");
-    await expect.poll(async () => [...(await roles("n1")).keys()]).toEqual(["n1", "n3"]);
-    await stop("n2");
-    await run("n1", "put", "key", "newer");
-    await stop("n3");
-    await stop("n1");
+  expect(await run("n1", "cluster", "remove", "n2")).toContain("n2 is no member any more");
+  await expect.poll(async () => [...(await roles("n1")).keys()]).toEqual(["n1", "n3"]);
+  await stop("n2");
+  await run("n1", "put", "key", "newer");
+  await stop("n3");
+  await stop("n1");
 
-    const recover = ["cluster", "recover", "--data-dir", "n3"];
-    expect(await run("", ...recover)).toMatch(/WARNING[^]*LOST FOR GOOD[^]*Nothing was changed/);
-    expect(await run("", ...recover, "--accept-loss")).toContain("Done: n3 is a cluster of one");
-    await start("n3", three);
-    expect(await run("n3", "get", "key")).toBe("newer");
-    expect([...(await roles("n3")).keys()]).toEqual(["n3"]);
+  const recover = ["cluster", "recover", "--data-dir", "n3"];
+  expect(await run("", ...recover)).toMatch(/WARNING[^]*LOST FOR GOOD[^]*Nothing was changed/);
+  expect(await run("", ...recover, "--accept-loss")).toContain("Done: n3 is a cluster of one");
+  await start("n3", three);
+  expect(await run("n3", "get", "key")).toBe("newer");
+  expect([...(await roles("n3")).keys()]).toEqual(["n3"]);
 
-    const flags = await flagsToJoin("n3");
-    const refused = await ServerProcess.run({
-      dataDir: join(folder, "n1"),
-      flags: ["--port", String(one), ...flags],
-    });
-    expect(refused.exitCode).toBe(1);
-    expect(refused.stderr).toContain("belong to another cluster than the one to join");
-  },
-);
+  const flags = await flagsToJoin("n3");
+  const refused = await ServerProcess.run({
+    dataDir: join(folder, "n1"),
+    flags: ["--port", String(one), ...flags],
+  });
+  expect(refused.exitCode).toBe(1);
+  expect(refused.stderr).toContain("belong to another cluster than the one to join");
+});

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { PAGE_BYTES, PAGE_LEAF, PAGE_TYPE_OFFSET } from "@kvs/pager";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 // The machine may be busy.
@@ -51,7 +50,7 @@ async function makeData(signal: "SIGTERM" | "SIGINT" | "SIGKILL"): Promise<void>
   await server.stop(signal);
 }
 
-test.each((["SIGTERM", "SIGINT", "SIGKILL"] as const).filter((_, at) => hasTurn(at, 3)))(
+test.each(["SIGTERM", "SIGINT", "SIGKILL"] as const)(
   "data survives %s, and is sound",
   async (signal) => {
     await makeData(signal);

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -88,7 +87,6 @@ test("the examples of the layers run in a folder of the reader's own", async () 
     const readme = await readFile(join(user, "node_modules", "@kvs", layer, "README.md"), "utf8");
     for (const [, example] of readme.matchAll(/^```ts\n(.*?)^```$/gms)) {
       const own = join(user, `${layer}-${++count}`);
-      if (!hasTurn(count, 7)) continue;
       await mkdir(own);
       await writeFile(join(own, "example.mts"), example!);
       const { stderr } = await run("node", ["--no-warnings", "example.mts"], { cwd: own }).catch(

@@ -4,7 +4,6 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { MongoMemoryReplSet, MongoMemoryServer } from "../src/index.ts";
 
 /** Each server that is no fork loads the sources anew, so the tests share one. It stays empty. */
@@ -146,64 +145,56 @@ async function madeValues(people: Collection): Promise<Document[]> {
   return [...(await people.find({}, { projection: { drawn, seen: 1 } }).toArray()), ...sampled];
 }
 
-test.runIf(hasTurn(1, 2))(
-  "a seed gives the same ids, times and numbers in a thread, in a process, and after a reset",
-  async () => {
-    await using set = await MongoMemoryReplSet.create({ seed: 7, ownProcess: true });
-    await using server = await MongoMemoryServer.create({ seed: 7 });
-    const people = await peopleAt(server);
-    await people.countDocuments(); // a read that draws nothing changes nothing
+test("a seed gives the same ids, times and numbers in a thread, in a process, and after a reset", async () => {
+  await using set = await MongoMemoryReplSet.create({ seed: 7, ownProcess: true });
+  await using server = await MongoMemoryServer.create({ seed: 7 });
+  const people = await peopleAt(server);
+  await people.countDocuments(); // a read that draws nothing changes nothing
 
-    const first = await madeValues(await peopleAt(set));
-    const second = await madeValues(people);
-    await server.reset();
-    const third = await madeValues(people);
-    await using fork = await set.fork();
-    const copy = await peopleAt(fork);
-    const continued = await madeValues(copy);
-    await fork.reset();
+  const first = await madeValues(await peopleAt(set));
+  const second = await madeValues(people);
+  await server.reset();
+  const third = await madeValues(people);
+  await using fork = await set.fork();
+  const copy = await peopleAt(fork);
+  const continued = await madeValues(copy);
+  await fork.reset();
 
-    expect([second, third]).toEqual([first, first]);
-    expect(await madeValues(copy)).toEqual(continued);
-    expect(first.find(({ seen }) => seen)!["seen"]).toEqual(new Date("2025-01-01T00:00:00.001Z"));
-    expect(await copy.distinct("at")).toEqual([new Date("2025-01-01T00:00:00.004Z")]);
-  },
-);
+  expect([second, third]).toEqual([first, first]);
+  expect(await madeValues(copy)).toEqual(continued);
+  expect(first.find(({ seen }) => seen)!["seen"]).toEqual(new Date("2025-01-01T00:00:00.001Z"));
+  expect(await copy.distinct("at")).toEqual([new Date("2025-01-01T00:00:00.004Z")]);
+});
 
-test.runIf(hasTurn(1, 2))(
-  "a set with a folder and users keeps both, and avoids a port that is taken",
-  async () => {
-    const dbPath = await temporaryFolder();
-    const extraUsers = [{ createUser: "ada", pwd: "x", database: "shop", roles: ["read"] }];
-    const set = new MongoMemoryReplSet({
-      replSet: { count: 3, name: "rs0", auth: { enable: true, extraUsers } },
-      instanceOpts: [{ dbPath, port: empty.instanceInfo!.port }],
-    });
-    onTestFinished(async () => void (await set.stop()));
-    const peopleAs = async (username: string, password: string): Promise<Collection> =>
-      (await connect(set.getUri("shop"), { auth: { username, password } }))
-        .db()
-        .collection("people");
+test("a set with a folder and users keeps both, and avoids a port that is taken", async () => {
+  const dbPath = await temporaryFolder();
+  const extraUsers = [{ createUser: "ada", pwd: "x", database: "shop", roles: ["read"] }];
+  const set = new MongoMemoryReplSet({
+    replSet: { count: 3, name: "rs0", auth: { enable: true, extraUsers } },
+    instanceOpts: [{ dbPath, port: empty.instanceInfo!.port }],
+  });
+  onTestFinished(async () => void (await set.stop()));
+  const peopleAs = async (username: string, password: string): Promise<Collection> =>
+    (await connect(set.getUri("shop"), { auth: { username, password } })).db().collection("people");
 
-    await Promise.all([set.start(), set.waitUntilRunning()]);
-    const asRoot = await peopleAs("mongodb-memory-server-root", "rootuser");
-    await asRoot.db.client.withSession((session) =>
-      session.withTransaction(() => asRoot.insertOne({ name: "Ada" }, { session })),
-    );
-    await asRoot.db.client.close();
-    await set.stop({ doCleanup: false });
-    await set.start();
-    const asAda = await peopleAs("ada", "x");
+  await Promise.all([set.start(), set.waitUntilRunning()]);
+  const asRoot = await peopleAs("mongodb-memory-server-root", "rootuser");
+  await asRoot.db.client.withSession((session) =>
+    session.withTransaction(() => asRoot.insertOne({ name: "Ada" }, { session })),
+  );
+  await asRoot.db.client.close();
+  await set.stop({ doCleanup: false });
+  await set.start();
+  const asAda = await peopleAs("ada", "x");
 
-    expect(set.getUri()).toMatch(/^mongodb:\/\/127\.0\.0\.1:\d+\/\?replicaSet=rs0$/);
-    expect(await namesOf(asAda)).toEqual(["Ada"]);
-    await expect(asAda.insertOne({})).rejects.toMatchObject({ code: 13 });
-    await expect(namesOf(await peopleAt(set))).rejects.toMatchObject({ code: 13 });
-    await expect(set.servers[0]!.fork()).rejects.toThrow(/without dbPath and without auth/);
-    await set.stop({ doCleanup: true, force: true });
-    expect([set.state, set.servers, existsSync(dbPath)]).toEqual(["stopped", [], false]);
-  },
-);
+  expect(set.getUri()).toMatch(/^mongodb:\/\/127\.0\.0\.1:\d+\/\?replicaSet=rs0$/);
+  expect(await namesOf(asAda)).toEqual(["Ada"]);
+  await expect(asAda.insertOne({})).rejects.toMatchObject({ code: 13 });
+  await expect(namesOf(await peopleAt(set))).rejects.toMatchObject({ code: 13 });
+  await expect(set.servers[0]!.fork()).rejects.toThrow(/without dbPath and without auth/);
+  await set.stop({ doCleanup: true, force: true });
+  expect([set.state, set.servers, existsSync(dbPath)]).toEqual(["stopped", [], false]);
+});
 
 test("what cannot be served is refused by name", async () => {
   const dbPath = await temporaryFolder();

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "@kvs/client";
 import { expect, test, vi } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { parse } from "yaml";
 import { loadConfig } from "../src/index.ts";
 import { SERVER_MAIN } from "../src/testing/server-process.ts";
@@ -90,7 +89,7 @@ const canMount = spawnSync("unshare", [...WITH_HOSTS, "/dev/null", "true"]).stat
 if (!canMount)
   console.log("skipped: nodes as of Compose, for no name of a host can be made (unshare)");
 
-test.runIf(canMount && hasTurn(0, 2))(
+test.runIf(canMount)(
   "nodes wait until the names of all are known, survive one, and find it at another address",
   async () => {
     await using cluster = await ComposeCluster.create();

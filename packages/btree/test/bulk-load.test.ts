@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Random, createRandom } from "@kvs/env";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { BulkLoad } from "../src/bulk-load.ts";
 import { Descent } from "../src/descent.ts";
 import { hasKey, lowerBound } from "../src/search.ts";
@@ -67,8 +67,7 @@ const SHAPES: readonly [name: string, DrawBytes, DrawBytes][] = [
 
 for (const [name, drawKey, drawValue] of SHAPES) {
   test(`a loaded tree is sound and has all rows: ${name}`, async () => {
-    for (let seed = 1; seed <= 20; seed++) {
-      if (!hasTurn(seed, 4)) continue;
+    for (const seed of seeds(5)) {
       const random = createRandom(seed);
       const count = [0, 1, 2, 3, 40, 300, 3000][seed % 7]!;
       const rows = drawRows(random, count, drawKey, drawValue);

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { createRandom } from "@kvs/env";
 import { type PageId, PageMiss } from "@kvs/pager";
-import { hasTurn } from "../../../vitest.config.ts";
 import { MemoryPages } from "./memory-pages.ts";
 import { TestTree, drawKey, drawValue, utf8 } from "./test-tree.ts";
 
@@ -66,7 +65,6 @@ test("a miss at any point of any operation changes nothing of the result", () =>
   expect(expected.fetches).toBeGreaterThan(400);
 
   for (let at = 0; at < expected.fetches; at++) {
-    if (!hasTurn(at, 5)) continue;
     const outcome = play(at);
     expect(outcome.fetches).toBeGreaterThan(expected.fetches);
     expect(outcome.seen).toEqual(expected.seen);

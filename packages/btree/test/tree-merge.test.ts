@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createRandom, shuffle } from "@kvs/env";
 import { type PageId } from "@kvs/pager";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { Descent } from "../src/descent.ts";
 import { positionsOf } from "../src/page-check.ts";
 import { childAt, entryCount, pageLevel, prefixLength, usedBytes } from "../src/tree-page.ts";
@@ -9,7 +9,6 @@ import { MemoryPages } from "./memory-pages.ts";
 import { TestTree, utf8 } from "./test-tree.ts";
 
 const KEYS = Array.from({ length: 1200 }, (_, at) => wideKey(at));
-const SEEDS = 60;
 
 /** So long that an interior page has room for few. */
 function wideKey(at: number, width = 200): Uint8Array {
@@ -52,8 +51,7 @@ test("the merges of a high tree need four frames", async () => {
 });
 
 test("an only child is merged when its parent got a sibling's children", async () => {
-  for (let seed = 1; seed <= 5; seed++) {
-    if (!hasTurn(seed, 5)) continue;
+  for (const seed of seeds(1)) {
     const random = createRandom(seed);
     const tree = highTree();
     const gone = new Set<number>();
@@ -112,8 +110,7 @@ function expectNothingToMerge(tree: TestTree, id: PageId, parentId: PageId): voi
 
 test("after a removal the row's leaf could not be one with its neighbour", () => {
   let onlyChildren = 0;
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(15)) {
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages({ hasTwins: false }));
     const width = 100 + random.below(170);

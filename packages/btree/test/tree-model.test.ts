@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Random, createRandom, pick } from "@kvs/env";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { MemoryPages, type MemoryPagesOptions } from "./memory-pages.ts";
 import { Model, TestTree, drawKey, drawValue, expectSameRows, visibleAt } from "./test-tree.ts";
 
@@ -91,8 +91,7 @@ function compareReads(random: Random, { tree, model, keys, version, horizon }: S
 }
 
 test("a small tree agrees with the model after every operation", async () => {
-  for (let seed = 1; seed <= 14; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(4)) {
     await walk({ seed, steps: 150, checkEvery: 1, pages: { comparesAll: true } });
   }
 });

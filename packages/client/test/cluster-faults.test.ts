@@ -1,6 +1,6 @@
 import { KvsError, type Random, pick, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type ClusterWorld, withCluster } from "./cluster-world.ts";
 import { Ledger } from "./ledger.ts";
 import { failureOf } from "./world.ts";
@@ -165,8 +165,8 @@ async function run(seed: number): Promise<string[]> {
 
 test("leaders that move, die, stand still: each write happens once, or not, or is said to be unknown", async () => {
   const violations: string[] = [];
-  for (let seed = 1; seed <= 12; seed++) {
-    if (hasTurn(seed, 3)) violations.push(...(await run(seed)));
+  for (const seed of seeds(4)) {
+    violations.push(...(await run(seed)));
   }
   expect(violations).toEqual([]);
 });

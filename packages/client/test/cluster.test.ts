@@ -1,6 +1,5 @@
 import { sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type ClientEvent } from "../src/client-status.ts";
 import { type NodeName, withCluster } from "./cluster-world.ts";
 import { Ledger } from "./ledger.ts";
@@ -195,7 +194,7 @@ test("a client is closed at once although a node owes it what it knows of the cl
   });
 });
 
-test.runIf(hasTurn(0, 2))("a rolling restart is not noticed", async () => {
+test("a rolling restart is not noticed", async () => {
   const ledger = new Ledger();
   await withCluster({ change: (database) => ledger.watch(database) }, async (world) => {
     const db = await world.connect();

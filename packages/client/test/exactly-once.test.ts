@@ -1,6 +1,5 @@
 import { isKvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type ConnectedDatabase } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
@@ -169,7 +168,7 @@ const DISTURBANCES = [
   ["leaders that stand still", 4, pauses],
 ] as const;
 
-test.each(DISTURBANCES.filter((_, at) => hasTurn(at, DISTURBANCES.length)))(
+test.each(DISTURBANCES)(
   "%s: every write happens once, and no caller sees an error",
   async (_, seed, disturb) => {
     expect(await run(seed, disturb)).toEqual([]);

@@ -2,7 +2,7 @@ import { type Environment, type Random, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { Ledger } from "./ledger.ts";
 import { type World, withServer } from "./world.ts";
 
@@ -95,10 +95,9 @@ function everything(simulation: Simulation, random: Random): void {
 const RESETS: FaultOptions = { disturb: resets, runMs: 500 };
 const DEATHS: FaultOptions = { disturb: deaths, runMs: 2000 };
 
-async function violationsOver(seeds: number, options: FaultOptions): Promise<string[]> {
+async function violationsOver(count: number, options: FaultOptions): Promise<string[]> {
   const violations: string[] = [];
-  for (let seed = 1; seed <= seeds; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(count)) {
     const outcome = await run(seed, options);
     violations.push(...outcome.violations.map((violation) => `seed ${seed}: ${violation}`));
   }
@@ -113,15 +112,12 @@ test("without faults every write happens once", async () => {
   expect(Object.keys(tally).toSorted()).toEqual(["done", "reads"]);
 });
 
-test.runIf(hasTurn(1, 2))(
-  "connections that break: each write happens once, or not, or is said to be unknown",
-  async () => {
-    expect(await violationsOver(8, RESETS)).toEqual([]);
-  },
-);
+test("connections that break: each write happens once, or not, or is said to be unknown", async () => {
+  expect(await violationsOver(3, RESETS)).toEqual([]);
+});
 
 test("a server that dies: each write happens once, or not, or is said to be unknown", async () => {
-  expect(await violationsOver(3, DEATHS)).toEqual([]);
+  expect(await violationsOver(1, DEATHS)).toEqual([]);
 });
 
 test("these faults lead to every kind of end", async () => {
@@ -132,14 +128,13 @@ test("these faults lead to every kind of end", async () => {
   expect(tally["reads"]).toBeGreaterThan(10);
 });
 
-test.runIf(hasTurn(1, 2))("any mixture of faults: the books agree", async () => {
-  expect(await violationsOver(4, { disturb: everything, runMs: 2500 })).toEqual([]);
+test("any mixture of faults: the books agree", async () => {
+  expect(await violationsOver(2, { disturb: everything, runMs: 2500 })).toEqual([]);
 });
 
 test("a connection that breaks at any moment of one exchange: the books agree", async () => {
   const violations: string[] = [];
   for (let step = 0; step < 120; step++) {
-    if (!hasTurn(step, 4)) continue;
     const outcome = await run(7, {
       disturb: (simulation) => {
         simulation.after(step * 0.06, () =>

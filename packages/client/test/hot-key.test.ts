@@ -1,6 +1,5 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type ConnectedDatabase } from "../src/connect-with.ts";
 import { type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
@@ -71,7 +70,7 @@ test("so are updates of one document, with its unique index and the change log",
     expect(steps).toEqual(NUMBERS.map((n) => [n - 1, n]));
   }));
 
-test.each((["kill", "stop"] as const).filter((_, at) => hasTurn(at, 2)))(
+test.each(["kill", "stop"] as const)(
   "each of them counts once if the leader ends meanwhile: %s",
   (end) =>
     withSlowCluster(20_000, async (db, world) => {

@@ -13,7 +13,6 @@ import {
   welcomeDocument,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { HELLO_ID } from "../src/channel.ts";
 import { connectWith } from "../src/connect-with.ts";
 import { ADMIN, withLogins } from "./login-world.ts";
@@ -127,7 +126,6 @@ test("no other order of first message, proof and request gets an answer", async 
 test("a proof that is cut short, as a text or as a frame, ends the connection", async () => {
   await withLogins({}, async (world) => {
     for (let length = 1; length < 190; length++) {
-      if (!hasTurn(length, 19)) continue;
       const [cutText, cutFrame] = [
         await Raw.open(world.environment),
         await Raw.open(world.environment),
@@ -165,7 +163,6 @@ test("a token opens a connection at once, earns no other, and is void with any c
       "PROTOCOL_HANDSHAKE",
     ]);
     for (let at = 0; at < token.length; at++) {
-      if (!hasTurn(at, 8)) continue;
       const changed = token.slice(0, at) + (token[at] === "A" ? "B" : "A") + token.slice(at + 1);
       expect((await tryToken(changed))[1]).toEqual(["challenge"]);
     }

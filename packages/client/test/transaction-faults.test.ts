@@ -10,7 +10,6 @@ import {
   validateHistory,
 } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type World, withServer } from "./world.ts";
 
 const KEYS = ["a", "b", "c"];
@@ -175,7 +174,7 @@ function pauses(world: World, random: Random): void {
 const FAULTS = { resets, kills, pauses };
 const SEEDS = Array.from({ length: 2 }, (_, seed) => seed + 1);
 
-test.each((["resets", "kills", "pauses"] as const).filter((_, at) => hasTurn(at, 3)))(
+test.each(["resets", "kills", "pauses"] as const)(
   "serializable over connections and servers that break (%s): no anomaly, real time included",
   async (fault) => {
     const tally: Record<string, number> = { ok: 0, fail: 0, info: 0 };

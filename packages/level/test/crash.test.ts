@@ -1,7 +1,6 @@
 import { type Environment, sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { StoreLevel } from "../src/index.ts";
 
 const SEEDS = 3;
@@ -21,36 +20,33 @@ interface Ledger {
   lives: number;
 }
 
-test.runIf(hasTurn(1, 2))(
-  "a batch over sublevels that was answered survives a power cut, and none is half there",
-  async () => {
-    let answered = 0;
-    let unanswered = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const ledger: Ledger = {
-        asked: new Set(),
-        answered: new Set(),
-        torn: [],
-        lost: [],
-        lives: 0,
-      };
-      const simulation = new Simulation({ seed });
-      const host = simulation.addHost("n1", { main: (environment) => live(environment, ledger) });
-      for (let life = 1; life < LIVES; life++) {
-        simulation.after(life * LIFE_MS + ((seed * 37) % 150), () => host.crash());
-        simulation.after(life * LIFE_MS + 200, () => host.restart());
-      }
-      await simulation.run({ untilMs: LIVES * LIFE_MS + 200 });
-
-      expect({ seed, torn: ledger.torn, lost: ledger.lost }).toEqual({ seed, torn: [], lost: [] });
-      expect(ledger.lives).toBe(LIVES);
-      answered += ledger.answered.size;
-      unanswered += ledger.asked.size - ledger.answered.size;
+test("a batch over sublevels that was answered survives a power cut, and none is half there", async () => {
+  let answered = 0;
+  let unanswered = 0;
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const ledger: Ledger = {
+      asked: new Set(),
+      answered: new Set(),
+      torn: [],
+      lost: [],
+      lives: 0,
+    };
+    const simulation = new Simulation({ seed });
+    const host = simulation.addHost("n1", { main: (environment) => live(environment, ledger) });
+    for (let life = 1; life < LIVES; life++) {
+      simulation.after(life * LIFE_MS + ((seed * 37) % 150), () => host.crash());
+      simulation.after(life * LIFE_MS + 200, () => host.restart());
     }
-    expect(answered).toBeGreaterThan(SEEDS * 50);
-    expect(unanswered).toBeGreaterThan(0);
-  },
-);
+    await simulation.run({ untilMs: LIVES * LIFE_MS + 200 });
+
+    expect({ seed, torn: ledger.torn, lost: ledger.lost }).toEqual({ seed, torn: [], lost: [] });
+    expect(ledger.lives).toBe(LIVES);
+    answered += ledger.answered.size;
+    unanswered += ledger.asked.size - ledger.answered.size;
+  }
+  expect(answered).toBeGreaterThan(SEEDS * 50);
+  expect(unanswered).toBeGreaterThan(0);
+});
 
 /** One life of the store: looks at what is there, then writes until the power fails. */
 async function live(environment: Environment, ledger: Ledger): Promise<void> {

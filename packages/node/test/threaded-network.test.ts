@@ -13,7 +13,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { NodeClock } from "../src/node-clock.ts";
 import { startWorker } from "../src/start-worker.ts";
 import { ThreadedNetwork } from "../src/threaded-network.ts";
@@ -54,7 +53,7 @@ describe("conformance", () => {
   let tls: NetworkTlsSubject | undefined;
   beforeAll(() => void (tls = makeTlsSubject()));
 
-  for (const { name, needsTls, run } of networkConformance().filter((_, at) => hasTurn(at, 6))) {
+  for (const { name, needsTls, run } of networkConformance()) {
     test.skipIf(needsTls === true && !hasOpenssl)(name, () => {
       const sides = { server: network, client: new WsNetwork(noTrace) };
       return run({ ...sides, clock: new NodeClock(), host: ADDRESS.host, ...(tls && { tls }) });
@@ -62,7 +61,7 @@ describe("conformance", () => {
   }
 });
 
-for (const name of OTHER_FILES.filter((_, at) => hasTurn(at, OTHER_FILES.length))) {
+for (const name of OTHER_FILES) {
   describe(name, async () => void (await import(`./${name}.test.ts?threaded`)));
 }
 
@@ -94,25 +93,22 @@ test.each([
   expect(served.frames[0]!.buffer.byteLength).toBe(sizes.frameBytes); // it has not kept its neighbours
 });
 
-test.runIf(hasTurn(1, 2))(
-  "floods share a bound, slow down nobody else for good, and give back what they held",
-  async () => {
-    const server = await loopback();
-    const floods: Recorder[] = [];
-    for (let at = 0; at < 16; at++) floods.push(await flood(server, 30, 40_000));
-    await expect.poll(() => receivedBy(floods)).toBeGreaterThan(7.5 * MIB);
+test("floods share a bound, slow down nobody else for good, and give back what they held", async () => {
+  const server = await loopback();
+  const floods: Recorder[] = [];
+  for (let at = 0; at < 16; at++) floods.push(await flood(server, 30, 40_000));
+  await expect.poll(() => receivedBy(floods)).toBeGreaterThan(7.5 * MIB);
 
-    const other = await flood(server, 100, 40_000);
-    other.connection.resume();
-    await other.until(({ frames }) => frames.length === 100);
-    expect(receivedBy(floods)).toBeLessThan(14 * MIB);
+  const other = await flood(server, 100, 40_000);
+  other.connection.resume();
+  await other.until(({ frames }) => frames.length === 100);
+  expect(receivedBy(floods)).toBeLessThan(14 * MIB);
 
-    for (const { connection } of floods) connection.close("discard");
-    await Promise.all(floods.map((each) => each.closed()));
-    const later = await flood(server, 30, 40_000);
-    await expect.poll(() => receivedBy([later])).toBeGreaterThan(0.9 * MIB);
-  },
-);
+  for (const { connection } of floods) connection.close("discard");
+  await Promise.all(floods.map((each) => each.closed()));
+  const later = await flood(server, 30, 40_000);
+  await expect.poll(() => receivedBy([later])).toBeGreaterThan(0.9 * MIB);
+});
 
 test("a connection counts against the limit while its frames wait, though its socket is gone", async () => {
   const released = Promise.withResolvers<void>();
@@ -224,10 +220,8 @@ test.each([
   expect(events).toEqual([{ error: expect.stringContaining("no path") }]);
 });
 
-test.runIf(hasTurn(1, 2))(
-  "a process ends once its listeners are closed, and with an error if the thread ends before",
-  async () => {
-    const program = `import { startWorker } from "${new URL("../src/start-worker.ts", import.meta.url).href}";
+test("a process ends once its listeners are closed, and with an error if the thread ends before", async () => {
+  const program = `import { startWorker } from "${new URL("../src/start-worker.ts", import.meta.url).href}";
     import { ThreadedNetwork } from "${new URL("../src/threaded-network.ts", import.meta.url).href}";
     let worker;
     const network = new ThreadedNetwork({}, (data) => (worker = startWorker("network-worker", data)));
@@ -239,12 +233,11 @@ test.runIf(hasTurn(1, 2))(
       await worker.terminate();
     });`;
 
-    const ended = promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
+  const ended = promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
 
-    await expect(ended).rejects.toMatchObject({
-      code: 1,
-      stdout: "it listens again\n",
-      stderr: expect.stringContaining("the network thread has ended: exit code 1"),
-    });
-  },
-);
+  await expect(ended).rejects.toMatchObject({
+    code: 1,
+    stdout: "it listens again\n",
+    stderr: expect.stringContaining("the network thread has ended: exit code 1"),
+  });
+});

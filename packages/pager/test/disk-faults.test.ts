@@ -1,7 +1,6 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import {
   PAGE_BITMAP,
   PAGE_BYTES,
@@ -59,39 +58,32 @@ test("every flipped bit of a page at rest is an error with its place, never an a
   expect(readPageSync(pager, toPageId(4))).toBe(4);
 });
 
-/** The start of a page has its fields: each run flips all of these bytes. */
-const FIELDS_BYTES = 128;
-
-test.runIf(hasTurn(1, 2))(
-  "every byte of a small page file flipped, header, bitmap, pages and free pages: right values or typed errors",
-  async () => {
-    const world = makeWorld();
-    const made = await openPager(world);
-    await made.grow(6);
-    for (let id = 3; id < 6; id++) await writePage(made, toPageId(id), id);
-    await made.attempt(() => {
-      made.requireFrames(1);
-      const frame = made.create(toPageId(2), view);
-      formatPage(view, toPageId(2), PAGE_BITMAP);
-      setBits(view, { first: 0, count: 6 }, true);
-      made.dirtied(frame, toPageLsn(1));
-    });
-    await made.flushBefore(toPageLsn(1));
-    await made.writeHeader({ ...HEADER, regionCount: 1 });
-    await made.writeHeader({ ...HEADER, regionCount: 1 });
-    await made.close();
-    for (let byte = 0; byte < 8 * PAGE_BYTES; byte += byte < 6 * PAGE_BYTES ? 1 : 64) {
-      const page = Math.floor(byte / PAGE_BYTES);
-      if (byte % PAGE_BYTES >= FIELDS_BYTES && !hasTurn(byte, 11)) continue;
-      const bit = 8 * byte + (byte % 8);
-      world.storage.flipBit(PATH, bit);
-      const outcome = await readEverything(world).catch((error: KvsError) => error.code);
-      world.storage.flipBit(PATH, bit);
-      // One copy of the header is enough, and free pages hold anything; all other bytes are noticed.
-      expect(outcome, `byte ${byte}`).toBe(page < 2 || page >= 6 ? "right" : "PAGER_CORRUPT_PAGE");
-    }
-  },
-);
+test("every byte of a small page file flipped, header, bitmap, pages and free pages: right values or typed errors", async () => {
+  const world = makeWorld();
+  const made = await openPager(world);
+  await made.grow(6);
+  for (let id = 3; id < 6; id++) await writePage(made, toPageId(id), id);
+  await made.attempt(() => {
+    made.requireFrames(1);
+    const frame = made.create(toPageId(2), view);
+    formatPage(view, toPageId(2), PAGE_BITMAP);
+    setBits(view, { first: 0, count: 6 }, true);
+    made.dirtied(frame, toPageLsn(1));
+  });
+  await made.flushBefore(toPageLsn(1));
+  await made.writeHeader({ ...HEADER, regionCount: 1 });
+  await made.writeHeader({ ...HEADER, regionCount: 1 });
+  await made.close();
+  for (let byte = 0; byte < 8 * PAGE_BYTES; byte += byte < 6 * PAGE_BYTES ? 1 : 64) {
+    const page = Math.floor(byte / PAGE_BYTES);
+    const bit = 8 * byte + (byte % 8);
+    world.storage.flipBit(PATH, bit);
+    const outcome = await readEverything(world).catch((error: KvsError) => error.code);
+    world.storage.flipBit(PATH, bit);
+    // One copy of the header is enough, and free pages hold anything; all other bytes are noticed.
+    expect(outcome, `byte ${byte}`).toBe(page < 2 || page >= 6 ? "right" : "PAGER_CORRUPT_PAGE");
+  }
+});
 
 async function readEverything(world: World): Promise<string> {
   const pager = await openExisting(world.environment);
@@ -336,7 +328,6 @@ test("whichever disk call fails, once or from then on, answers are right or type
 
   const codes = new Set<string>();
   for (let failing = 0; failing < calls; failing++) {
-    if (!hasTurn(failing, 3)) continue;
     for (const verdict of VERDICTS) {
       for (const isOnce of [true, false]) {
         const world = makeWorld();

@@ -1,7 +1,6 @@
 import { KvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { FreeSpace } from "../src/free-space.ts";
 import {
   BITMAP_BITS,
@@ -235,36 +234,33 @@ test("what bitmap pages say is what is free; a page of another type is corrupt",
   await expect(bad.space.load(1)).rejects.toThrow("PAGER_CORRUPT_PAGE");
 });
 
-test.runIf(hasTurn(1, 2))(
-  "used and free pages are an exact partition, whatever is taken and released",
-  () => {
-    forEachSeed({ seeds: 10, size: 200 }, ({ random, size }) => {
-      const subject = new Subject(2 + random.below(200));
-      const used = new Set<number>([0, 1]);
-      const runs: Extent<PageId>[] = [];
-      const most = random.chance(0.2) ? 20_000 : 30;
-      for (let step = 0; step < size; step++) {
-        if (random.chance(0.6)) {
-          const wanted = 1 + random.below(most);
-          const run = subject.take(wanted);
-          expect(run.count).toBeLessThanOrEqual(wanted);
-          expect(run.first + run.count).toBeLessThanOrEqual(subject.pageCount);
-          for (let id: number = run.first; id < run.first + run.count; id++) {
-            if (used.has(id)) throw new Error(`page ${id} was given out twice`);
-            used.add(id);
-          }
-          used.add(bitmapPageOf(run.first));
-          runs.push(run);
-        } else if (runs.length > 0) {
-          const [run] = runs.splice(random.below(runs.length), 1);
-          for (let id: number = run!.first; id < run!.first + run!.count; id++) used.delete(id);
-          subject.space.release(run!);
+test("used and free pages are an exact partition, whatever is taken and released", () => {
+  forEachSeed({ seeds: 10, size: 200 }, ({ random, size }) => {
+    const subject = new Subject(2 + random.below(200));
+    const used = new Set<number>([0, 1]);
+    const runs: Extent<PageId>[] = [];
+    const most = random.chance(0.2) ? 20_000 : 30;
+    for (let step = 0; step < size; step++) {
+      if (random.chance(0.6)) {
+        const wanted = 1 + random.below(most);
+        const run = subject.take(wanted);
+        expect(run.count).toBeLessThanOrEqual(wanted);
+        expect(run.first + run.count).toBeLessThanOrEqual(subject.pageCount);
+        for (let id: number = run.first; id < run.first + run.count; id++) {
+          if (used.has(id)) throw new Error(`page ${id} was given out twice`);
+          used.add(id);
         }
-        expect(subject.space.freePages).toBe(subject.pageCount - used.size);
+        used.add(bitmapPageOf(run.first));
+        runs.push(run);
+      } else if (runs.length > 0) {
+        const [run] = runs.splice(random.below(runs.length), 1);
+        for (let id: number = run!.first; id < run!.first + run!.count; id++) used.delete(id);
+        subject.space.release(run!);
       }
-    });
-  },
-);
+      expect(subject.space.freePages).toBe(subject.pageCount - used.size);
+    }
+  });
+});
 
 test("of a region that is yet to begin every page is free, its bitmap page too", () => {
   const subject = new Subject(BITMAP_BITS + 100);

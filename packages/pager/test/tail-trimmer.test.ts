@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { BITMAP_BITS, toPageId, toPageLsn } from "../src/index.ts";
 import { CountingLog, PATH, makeWorld, openPager, writePage } from "./fixture.ts";
 import { type CrashImage, LoggedPages, recoverAndCheck } from "./logged-pages.ts";
@@ -41,8 +41,7 @@ async function liveWithCrashes(seed: number): Promise<CrashImage[]> {
 }
 
 test("after a crash at any disk call of a file that shrinks and grows, redo finds its pages, and what was used is used", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(2)) {
     const images = await liveWithCrashes(seed);
     expect(images.length).toBeGreaterThan(120);
     for (const image of images) await recoverAndCheck(image);

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 
 import { ManyGroups } from "./many-groups.ts";
 
@@ -13,7 +12,7 @@ function hasAll(world: ManyGroups, count: number, without: readonly number[] = [
   return members.every(({ machines }) => machines[0]!.items.length === count);
 }
 
-test.runIf(hasTurn(0, 2))(
+test(
   "a group of 7 voters and 93 learners catches up, changes its leader and its members",
   async () => {
     const founders = { incoming: VOTERS, learners: LEARNERS };

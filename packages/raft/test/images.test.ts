@@ -7,7 +7,6 @@ import { type Environment, sleep } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import {
   DiskSnapshotStore,
   type EntryBatch,
@@ -168,7 +167,7 @@ class Pair {
   }
 }
 
-test.runIf(hasTurn(1, 2))(
+test(
   "an image that is larger than the memory allowed is made, sent and taken in, while writes go on",
   async () => {
     const pair = new Pair({ pieces: 48 });
@@ -267,34 +266,31 @@ test(
   TIMEOUT_MS,
 );
 
-test.runIf(hasTurn(0, 2))(
-  "a peer that is sent an image slowly catches up, however often the log is cut",
-  async () => {
-    const settings = { snapshotChunkBytes: 100, inflightMessagesMax: 1, messageMaxBytes: 1 };
-    const world = new DriverWorld({
-      seed: 3,
-      nodes: 3,
-      settings,
-      snapshotEntries: 10,
-      keptEntries: 0,
-    });
-    await world.runUntil("a leader", () => world.leader !== undefined);
-    const away = (world.leader!.id % 3) + 1;
-    world.crash(away);
-    let count = 0;
-    const write = async (forMs: number): Promise<void> => {
-      for (let left = forMs; left > 0; left -= 10) {
-        for (let at = 0; at < 3; at++) world.propose(`item ${count++}`);
-        await world.run(10);
-      }
-    };
-    await write(500);
-    world.restart(away);
-    await world.runUntil("it is back", () => world.members.has(away));
-    await write(3000);
+test("a peer that is sent an image slowly catches up, however often the log is cut", async () => {
+  const settings = { snapshotChunkBytes: 100, inflightMessagesMax: 1, messageMaxBytes: 1 };
+  const world = new DriverWorld({
+    seed: 3,
+    nodes: 3,
+    settings,
+    snapshotEntries: 10,
+    keptEntries: 0,
+  });
+  await world.runUntil("a leader", () => world.leader !== undefined);
+  const away = (world.leader!.id % 3) + 1;
+  world.crash(away);
+  let count = 0;
+  const write = async (forMs: number): Promise<void> => {
+    for (let left = forMs; left > 0; left -= 10) {
+      for (let at = 0; at < 3; at++) world.propose(`item ${count++}`);
+      await world.run(10);
+    }
+  };
+  await write(500);
+  world.restart(away);
+  await world.runUntil("it is back", () => world.members.has(away));
+  await write(3000);
 
-    const { node } = world.members.get(away)!;
-    expect(world.leader!.node.appliedIndex - node.appliedIndex).toBeLessThan(50);
-    expect(world.violations).toEqual([]);
-  },
-);
+  const { node } = world.members.get(away)!;
+  expect(world.leader!.node.appliedIndex - node.appliedIndex).toBeLessThan(50);
+  expect(world.violations).toEqual([]);
+});

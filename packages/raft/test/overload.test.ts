@@ -1,7 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { text } from "./counter.ts";
 import { ManyGroups } from "./many-groups.ts";
 
@@ -95,7 +94,7 @@ async function flood(flooding: Flood, rounds: number): Promise<number> {
   return mostBytes;
 }
 
-test.runIf(hasTurn(1, 2))(
+test(
   "a leader of 200 groups whose peers' disks hang refuses proposals, and holds no more than it may",
   async () => {
     const world = await ledByFirst();
@@ -118,7 +117,7 @@ test.runIf(hasTurn(1, 2))(
   TIMEOUT_MS,
 );
 
-test.runIf(hasTurn(1, 2))(
+test(
   "a peer that is cut off costs no memory, and gets from the log what it missed",
   async () => {
     const world = await ledByFirst();
@@ -138,7 +137,7 @@ test.runIf(hasTurn(1, 2))(
   TIMEOUT_MS,
 );
 
-test.runIf(hasTurn(0, 2))(
+test(
   "a follower whose disk is behind takes in no more than it may, and catches up",
   async () => {
     const world = await ledByFirst();

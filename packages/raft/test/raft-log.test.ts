@@ -3,7 +3,6 @@ import { runInNewContext } from "node:vm";
 import { AssertionFailure, type Random } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 
 import {
   type EntryBatch,
@@ -99,23 +98,20 @@ function checkAgainst(log: RaftLog, model: LogModel, random: Random): void {
   expect(index).toBeLessThanOrEqual(to + 1);
 }
 
-test.runIf(hasTurn(0, 2))(
-  "the log is what two arrays would be, whatever is in memory and what in the store",
-  () => {
-    forEachSeed({ seeds: 200, size: 80 }, ({ random, size }) => {
-      const { log, store } = newLog();
-      const model = new LogModel();
-      for (let step = 0; step < size; step++) {
-        operate(log, store, model, random);
-        checkAgainst(log, model, random);
-      }
-      // What was written is what a restart finds.
-      const { cutFrom, entries } = log.takeUnhanded();
-      store.write({ hardState: undefined, newBase: undefined, cutFrom, entries });
-      checkAgainst(new RaftLog(store.image(), store), model, random);
-    });
-  },
-);
+test("the log is what two arrays would be, whatever is in memory and what in the store", () => {
+  forEachSeed({ seeds: 200, size: 80 }, ({ random, size }) => {
+    const { log, store } = newLog();
+    const model = new LogModel();
+    for (let step = 0; step < size; step++) {
+      operate(log, store, model, random);
+      checkAgainst(log, model, random);
+    }
+    // What was written is what a restart finds.
+    const { cutFrom, entries } = log.takeUnhanded();
+    store.write({ hardState: undefined, newBase: undefined, cutFrom, entries });
+    checkAgainst(new RaftLog(store.image(), store), model, random);
+  });
+});
 
 test("what was cut off while its write was under way is not durable", () => {
   const { log } = newLog();

@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 
 import { chaos, hostsBut, powerCuts } from "./driver-chaos.ts";
 import { text } from "./counter.ts";
@@ -220,17 +220,15 @@ function others(world: DriverWorld): string[] {
 test(
   "clusters of drivers keep all promises under crashes, partitions and pauses, and heal",
   async () => {
-    const seeds = Number(process.env["KVS_RAFT_DRIVER_SEEDS"] ?? 12);
     let reads = 0;
-    for (let seed = 1; seed <= seeds; seed++) {
-      if (!hasTurn(seed, 3)) continue;
+    for (const seed of seeds(4)) {
       const world = await chaos({ seed });
       expect(world.violations, `seed ${seed}\n${world.describe()}`).toEqual([]);
       expect(world.failures, `seed ${seed}`).toEqual([]);
       expect(world.acked.size).toBeGreaterThan(5);
       reads += world.reads;
     }
-    expect(reads).toBeGreaterThan(seeds);
+    expect(reads).toBeGreaterThan(12);
   },
   TIMEOUT_MS,
 );
@@ -238,8 +236,7 @@ test(
 test(
   "power cuts of all hosts at once lose nothing that was acknowledged",
   async () => {
-    for (let seed = 1; seed <= 4; seed++) {
-      if (!hasTurn(seed, 2)) continue;
+    for (const seed of seeds(2)) {
       const world = await powerCuts({ seed });
       expect(world.violations, `seed ${seed}`).toEqual([]);
       expect(world.failures, `seed ${seed}`).toEqual([]);

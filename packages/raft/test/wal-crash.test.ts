@@ -2,7 +2,6 @@ import { AssertionFailure, createRandom, type Random } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { drawWrite, LogModel } from "../src/conformance/log-model.ts";
 import { LogReader } from "../src/conformance/log-store-conformance.ts";
 import { type WalGroupLog } from "../src/wal/wal-group-log.ts";
@@ -153,7 +152,7 @@ test(
     let pruned = 0;
     for (let seed = 1; seed <= 6; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: 150, sample: samples });
-      for (const [at, image] of images.entries()) if (hasTurn(at, 5)) await checkImage(image);
+      for (const image of images) await checkImage(image);
       count += images.length;
       if (head > 0) pruned++;
     }
@@ -169,8 +168,8 @@ test(
     let moved = 0;
     for (let seed = 101; seed <= 102; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: LONG_LIFE, sample: samples });
-      for (const [at, image] of images.slice(-600).entries()) {
-        if (hasTurn(at, 5)) await checkImage(image);
+      for (const image of images.slice(-600)) {
+        await checkImage(image);
       }
       if (head > 30_000) moved++;
     }

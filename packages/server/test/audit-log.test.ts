@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type AuditLog, type AuditOptions } from "../src/audit/audit-log.ts";
 import { isAskedFor, parseAuditRules } from "../src/audit/audit-rules.ts";
 import { readAudit } from "../src/audit/read-audit.ts";
@@ -177,8 +177,8 @@ test("through power cuts, kills and failing disks the chain holds, and has every
   };
   const options: Partial<AuditOptions> = { sync: "answer", fileBytes: 6000, keepBytes: 1 << 20 };
   let [tornCount, answeredCount] = [0, 0];
-  const seeds = range(25).filter((seed) => hasTurn(seed, 3));
-  for (const seed of seeds) {
+  const tried = seeds(8);
+  for (const seed of tried) {
     const answered: number[] = [];
     let next = 0;
     const serve = async (environment: Environment): Promise<void> => {
@@ -216,8 +216,8 @@ test("through power cuts, kills and failing disks the chain holds, and has every
     answeredCount += answered.length;
   }
 
-  expect(tornCount).toBeGreaterThan(0.4 * seeds.length);
-  expect(answeredCount).toBeGreaterThan(40 * seeds.length);
+  expect(tornCount).toBeGreaterThan(0.4 * tried.length);
+  expect(answeredCount).toBeGreaterThan(40 * tried.length);
 });
 
 test("a follower reads each record once, across files and a line that is half written", () =>

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import {
   allowedKinds,
   drawFaultPlan,
@@ -48,8 +48,7 @@ for (const kind of allowedKinds(EVERYTHING)) {
 }
 
 test("a scenario that went through JSON gives the very run it was recorded from", async () => {
-  for (const seed of [1, 2, 3, 4, 5, 6]) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(2)) {
     const plan = drawFaultPlan(createRandom(seed), EVERYTHING);
     const recorded = chatter({ seed });
     const nemesis = startNemesis(recorded.simulation, plan, { damageable: ["n2"] });
@@ -101,8 +100,7 @@ test("a plan keeps to what it may contain", () => {
 });
 
 test("after healing every host runs and reaches every other, whatever was done before", async () => {
-  for (let seed = 1; seed <= 5; seed++) {
-    if (!hasTurn(seed, 2)) continue;
+  for (const seed of seeds(3)) {
     const { simulation, seen } = chatter({ seed });
     const plan = drawFaultPlan(createRandom(seed), { canBreakConnections: true });
     const nemesis: Nemesis = startNemesis(simulation, plan);

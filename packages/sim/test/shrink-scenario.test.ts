@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type FaultPlan } from "../src/fault-plan.ts";
 import { startNemesis } from "../src/nemesis.ts";
 import { type FaultScenario, replayScenario } from "../src/scenario.ts";
@@ -41,29 +40,26 @@ async function record(seed: number): Promise<FaultScenario> {
   return nemesis.scenario();
 }
 
-test.runIf(hasTurn(1, 2))(
-  "a failing run shrinks to the one fault it needs, which fails again from JSON",
-  async () => {
-    let shrunkCount = 0;
-    for (let seed = 1; seed <= 4 && shrunkCount === 0; seed++) {
-      const scenario = await record(seed);
-      if (!(await fails(scenario))) continue;
+test("a failing run shrinks to the one fault it needs, which fails again from JSON", async () => {
+  let shrunkCount = 0;
+  for (let seed = 1; seed <= 4 && shrunkCount === 0; seed++) {
+    const scenario = await record(seed);
+    if (!(await fails(scenario))) continue;
 
-      const shrunk = await shrinkScenario(scenario, fails);
+    const shrunk = await shrinkScenario(scenario, fails);
 
-      expect(shrunk.isMinimal).toBe(true);
-      expect(shrunk.scenario.events.length).toBe(1);
-      expect(JSON.stringify(shrunk.scenario.events)).toContain('"n2"');
-      expect(shrunk.scenario.plan.network.link).toEqual({});
-      expect(shrunk.scenario.plan.clock.offsetMaxMs).toBe(0);
-      const stored = JSON.parse(JSON.stringify(shrunk.scenario)) as FaultScenario;
-      expect(await fails(stored)).toBe(true);
-      shrunkCount++;
-    }
+    expect(shrunk.isMinimal).toBe(true);
+    expect(shrunk.scenario.events.length).toBe(1);
+    expect(JSON.stringify(shrunk.scenario.events)).toContain('"n2"');
+    expect(shrunk.scenario.plan.network.link).toEqual({});
+    expect(shrunk.scenario.plan.clock.offsetMaxMs).toBe(0);
+    const stored = JSON.parse(JSON.stringify(shrunk.scenario)) as FaultScenario;
+    expect(await fails(stored)).toBe(true);
+    shrunkCount++;
+  }
 
-    expect(shrunkCount).toBe(1);
-  },
-);
+  expect(shrunkCount).toBe(1);
+});
 
 test("events that are needed together stay together", async () => {
   const scenario = await record(10);

@@ -2,7 +2,6 @@ import { createRandom } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Store } from "../src/index.ts";
 import { bytes, contentOf, expectSound, newStorage, put, text, withStore } from "./fixture.ts";
 
@@ -74,23 +73,20 @@ test("values that do not compress are kept as they are", async () => {
   );
 });
 
-test.runIf(hasTurn(1, 2))(
-  "a long value is compressed in slices: others run in between",
-  async () => {
-    await withStore(
-      newStorage(),
-      async (store) => {
-        const value = bytes(PROSE.repeat(60));
-        const order: string[] = [];
-        const long = store.batch([{ type: "put", key: bytes("long"), value }]).then(() => {
-          order.push("long");
-        });
-        const read = store.get(bytes("other")).then(() => order.push("read"));
-        await Promise.all([long, read]);
-        expect(order).toEqual(["read", "long"]);
-        expect(await store.get(bytes("long"))).toEqual(value);
-      },
-      { store: { ...PACKED, memoryBytes: 8 << 20, segmentBytes: 1 << 20 } },
-    );
-  },
-);
+test("a long value is compressed in slices: others run in between", async () => {
+  await withStore(
+    newStorage(),
+    async (store) => {
+      const value = bytes(PROSE.repeat(60));
+      const order: string[] = [];
+      const long = store.batch([{ type: "put", key: bytes("long"), value }]).then(() => {
+        order.push("long");
+      });
+      const read = store.get(bytes("other")).then(() => order.push("read"));
+      await Promise.all([long, read]);
+      expect(order).toEqual(["read", "long"]);
+      expect(await store.get(bytes("long"))).toEqual(value);
+    },
+    { store: { ...PACKED, memoryBytes: 8 << 20, segmentBytes: 1 << 20 } },
+  );
+});

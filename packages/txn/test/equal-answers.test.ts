@@ -1,7 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Mutation, type Store, type StoreOptions } from "../src/index.ts";
 import { bytes, contentOf, del, newStorage, put, withStore } from "./fixture.ts";
 import { SEALED } from "./sealed-fixture.ts";
@@ -135,13 +134,10 @@ async function answersOf(way: Way, seed: number): Promise<unknown> {
   return first;
 }
 
-test.runIf(hasTurn(0, 2))(
-  "the same operations give the same answers, however they are done and stored",
-  async () => {
-    const seed = 1;
-    const expected = await answersOf(WAYS[0]!, seed);
-    for (const way of WAYS.slice(1).filter((_, at) => hasTurn(at, 3))) {
-      expect(await answersOf(way, seed), way.name).toEqual(expected);
-    }
-  },
-);
+test("the same operations give the same answers, however they are done and stored", async () => {
+  const seed = 1;
+  const expected = await answersOf(WAYS[0]!, seed);
+  for (const way of WAYS.slice(1)) {
+    expect(await answersOf(way, seed), way.name).toEqual(expected);
+  }
+});

@@ -2,7 +2,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type Store, restoreCopy } from "../src/index.ts";
 import { copyOf, inPieces, restoreInto, restored } from "./copy-fixture.ts";
 import {
@@ -98,8 +98,7 @@ async function* each(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
 }
 
 test("a copy made while writers go on holds a prefix with all that was answered before", async () => {
-  for (let seed = 1; seed <= 8; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(2)) {
     const { low, high, before, after } = await copyWhileWriting(seed);
     expect(low).toBe(high); // both rows of a batch, or none
     expect(low).toBeGreaterThanOrEqual(before);

@@ -1,7 +1,6 @@
 import { type Trace, createRandom, pick, sleep } from "@kvs/env";
 import { type DiskVerdict, type InstantWorldOptions, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 
 import { Writer } from "./copy-fixture.ts";
 import { bytes, contentOf, expectSound, newStorage, put, text, withStore } from "./fixture.ts";
@@ -75,32 +74,27 @@ async function imagesOfRotation(): Promise<{
   return { images, content };
 }
 
-test.runIf(hasTurn(1, 2))(
-  "a crash at any moment of a rotation loses nothing, and the next open brings it to its end",
-  async () => {
-    const { images, content } = await imagesOfRotation();
-    expect(images.length).toBeGreaterThan(60);
-    let resumed = 0;
-    for (const image of images) {
-      const probe = (name: string): void => {
-        if (name === "txn.rotation-resumed") resumed++;
-      };
-      await withStore(
-        image,
-        async (store, { clock }) => {
-          expect(await contentOf(store)).toEqual(content);
-          await new Promise<void>((resolve) => clock.schedule(1000, resolve));
-          const states = store.keys().map(({ state }) => state);
-          expect(states.filter((state) => state === "retired" || state === "rewritten")).toEqual(
-            [],
-          );
-        },
-        { store: SEALED, world: { hooks: { probe } } },
-      );
-    }
-    expect(resumed).toBeGreaterThan(10);
-  },
-);
+test("a crash at any moment of a rotation loses nothing, and the next open brings it to its end", async () => {
+  const { images, content } = await imagesOfRotation();
+  expect(images.length).toBeGreaterThan(60);
+  let resumed = 0;
+  for (const image of images) {
+    const probe = (name: string): void => {
+      if (name === "txn.rotation-resumed") resumed++;
+    };
+    await withStore(
+      image,
+      async (store, { clock }) => {
+        expect(await contentOf(store)).toEqual(content);
+        await new Promise<void>((resolve) => clock.schedule(1000, resolve));
+        const states = store.keys().map(({ state }) => state);
+        expect(states.filter((state) => state === "retired" || state === "rewritten")).toEqual([]);
+      },
+      { store: SEALED, world: { hooks: { probe } } },
+    );
+  }
+  expect(resumed).toBeGreaterThan(10);
+});
 
 test("a rotation that cannot go on when a store is opened is told, and the store serves", async () => {
   const { images, content } = await imagesOfRotation();

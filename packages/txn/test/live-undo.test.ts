@@ -2,7 +2,6 @@ import { type DiskErrorCode, sleep } from "@kvs/env";
 import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import {
   bytes,
@@ -191,7 +190,6 @@ async function imagesOfUndo(): Promise<{
 
 async function expectNoTrace(images: readonly SimStorage[], before: object): Promise<void> {
   for (const [at, image] of images.entries()) {
-    if (!hasTurn(at, 4)) continue;
     try {
       await withStore(image, async (store) => {
         const { after: _, ...content } = await contentOf(store);

@@ -3,7 +3,6 @@ import { BITMAP_BITS, PAGE_BYTES } from "@kvs/pager";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Store, type StoreOptions } from "../src/index.ts";
 import { copyOf, restored } from "./copy-fixture.ts";
 import { bytes, contentOf, newStorage, put, text, withStore } from "./fixture.ts";
@@ -175,22 +174,19 @@ test("a load that fills the disk gives the space back at once", async () => {
   });
 });
 
-test.runIf(hasTurn(1, 3))(
-  "a load extends the file into a region that is yet to begin",
-  async () => {
-    const storage = newStorage();
-    const value = new Uint8Array(1 << 20).fill(7);
-    const rows = ROWS.slice(0, 126).map(({ key }) => ({ key, value }));
-    const options = { store: { memoryBytes: 4 << 20, segmentBytes: 1 << 20 }, isDamaged: true };
-    await withStore(storage, (store) => store.load(rows), options);
+test("a load extends the file into a region that is yet to begin", async () => {
+  const storage = newStorage();
+  const value = new Uint8Array(1 << 20).fill(7);
+  const rows = ROWS.slice(0, 126).map(({ key }) => ({ key, value }));
+  const options = { store: { memoryBytes: 4 << 20, segmentBytes: 1 << 20 }, isDamaged: true };
+  await withStore(storage, (store) => store.load(rows), options);
 
-    await withStore(
-      storage.worstCase(),
-      async (store) => {
-        expect(store.stats().pageCount).toBeGreaterThan(BITMAP_BITS);
-        expect(await store.check()).toEqual([]);
-      },
-      options,
-    );
-  },
-);
+  await withStore(
+    storage.worstCase(),
+    async (store) => {
+      expect(store.stats().pageCount).toBeGreaterThan(BITMAP_BITS);
+      expect(await store.check()).toEqual([]);
+    },
+    options,
+  );
+});

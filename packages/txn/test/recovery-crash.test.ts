@@ -3,7 +3,6 @@ import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { RECORD_COMPENSATION, RECORD_MINI } from "../src/engine-record.ts";
 import { type Mutation, type RecoveryProgress, Store } from "../src/index.ts";
 import {
@@ -85,7 +84,6 @@ async function crashRecoveryEverywhere(): Promise<number> {
   const probe = (name: string): void => void (resumed += name === "txn.undo-resumed" ? 1 : 0);
   const hooks = { probe };
   for (let failing = 0; ; failing += STRIDE) {
-    if (!hasTurn(failing / STRIDE, 2)) continue;
     const once = await crashAt(storage.clone(), failing);
     if (once === undefined) break;
     // And once more, somewhere else, for recovery of a recovery.

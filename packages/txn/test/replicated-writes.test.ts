@@ -4,7 +4,7 @@ import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { Wal } from "@kvs/wal";
 import { expect, test, vi } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { MINI_COMMITS, MINI_IN_BATCH, RECORD_MINI, readMiniHead } from "../src/engine-record.ts";
 import { encodeBatch, type Mutation, type Store, type Timestamp } from "../src/index.ts";
 import {
@@ -90,8 +90,7 @@ const APPEND = Wal.prototype.append;
 const REPLICATED = { isReplicated: true, checkpointLogBytes: 40_000 };
 
 test("after any crash a replicated store has a prefix of its log, each batch once, and takes the rest", async () => {
-  for (let seed = 1; seed <= 12; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(3)) {
     const log = logOf(300, seed);
     const random = createRandom(1000 + seed);
     const storage = newStorage(seed);

@@ -2,7 +2,6 @@ import { type DiskErrorCode, createRandom, yieldTurn } from "@kvs/env";
 import { type DiskCall, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Store } from "../src/index.ts";
 import { contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
@@ -78,7 +77,6 @@ test("a compaction that meets an unreadable page leaves no page taken, and may b
   const isRead = ({ operation, path }: DiskCall): boolean =>
     operation === "readAt" && path.endsWith("pages.kvs");
   for (; ; failing += 2) {
-    if (!hasTurn(failing / 2, 4)) continue;
     if (!(await compactWithFault(storage.clone(), failing, "DISK_IO", isRead))) break;
   }
   expect(failing).toBeGreaterThan(5);

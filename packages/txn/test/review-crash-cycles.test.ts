@@ -1,15 +1,14 @@
 import { createRandom, type Environment, isKvsError, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { bytes, expectSound, newStorage, text, withStore } from "./fixture.ts";
 
 const TREES = ["main", "second", "third"];
 
 test("after crashes and recoveries no page is leaked, shared or marked wrongly", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(2)) {
     const random = createRandom(seed);
     const storage = newStorage(seed);
     const certain = new Map<string, string>();

@@ -2,7 +2,6 @@ import { type DiskErrorCode, isKvsError } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
@@ -106,7 +105,6 @@ for (const answers of ["at-once", "in-turn"] as const) {
         const seen = new Set<Fate>();
         const stride = Math.ceil(total / TRIES);
         for (let failing = 0; failing < total; failing += stride) {
-          if (!hasTurn(failing / stride, 4)) continue;
           const fails = (call: number): DiskErrorCode | undefined =>
             call === failing || (isLasting && call > failing) ? code : undefined;
           try {

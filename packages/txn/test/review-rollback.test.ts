@@ -2,12 +2,12 @@ import { type Clock, type Random, createRandom, isKvsError, yieldTurn } from "@k
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
 const FRAMES = [4, 5, 8];
-const SEEDS = 16;
+const SEEDS = seeds(8);
 
 /** Rows all over the tree, with long values and deletes among them. */
 function wildBatch(random: Random): Mutation[] {
@@ -101,8 +101,7 @@ test("a batch that fails is taken back with few frames, long values, a disk that
   const before = await withStore(made.clone(), (store) => contentOf(store));
   let failures = 0;
   let crashes = 0;
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    if (!hasTurn(seed, 2)) continue;
+  for (const seed of SEEDS) {
     const random = createRandom(seed);
     const storage = made.clone();
     const trouble = new Trouble(storage, random);
@@ -132,6 +131,6 @@ test("a batch that fails is taken back with few frames, long values, a disk that
       );
     }
   }
-  expect(failures).toBeGreaterThan(SEEDS / 6);
-  expect(crashes).toBeGreaterThan(SEEDS / 2);
+  expect(failures).toBeGreaterThan(SEEDS.length / 3);
+  expect(crashes).toBeGreaterThan(SEEDS.length);
 });

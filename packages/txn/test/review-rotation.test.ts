@@ -3,7 +3,6 @@ import { type DiskErrorCode, isKvsError, readFullyAt, writeFullyAt, yieldTurn } 
 import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { copyOf } from "./copy-fixture.ts";
 import { contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
 import { SEALED, sing } from "./sealed-fixture.ts";
@@ -120,7 +119,6 @@ test("a rotation that meets a disk that fails leaves a store that can be read, a
   ];
   for (const fault of faults) {
     for (let failing = 0; ; failing += 2) {
-      if (!hasTurn(failing / 2, 4)) continue;
       const storage = made.clone();
       if (!(await rotateWithFault(storage, fault, failing, content))) break;
       for (const image of [storage.clone(), storage.worstCase()]) {

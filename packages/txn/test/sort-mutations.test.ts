@@ -1,7 +1,7 @@
 import { compareBytes } from "@kvs/codec";
 import { type Random, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { MAIN_TREE, type Mutation, SORTED_MAX, sortMutations } from "../src/batch-format.ts";
 
 /** The plain way: by key, and of each the last one. */
@@ -16,8 +16,7 @@ function lastOfEach(mutations: readonly Mutation[]): readonly Mutation[] {
 
 test("mutations come in the order of their keys, the last one of each", () => {
   const random = createRandom(1);
-  for (let run = 0; run < 3000; run++) {
-    if (!hasTurn(run, 4)) continue;
+  for (const run of seeds(750)) {
     const start = bytes(random, 12, 256);
     const mutations = Array.from({ length: random.below(60) }, (): Mutation => {
       const key = Uint8Array.of(...start, ...bytes(random, 9, 3));

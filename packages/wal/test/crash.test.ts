@@ -2,7 +2,6 @@ import { type Random, createRandom, pick } from "@kvs/env";
 import { type SimStorage, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { newStorage, openWal, payloadOf } from "./fixture.ts";
 import { type Expectation, LogModel, checkImage, checkLog } from "./log-model.ts";
@@ -11,8 +10,6 @@ import { TestKeys } from "./test-keys.ts";
 
 /** Thousands of images, on a machine that may be busy. */
 const TIMEOUT_MS = 300_000;
-/** Of so many images one is recovered. */
-const TURNS = 5;
 const STARTS = [0, 2 ** 31 - 10_000, 2 ** 32 - 10_000, 2 ** 53 - 2 ** 30];
 const SEGMENT_BYTES = [4096, 8192, 65_536];
 const BLOCK_BYTES = [0, 256, 2000, 16_384, 65_536];
@@ -50,8 +47,8 @@ test(
     });
 
     expect(images.length).toBeGreaterThan(1000);
-    for (const [at, { storage, expectation }] of images.entries()) {
-      if (hasTurn(at, TURNS)) await checkImage(storage, expectation, OPTIONS);
+    for (const { storage, expectation } of images) {
+      await checkImage(storage, expectation, OPTIONS);
     }
   },
   TIMEOUT_MS,
@@ -68,7 +65,7 @@ test(
 
     let checked = 0;
     for (const [at, { storage, expectation }] of images.entries()) {
-      if (at % 4 !== 0 || !hasTurn(at / 4, TURNS)) continue; // the neighbours are much alike
+      if (at % 4 !== 0) continue; // the neighbours are much alike
       const again: SimStorage[] = [];
       const onCall = (): undefined => {
         again.push(...storage.crashImages({ lastSectors: 1 }), storage.sampleCrashImage(random));
@@ -82,7 +79,7 @@ test(
       await checkImage(storage.worstCase(), recovered, OPTIONS);
       checked += again.length;
     }
-    expect(checked).toBeGreaterThan(500 / TURNS);
+    expect(checked).toBeGreaterThan(500);
   },
   TIMEOUT_MS,
 );

@@ -3,7 +3,6 @@ import { createRandom } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type WalRecord } from "../src/index.ts";
 import { newStorage, openWal, payloadOf, readAll, walError } from "./fixture.ts";
 
@@ -47,32 +46,29 @@ for (const [name, pattern] of [
   ["one bit", 0x10],
   ["every bit", 0xff],
 ] as const) {
-  test.runIf(hasTurn(pattern, 2))(
-    `${name} of any byte flipped is damage, or cuts only the last group`,
-    async () => {
-      const { storage, records, lastGroup } = await writeLog();
-      const kept = records.filter(({ lsn }) => lsn <= lastGroup);
-      let damagedCount = 0;
-      let cutCount = 0;
-      for (const path of storage.files()) {
-        const bytes = storage.readFile(path);
-        for (const [at, byte] of bytes.entries()) {
-          const image = storage.clone();
-          image.overwrite(path, at, Uint8Array.of(byte ^ pattern));
-          const found = await readDamaged(image);
+  test(`${name} of any byte flipped is damage, or cuts only the last group`, async () => {
+    const { storage, records, lastGroup } = await writeLog();
+    const kept = records.filter(({ lsn }) => lsn <= lastGroup);
+    let damagedCount = 0;
+    let cutCount = 0;
+    for (const path of storage.files()) {
+      const bytes = storage.readFile(path);
+      for (const [at, byte] of bytes.entries()) {
+        const image = storage.clone();
+        image.overwrite(path, at, Uint8Array.of(byte ^ pattern));
+        const found = await readDamaged(image);
 
-          if (found === "damaged") damagedCount++;
-          else if (found.length === kept.length) {
-            cutCount++;
-            expect(found).toEqual(kept);
-          } else expect(found).toEqual(records);
-        }
+        if (found === "damaged") damagedCount++;
+        else if (found.length === kept.length) {
+          cutCount++;
+          expect(found).toEqual(kept);
+        } else expect(found).toEqual(records);
       }
-      // Everything but the last group, its segment's header, and the zeros behind the end.
-      expect(damagedCount).toBeGreaterThan(lastGroup - 3 * 64);
-      expect(cutCount).toBeGreaterThanOrEqual(records.at(-1)!.lsn - lastGroup);
-    },
-  );
+    }
+    // Everything but the last group, its segment's header, and the zeros behind the end.
+    expect(damagedCount).toBeGreaterThan(lastGroup - 3 * 64);
+    expect(cutCount).toBeGreaterThanOrEqual(records.at(-1)!.lsn - lastGroup);
+  });
 }
 
 test("a torn tail is cut, and the log goes on behind it", async () => {

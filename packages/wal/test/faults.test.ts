@@ -2,14 +2,12 @@ import { type DiskErrorCode, createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { openWal, payloadOf } from "./fixture.ts";
 import { LogModel, checkImage, checkLog } from "./log-model.ts";
 import { runScript } from "./script.ts";
 
 const OPTIONS: Partial<WalOptions> = { startPosition: 2 ** 31 - 6000, spareSegments: 1 };
-const TURNS = 5;
 const ORIGIN = 2 ** 31 - 6000 + 64;
 
 interface FaultCase {
@@ -58,7 +56,6 @@ for (const { name, verdictOf, isLasting } of CASES) {
     test(`the n-th disk call meets ${name}, for every n: nothing acknowledged is lost (${cacheAfterFailedSync} bytes after a failed sync)`, async () => {
       let faulted = 0;
       for (let n = 0; ; n++) {
-        if (!hasTurn(n, TURNS)) continue;
         const random = createRandom(n);
         const storage = new SimStorage({ random, cacheAfterFailedSync });
         const model = new LogModel(ORIGIN);
@@ -88,7 +85,7 @@ for (const { name, verdictOf, isLasting } of CASES) {
         const recovered = { ...expectation, ackedLsn: wal.endLsn, cutting: undefined };
         await checkImage(storage.worstCase(), recovered, OPTIONS);
       }
-      expect(faulted).toBeGreaterThan(10 / TURNS);
+      expect(faulted).toBeGreaterThan(10);
     });
   }
 }

@@ -2,7 +2,6 @@ import { createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { sealFragment } from "../src/record-format.ts";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../src/segment-format.ts";
 import { payloadOf } from "./fixture.ts";
@@ -48,7 +47,6 @@ test("a flipped bit anywhere in a fragment or a header ends the walk before it",
   const log = filledLog();
   for (const [base, bytes] of log.segments) {
     for (let bit = 0; bit < bytes.length * 8; bit++) {
-      if (!hasTurn(bit, 7)) continue; // at least one bit of each byte
       bytes[bit >>> 3]! ^= 1 << (bit & 7);
       const { fragments: found } = await log.walk();
       bytes[bit >>> 3]! ^= 1 << (bit & 7);

@@ -2,7 +2,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type Wal, type WalOptions, checkWal } from "../src/index.ts";
 import { PATH, environmentOn, newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { LogModel, checkImage, checkLog } from "./log-model.ts";
@@ -11,7 +11,6 @@ import { runScript } from "./script.ts";
 const OPTIONS: Partial<WalOptions> = { segmentBytes: 1024, spareSegments: 2 };
 const ORIGIN = 64;
 /** Of what survives a failed sync, and a power cut. */
-const SEEDS = 8;
 
 /**
  * The n-th sync of the directory fails; the process is started again, on names that the disk may not
@@ -63,8 +62,7 @@ async function goOn(wal: Wal, model: LogModel, index: number): Promise<void> {
 }
 
 test("whatever sync of the directory fails, and a restart and a power cut follow, nothing acknowledged is lost", async () => {
-  for (let seed = 0; seed < SEEDS; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(2)) {
     let syncs = 0;
     while (await restartAfterFailedNameSync(syncs, seed)) syncs++;
     expect(syncs).toBeGreaterThan(15);

@@ -2,7 +2,6 @@ import { createRandom } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { TestKeys } from "./test-keys.ts";
@@ -39,7 +38,6 @@ async function imagesOfOneRecord(
 
 test("a write torn inside one record, in any of its sectors, leaves the record whole or gone", async () => {
   for (const options of SETTINGS) {
-    if (!hasTurn(SETTINGS.indexOf(options), SETTINGS.length)) continue;
     const { images, payload } = await imagesOfOneRecord(options, 8 * 512 - 40);
     expect(images.length).toBeGreaterThan(options.compression === undefined ? 250 : 40);
     let whole = 0;

@@ -3,7 +3,6 @@ import { AssertionFailure } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../vitest.config.ts";
 import { BUFFERED_BYTES_MAX, Wal, toLsn } from "../src/index.ts";
 import {
   PATH,
@@ -41,7 +40,7 @@ test("a record comes back as it was appended", async () => {
   expect(again.endLsn).toBe(wal.endLsn);
 });
 
-test.runIf(hasTurn(0, 2))("records of every length around a segment's end come back", async () => {
+test("records of every length around a segment's end come back", async () => {
   for (let length = 350; length < 1400; length += 1) {
     const storage = newStorage();
     const wal = await openWal(storage, { segmentBytes: 512 });

@@ -2,14 +2,13 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { apart } from "../src/engine/apart.ts";
 import { IN_PROCESS_MEASURES } from "../src/measures/in-process.ts";
 import { createContext } from "../src/suite.ts";
 
 const TIMEOUT_MS = 300_000;
 
-test.runIf(hasTurn(0, 3))(
+test(
   "a contender and its peer take their samples in processes of the built program",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "kvs-bench-apart-"));

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { EngineProcess } from "../src/engine/engine-process.ts";
 import { memoryOf } from "../src/process-memory.ts";
 
@@ -39,7 +38,7 @@ test(
   TIMEOUT_MS,
 );
 
-test.runIf(hasTurn(0, 3))(
+test(
   "puts end after so many checkpoints, or with so much log",
   async () => {
     await EngineProcess.use(folder, async (engine) => {
@@ -55,7 +54,7 @@ test.runIf(hasTurn(0, 3))(
   TIMEOUT_MS,
 );
 
-test.runIf(hasTurn(1, 3))(
+test(
   "a process that kills itself under load leaves a store that the next one opens",
   async () => {
     await EngineProcess.use(folder, async (engine) => {
@@ -82,7 +81,7 @@ test(
   TIMEOUT_MS,
 );
 
-test.runIf(hasTurn(2, 3))(
+test(
   "a copy under load is as long as the store at least, and puts go on before, during and after it",
   async () => {
     await EngineProcess.use(folder, async (engine) => {

@@ -1,6 +1,5 @@
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { bench } from "../src/bench.ts";
 import { suites } from "../src/registry.ts";
 import { rowIdsOf } from "../src/runner.ts";
@@ -121,25 +120,12 @@ test("the rows that others ask for by name are there", () => {
   );
 });
 
-/** The suites that start servers or fill stores, in groups that take about as long. One group runs, and all other suites. */
-const GROUPS = [
-  ["embedded"],
-  ["recovery", "login"],
-  ["server"],
-  ["documents"],
-  ["mongodb"],
-  ["cluster", "failover"],
-];
-const leftOut = GROUPS.filter((_, at) => !hasTurn(at, GROUPS.length)).flat();
-
-test.each(suites.filter(({ name }) => !leftOut.includes(name)))(
+test.each(suites)(
   "suite $name runs from end to end",
   async ({ name, measures }) => {
     let output = "";
-    // Primes that do not divide the number of groups, so that each row has its turn.
-    const turns = [13, 11, 7, 5].find((prime) => prime <= measures.length) ?? 1;
-    const ids = measures.filter((_, at) => hasTurn(at, turns)).map(({ id }) => id);
-    const flags = ["--quick", "--peers", "none", "--filter", ids.join()];
+    const ids = measures.map(({ id }) => id);
+    const flags = ["--quick", "--peers", "none"];
     const exitCode = await bench([name, ...flags], suites, {
       folder: tmpdir(),
       print: (text) => {

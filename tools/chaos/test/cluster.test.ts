@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { createRandom } from "@kvs/env";
 import { parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { FAULTS, type Fault } from "../src/cluster/faults.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioResult } from "../src/scenario.ts";
@@ -31,13 +30,12 @@ async function run(
 test(
   "a cluster of real processes keeps its promises through every fault",
   async () => {
-    const faults = FAULTS.filter((_, at) => hasTurn(at, FAULTS.length));
     const sandbox = Sandbox.create();
     try {
-      const { violations, counts, acknowledged } = await run(sandbox, 1, [], faults);
+      const { violations, counts, acknowledged } = await run(sandbox, 1, [], FAULTS);
 
       expect(violations).toEqual([]);
-      expect(faults.filter(({ name }) => counts[name] !== 1)).toEqual([]);
+      expect(FAULTS.filter(({ name }) => counts[name] !== 1)).toEqual([]);
       expect(acknowledged).toBeGreaterThan(0);
       validateHistory(parseHistory(readFileSync(join(sandbox.folder, "history.jsonl"), "utf8")));
     } finally {
@@ -50,8 +48,7 @@ test(
 /** It cuts the leader off from the other nodes, not from its clients. */
 const LONE_LEADER = FAULTS.find(({ name }) => name === "leader alone")!;
 
-// A test of the checker, which seldom changes.
-test.runIf(hasTurn(0, 4))(
+test(
   "a leader that answers before a majority has a write is found out",
   async () => {
     const sandbox = Sandbox.create();

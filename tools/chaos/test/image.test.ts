@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { isRoot } from "../src/requirements.ts";
 import { tryRun } from "../src/sandbox.ts";
 import { imageOf } from "../src/scenarios/image.ts";
@@ -11,7 +10,7 @@ const TIMEOUT_MS = 900_000;
 const lack = whatIsLacking();
 
 describe.skipIf(lack !== undefined)(lack ?? "in a root of its own", () => {
-  test.runIf(hasTurn(0, 5))(
+  test(
     "the Dockerfile's steps make a server that becomes healthy and stops cleanly",
     { timeout: TIMEOUT_MS },
     async () => {

@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { MemoryGroup } from "../src/memory-group.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { gatewayMemoryScenarios } from "../src/scenarios/gateway-memory.ts";
@@ -7,9 +6,7 @@ import { memoryScenarios } from "../src/scenarios/memory.ts";
 import { runOneRound } from "./one-round.ts";
 
 const lack = whatIsLacking();
-const scenarios = [...memoryScenarios("least"), ...gatewayMemoryScenarios("least")].filter(
-  (_, at, all) => hasTurn(at, all.length),
-);
+const scenarios = [...memoryScenarios("least"), ...gatewayMemoryScenarios("least")];
 
 describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
   test.each(scenarios)("a server lives through $name", async (scenario) => {

@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type Database } from "@kvs/protocol";
-import { hasTurn } from "../../../vitest.config.ts";
 import { CITIES_FILE, kvsctl } from "../src/programs.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { collect } from "../src/walks.ts";
@@ -22,7 +21,7 @@ const PATIENCE_MS = 300_000;
 vi.setConfig({ testTimeout: PATIENCE_MS, hookTimeout: PATIENCE_MS });
 
 /** Of so many places one is imported: 4 MB of JSON. */
-const TURNS = 4;
+const STRIDE = 4;
 
 let folder = "";
 let server: ServerProcess;
@@ -32,7 +31,7 @@ let source: readonly City[] = [];
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvs-cities-"));
   const all = JSON.parse(await readFile(CITIES_FILE, "utf8")) as City[];
-  source = all.filter((_, at) => hasTurn(at, TURNS));
+  source = all.filter((_, at) => at % STRIDE === 0);
   const file = join(folder, "cities.json");
   await writeFile(file, JSON.stringify(source));
   server = await ServerProcess.start(join(folder, "data"));
@@ -55,7 +54,7 @@ afterAll(async () => {
 });
 
 test("places of all the world are imported", async () => {
-  expect(source.length).toBeGreaterThan(100_000 / TURNS);
+  expect(source.length).toBeGreaterThan(100_000 / STRIDE);
   expect(await database.collection("cities").count()).toBe(source.length);
 });
 

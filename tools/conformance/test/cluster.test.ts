@@ -14,7 +14,6 @@ let cluster: ServerCluster;
 let isLeaderDead = false;
 
 testSubject({
-  turns: 5, // server.test.ts runs all
   term: () => cluster.term(),
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));

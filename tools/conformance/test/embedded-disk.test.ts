@@ -7,7 +7,6 @@ import { testSubject } from "./test-subject.ts";
 let folder = "";
 
 testSubject({
-  turns: 5, // server.test.ts runs all, on the same engine and disk
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
   },

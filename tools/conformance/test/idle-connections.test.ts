@@ -4,20 +4,18 @@ import { mkdtemp, readFile, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
 import { IdleHolder } from "../src/idle-connections.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { wait } from "../src/walks.ts";
 
-/** The server's default limit in one run of three, and a tenth of everything in the others. */
-const SCALE = hasTurn(0, 3) ? 10 : 1;
-const CONNECTIONS_MAX = 1000 * SCALE;
+/** The server's default limit. */
+const CONNECTIONS_MAX = 10_000;
 /** Connections that never say hello. They end after 10 s, so on a busy machine they cannot help to fill the server. */
-const MUTE = 100 * SCALE - 1;
+const MUTE = 999;
 /** Sockets beside them that send nothing at all. */
-const BARE = 50 * SCALE;
+const BARE = 500;
 /** The connection of the client that works. */
 const ACTIVE = 1;
 /** Those that say hello and nothing more, in two processes. */
@@ -40,10 +38,7 @@ test.skipIf(missing !== undefined)(
   "idle connections up to the limit get a typed answer and change nothing for who works",
   async () => {
     const folder = await mkdtemp(join(tmpdir(), "kvs-idle-"));
-    const server = await ServerProcess.start(
-      folder,
-      ...(SCALE === 1 ? ["--limit-connections", "1000"] : []),
-    );
+    const server = await ServerProcess.start(folder);
     const database = await server.connect();
     await using first = new IdleHolder();
     await using second = new IdleHolder();
@@ -62,8 +57,7 @@ test.skipIf(missing !== undefined)(
     expect(full.connections).toBe(CONNECTIONS_MAX);
     expect(full.health).toBe("degraded");
     const bytes = (full.rssBytes - before.rssBytes) / (CONNECTIONS_MAX + BARE);
-    // Beside a thousand, the server's garbage outweighs them.
-    if (SCALE > 1) expect(bytes).toBeLessThan(BYTES_PER_CONNECTION_MAX);
+    expect(bytes).toBeLessThan(BYTES_PER_CONNECTION_MAX);
 
     const beyond = await work.during(second.open(server.port, "silent", BEYOND));
     expect(beyond).toMatchObject({ refused: BEYOND, reasons: { "NET_REJECTED 503": BEYOND } });

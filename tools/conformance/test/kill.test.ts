@@ -2,7 +2,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
 import { freePorts } from "@kvs/server-app/testing";
@@ -30,32 +29,28 @@ class Ledger {
   readonly acknowledged = new Set<string>();
 }
 
-test.runIf(hasTurn(0, 2))(
-  `nothing acknowledged is lost and nothing is half there when the server is killed ${ROUNDS} times`,
-  async () => {
-    const folder = await mkdtemp(join(tmpdir(), "kvs-kill-"));
-    const data = join(folder, "data");
-    const ledger = new Ledger();
-    const start = (port: number): Promise<ServerProcess> =>
-      ServerProcess.start(data, "--wal-segment-size", "256KB", "--port", String(port));
-    let server = await start((await freePorts(1))[0]!);
-    for (let round = 0; round < ROUNDS; round++) {
-      await verify(server, ledger);
-      const { port } = server;
-      const inserting = await insertUntilKilled(server, ledger, round);
-      await expect(connect(server.url("default"))).rejects.toMatchObject({
-        code: "CONNECTION_FAILED",
-      });
-      server = await start(port);
-      await inserting();
-    }
+test(`nothing acknowledged is lost and nothing is half there when the server is killed ${ROUNDS} times`, async () => {
+  const folder = await mkdtemp(join(tmpdir(), "kvs-kill-"));
+  const data = join(folder, "data");
+  const ledger = new Ledger();
+  const start = (port: number): Promise<ServerProcess> =>
+    ServerProcess.start(data, "--wal-segment-size", "256KB", "--port", String(port));
+  let server = await start((await freePorts(1))[0]!);
+  for (let round = 0; round < ROUNDS; round++) {
     await verify(server, ledger);
-    await server.stop();
-    await kvsctl("check", "--data-dir", data);
-    await rm(folder, { recursive: true });
-  },
-  900_000,
-);
+    const { port } = server;
+    const inserting = await insertUntilKilled(server, ledger, round);
+    await expect(connect(server.url("default"))).rejects.toMatchObject({
+      code: "CONNECTION_FAILED",
+    });
+    server = await start(port);
+    await inserting();
+  }
+  await verify(server, ledger);
+  await server.stop();
+  await kvsctl("check", "--data-dir", data);
+  await rm(folder, { recursive: true });
+}, 900_000);
 
 /**
  * Inserts with all clients, and kills the server at a moment of its own each round.

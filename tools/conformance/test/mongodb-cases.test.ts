@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Double } from "@kvs/codec";
 import { type Database } from "@kvs/protocol";
 import { open } from "@kvs/query";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type GoldenCase, readGoldenCases, readLeftOut } from "../src/mongodb/golden-case.ts";
 import { runGoldenCase } from "../src/mongodb/run-case.ts";
 import { ServerProcess } from "../src/server-process.ts";
@@ -67,6 +66,6 @@ describe("on a server", () => {
   });
 
   for (const [number, each] of CASES.entries()) {
-    if (hasTurn(number, 4)) test(each.name, () => runGoldenCase(each, database, `case-${number}.`));
+    test(each.name, () => runGoldenCase(each, database, `case-${number}.`));
   }
 });

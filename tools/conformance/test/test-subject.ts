@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, test } from "vitest";
 import { isKvsError } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
-import { hasTurn } from "../../../vitest.config.ts";
 import { ALL_CASES } from "../src/all-cases.ts";
 import { type ConformanceCase } from "../src/conformance-case.ts";
 
@@ -19,8 +18,6 @@ export interface Subject {
    * outcome, or be repeated out of order. A case that meets that begins anew, in another store.
    */
   term?(): Promise<number>;
-  /** It runs one case in so many, which the commit picks: for a kind that shares most code with one that runs all. */
-  readonly turns?: number;
   /** A store for one case, and its databases. */
   newStore(caseNumber: number): Promise<SubjectStore>;
 }
@@ -40,7 +37,6 @@ export function testSubject(subject: Subject): void {
   beforeAll(async () => subject.start?.());
   afterAll(async () => subject.stop?.());
   for (const [number, each] of ALL_CASES.entries()) {
-    if (!hasTurn(number, subject.turns ?? 1)) continue;
     const isGap = subject.gaps?.includes(each.name) === true;
     test(each.name, { fails: isGap }, async ({ skip }) => {
       for (let tries = 1; ; tries++) {

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { ServerProcess } from "../src/server-process.ts";
 
 const PROGRAM = fileURLToPath(new URL("../src/unclosed-program.ts", import.meta.url));
@@ -23,13 +22,10 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-test.runIf(hasTurn(1, 2))(
-  "programs that close nothing end, not before their last answer, and the next finds what was answered",
-  async () => {
-    expect(await run("write")).toBe("write: done\n");
-    expect(await run("read")).toBe("read: done\n");
-  },
-);
+test("programs that close nothing end, not before their last answer, and the next finds what was answered", async () => {
+  expect(await run("write")).toBe("write: done\n");
+  expect(await run("read")).toBe("read: done\n");
+});
 
 /** @returns What the program printed before it ended by itself. @throws If its exit code is not 0. */
 async function run(step: string): Promise<string> {

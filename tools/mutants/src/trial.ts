@@ -76,7 +76,7 @@ export function tryChanges(changes: readonly Change[], trial: Trial): Promise<Ve
   const env = {
     NODE_COMPILE_CACHE: COMPILE_CACHE,
     ...changedEnvironment(changes),
-    TEST_TURN: "all",
+    TEST_SEEDS: "5",
   };
   return trial.type === "tests" ? runTests(env, trial) : runSeeds(env, trial);
 }

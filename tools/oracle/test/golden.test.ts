@@ -1,7 +1,6 @@
 import { statSync } from "node:fs";
 import { open } from "@kvs/query";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { KIND_NAMES, kindOf } from "../src/draw-scenario.ts";
 import { FAULT_SCENARIOS } from "../src/fault-scenarios.ts";
 import { GOLDEN_FILE, readGolden } from "../src/golden.ts";
@@ -17,7 +16,7 @@ test.each(KIND_NAMES)("KVS gives MongoDB's recorded answers: %s", async (kind) =
   let comparisons = 0;
 
   const ofKind = recordings.filter((_, number) => kindOf(number) === kind);
-  for (const recording of ofKind.filter((_, at) => kind === "faults" || hasTurn(at, 2))) {
+  for (const recording of ofKind) {
     const verdict = await judge(database, "c", recording);
     comparisons += verdict.comparisons;
     cases.push(

@@ -22,7 +22,6 @@ import {
   test,
   vi,
 } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { ReleasedProgram, whyAbsent } from "../src/released-program.ts";
@@ -245,111 +244,102 @@ describe.skipIf(absence !== undefined)(absence ?? "beside programs of the releas
     await nodes.stopAll();
   });
 
-  test.runIf(hasTurn(2, 3))(
-    "a node of each joins a cluster of the other, and gets all data",
-    async () => {
-      for (const [at, founder] of [releasedServer, undefined].entries()) {
-        await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
-        const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
-        await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
+  test("a node of each joins a cluster of the other, and gets all data", async () => {
+    for (const [at, founder] of [releasedServer, undefined].entries()) {
+      await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
+      const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
+      await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
 
-        await nodes.join("n2", founder === undefined ? releasedServer : undefined);
+      await nodes.join("n2", founder === undefined ? releasedServer : undefined);
 
-        await nodes.whenWhole();
-        await writer.until(writer.written + 10);
-        await writer.stop();
-        await using database = await connect(nodes.urlOf("n2"), {
-          timeoutMs: PATIENCE_MS,
-          spreadReads: true,
-        });
-        await writer.expectAll(database);
-        await nodes.stopAll();
-      }
-    },
-  );
-
-  test.runIf(hasTurn(0, 2))(
-    "widths of numbers work beside the release; new types wait until it is gone",
-    async () => {
-      await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
       await nodes.whenWhole();
-      await nodes.stop("n1");
-      await using first = closing(
-        await startNode({ name: "n1", path: nodes.pathOf("n1"), nodes: nodes.founders }),
-      );
-      await nodes.whenWhole();
-      await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-      const value = new ObjectId("60a000000000000000000001");
-      const writes = [
-        () => database.kv.put("new", value),
-        () => database.kv.batch([{ type: "put", key: "new", value }]),
-        () => database.transaction((tx) => tx.put("new", value)),
-        () => database.users().create("root", { password: "secret", roles: ["admin"] }),
-      ];
-
-      await lead(first.running, nodes);
-      for (const write of writes) {
-        await expect(write()).rejects.toMatchObject({
-          code: "CLUSTER_VERSION",
-          outcome: "none",
-          details: { nodes: "n2" },
-        });
-      }
-      await database.kv.put("widths", [5n, new Double(5), new Map([["a", 1]])]);
-
-      await using older = await connectReleased(nodes.urlOf("n2"), {
+      await writer.until(writer.written + 10);
+      await writer.stop();
+      await using database = await connect(nodes.urlOf("n2"), {
         timeoutMs: PATIENCE_MS,
         spreadReads: true,
       });
-      expect(await older.kv.get("widths")).toEqual([5, 5, { a: 1 }]);
-      expect(await older.kv.get("new")).toBeUndefined();
+      await writer.expectAll(database);
+      await nodes.stopAll();
+    }
+  });
 
-      await nodes.stop("n2");
-      await using _second = closing(
-        await startNode({ name: "n2", path: nodes.pathOf("n2"), nodes: nodes.founders }),
-      );
-      await nodes.whenWhole();
-      await database.transaction((tx) => tx.put("new", value));
-      expect(await database.kv.get("new")).toStrictEqual(value);
-    },
-  );
+  test("widths of numbers work beside the release; new types wait until it is gone", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
+    await nodes.whenWhole();
+    await nodes.stop("n1");
+    await using first = closing(
+      await startNode({ name: "n1", path: nodes.pathOf("n1"), nodes: nodes.founders }),
+    );
+    await nodes.whenWhole();
+    await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const value = new ObjectId("60a000000000000000000001");
+    const writes = [
+      () => database.kv.put("new", value),
+      () => database.kv.batch([{ type: "put", key: "new", value }]),
+      () => database.transaction((tx) => tx.put("new", value)),
+      () => database.users().create("root", { password: "secret", roles: ["admin"] }),
+    ];
 
-  test.runIf(hasTurn(1, 2))(
-    "what the release would misread stays off beside it, and then keeps it out",
-    async () => {
-      const names = ["n1", "n2"];
-      await using nodes = await RunningNodes.start(folder, names, releasedServer);
-      const startNewer = (name: string): Promise<RunningNode> =>
-        startNode({ ...KNOWS_MORE, name, path: nodes.pathOf(name), nodes: nodes.founders });
-      await nodes.whenWhole();
-      await nodes.stop("n1");
-      const first = await startNewer("n1");
-      await nodes.whenWhole();
-      const enable = (): Promise<void> =>
-        whoeverLeads(async () => {
-          await lead(first, nodes);
-          await first.node.enable(FEATURE);
-        });
-
-      await expect(enable()).rejects.toMatchObject({
+    await lead(first.running, nodes);
+    for (const write of writes) {
+      await expect(write()).rejects.toMatchObject({
         code: "CLUSTER_VERSION",
+        outcome: "none",
         details: { nodes: "n2" },
       });
-      await nodes.stop("n2");
-      const second = await startNewer("n2");
-      await nodes.whenWhole();
-      await enable();
-      await Promise.all([first.close(), second.close()]);
+    }
+    await database.kv.put("widths", [5n, new Double(5), new Map([["a", 1]])]);
 
-      for (const name of names) {
-        const flags = ["--node-id", name];
-        const options = { dataDir: nodes.pathOf(name), flags, program: [releasedServer] as const };
-        const { exitCode, stderr } = await ServerProcess.run(options);
-        expect([exitCode, stderr]).toEqual([1, expect.stringContaining("another version")]);
-        await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");
-      }
-    },
-  );
+    await using older = await connectReleased(nodes.urlOf("n2"), {
+      timeoutMs: PATIENCE_MS,
+      spreadReads: true,
+    });
+    expect(await older.kv.get("widths")).toEqual([5, 5, { a: 1 }]);
+    expect(await older.kv.get("new")).toBeUndefined();
+
+    await nodes.stop("n2");
+    await using _second = closing(
+      await startNode({ name: "n2", path: nodes.pathOf("n2"), nodes: nodes.founders }),
+    );
+    await nodes.whenWhole();
+    await database.transaction((tx) => tx.put("new", value));
+    expect(await database.kv.get("new")).toStrictEqual(value);
+  });
+
+  test("what the release would misread stays off beside it, and then keeps it out", async () => {
+    const names = ["n1", "n2"];
+    await using nodes = await RunningNodes.start(folder, names, releasedServer);
+    const startNewer = (name: string): Promise<RunningNode> =>
+      startNode({ ...KNOWS_MORE, name, path: nodes.pathOf(name), nodes: nodes.founders });
+    await nodes.whenWhole();
+    await nodes.stop("n1");
+    const first = await startNewer("n1");
+    await nodes.whenWhole();
+    const enable = (): Promise<void> =>
+      whoeverLeads(async () => {
+        await lead(first, nodes);
+        await first.node.enable(FEATURE);
+      });
+
+    await expect(enable()).rejects.toMatchObject({
+      code: "CLUSTER_VERSION",
+      details: { nodes: "n2" },
+    });
+    await nodes.stop("n2");
+    const second = await startNewer("n2");
+    await nodes.whenWhole();
+    await enable();
+    await Promise.all([first.close(), second.close()]);
+
+    for (const name of names) {
+      const flags = ["--node-id", name];
+      const options = { dataDir: nodes.pathOf(name), flags, program: [releasedServer] as const };
+      const { exitCode, stderr } = await ServerProcess.run(options);
+      expect([exitCode, stderr]).toEqual([1, expect.stringContaining("another version")]);
+      await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");
+    }
+  });
 });
 
 /** A feature that only tests know, and a program that knows it. */

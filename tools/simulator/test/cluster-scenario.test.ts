@@ -1,6 +1,6 @@
 import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";
 import { MISSING_DISK_FAULT } from "../src/scenarios/cluster/missing-disk.ts";
 import { ROLLING_FAULT } from "../src/scenarios/cluster/rolling-restart.ts";
@@ -8,11 +8,11 @@ import { clusterScenario } from "../src/scenarios/cluster.ts";
 
 const TIMEOUT_MS = 600_000;
 
-test.runIf(hasTurn(0, 3))(
+test(
   "seeds are without violations, and each gives the same trace twice",
   { timeout: TIMEOUT_MS },
   async () => {
-    for (const seed of [1, 2].filter((each) => hasTurn(each, 2))) {
+    for (const seed of seeds(1)) {
       const first = await clusterScenario.run(seed, {});
 
       expect(first.violations).toEqual([]);
@@ -21,36 +21,28 @@ test.runIf(hasTurn(0, 3))(
   },
 );
 
-test.runIf(hasTurn(0, 2))(
-  "history and trace are ones that others can judge",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const { trace, history } = await clusterScenario.run(3, {
-      wantsTrace: true,
-      wantsHistory: true,
-    });
-    const names = new Set(trace!.map((line) => (JSON.parse(line) as { name?: string }).name));
+test("history and trace are ones that others can judge", { timeout: TIMEOUT_MS }, async () => {
+  const { trace, history } = await clusterScenario.run(3, {
+    wantsTrace: true,
+    wantsHistory: true,
+  });
+  const names = new Set(trace!.map((line) => (JSON.parse(line) as { name?: string }).name));
 
-    expect([...names]).toEqual(expect.arrayContaining(["BecomeLeader", "Replicate", "Commit"]));
-    validateHistory(parseHistory(history!.join("\n")));
-  },
-);
+  expect([...names]).toEqual(expect.arrayContaining(["BecomeLeader", "Replicate", "Commit"]));
+  validateHistory(parseHistory(history!.join("\n")));
+});
 
-test.runIf(hasTurn(1, 2))(
-  "a rolling restart leaves no client in doubt",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
-    const nodes = ["n1", "n2", "n3"];
-    const overrides = { ...calm, nodes, canRoll: true, safetyMs: 4000, timeoutMs: 2000 };
+test("a rolling restart leaves no client in doubt", { timeout: TIMEOUT_MS }, async () => {
+  const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
+  const nodes = ["n1", "n2", "n3"];
+  const overrides = { ...calm, nodes, canRoll: true, safetyMs: 4000, timeoutMs: 2000 };
 
-    const { violations, probes, faults } = await new ClusterRun(1, {}, overrides).run();
+  const { violations, probes, faults } = await new ClusterRun(1, {}, overrides).run();
 
-    expect(violations).toEqual([]);
-    expect(faults.get(ROLLING_FAULT)).toBeGreaterThan(5);
-    expect(probes.get("cluster.left-in-doubt")).toBeUndefined();
-  },
-);
+  expect(violations).toEqual([]);
+  expect(faults.get(ROLLING_FAULT)).toBeGreaterThan(5);
+  expect(probes.get("cluster.left-in-doubt")).toBeUndefined();
+});
 
 test(
   "a node that comes back without its disk, before all others, costs no answered write",
@@ -59,8 +51,7 @@ test(
     const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
     const nodes = ["n1", "n2", "n3"];
     const overrides = { ...calm, nodes, canRoll: false, losesMounts: true, safetyMs: 8000 };
-    for (const [at, seed] of [23, 26, 27].entries()) {
-      if (!hasTurn(at, 3)) continue;
+    for (const seed of [23, 26, 27]) {
       const { violations, faults } = await new ClusterRun(seed, {}, overrides).run();
       expect(violations).toEqual([]);
       expect(faults.get(MISSING_DISK_FAULT)).toBeGreaterThan(0);

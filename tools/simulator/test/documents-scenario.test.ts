@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";
 import { documentsScenario } from "../src/scenarios/documents.ts";
 
@@ -9,11 +9,11 @@ const REACHED = ["things-written", "seats-raced", "index-ready", "indexes-checke
   (state) => `cluster.${state}`,
 );
 
-test.runIf(hasTurn(2, 3))(
+test(
   "seeds are without violations, and each gives the same trace twice",
   { timeout: TIMEOUT_MS },
   async () => {
-    for (const seed of [1, 2].filter((each) => hasTurn(each, 2))) {
+    for (const seed of seeds(1)) {
       const first = await documentsScenario.run(seed, {});
 
       expect(first.violations).toEqual([]);
@@ -23,7 +23,7 @@ test.runIf(hasTurn(2, 3))(
   },
 );
 
-test.runIf(hasTurn(1, 2))(
+test(
   "indexes stay whole on three nodes that restart in turn",
   { timeout: TIMEOUT_MS },
   async () => {

@@ -1,6 +1,5 @@
 import { validateHistory, parseHistory } from "@kvs/sim";
 import { beforeAll, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { envScenario } from "../src/scenarios/env.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { Tally } from "../src/tally.ts";
@@ -26,7 +25,7 @@ beforeAll(async () => {
 test("five seeds are without violations, and each gives the same trace twice", async () => {
   const first = results.slice(0, FIRST_SEEDS.length);
   for (const [at, seed] of FIRST_SEEDS.entries()) {
-    if (hasTurn(at, FIRST_SEEDS.length)) expect(await envScenario.run(seed, {})).toEqual(first[at]);
+    expect(await envScenario.run(seed, {})).toEqual(first[at]);
   }
 
   expect(first.flatMap(({ violations }) => violations)).toEqual([]);

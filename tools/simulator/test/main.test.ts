@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type Summary } from "../src/tally.ts";
 
 const run = promisify(execFile);
@@ -18,7 +17,7 @@ function summaryOf(output: string): Summary {
   return JSON.parse(output.trimEnd().split("\n").at(-1)!) as Summary;
 }
 
-test.runIf(hasTurn(0, 3))("two processes count what one counts", async () => {
+test("two processes count what one counts", async () => {
   const given = ["--scenario", "env", "--seed", "7", "--seeds", "2", "--json"];
 
   const alone = summaryOf(await sim(given));
@@ -28,7 +27,7 @@ test.runIf(hasTurn(0, 3))("two processes count what one counts", async () => {
   expect({ ...shared, wallSeconds: 0 }).toEqual({ ...alone, wallSeconds: 0 });
 });
 
-test.runIf(hasTurn(0, 2))("files are written where the caller is", async () => {
+test("files are written where the caller is", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvs-sim-main-"));
   try {
     await sim(["--scenario", "env", "--seed", "5", "--history", "history.jsonl"], folder);
@@ -40,15 +39,12 @@ test.runIf(hasTurn(0, 2))("files are written where the caller is", async () => {
   }
 });
 
-test.runIf(hasTurn(1, 3))(
-  "a caught mutant ends with exit code 1, and the replay command names it",
-  async () => {
-    const given = ["--scenario", "env", "--seed", "1", "--seeds", "3"];
-    const mutant = sim([...given, "--mutant", "env.skip-datasync"]);
+test("a caught mutant ends with exit code 1, and the replay command names it", async () => {
+  const given = ["--scenario", "env", "--seed", "1", "--seeds", "3"];
+  const mutant = sim([...given, "--mutant", "env.skip-datasync"]);
 
-    await expect(mutant).rejects.toMatchObject({
-      code: 1,
-      stdout: expect.stringMatching(/replay: .* --mutant env.skip-datasync/) as string,
-    });
-  },
-);
+  await expect(mutant).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/replay: .* --mutant env.skip-datasync/) as string,
+  });
+});

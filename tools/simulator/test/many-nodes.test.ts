@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { parseArguments } from "../src/command-line.ts";
 import { argumentsOf } from "../src/jobs.ts";
 import { scenarios } from "../src/registry.ts";
@@ -8,7 +7,7 @@ import { demoScenario } from "./demo-scenario.ts";
 
 const SIZED = scenarios.filter(({ hasNodes }) => hasNodes === true);
 
-test.each(SIZED.filter((_, at) => hasTurn(at, SIZED.length)))(
+test.each(SIZED)(
   "the scenario $name makes its faults with four nodes, and finds no violation",
   { timeout: 600_000 },
   async (scenario) => {

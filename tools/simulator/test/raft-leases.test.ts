@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { type LeaderTroubleKind } from "../src/scenarios/raft/leader-trouble.ts";
 import { RaftRun } from "../src/scenarios/raft/raft-run.ts";
 
@@ -36,8 +36,8 @@ async function violationsOf(seed: number, trouble: LeaderTroubleKind) {
 test.each(["desert", "sleep"] as const)(
   "no lease outlives its leadership (%s)",
   async (trouble) => {
-    for (let seed = 1; seed <= 6; seed++) {
-      if (hasTurn(seed, 6)) expect(await violationsOf(seed, trouble)).toEqual([]);
+    for (const seed of seeds(1)) {
+      expect(await violationsOf(seed, trouble)).toEqual([]);
     }
   },
   300_000,

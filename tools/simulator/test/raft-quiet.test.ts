@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { RaftRun } from "../src/scenarios/raft/raft-run.ts";
 
 /** A hibernating group of five, whose followers lose the connections between each other, but not their leader. */
@@ -45,11 +45,8 @@ async function isLeaderKept(seed: number): Promise<boolean> {
   return after?.id === before.id && after.term === before.term;
 }
 
-test.runIf(hasTurn(0, 2))(
-  "followers of a hibernating leader that lose each other do not depose it",
-  async () => {
-    for (let seed = 1; seed <= 10; seed++) {
-      if (hasTurn(seed, 5)) expect(await isLeaderKept(seed)).toBe(true);
-    }
-  },
-);
+test("followers of a hibernating leader that lose each other do not depose it", async () => {
+  for (const seed of seeds(2)) {
+    expect(await isLeaderKept(seed)).toBe(true);
+  }
+});

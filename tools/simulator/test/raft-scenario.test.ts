@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
+import { seeds } from "../../../vitest.config.ts";
 import { raftScenario } from "../src/scenarios/raft.ts";
 
-test.each([1, 2, 3].filter((seed) => hasTurn(seed, 3)))(
+test.each(seeds(1))(
   "seed %i is without violations, and gives the same trace twice",
   async (seed) => {
     const first = await raftScenario.run(seed, {});
@@ -20,7 +20,7 @@ test("a seed makes a voter fetch a deposed leader's entry from a witness, withou
   expect(violations).toEqual([]);
 });
 
-test.runIf(hasTurn(0, 2))("the trace is one that others can judge", async () => {
+test("the trace is one that others can judge", async () => {
   const { trace, history } = await raftScenario.run(3, { wantsTrace: true, wantsHistory: true });
   const names = new Set(trace!.map((line) => (JSON.parse(line) as { name: string }).name));
 

@@ -2,7 +2,6 @@ import { type Environment, type KvsError, createRandom, isKvsError, sleep } from
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";
 import { MAIN, ModelledStore } from "../src/scenarios/storage/modelled-store.ts";
 import { recover } from "../src/scenarios/storage/recover.ts";
@@ -16,9 +15,6 @@ const LOG = "store/log/";
 const SYNCS: ReadonlySet<string> = new Set(["writeDurableAt", "datasync", "syncDirectory"]);
 
 const newStorage = (): SimStorage => new SimStorage({ random: createRandom(1) });
-
-/** One sync in so many fails, each in a life of its own. */
-const TURNS = 11;
 
 async function countSyncs(): Promise<number> {
   let syncs = 0;
@@ -71,99 +67,92 @@ async function liveWithFailedSync(
   return { violations, answeredAfter, hasFailed };
 }
 
-test.runIf(hasTurn(1, 2))(
+test(
   "after a failed sync nothing is answered that is not durable, and a log that failed answers nothing",
   { timeout: 300_000 },
   async () => {
     const syncs = await countSyncs();
     let failedLives = 0;
     for (let failing = 0; failing < syncs; failing++) {
-      if (!hasTurn(failing, TURNS)) continue;
       const life = await liveWithFailedSync(failing);
       expect(life.violations, `sync ${failing} fails`).toEqual([]);
       expect(life.answeredAfter, `sync ${failing} fails`).toBe(0);
       if (life.hasFailed) failedLives++;
     }
-    expect(failedLives).toBeGreaterThan(syncs / TURNS / 2);
+    expect(failedLives).toBeGreaterThan(syncs / 2);
   },
 );
 
 const STALL_MS = 20_000;
 const BEAT_MS = 50;
 
-test.runIf(hasTurn(0, 2))(
-  "while one sync takes twenty seconds, timers are on time, reads are answered, writes wait",
-  async () => {
-    let isStalling = false;
-    const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined => {
-      if (!isStalling || operation !== "writeDurableAt" || !path.startsWith(LOG)) return undefined;
-      return { type: "delay", micros: STALL_MS * 1000 };
-    };
-    const storage = newStorage();
-    const world = new InstantWorld(storage, { disk: { onCall } });
-    await world.run(async (environment) => {
-      const { clock } = environment;
-      const options = { ...STORE, memoryBytes: 64 * 4096 };
-      const open = await ModelledStore.open(environment, options, new StoreModel(MAIN));
-      await open.batch(range(0, 400, 900)); // twice as much as the frames hold
-      isStalling = true;
-      const startMs = clock.monotonicMs();
-      const answered: number[] = [];
-      const writes = range(0, 50, 30).map(async (row) => {
-        await open.batch([row]);
-        answered.push(clock.monotonicMs() - startMs);
-      });
-      let beats = 0;
-      while (clock.monotonicMs() - startMs < STALL_MS - 2 * BEAT_MS) {
-        const before = clock.monotonicMs();
-        await sleep(clock, BEAT_MS);
-        expect(clock.monotonicMs() - before).toBeLessThan(BEAT_MS + 1);
-        const { key } = range((beats * 7) % 400, 400, 0)[0]!;
-        expect((await open.store.get(key))?.length).toBe(900);
-        expect(open.store.getSync(key)?.length).toBe(900);
-        beats++;
-      }
-
-      expect(beats).toBeGreaterThan(350);
-      expect(answered).toEqual([]);
-      isStalling = false;
-      await Promise.all(writes);
-      expect(Math.min(...answered)).toBeGreaterThan(STALL_MS - 1);
-      await open.store.close();
+test("while one sync takes twenty seconds, timers are on time, reads are answered, writes wait", async () => {
+  let isStalling = false;
+  const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined => {
+    if (!isStalling || operation !== "writeDurableAt" || !path.startsWith(LOG)) return undefined;
+    return { type: "delay", micros: STALL_MS * 1000 };
+  };
+  const storage = newStorage();
+  const world = new InstantWorld(storage, { disk: { onCall } });
+  await world.run(async (environment) => {
+    const { clock } = environment;
+    const options = { ...STORE, memoryBytes: 64 * 4096 };
+    const open = await ModelledStore.open(environment, options, new StoreModel(MAIN));
+    await open.batch(range(0, 400, 900)); // twice as much as the frames hold
+    isStalling = true;
+    const startMs = clock.monotonicMs();
+    const answered: number[] = [];
+    const writes = range(0, 50, 30).map(async (row) => {
+      await open.batch([row]);
+      answered.push(clock.monotonicMs() - startMs);
     });
-  },
-);
+    let beats = 0;
+    while (clock.monotonicMs() - startMs < STALL_MS - 2 * BEAT_MS) {
+      const before = clock.monotonicMs();
+      await sleep(clock, BEAT_MS);
+      expect(clock.monotonicMs() - before).toBeLessThan(BEAT_MS + 1);
+      const { key } = range((beats * 7) % 400, 400, 0)[0]!;
+      expect((await open.store.get(key))?.length).toBe(900);
+      expect(open.store.getSync(key)?.length).toBe(900);
+      beats++;
+    }
 
-test.runIf(hasTurn(0, 2))(
-  "a full queue behind a slow disk refuses batches, with an error that says to come again",
-  async () => {
-    let isStalling = false;
-    const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
-      isStalling && operation === "writeDurableAt" ? { type: "delay", micros: 5e6 } : undefined;
-    const world = new InstantWorld(newStorage(), { disk: { onCall } });
-    await world.run(async (environment) => {
-      const store = await Store.open(environment, STORE);
-      isStalling = true;
-      const value = new Uint8Array(1 << 20);
-      const outcomes = Array.from({ length: 200 }, (_, number) =>
-        store.batch([{ type: "put", key: new Uint8Array([number]), value }]).then(
-          () => "answered",
-          (error: KvsError) => `${error.code} ${error.outcome} ${error.retryable}`,
-        ),
-      );
-      await sleep(environment.clock, 1);
-      isStalling = false;
-      const counts = new Map<string, number>();
-      for (const outcome of await Promise.all(outcomes)) {
-        counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
-      }
+    expect(beats).toBeGreaterThan(350);
+    expect(answered).toEqual([]);
+    isStalling = false;
+    await Promise.all(writes);
+    expect(Math.min(...answered)).toBeGreaterThan(STALL_MS - 1);
+    await open.store.close();
+  });
+});
 
-      expect([...counts.keys()].toSorted()).toEqual(["TXN_OVERLOADED none true", "answered"]);
-      expect((await store.check()).length).toBe(0);
-      await store.close();
-    });
-  },
-);
+test("a full queue behind a slow disk refuses batches, with an error that says to come again", async () => {
+  let isStalling = false;
+  const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
+    isStalling && operation === "writeDurableAt" ? { type: "delay", micros: 5e6 } : undefined;
+  const world = new InstantWorld(newStorage(), { disk: { onCall } });
+  await world.run(async (environment) => {
+    const store = await Store.open(environment, STORE);
+    isStalling = true;
+    const value = new Uint8Array(1 << 20);
+    const outcomes = Array.from({ length: 200 }, (_, number) =>
+      store.batch([{ type: "put", key: new Uint8Array([number]), value }]).then(
+        () => "answered",
+        (error: KvsError) => `${error.code} ${error.outcome} ${error.retryable}`,
+      ),
+    );
+    await sleep(environment.clock, 1);
+    isStalling = false;
+    const counts = new Map<string, number>();
+    for (const outcome of await Promise.all(outcomes)) {
+      counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
+    }
+
+    expect([...counts.keys()].toSorted()).toEqual(["TXN_OVERLOADED none true", "answered"]);
+    expect((await store.check()).length).toBe(0);
+    await store.close();
+  });
+});
 
 test("two processes, or one twice, cannot open one directory; after a death the next one can", async () => {
   const storage = newStorage();

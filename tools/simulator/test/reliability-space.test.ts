@@ -2,7 +2,6 @@ import { createRandom } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { type StoreOptions } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { MAIN } from "../src/scenarios/storage/modelled-store.ts";
 import { Script, type ScriptStep, deletes, range } from "../src/scenarios/storage/script.ts";
 import { StoreModel } from "../src/scenarios/storage/store-model.ts";
@@ -59,22 +58,16 @@ test("what was deleted goes, and the file and the log are short again", async ()
   expect(empty.logBytes).toBeLessThan(LOG_BYTES_MAX);
 });
 
-test.runIf(hasTurn(1, 2))(
-  "versions that only snapshots needed make room for new ones: rows written anew take no more",
-  async () => {
-    const write = (script: Script): Promise<unknown> => script.batch(range(0, 100, 500));
-    const held = Array.from({ length: 12 }, () => [
-      (script: Script) => script.hold(),
-      write,
-    ]).flat();
-    const release = (script: Script): Promise<unknown> => script.release();
-    const free = Array.from({ length: 40 }, () => write);
+test("versions that only snapshots needed make room for new ones: rows written anew take no more", async () => {
+  const write = (script: Script): Promise<unknown> => script.batch(range(0, 100, 500));
+  const held = Array.from({ length: 12 }, () => [(script: Script) => script.hold(), write]).flat();
+  const release = (script: Script): Promise<unknown> => script.release();
+  const free = Array.from({ length: 40 }, () => write);
 
-    const grown = await sizesAfter(() => [...held, release, ...settle]);
-    const later = await sizesAfter(() => [...held, release, ...free, ...settle]);
+  const grown = await sizesAfter(() => [...held, release, ...settle]);
+  const later = await sizesAfter(() => [...held, release, ...free, ...settle]);
 
-    expect(grown.pages).toBeGreaterThan(200);
-    expect(later.pages).toBeLessThanOrEqual(grown.pages);
-    expect(later.logBytes).toBeLessThan(LOG_BYTES_MAX);
-  },
-);
+  expect(grown.pages).toBeGreaterThan(200);
+  expect(later.pages).toBeLessThanOrEqual(grown.pages);
+  expect(later.logBytes).toBeLessThan(LOG_BYTES_MAX);
+});

@@ -2,7 +2,6 @@ import { createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
 import { type StoreOptions } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type CrashSubject, exploreCrashes } from "../src/scenarios/storage/crash-explorer.ts";
 import { exploreFaults } from "../src/scenarios/storage/fault-explorer.ts";
 import { HotCopies } from "../src/scenarios/storage/hot-copies.ts";
@@ -105,19 +104,14 @@ const WIDE: CrashSubject = {
   },
 };
 
-const TURNS = 3;
 const ERRORS = {
   faults: ["error"],
   isLasting: false,
-  isTried: (call: number) => hasTurn(call, TURNS),
 } as const;
 
-test.runIf(hasTurn(1, 2))(
-  "a batch that a read error stops half way is taken back at once",
-  async () => {
-    const { violations, failedRuns } = await exploreFaults(WIDE, ERRORS);
+test("a batch that a read error stops half way is taken back at once", async () => {
+  const { violations, failedRuns } = await exploreFaults(WIDE, ERRORS);
 
-    expect(violations).toEqual([]);
-    expect(failedRuns).toBeGreaterThan(20 / TURNS);
-  },
-);
+  expect(violations).toEqual([]);
+  expect(failedRuns).toBeGreaterThan(20);
+});

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import {
   type FaultName,
   type FaultReport,
@@ -10,37 +9,33 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 
 const TIMEOUT_MS = 600_000;
 const FAULTS: readonly FaultName[] = ["error", "full", "short"];
-/** A prime, so that no share falls in step with the calls of one write. */
-const TURNS = 23;
-const isTried = (call: number): boolean => hasTurn(call, TURNS);
 /** Of the long script's calls. */
 const LONG_STRIDE = 89;
-const LONG_TURNS = 5;
 
 function print(name: string, report: FaultReport): void {
   console.log(`${name}: ${JSON.stringify(report)}`);
 }
 
-test.runIf(hasTurn(1, 2))(
+test(
   "any disk call may fail once; what the store says stays right",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: false, isTried });
+    const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: false });
 
     print("each call fails once", report);
     expect(report.violations).toEqual([]);
-    expect(report.runs).toBeGreaterThan(400 / TURNS);
-    expect(report.failedRuns).toBeGreaterThan(200 / TURNS);
+    expect(report.runs).toBeGreaterThan(400);
+    expect(report.failedRuns).toBeGreaterThan(200);
   },
 );
 
 test("any disk call may be the last good one", { timeout: TIMEOUT_MS }, async () => {
-  const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: true, isTried });
+  const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: true });
 
   print("all calls fail from one on", report);
   expect(report.violations).toEqual([]);
-  expect(report.runs).toBeGreaterThan(400 / TURNS);
-  expect(report.failedRuns).toBeGreaterThan(200 / TURNS);
+  expect(report.runs).toBeGreaterThan(400);
+  expect(report.failedRuns).toBeGreaterThan(200);
 });
 
 test(
@@ -50,16 +45,15 @@ test(
     const report = await exploreFaults(SHORT_SCRIPT, {
       faults: ["lock-lost"],
       isLasting: true,
-      isTried,
     });
 
     print("the lock is lost at each call", report);
     expect(report.violations).toEqual([]);
-    expect(report.failedRuns).toBeGreaterThan(200 / TURNS);
+    expect(report.failedRuns).toBeGreaterThan(200);
   },
 );
 
-test.runIf(hasTurn(0, 2))(
+test(
   "the same amid splits, merges, long values and checkpoints, for some of the calls",
   { timeout: TIMEOUT_MS },
   async () => {
@@ -67,12 +61,12 @@ test.runIf(hasTurn(0, 2))(
       const report = await exploreFaults(LONG_SCRIPT, {
         faults: FAULTS,
         isLasting,
-        isTried: (call) => call % LONG_STRIDE === 0 && hasTurn(call / LONG_STRIDE, LONG_TURNS),
+        isTried: (call) => call % LONG_STRIDE === 0,
       });
 
       print(`some calls fail ${isLasting ? "for good" : "once"}`, report);
       expect(report.violations).toEqual([]);
-      expect(report.failedRuns).toBeGreaterThan(15 / LONG_TURNS);
+      expect(report.failedRuns).toBeGreaterThan(15);
     }
   },
 );

@@ -1,7 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";
 import { type CrashSubject } from "../src/scenarios/storage/crash-explorer.ts";
 import { DiskOracle } from "../src/scenarios/storage/disk-oracle.ts";
@@ -36,20 +35,14 @@ async function watch(
 let longLife: ReturnType<typeof watch> | undefined;
 const watchLong = (): ReturnType<typeof watch> => (longLife ??= watch(LONG_SCRIPT));
 
-test.runIf(hasTurn(0, 2))(
-  "at each answer the worst power cut leaves what was answered",
-  async () => {
-    expect((await watch(SHORT_SCRIPT)).answers).toEqual([]);
-    expect((await watchLong()).answers).toEqual([]);
-  },
-);
+test("at each answer the worst power cut leaves what was answered", async () => {
+  expect((await watch(SHORT_SCRIPT)).answers).toEqual([]);
+  expect((await watchLong()).answers).toEqual([]);
+});
 
-test.runIf(hasTurn(0, 2))(
-  "no page is written before its log, nor changes while it is written",
-  async () => {
-    const { disk, pages } = await watchLong();
+test("no page is written before its log, nor changes while it is written", async () => {
+  const { disk, pages } = await watchLong();
 
-    expect(disk).toEqual([]);
-    expect(pages).toBeGreaterThan(200);
-  },
-);
+  expect(disk).toEqual([]);
+  expect(pages).toBeGreaterThan(200);
+});

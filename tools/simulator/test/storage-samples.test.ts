@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import {
   type CrashReport,
   type CrashSubject,
@@ -10,10 +9,9 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 
 /** What many mutants are noticed by; without them the same look finds nothing. */
 function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
-  let moment = 0;
   return exploreCrashes(subject, {
     images: function* (storage, random) {
-      if (!random.chance(share) || !hasTurn(moment++, 5)) return;
+      if (!random.chance(share)) return;
       yield storage.worstCase();
       yield storage.sampleCrashImage(random, "keep-all");
       for (let drawn = 0; drawn < 4; drawn++) yield storage.sampleCrashImage(random);
@@ -21,11 +19,7 @@ function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
   });
 }
 
-test.runIf(hasTurn(2, 3))(
-  "the store recovers from sampled power cuts",
-  { timeout: 300_000 },
-  async () => {
-    expect((await crash(LONG_SCRIPT, 0.04)).violations).toEqual([]);
-    expect((await crash(SHORT_SCRIPT, 0.15)).violations).toEqual([]);
-  },
-);
+test("the store recovers from sampled power cuts", { timeout: 300_000 }, async () => {
+  expect((await crash(LONG_SCRIPT, 0.008)).violations).toEqual([]);
+  expect((await crash(SHORT_SCRIPT, 0.03)).violations).toEqual([]);
+});

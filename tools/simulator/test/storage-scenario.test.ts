@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import {
   CRASH_IMAGES,
   CRASH_POINTS,
@@ -27,7 +26,7 @@ const STATES = [
 const run = (seed: number): Promise<SeedResult> => storageScenario.run(seed, { wantsTrace: true });
 
 // `pnpm verify:sim` runs a seed of this scenario each time.
-describe.runIf(hasTurn(0, 3))("storage", () => {
+describe("storage", () => {
   /** A seed takes seconds, so both tests look at the same first runs. */
   const firstRuns: SeedResult[] = [];
 
@@ -58,17 +57,13 @@ describe.runIf(hasTurn(0, 3))("storage", () => {
     },
   );
 
-  test.runIf(hasTurn(1, 2))(
-    "the same seed gives the same run",
-    { timeout: TIMEOUT_MS },
-    async () => {
-      const [first, second] = [firstRuns[0]!, await run(FIRST_SEED)];
+  test("the same seed gives the same run", { timeout: TIMEOUT_MS }, async () => {
+    const [first, second] = [firstRuns[0]!, await run(FIRST_SEED)];
 
-      expect(second.hash).toBe(first.hash);
-      expect(second.trace).toEqual(first.trace);
-      expect(second.operations).toBe(first.operations);
-      expect(second.faults).toEqual(first.faults);
-      expect(firstRuns[1]!.hash).not.toBe(first.hash);
-    },
-  );
+    expect(second.hash).toBe(first.hash);
+    expect(second.trace).toEqual(first.trace);
+    expect(second.operations).toBe(first.operations);
+    expect(second.faults).toEqual(first.faults);
+    expect(firstRuns[1]!.hash).not.toBe(first.hash);
+  });
 });

@@ -1,6 +1,5 @@
 import { parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { transactionsScenario } from "../src/scenarios/transactions.ts";
 
@@ -35,7 +34,7 @@ const HAS_TO_COME: readonly string[] = [
   "committed without an answer",
 ];
 
-test.runIf(hasTurn(1, 3))(
+test(
   "transactions at each level show what it allows and nothing else, through crashes and faults",
   { timeout: TIMEOUT_MS },
   async () => {
@@ -58,19 +57,16 @@ test.runIf(hasTurn(1, 3))(
   },
 );
 
-test.runIf(hasTurn(0, 2))(
-  "the same seed gives the same run, and a history that other judges can read",
-  async () => {
-    const run = (seed: number): Promise<SeedResult> =>
-      transactionsScenario.run(seed, { wantsTrace: true, wantsHistory: true });
-    const [first, second] = [await run(3), await run(3)];
+test("the same seed gives the same run, and a history that other judges can read", async () => {
+  const run = (seed: number): Promise<SeedResult> =>
+    transactionsScenario.run(seed, { wantsTrace: true, wantsHistory: true });
+  const [first, second] = [await run(3), await run(3)];
 
-    expect(second.hash).toBe(first.hash);
-    expect(second.trace).toEqual(first.trace);
-    expect(second.history).toEqual(first.history);
-    expect(second.probes).toEqual(first.probes);
-    const events = parseHistory(first.history!.join("\n"));
-    expect(events.length).toBeGreaterThan(500);
-    validateHistory(events);
-  },
-);
+  expect(second.hash).toBe(first.hash);
+  expect(second.trace).toEqual(first.trace);
+  expect(second.history).toEqual(first.history);
+  expect(second.probes).toEqual(first.probes);
+  const events = parseHistory(first.history!.join("\n"));
+  expect(events.length).toBeGreaterThan(500);
+  validateHistory(events);
+});

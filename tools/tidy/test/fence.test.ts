@@ -1,7 +1,6 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { hasTurn } from "../../../vitest.config.ts";
 import { checkFence, findRejectedLines } from "../src/fence.ts";
 import { manifestOf, shown, treeOf } from "./tree.ts";
 
@@ -39,7 +38,7 @@ test("a package without Node's types is fenced", async () => {
   expect(await check({ types: [] })).toEqual([]);
 });
 
-test.runIf(hasTurn(0, 2))("a package with Node's types leaks, line by line", async () => {
+test("a package with Node's types leaks, line by line", async () => {
   expect(await check({ types: ["node"] }, [...poison, "window.alert(1);"])).toEqual([
     `packages/wal/tsconfig.json:1 the fence leaks: "${poison[0]}" compiles in wal`,
     `packages/wal/tsconfig.json:1 the fence leaks: "${poison[1]}" compiles in wal`,

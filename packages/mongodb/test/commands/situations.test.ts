@@ -2,7 +2,6 @@
 import { readFileSync } from "node:fs";
 import { BSON, type ClientSession, type Db, type MongoClient } from "mongodb";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
 import { type GatewayWorld, startGateway } from "../world.ts";
 
 interface Step {
@@ -44,7 +43,7 @@ afterAll(() => world.close());
 
 for (const [at, line] of LINES.entries()) {
   const { name } = JSON.parse(line) as Situation;
-  if (at >= SHARED.length || hasTurn(at, 8)) test(name, () => run(line, client.db(`case${at}`)));
+  test(name, () => run(line, client.db(`case${at}`)));
 }
 
 test("only the situations with geographic indexes are left out", () => {

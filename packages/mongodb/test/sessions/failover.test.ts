@@ -1,14 +1,10 @@
 import { pick } from "@kvs/env";
 import type { Document } from "bson";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { type Cluster, NODES, type Session, withCluster } from "./cluster.ts";
 
-/** One in four is tried; `TEST_TURN=all FAILOVER_SEEDS=500` tries many. */
-const SEEDS = Array.from(
-  { length: Number(process.env["FAILOVER_SEEDS"] ?? 4) },
-  (_, at) => at + 1,
-).filter((seed) => hasTurn(seed, 4));
+const SEEDS = seeds(1);
 const ACCOUNTS = [0, 1, 2];
 const FAULTS = 4;
 /** A driver's `socketTimeoutMS`. */

@@ -2,10 +2,9 @@ import { type Key, compareKeys } from "@kvs/codec";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type HostedDatabase, type KeyOperation } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { collect, newStorage, withDatabase } from "./fixture.ts";
 
-const SEEDS = 10;
 const LIVES = 4;
 const OPERATIONS = 120;
 
@@ -34,29 +33,25 @@ class Model {
   );
 }
 
-test.runIf(hasTurn(0, 2))(
-  "a database is what a plain model is, over restarts and crashes of the process",
-  async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      if (!hasTurn(seed, 3)) continue;
-      const random = createRandom(seed);
-      const storage = newStorage(seed);
-      const model = new Model();
-      for (let life = 0; life < LIVES; life++) {
-        await withDatabase(
-          storage,
-          async (database) => {
-            await compare(database, model);
-            for (let count = 0; count < OPERATIONS; count++) await step(database, model, random);
-            await compare(database, model);
-            if (random.nextUint32() % 2 === 0) await database.close();
-          },
-          seed * 100 + life,
-        );
-      }
+test("a database is what a plain model is, over restarts and crashes of the process", async () => {
+  for (const seed of seeds(3)) {
+    const random = createRandom(seed);
+    const storage = newStorage(seed);
+    const model = new Model();
+    for (let life = 0; life < LIVES; life++) {
+      await withDatabase(
+        storage,
+        async (database) => {
+          await compare(database, model);
+          for (let count = 0; count < OPERATIONS; count++) await step(database, model, random);
+          await compare(database, model);
+          if (random.nextUint32() % 2 === 0) await database.close();
+        },
+        seed * 100 + life,
+      );
     }
-  },
-);
+  }
+});
 
 async function step(database: HostedDatabase, model: Model, random: Random): Promise<void> {
   const choice = random.nextUint32() % 10;

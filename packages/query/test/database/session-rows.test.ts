@@ -16,7 +16,6 @@ import {
   type TransactionExecutor,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
 import { SPACE_SESSIONS, rowRange } from "../../src/database/rows.ts";
 import { type Opened, withThings } from "../indexes/fixture.ts";
 import { collect, newStorage } from "./fixture.ts";
@@ -138,17 +137,15 @@ test("the first row raises the format of the store", () =>
     expect(opened.store.format).toBe(RETRYABLE_WRITES.format);
   }));
 
-test.each([8 << 20].filter(() => hasTurn(0, 4)).concat(100))(
-  "an answer of %i bytes and more is given again whole",
-  (length) =>
-    withThings(newStorage(), async (opened) => {
-      await opened.things.insert({ _id: 1, long: new Uint8Array(length) });
-      const request = requestOf([increment({ _id: 1 })], "after");
+test.each([8 << 20, 100])("an answer of %i bytes and more is given again whole", (length) =>
+  withThings(newStorage(), async (opened) => {
+    await opened.things.insert({ _id: 1, long: new Uint8Array(length) });
+    const request = requestOf([increment({ _id: 1 })], "after");
 
-      const [first, again] = [await write(opened, 1, request), await write(opened, 1, request)];
+    const [first, again] = [await write(opened, 1, request), await write(opened, 1, request)];
 
-      expect(Buffer.compare(again.document!, first.document!)).toBe(0);
-    }),
+    expect(Buffer.compare(again.document!, first.document!)).toBe(0);
+  }),
 );
 
 test("the database tells whether a transaction was committed, and one that was not never will be", () =>

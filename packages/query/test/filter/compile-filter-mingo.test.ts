@@ -1,12 +1,11 @@
 import { Query } from "mingo";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
 import { compileFilter, parseFilter } from "../../src/index.ts";
 import { filter, orderedDocument } from "../arbitrary.ts";
 import { conditionsOf, DIFFERENCES, findDifference } from "./mingo-differences.ts";
 
-test.runIf(hasTurn(1, 2))("filters agree with mingo, but where mingo differs from MongoDB", () => {
+test("filters agree with mingo, but where mingo differs from MongoDB", () => {
   let pairs = 0;
   const left = new Map(DIFFERENCES.map(({ name }) => [name, 0]));
   const documents = fc.array(orderedDocument, { minLength: 20, maxLength: 20 });

@@ -9,7 +9,7 @@ import {
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { collate, parseCollation } from "../../src/collation/collation.ts";
 import { compileFilter } from "../../src/filter/compile-filter.ts";
 import { parseFilter } from "../../src/filter/parse-filter.ts";
@@ -19,7 +19,7 @@ import { newStorage, withDatabase } from "../database/fixture.ts";
 import { Generated } from "./generated.ts";
 
 /** `PLAN_SEEDS=2000` tries more. */
-const SEEDS = Number(process.env["PLAN_SEEDS"] ?? (process.env["TEST_TURN"] === "all" ? 9 : 3));
+const SEEDS = Number(process.env["PLAN_SEEDS"] ?? seeds(3).length);
 const FIRST_SEED = Number(process.env["PLAN_FIRST_SEED"] ?? 1);
 const DOCUMENTS = 40;
 const QUERIES = 25;
@@ -167,27 +167,23 @@ function sortKey(document: DocumentObject, query: FindQuery): string {
     .join();
 }
 
-test.runIf(hasTurn(0, 2))(
-  "with any index or hint a query gives what a scan gives, also in transactions that have written",
-  async () => {
-    const kinds = new Set<string>();
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-      await withDatabase(newStorage(), async (database) => {
-        const twins = new Twins(seed, kinds);
-        await twins.write(database, DOCUMENTS / 2);
-        await twins.addIndexes(database.collection("things"));
-        await twins.write(database, DOCUMENTS / 2);
-        await twins.compare(database, `seed ${seed}`);
+test("with any index or hint a query gives what a scan gives, also in transactions that have written", async () => {
+  const kinds = new Set<string>();
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+    await withDatabase(newStorage(), async (database) => {
+      const twins = new Twins(seed, kinds);
+      await twins.write(database, DOCUMENTS / 2);
+      await twins.addIndexes(database.collection("things"));
+      await twins.write(database, DOCUMENTS / 2);
+      await twins.compare(database, `seed ${seed}`);
 
-        const isolation = (["serializable", "snapshot", "read-committed"] as const)[seed % 3]!;
-        const transaction = await database.begin({ isolation });
-        await twins.write(transaction, 6);
-        await twins.compare(transaction, `seed ${seed}, ${isolation}`);
-        await transaction.rollback();
-        expect((await database.stats()).openCursors).toBe(0);
-      });
-    }
-    expect([...kinds].toSorted()).toEqual(["covered", "id", "index", "scan", "sorted", "union"]);
-  },
-  0,
-);
+      const isolation = (["serializable", "snapshot", "read-committed"] as const)[seed % 3]!;
+      const transaction = await database.begin({ isolation });
+      await twins.write(transaction, 6);
+      await twins.compare(transaction, `seed ${seed}, ${isolation}`);
+      await transaction.rollback();
+      expect((await database.stats()).openCursors).toBe(0);
+    });
+  }
+  expect([...kinds].toSorted()).toEqual(["covered", "id", "index", "scan", "sorted", "union"]);
+}, 0);

@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { restoreCopy } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
@@ -30,8 +30,7 @@ function openAlone(environment: Environment): Promise<ReplicatedNode> {
 }
 
 test("a copy of any node of a running cluster has all that was answered, and a prefix of what came later", async () => {
-  for (let seed = 1; seed <= 2; seed++) {
-    if (!hasTurn(seed, 2)) continue;
+  for (const seed of seeds(1)) {
     await withNodes({ seed }, async (world) => {
       const first = await world.leader();
       const database = await world.app(first);

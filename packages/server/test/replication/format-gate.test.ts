@@ -2,7 +2,7 @@ import { newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
 import { type SimHost } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { grow, join, roleOf } from "./growth.ts";
 
@@ -58,8 +58,7 @@ test("a feature that is on stays on, and an older program opens no node's data a
 });
 
 test("whatever a crash breaks off, a feature is on only where every node's data say so", async () => {
-  for (let seed = 1; seed <= 20; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(7)) {
     const newer = new Set(["n1", "n2", "n3"]);
     await withNodes({ newer, seed }, async (world) => {
       const { node, leader, crash, restart, sleep } = world;

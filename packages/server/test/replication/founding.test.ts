@@ -3,7 +3,6 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
 import { type ClusterWorld, type ClusterWorldOptions, withNodes } from "./cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -89,41 +88,38 @@ test("a cluster begins when all its founders are there, and then does without so
   });
 });
 
-test.runIf(hasTurn(0, 2))(
-  "founders may die while the cluster is founded, and one may lose its disk: the rest agree",
-  async () => {
-    const ends = new Set<string>();
-    for (let seed = 1; seed <= 16; seed++) {
-      const refused: string[] = [];
-      await withNodes({ ...notingRefusals(refused), seed }, async (world) => {
-        const { crash, loseDisk, simulation, sleep, leader, app, node, isAtWork, until } = world;
-        const random = createRandom(seed);
-        const lossy = random.below(8);
-        for (let round = 0; round < 5; round++) {
-          await sleep(random.below(80));
-          const name = NAMES[random.below(3)]!;
-          if (round === lossy) loseDisk(name);
-          else crash(name);
-          await sleep(random.below(40));
-          simulation.host(name).restart();
-        }
-        await (await app(await leader())).kv.put("a", 1);
-        const isUp = (name: string): boolean => simulation.host(name).isAlive;
-        const isMember = (name: string): boolean =>
-          isAtWork(name) && node(name).status().founding?.isDone === true;
-        await until(() => NAMES.every((name) => !isUp(name) || isMember(name)));
-        const records = NAMES.filter(isUp).map((name) => node(name).status().founding!);
-        const { founders } = records[0]!;
-        expect(records.map((record) => record.founders)).toEqual(records.map(() => founders));
-        const disks = founders.map(({ diskId }) => diskId);
-        for (const { diskId } of records) expect(disks).toContain(diskId);
-        expect(records.length).toBe(refused.length === 0 ? 3 : 2);
-        ends.add(refused[0] ?? "all three are members");
-      });
-    }
-    expect(ends).toEqual(new Set(["all three are members", "SERVER_LOST_DATA"]));
-  },
-);
+test("founders may die while the cluster is founded, and one may lose its disk: the rest agree", async () => {
+  const ends = new Set<string>();
+  for (let seed = 1; seed <= 16; seed++) {
+    const refused: string[] = [];
+    await withNodes({ ...notingRefusals(refused), seed }, async (world) => {
+      const { crash, loseDisk, simulation, sleep, leader, app, node, isAtWork, until } = world;
+      const random = createRandom(seed);
+      const lossy = random.below(8);
+      for (let round = 0; round < 5; round++) {
+        await sleep(random.below(80));
+        const name = NAMES[random.below(3)]!;
+        if (round === lossy) loseDisk(name);
+        else crash(name);
+        await sleep(random.below(40));
+        simulation.host(name).restart();
+      }
+      await (await app(await leader())).kv.put("a", 1);
+      const isUp = (name: string): boolean => simulation.host(name).isAlive;
+      const isMember = (name: string): boolean =>
+        isAtWork(name) && node(name).status().founding?.isDone === true;
+      await until(() => NAMES.every((name) => !isUp(name) || isMember(name)));
+      const records = NAMES.filter(isUp).map((name) => node(name).status().founding!);
+      const { founders } = records[0]!;
+      expect(records.map((record) => record.founders)).toEqual(records.map(() => founders));
+      const disks = founders.map(({ diskId }) => diskId);
+      for (const { diskId } of records) expect(disks).toContain(diskId);
+      expect(records.length).toBe(refused.length === 0 ? 3 : 2);
+      ends.add(refused[0] ?? "all three are members");
+    });
+  }
+  expect(ends).toEqual(new Set(["all three are members", "SERVER_LOST_DATA"]));
+});
 
 test("founders that wait find each other at new addresses, too", async () => {
   await withNodes({}, async ({ crash, ports, restart, sleep, leader }) => {

@@ -2,7 +2,6 @@ import { isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { type SimStorage } from "@kvs/sim";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
 import { DiskSpace } from "../../src/replication/disk-space.ts";
 import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 
@@ -63,7 +62,7 @@ function storageOf({ simulation }: ClusterWorld, name: string): SimStorage {
   return simulation.host(name).storage;
 }
 
-for (const segmentBytes of [64 << 10, 1 << 20, 4 << 20].filter((_, at) => hasTurn(at, 3))) {
+for (const segmentBytes of [64 << 10, 1 << 20, 4 << 20]) {
   const totalBytes = 16 * (1 << 20) + 4 * segmentBytes;
   test(`a server whose disk is full refuses writes at once and reads on, also after a restart (segments of ${segmentBytes >> 10} KB)`, async () => {
     const knobs = { storage: { totalBytes } };
@@ -136,7 +135,7 @@ function giveBack(world: ClusterWorld, name: string): void {
   for (const path of storage.files()) if (path.startsWith(BALLAST)) storage.removeFile(path);
 }
 
-for (const who of (["leader", "follower"] as const).filter((_, at) => hasTurn(at, 2))) {
+for (const who of ["leader", "follower"] as const) {
   test(`a cluster takes writes while the disk of its ${who} is full, and that node catches up`, async () => {
     const knobs = { storage: { totalBytes: 48 << 20 } };
     await withNodes({ knobs }, async (world) => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, join, roleOf } from "./growth.ts";
 
@@ -62,8 +62,7 @@ test("a node that nobody reaches where it said gets no data, and no vote", async
 });
 
 test("a joiner may die at any moment: started again it goes on as the same node", async () => {
-  for (let seed = 1; seed <= 12; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(3)) {
     await withNodes({ names: ["n1"], spares: ["n2"], seed }, async (world) => {
       const { node, crash, sleep, until, restart, simulation } = world;
       await new Writer(world).write(20);

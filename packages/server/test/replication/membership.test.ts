@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
 import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, idsOf, join, roleOf } from "./growth.ts";
@@ -7,8 +7,7 @@ import { Writer, codeOf, grow, idsOf, join, roleOf } from "./growth.ts";
 const ALONE = { names: ["n1"], spares: ["n2", "n3", "n4"] };
 
 test("a server alone grows to three nodes while it takes writes, and loses none", async () => {
-  for (let seed = 1; seed <= 3; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(1)) {
     await withNodes({ ...ALONE, seed }, async (world) => {
       const { app, leader, crash, node } = world;
       const writer = new Writer(world);

@@ -4,7 +4,7 @@ import { openEngine } from "@kvs/query/engine";
 import { Simulation } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { type ClusterNode } from "../../src/replication/cluster-options.ts";
 import { NodeFile } from "../../src/replication/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
@@ -41,8 +41,7 @@ test("a node that lacks more than the log still has is sent a snapshot, and goes
 });
 
 test("whenever a node dies, amid snapshots too, it comes back with what was answered", async () => {
-  for (let seed = 1; seed <= 4; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(1)) {
     const options = { seed, raft: { snapshotEntries: 40, keptEntries: 5 } };
     await withNodes(options, async (world) => {
       const { app, leader, crash, restart, node, until, sleep } = world;

@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { withNodes } from "./cluster-world.ts";
 
 test("what the leader answered is read on every node at once", async () => {
@@ -87,8 +87,7 @@ test("after the leader's death another one has all that was answered", async () 
 });
 
 test("after a power cut of all nodes everything that was answered is there", async () => {
-  for (let seed = 1; seed <= 5; seed++) {
-    if (!hasTurn(seed, 5)) continue;
+  for (const seed of seeds(1)) {
     await withNodes({ seed }, async ({ app, leader, crash, restart, sleep }) => {
       const answered: number[] = [];
       const database = await app(await leader());

@@ -2,7 +2,7 @@ import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { type HostedDatabase, type NumberedWrite, hostedExecutor } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -151,8 +151,7 @@ test("sessions travel with the snapshot of the state", async () => {
 
 test("after a power cut of all nodes they know what was done before their logs were cut", async () => {
   const raft = { snapshotEntries: 50, keptEntries: 10 };
-  for (let seed = 1; seed <= 3; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(1)) {
     await withNodes({ raft, seed }, async (world) => {
       const { app, leader, crash, restart, node } = world;
       const database = await app(await leader());

@@ -1,6 +1,6 @@
 import { createRandom, pick, writeFullyAt } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 
 import { type CrashMode, DRAWN_CRASH_MODES } from "../../src/disk/crash-image.ts";
 import { type SimStorage } from "../../src/disk/sim-storage.ts";
@@ -358,8 +358,7 @@ test("seed 7205 of storage: a torn write takes no block away from a file on a fu
 });
 
 test("what was stored survives every image, and nothing is invented", async () => {
-  for (let seed = 0; seed < 60; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(20)) {
     const { storage, model } = await randomHistory(seed);
     const images = [storage.worstCase()];
     for (const mode of DRAWN_CRASH_MODES) {

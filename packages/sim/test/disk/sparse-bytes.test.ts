@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { BLOCK_BYTES, SparseBytes } from "../../src/disk/sparse-bytes.ts";
 
 const LENGTH = 5 * BLOCK_BYTES;
@@ -59,8 +59,7 @@ class Pair {
 }
 
 test("any changes of any clones read like those of plain arrays", () => {
-  for (let seed = 0; seed < 80; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(20)) {
     const random = createRandom(seed);
     const pairs = [new Pair()];
     const range = (): [number, number] => {

@@ -1,7 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
 
 import { type Isolation } from "../../src/transactions/transaction.ts";
 import { newStorage, withStore } from "../fixture.ts";
@@ -49,18 +48,15 @@ const forbidden = (
   level: Parameters<typeof isForbidden>[1],
 ): string[] => anomalies.filter((anomaly) => isForbidden(anomaly, level)).map(({ text }) => text);
 
-test.runIf(hasTurn(1, 2))(
-  "serializable transactions show no anomaly, real time included",
-  async () => {
-    const { anomalies, committed, conflicts, leftovers } = await judge("serializable", 40);
-    expect(forbidden(anomalies, "strict-serializable")).toEqual([]);
-    expect(committed).toBeGreaterThan(800);
-    expect(conflicts).toBeGreaterThan(100);
-    expect(leftovers).toEqual([]);
-  },
-);
+test("serializable transactions show no anomaly, real time included", async () => {
+  const { anomalies, committed, conflicts, leftovers } = await judge("serializable", 40);
+  expect(forbidden(anomalies, "strict-serializable")).toEqual([]);
+  expect(committed).toBeGreaterThan(800);
+  expect(conflicts).toBeGreaterThan(100);
+  expect(leftovers).toEqual([]);
+});
 
-test.runIf(hasTurn(1, 2))("snapshot transactions show write skew, and nothing worse", async () => {
+test("snapshot transactions show write skew, and nothing worse", async () => {
   const { anomalies, leftovers } = await judge("snapshot", 30);
   expect(forbidden(anomalies, "snapshot")).toEqual([]);
   expect(anomalies.map(({ type }) => type)).toContain("write-skew");

@@ -2,7 +2,7 @@ import { compareBytes } from "@kvs/codec";
 import { type Environment, type KvsError, TurnBudget, createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { type Mutation, type Store } from "../../src/index.ts";
 import { UNORDERED } from "../../src/transactions/single-writes.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
@@ -186,8 +186,7 @@ async function answerOf(
 }
 
 test("whatever the log does, after a crash a key holds what the answers allow", async () => {
-  for (let seed = 1; seed <= 30; seed++) {
-    if (!hasTurn(seed, 3)) continue;
+  for (const seed of seeds(10)) {
     const random = createRandom(seed);
     const storage = newStorage(seed);
     let code: "DISK_FULL" | "DISK_IO" | undefined = undefined;

@@ -1,15 +1,14 @@
 import { compareBytes } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { keyName } from "../../src/transactions/key-name.ts";
 import { WriteSet } from "../../src/transactions/write-set.ts";
 
 const LENGTHS = [0, 1, 100, 255, 256, 4095, 4096, 4097, 20_000];
 
 test("whatever is written, deleted and taken back, it holds what a plain map holds", () => {
-  for (let seed = 0; seed < 100; seed++) {
-    if (!hasTurn(seed, 4)) continue;
+  for (const seed of seeds(25)) {
     const random = createRandom(seed);
     const writes = new WriteSet();
     let model = new Map<string, Uint8Array | undefined>();

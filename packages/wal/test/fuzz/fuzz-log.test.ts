@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 
-import { hasTurn } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../vitest.config.ts";
 import { fuzzLog } from "./fuzz-log.ts";
 
 const INPUTS = 12_500;
-const SEEDS = [1, 2, 3, 4].filter((seed) => hasTurn(seed, 4));
+const SEEDS = seeds(1);
 /** Some seconds, on a machine that is not busy. */
 const TIMEOUT_MS = 300_000;
 const READ: readonly string[] = ["whole", "shorter", "forged", "torn", "clean"];
