@@ -1,6 +1,6 @@
 import { type CertificateChain, type PeerIdentity } from "@kvs/env";
 import { X509Certificate, createHash } from "node:crypto";
-import { type DetailedPeerCertificate, type TLSSocket } from "node:tls";
+import { type DetailedPeerCertificate, type Server, type TLSSocket } from "node:tls";
 import { serialOf } from "./revocation-list.ts";
 
 /** Certificates of a chain that are looked at. Real chains have two to four. */
@@ -8,14 +8,39 @@ const CHAIN_MAX = 10;
 /** A socket keeps its identity under this key: each of its requests asks, and a signature takes 0.1 ms. */
 const IDENTITY: unique symbol = Symbol("identity");
 
-type KnownSocket = TLSSocket & { [IDENTITY]?: PeerIdentity | undefined };
+/** The certificates that a client sent, as they were at the end of its handshake. */
+const SHOWN: unique symbol = Symbol("shown");
+
+type KnownSocket = TLSSocket & {
+  [IDENTITY]?: PeerIdentity | undefined;
+  [SHOWN]?: DetailedPeerCertificate | undefined;
+};
 
 /** Whom a socket's certificate names; `undefined` without TLS, certificate or a believed authority. */
 export function identityOf(socket: object): PeerIdentity | undefined {
   if (!isTlsSocket(socket) || !socket.authorized) return undefined;
   const known: KnownSocket = socket;
-  if (!(IDENTITY in known)) known[IDENTITY] = shownIdentity(socket.getPeerCertificate(true));
+  if (!(IDENTITY in known)) {
+    known[IDENTITY] = shownIdentity(known[SHOWN] ?? socket.getPeerCertificate(true));
+    known[SHOWN] = undefined;
+  }
   return known[IDENTITY];
+}
+
+/**
+ * Makes a server's sockets keep the chains that their clients send. In Node.js 24.21 and 26.8, Node's own listener for
+ * the end of a handshake discards all but the first certificate (nodejs/node#65579), so the chain is read before that
+ * listener runs. `keylog` is the only event that shows a socket during every handshake; its secrets are not used.
+ */
+export function keepChains(server: Server): void {
+  server.on("keylog", (secret: Buffer, socket: KnownSocket) => {
+    secret.fill(0);
+    if (SHOWN in socket) return;
+    socket[SHOWN] = undefined;
+    socket.prependOnceListener("secure", () => {
+      socket[SHOWN] = socket.getPeerCertificate(true);
+    });
+  });
 }
 
 /** Whether a socket speaks TLS. */

@@ -9,6 +9,7 @@
 import { type ServerTls } from "@kvs/env";
 import { type Server as NetServer, type Socket } from "node:net";
 import { type Server, createServer } from "node:tls";
+import { keepChains } from "./peer-identity.ts";
 import { serverTlsOptions } from "./tls-options.ts";
 
 /** The content type of a handshake record (RFC 8446, 5.1). No HTTP request begins with it. */
@@ -72,6 +73,7 @@ export class TlsPort {
     const protocols = isHttp === true && { ALPNProtocols: ["http/1.1"] };
     const options = { ...serverTlsOptions(tls), handshakeTimeout, ...protocols };
     const secure = createServer(options, (socket) => this.#serve(socket));
+    if (options.requestCert === true) keepChains(secure);
     return secure.on("tlsClientError", (_error, socket) => socket.destroy());
   }
 

@@ -51,6 +51,32 @@ export function makeCertificates(): Certificates {
   }
 }
 
+/** Certificates of an intermediate authority, each followed by that authority's own. */
+export interface Chain {
+  readonly root: string;
+  readonly server: Certificate;
+  readonly client: Certificate;
+}
+
+export function makeChain(): Chain {
+  const folder = mkdtempSync(join(tmpdir(), "kvs-certificates-"));
+  try {
+    const signed = (name: string, by: string, extension: string): Certificate => {
+      const issuer = ["-CA", `${by}.pem`, "-CAkey", `${by}.key`];
+      return make(folder, name, `/CN=${name}`, [...issuer, "-addext", extension]);
+    };
+    const root = make(folder, "root", "/CN=root");
+    const intermediate = signed("intermediate", "root", "basicConstraints=critical,CA:TRUE");
+    const chained = (name: string): Certificate => {
+      const { certificate, key } = signed(name, "intermediate", "subjectAltName=IP:127.0.0.1");
+      return { certificate: certificate + intermediate.certificate, key };
+    };
+    return { root: root.certificate, server: chained("server"), client: chained("ada") };
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
 /** Certificates for the conformance suite, if this machine can make any. */
 export function makeTlsSubject(): NetworkTlsSubject | undefined {
   if (!hasOpenssl) return undefined;
