@@ -4,36 +4,78 @@ import { badArgument } from "@kvs/protocol";
 import { type JWK, type JWSHeaderParameters, createLocalJWKSet, errors, importSPKI } from "jose";
 import * as z from "zod/mini";
 
-/** Finds the key for a JWT by `alg` and `kid` alone. Keys and addresses in its header (`jwk`, `jku`, `x5u`) count for nothing. */
-export type JwtKeys = (header: JWSHeaderParameters) => Promise<object>;
+/**
+ * Finds the keys that may have signed a JWT, by `alg` and `kid` alone. There can be several: `kid` is optional
+ * (RFC 7515, 4.1.4), and keys in PEM have none. Keys and addresses in the header (`jwk`, `jku`, `x5u`) count for nothing.
+ */
+export type JwtKeys = (header: JWSHeaderParameters) => Promise<readonly object[]>;
 
 /** Issuers publish two to ten. */
 const KEYS_MAX = 100;
+
+const PEM_BEGIN = "-----BEGIN ";
+const PEM_KEY = /-----BEGIN PUBLIC KEY-----[\w+/=\s]*-----END PUBLIC KEY-----/g;
+/** One algorithm for each type of key that can sign a JWT. */
+const ALGORITHM_OF_EACH_TYPE = ["RS256", "ES256", "ES384", "ES512", "EdDSA"];
 
 const KEY = z.looseObject({ kty: z.string() });
 const KEYS = z.union([z.object({ keys: z.array(KEY).check(z.maxLength(KEYS_MAX)) }), KEY]);
 
 /**
- * Reads a JWK Set, one JWK, or a public key in PEM.
+ * Reads a JWK Set, one JWK, or public keys in PEM.
  *
  * @param isPublished Whether anybody can read the text, so that a shared secret in it is none.
  * @throws {KvsError} `BAD_OPTION`.
  */
-export function parseJwtKeys(text: string, isPublished: boolean): JwtKeys {
+export async function parseJwtKeys(text: string, isPublished: boolean): Promise<JwtKeys> {
   const trimmed = text.trim();
-  if (trimmed.startsWith("-----BEGIN PUBLIC KEY-----")) {
-    return ({ alg }) => importSPKI(trimmed, alg!);
-  }
+  if (!trimmed.startsWith("{") && trimmed.includes(PEM_BEGIN)) return pemKeys(trimmed);
   const parsed = KEYS.safeParse(parseJson(trimmed));
   if (!parsed.success)
     throw badKeys(`are no JWK, public key in PEM or set of up to ${KEYS_MAX} JWKs`);
   const keys = ("kty" in parsed.data ? [parsed.data] : parsed.data.keys) as JWK[];
   const secrets = keys.filter(({ kty }) => kty === "oct");
-  if (secrets.length === 0) return createLocalJWKSet({ keys: keys.filter((key) => !isWeak(key)) });
+  if (secrets.length === 0) return publicKeys(keys.filter((key) => !isWeak(key)));
   if (isPublished || secrets.length < keys.length) {
     throw badKeys("hold a shared secret, which belongs into a file without public keys");
   }
-  return (header) => Promise.resolve(secretFor(secrets, header));
+  return (header) => Promise.resolve(secretsFor(secrets, header));
+}
+
+async function pemKeys(text: string): Promise<JwtKeys> {
+  const blocks = text.match(PEM_KEY) ?? [];
+  if (blocks.length > KEYS_MAX) throw badKeys(`are more than ${KEYS_MAX}`);
+  if (blocks.length !== text.split(PEM_BEGIN).length - 1) {
+    throw badKeys("hold a block of PEM that is cut short, or is no PUBLIC KEY");
+  }
+  for (const [at, block] of blocks.entries()) {
+    const readings = await fulfilled(ALGORITHM_OF_EACH_TYPE.map((alg) => importSPKI(block, alg)));
+    if (readings.length === 0) {
+      throw badKeys(`cannot be read: key ${at + 1} is damaged, or is no RSA, EC or Ed25519 key`);
+    }
+  }
+  return ({ alg }) => fulfilled(blocks.map((block) => importSPKI(block, alg!)));
+}
+
+/** `importSPKI` refuses a key whose type does not suit the algorithm. */
+async function fulfilled<T>(promises: readonly Promise<T>[]): Promise<T[]> {
+  const results = await Promise.allSettled(promises);
+  return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+}
+
+function publicKeys(keys: JWK[]): JwtKeys {
+  const keyFor = createLocalJWKSet({ keys });
+  return async (header) => {
+    try {
+      return [await keyFor(header)];
+    } catch (error) {
+      if (error instanceof errors.JWKSNoMatchingKey) return [];
+      if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+      const matching: object[] = [];
+      for await (const key of error) matching.push(key);
+      return matching;
+    }
+  };
 }
 
 function parseJson(text: string): unknown {
@@ -45,7 +87,7 @@ function parseJson(text: string): unknown {
 }
 
 /** jose's sets hold public keys only. */
-function secretFor(secrets: readonly JWK[], { alg = "", kid }: JWSHeaderParameters): Uint8Array {
+function secretsFor(secrets: readonly JWK[], { alg = "", kid }: JWSHeaderParameters): Uint8Array[] {
   const fitting = secrets.filter(
     (key) =>
       (kid === undefined || key.kid === kid) &&
@@ -53,11 +95,11 @@ function secretFor(secrets: readonly JWK[], { alg = "", kid }: JWSHeaderParamete
       (key.use ?? "sig") === "sig" &&
       (key.key_ops?.includes("verify") ?? true),
   );
-  const secret = fitting.length === 1 ? decodeBase64(fitting[0]!.k ?? "", "base64url") : undefined;
   // RFC 7518, 3.2: a secret is at least as long as the hash.
   const bytesMin = alg.startsWith("HS") ? Number(alg.slice(2)) / 8 : Infinity;
-  if (secret === undefined || secret.length < bytesMin) throw new errors.JWKSNoMatchingKey();
-  return secret;
+  return fitting
+    .map(({ k = "" }) => decodeBase64(k, "base64url") ?? new Uint8Array())
+    .filter((secret) => secret.length >= bytesMin);
 }
 
 /** The odd primes up to 167. */

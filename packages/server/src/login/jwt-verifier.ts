@@ -1,14 +1,20 @@
 /**
  * Checks JWTs against one issuer's keys. Only a server that is told of an issuer loads this file, and jose with it.
  *
- * 1. The keys are read every five minutes, and for a JWT with an unknown key at most every ten seconds.
+ * 1. The keys are read every five minutes, and for a JWT that none of them has signed at most every ten seconds.
  * 2. If they cannot be read, the earlier ones stay.
  * 3. The time is the environment's.
  */
 import { decodeBase64, decodeUtf8, toDate } from "@kvs/codec";
 import { AssertionFailure, type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { badArgument, protocolError } from "@kvs/protocol";
-import { type JWSHeaderParameters, type JWTPayload, errors, jwtVerify } from "jose";
+import {
+  type JWTPayload,
+  type JWTVerifyOptions,
+  decodeProtectedHeader,
+  errors,
+  jwtVerify,
+} from "jose";
 import { type JwtKeys, parseJwtKeys } from "./jwt-keys.ts";
 import { type JwtOptions } from "./login-options.ts";
 
@@ -72,7 +78,7 @@ export class JwtVerifier {
     this.#checkCount++;
     try {
       if (!isCanonical(jwt)) throw new errors.JWSInvalid();
-      const { payload } = await jwtVerify(jwt, (header) => this.#keyFor(header), {
+      const payload = await this.#payloadOf(jwt, {
         issuer,
         audience,
         algorithms: [...algorithms],
@@ -89,16 +95,22 @@ export class JwtVerifier {
     }
   }
 
-  async #keyFor(header: JWSHeaderParameters): Promise<object> {
-    try {
-      if (this.#keys !== undefined) return await this.#keys(header);
-    } catch (error) {
-      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
-    }
+  /** Verifies a JWT with the known keys, and if none of them has signed it, with the issuer's present ones. */
+  async #payloadOf(jwt: string, checks: JWTVerifyOptions): Promise<JWTPayload> {
+    const header = decodeProtectedHeader(jwt);
+    if (!checks.algorithms!.includes(header.alg!)) throw new errors.JOSEAlgNotAllowed();
+    const known = this.#keys;
+    const payload = known && (await verifyWithAny(jwt, await known(header), checks));
+    if (payload !== undefined) return payload;
     await this.#readAfter(READ_PAUSE_MS); // the issuer may have begun to use a new key
-    if (this.#keys !== undefined) return this.#keys(header);
-    const message = "the server has no keys of the issuer of JWTs yet; its log says why";
-    throw protocolError("OVERLOADED", message);
+    if (this.#keys === undefined) {
+      const message = "the server has no keys of the issuer of JWTs yet; its log says why";
+      throw protocolError("OVERLOADED", message);
+    }
+    const keys = await this.#keys(header);
+    const renewed = this.#keys === known ? undefined : await verifyWithAny(jwt, keys, checks);
+    if (renewed !== undefined) return renewed;
+    throw unsigned(keys.length === 0 && header.kid !== undefined);
   }
 
   #readAfter(pauseMs: number): Promise<void> | undefined {
@@ -121,13 +133,31 @@ export class JwtVerifier {
     const { keys } = this.#options;
     this.#readMs = clock.monotonicMs();
     if (typeof keys === "function") {
-      this.#keys = parseJwtKeys(await keys(), false);
+      this.#keys = await parseJwtKeys(await keys(), false);
       return;
     }
     const { status, body = new Uint8Array() } = await network.request(keys, FETCH);
     if (status !== 200) throw badArgument("keys", `their URL answers with status ${status}`);
-    this.#keys = parseJwtKeys(decodeUtf8(body), true);
+    this.#keys = await parseJwtKeys(decodeUtf8(body), true);
   }
+}
+
+/** @returns `undefined` if none of the keys has signed the JWT. @throws jose's errors about its form and claims. */
+async function verifyWithAny(
+  jwt: string,
+  keys: readonly object[],
+  checks: JWTVerifyOptions,
+): Promise<JWTPayload | undefined> {
+  for (const key of keys) {
+    try {
+      return (await jwtVerify(jwt, key, checks)).payload;
+    } catch (error) {
+      // jose refuses an RSA key that is too short with a TypeError.
+      const isOtherKey = error instanceof errors.JWSSignatureVerificationFailed;
+      if (!isOtherKey && !(error instanceof TypeError)) throw error;
+    }
+  }
+  return undefined;
 }
 
 /** The platform's decoder skips spaces and spare bits, so that many texts would pass for one JWT. */
@@ -166,7 +196,16 @@ function refusalFor(error: unknown): KvsError {
     );
   }
   if (error instanceof errors.JWTInvalid) return refusal("claims", "holds no claims");
-  return refusal("signature", "is not signed with a key and an algorithm that the server accepts");
+  return unsigned(false);
+}
+
+/** @param isKeyUnknown Whether the JWT names a key that the issuer may have published since the last reading. */
+function unsigned(isKeyUnknown: boolean): KvsError {
+  const what = "is not signed with a key and an algorithm that the server accepts";
+  if (!isKeyUnknown) return refusal("signature", what);
+  const message = `the JWT ${what}; if its key is new, try again in ${READ_PAUSE_MS / 1000} seconds`;
+  const options = { details: { reason: "signature" }, retryable: true };
+  return protocolError("UNAUTHENTICATED", message, options);
 }
 
 function refusal(reason: string, what: string): KvsError {

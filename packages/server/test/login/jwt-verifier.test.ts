@@ -127,6 +127,48 @@ test("a new key is fetched at most every ten seconds, and a withdrawn one ends w
   expect([await outcomeOf(verifier, byOld), state.fetches]).toEqual(["signature", 3]);
 });
 
+test.each<[string, unknown]>([
+  ["in PEM", `# old\r\n${OLD!.pem.replaceAll("\n", "\r\n")}\n# new\n${NEW!.pem}`],
+  ["in a set", { keys: [OLD!.jwk, NEW!.jwk] }],
+])("each of two keys %s serves a JWT without a kid", async (_, keys) => {
+  const verifier = await newWorld().open(inFile(keys));
+
+  for (const key of [OLD, NEW]) {
+    expect(await outcomeOf(verifier, await sign({}, key, { kid: undefined }))).toBe("ok");
+    expect(await outcomeOf(verifier, await sign({ exp: 1 }, key, { kid: undefined }))).toBe(
+      "expired",
+    );
+  }
+});
+
+test("a file in PEM that is replaced counts within ten seconds", async () => {
+  const { state, open } = newWorld();
+  let file = OLD!.pem;
+  const verifier = await open({ keys: () => Promise.resolve(file) });
+
+  file = NEW!.pem;
+  state.passedMs += 10_000;
+
+  expect(await outcomeOf(verifier, await sign({}, NEW))).toBe("ok");
+  expect(await outcomeOf(verifier, await sign({}, OLD))).toBe("signature");
+});
+
+test.each([
+  [OLD!.pem + NEW!.pem.slice(0, 80), "cut short"],
+  [OLD!.pem + NEW!.pem.replace(/\n.*\n/, "\n"), "key 2 is damaged"],
+])("a damaged file in PEM keeps the server from starting (%#)", async (file, words) => {
+  await expect(newWorld().open(inFile(file))).rejects.toThrow(words);
+});
+
+test("a kid that may be new is worth another try, and a wrong signature is not", async () => {
+  const verifier = await newWorld().open();
+
+  await expect(verifier.verify(await sign({}, NEW))).rejects.toMatchObject({ retryable: true });
+  await expect(verifier.verify(await sign({}, NEW, { kid: "old" }))).rejects.toMatchObject({
+    retryable: false,
+  });
+});
+
 test("while the issuer is down, JWTs wait if there are no keys yet, and are checked with the earlier ones if there are", async () => {
   const { state, open } = newWorld();
   state.status = 500;
