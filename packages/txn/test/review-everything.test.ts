@@ -1,7 +1,6 @@
 import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
 
 import { type Mutation, type Store } from "../src/index.ts";
 import { copyOf, restoreInto } from "./copy-fixture.ts";
@@ -12,6 +11,7 @@ const OPTIONS = { ...SEALED, memoryBytes: 52 * 4096 };
 const KEYS = 240;
 const LOADED_ROWS = 120;
 /** One that rotates keys, one that closes the store in the middle of everything. */
+const SEEDS = [2, 3];
 
 /** Batch n: a counter, some rows, long ones among them, and deletes. */
 function batchOf(n: number): Mutation[] {
@@ -161,7 +161,7 @@ class Life {
 }
 
 test("copies, checkpoints, compactions, loads, rotations, scans and writers at once, a full disk now and then", async () => {
-  for (const seed of seeds(1)) {
+  for (const seed of SEEDS) {
     const storage = newStorage(seed);
     const random = createRandom(seed + 1000);
     const images: { readonly image: SimStorage; readonly atLeast: number }[] = [];
