@@ -59,7 +59,8 @@ export class Instance {
         ...(node && { clusterControl: node, nodeId: node.name }),
       });
       const { door } = server;
-      const gateway = await Gateway.start(environment, { door, port, setName, testCommands });
+      const options = { door, port, setName, testCommands, isolation: "snapshot" } as const;
+      const gateway = await Gateway.start(environment, options);
       this.#running = { databases, network, server, port: gateway.port };
     } catch (error) {
       await server?.close();

@@ -132,6 +132,21 @@ test("reset ends the transactions and cursors that are open", async () => {
   expect(await namesOf(people)).toEqual([]);
 });
 
+test("transactions have MongoDB's isolation: a change of what one has only read is no conflict", async () => {
+  await using server = await empty.fork();
+  const client = await connect(server.getUri("shop"));
+  const people = client.db().collection("people");
+  await using session = client.startSession();
+  session.startTransaction();
+  await people.countDocuments({}, { session });
+  await people.insertOne({ name: "Ada" }, { session });
+
+  await people.insertOne({ name: "Grace" });
+  await session.commitTransaction();
+
+  expect(await namesOf(people)).toEqual(["Ada", "Grace"]);
+});
+
 /** Has the server make every kind of value, in and outside a transaction. */
 async function madeValues(people: Collection): Promise<Document[]> {
   const drawn = { number: { $rand: {} }, at: "$$NOW" };

@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type GatewayDoor } from "@kvs/protocol";
-import { flagValue, portOrOff, text } from "./setting-schemas.ts";
+import { choice, flagValue, portOrOff, text } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
 export interface MongodbConfig {
@@ -9,6 +9,7 @@ export interface MongodbConfig {
   readonly mongodbAddress?: string;
   /** "" for `kvs` in a cluster, and for no replica set on a single server. */
   readonly mongodbReplicaSet?: string;
+  readonly mongodbIsolation?: "snapshot" | "serializable";
   readonly mongodbTestCommands?: boolean;
 }
 
@@ -39,6 +40,14 @@ export const MONGODB_SETTINGS: {
     schema: text(0, 255),
     fallback: "",
   },
+  mongodbIsolation: {
+    path: "mongodb.isolation",
+    variable: "KVS_MONGODB_ISOLATION",
+    flag: "--mongodb-isolation <level>",
+    description: "of those drivers' transactions: snapshot, as in MongoDB, or serializable",
+    schema: choice("snapshot", "serializable"),
+    fallback: "serializable",
+  },
   mongodbTestCommands: {
     path: "mongodb.test_commands",
     variable: "KVS_MONGODB_TEST_COMMANDS",
@@ -62,6 +71,7 @@ export async function loadGateway(
   const { Gateway } = await import("@kvs/mongodb");
   const address = mongodbAddress === "" ? undefined : mongodbAddress;
   const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
-  const options = { port, address, setName, testCommands: config.mongodbTestCommands };
+  const { mongodbIsolation: isolation, mongodbTestCommands: testCommands } = config;
+  const options = { port, address, setName, isolation, testCommands };
   return async (door) => (await Gateway.start(environment, { door, ...options })).port;
 }

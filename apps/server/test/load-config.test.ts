@@ -24,6 +24,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   mongodbPort: ["27017", 27_017, "on"],
   mongodbAddress: ["db1.example:27017", "db1.example:27017", "[]"],
   mongodbReplicaSet: ["rs0", "rs0", "{}"],
+  mongodbIsolation: ["snapshot", "snapshot", "read-committed"],
   mongodbTestCommands: ["true", true, "maybe"],
   dataDir: ["/tmp/kvs", "/tmp/kvs", "{}"],
   totalMemory: ["2GB", 2 ** 31, "100MB"],

@@ -18,6 +18,11 @@ export interface GatewayOptions {
    * `address` answers as a router, so that drivers keep the address at which they have reached it.
    */
   readonly setName?: string | undefined;
+  /**
+   * The isolation level of transactions. With `snapshot` only writes of the same document conflict, as in MongoDB. With
+   * `serializable`, a transaction also fails if another has changed what it read. Default: `serializable`.
+   */
+  readonly isolation?: "snapshot" | "serializable" | undefined;
   /** Whether administrators may make commands fail, by `configureFailPoint`. For tests only. Default: false. */
   readonly testCommands?: boolean | undefined;
 }
@@ -45,7 +50,7 @@ export class Gateway implements AsyncDisposable {
     const otherNames = [...OWN, ...SESSION_COMMANDS, ...ofTests];
     const handlers = new Handlers(environment, () => topology(), otherNames);
     const known = new Topology(environment, options);
-    const sessions = new Sessions(environment, handlers, () => known.cluster);
+    const sessions = new Sessions(environment, handlers, () => known.cluster, options.isolation);
     let port: GatewayPort | undefined;
     const topology = (): Topology => {
       if (port !== undefined) known.update(port.cluster());

@@ -26,7 +26,7 @@ import {
 } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
 import { Snapshots } from "./snapshots.ts";
-import { LIFETIME_MS, Transactions } from "./transactions.ts";
+import { type Isolation, LIFETIME_MS, Transactions } from "./transactions.ts";
 
 const TIMEOUT_MINUTES = 30;
 /** As in MongoDB, and the longest delay of a timer. */
@@ -54,11 +54,16 @@ export class Sessions {
   readonly #isClosing = (): boolean => this.#cluster().isClosing;
 
   /** @param cluster Is asked for each command. It is at least as new as the last answer to `hello`. */
-  constructor(environment: Environment, handlers: Handlers, cluster: () => GatewayCluster) {
+  constructor(
+    environment: Environment,
+    handlers: Handlers,
+    cluster: () => GatewayCluster,
+    isolation?: Isolation,
+  ) {
     this.#environment = environment;
     this.#handlers = handlers;
     this.#cluster = cluster;
-    this.#transactions = new Transactions(environment.clock);
+    this.#transactions = new Transactions(environment.clock, isolation);
     this.#snapshots = new Snapshots(environment);
     this.#times = new ClusterTimes(environment.clock);
   }

@@ -23,7 +23,7 @@ import {
   scheduleUpkeep,
   withoutCode,
 } from "@kvs/env";
-import type { Executor, RetryableWrite, TransactionExecutor } from "@kvs/protocol";
+import type { BeginOptions, Executor, RetryableWrite, TransactionExecutor } from "@kvs/protocol";
 import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
 import type { Numbering } from "./numbering.ts";
@@ -37,7 +37,7 @@ const OWNER_OPEN_MAX = 1000;
 /** Sessions that are remembered, each in some 500 bytes. */
 const SESSIONS_MAX = 10_000;
 /** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
-const OPTIONS = { isolation: "serializable", lockTimeoutMs: 500 } as const;
+const LOCK_WAIT = { lockTimeoutMs: 500 } as const;
 
 /** The database to which these commands are sent need not be one of the transaction. */
 const NAME_NO_DATA: ReadonlySet<string> = new Set(["bulkWrite", "getMore", "killCursors"]);
@@ -47,18 +47,22 @@ const NOWHERE: Executor = {
   },
 };
 
+export type Isolation = "snapshot" | "serializable";
+
 /** Runs the handler of one command. */
 type Execute = (scope: Omit<Scope, "context">) => Promise<Reply>;
 
 export class Transactions {
   readonly #clock: Clock;
+  readonly #options: BeginOptions;
   /** By session, the oldest first. */
   readonly #latest = new Map<string, Transaction>();
   /** Those that have not released their database. */
   readonly #open = new FreshSet<Transaction>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, isolation: Isolation = "serializable") {
     this.#clock = clock;
+    this.#options = { ...LOCK_WAIT, isolation };
   }
 
   /** Runs a command within the transaction that it names. */
@@ -122,9 +126,12 @@ export class Transactions {
       throw mongoError("ConflictingOperationInProgress", message);
     }
     this.#requireRoom(command.owner);
-    const transaction = new Transaction(this.#clock, command, numbering, () =>
-      this.#open.delete(transaction),
-    );
+    const transaction = new Transaction(this.#clock, {
+      owner: command.owner,
+      retryable: numbering,
+      options: this.#options,
+      released: () => this.#open.delete(transaction),
+    });
     const name = encodeBase64(numbering.session);
     this.#latest.delete(name);
     this.#latest.set(name, transaction);
@@ -160,11 +167,29 @@ async function wasCommitted(command: Command, retryable: RetryableWrite): Promis
   }
 }
 
+/** Applications that were written for MongoDB do not expect a conflict of reads, and often do not retry. */
+function withIsolationAdvice(error: unknown): unknown {
+  if (!isKvsError(error, "TXN_CONFLICT") || error.details["conflictOf"] !== "read") return error;
+  const message =
+    `${withoutCode(error)}. The transaction has only read this, and transactions are serializable on this server; ` +
+    "with --mongodb-isolation snapshot only writes conflict, as in MongoDB";
+  const { outcome, retryable, details } = error;
+  return new KvsError(error.code, message, { outcome, retryable, details, cause: error });
+}
+
+interface TransactionStart {
+  readonly owner: string;
+  readonly retryable: RetryableWrite;
+  readonly options: BeginOptions;
+  /** Called when it has released its databases. */
+  readonly released: () => void;
+}
+
 class Transaction {
   readonly owner: string;
   readonly number: number;
   readonly #retryable: RetryableWrite;
-  readonly #parts = new TransactionParts(OPTIONS);
+  readonly #parts: TransactionParts;
   readonly #commands = new Mutex();
   readonly #end = new CancelSource();
   readonly #lifetime: Timer;
@@ -173,8 +198,9 @@ class Transaction {
   #reason = "its commit has failed";
   #hasAnswered = false;
 
-  constructor(clock: Clock, first: Command, retryable: RetryableWrite, released: () => void) {
-    this.owner = first.owner;
+  constructor(clock: Clock, { owner, retryable, options, released }: TransactionStart) {
+    this.owner = owner;
+    this.#parts = new TransactionParts(options);
     this.number = retryable.number;
     this.#retryable = retryable;
     this.#released = released;
@@ -228,7 +254,7 @@ class Transaction {
         const hasFailed = isKvsError(error) && error.outcome === "none" && !isSuperseded;
         this.#state = hasFailed ? "aborted" : "in doubt";
         if (isSuperseded) return false;
-        throw error;
+        throw withIsolationAdvice(error);
       } finally {
         await this.#release();
       }

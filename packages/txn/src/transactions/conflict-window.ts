@@ -170,6 +170,8 @@ export class ConflictWindow {
 /** What others changed: a key, or nobody can tell any more. */
 export interface FoundConflict {
   readonly name: string | undefined;
+  /** True if the transaction has only read the key, so that `snapshot` would have let it commit. */
+  readonly isOfRead?: boolean;
 }
 
 /**
@@ -190,5 +192,5 @@ export function findConflict(
     for (const name of writes.names()) if (window.isWrittenAfter(name, timestamp)) return { name };
   }
   const name = reads?.firstChange(window, timestamp);
-  return name === undefined ? undefined : { name };
+  return name === undefined ? undefined : { name, isOfRead: true };
 }

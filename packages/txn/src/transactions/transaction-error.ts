@@ -53,9 +53,14 @@ export function transactionError(
 }
 
 /** Another changed this key, described for people, in between. */
-export function conflictError(id: string, key: string): KvsError<TransactionErrorCode> {
+export function conflictError(
+  id: string,
+  key: string,
+  isOfRead = false,
+): KvsError<TransactionErrorCode> {
   const message = `${key} was changed by another while transaction ${id} was open; begin it again`;
-  return transactionError("TXN_CONFLICT", message, { transaction: id, key });
+  const details = { transaction: id, key, ...(isOfRead && { conflictOf: "read" }) };
+  return transactionError("TXN_CONFLICT", message, details);
 }
 
 export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {

@@ -9,7 +9,7 @@ import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
 import { type Timestamp } from "../timestamp.ts";
-import { type ConflictWindow, findConflict } from "./conflict-window.ts";
+import { type ConflictWindow, type FoundConflict, findConflict } from "./conflict-window.ts";
 import { type NameSet, SLICE_NAMES, keyName } from "./key-name.ts";
 import { ReadSet } from "./read-set.ts";
 import {
@@ -250,7 +250,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** @throws {KvsError} as `relyOn`, for all that it was given. */
   checkBases(): void {
     const name = this.#outdatedBasis();
-    if (name !== undefined) this.giveUp(this.#context.conflict(this.id, name));
+    if (name !== undefined) this.giveUp(this.#context.conflict(this.id, { name }));
     this.#use();
   }
 
@@ -365,7 +365,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       let count = 0;
       for (const name of this.#writes.names()) {
         if (++count % SLICE_NAMES === 0) await turns.wait();
-        if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this.id, name);
+        if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this.id, { name });
       }
     }
     return this.#writes.encodeInTurns(turns);
@@ -576,7 +576,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
         ? !this.#hasRead
         : findConflict(window, timestamp, undefined, this.#reads) === undefined;
     if (snapshot === undefined || !isUntouched) {
-      this.giveUp(this.#context.conflict(this.id, name));
+      this.giveUp(this.#context.conflict(this.id, { name }));
       this.#requireOpen();
     }
     this.#snapshot = source.snapshot(); // all that it saw is the same there
@@ -587,12 +587,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   #validate(): void {
     if (this.#state === "ended") this.#requireOpen(); // an overlapping call failed, and the locks are gone
     const outdated = this.#outdatedBasis();
-    if (outdated !== undefined) throw this.#context.conflict(this.id, outdated);
+    if (outdated !== undefined) throw this.#context.conflict(this.id, { name: outdated });
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
     const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`
     const conflict = findConflict(this.#context.window, timestamp, writes, this.#reads);
-    if (conflict !== undefined) throw this.#context.conflict(this.id, conflict.name);
+    if (conflict !== undefined) throw this.#context.conflict(this.id, conflict);
   }
 
   #useToWrite(): void {
@@ -672,8 +672,8 @@ export interface TransactionContext {
   acquireSet(owner: Transaction, names: NameSet, onWait?: () => void): Promise<void> | undefined;
   /** @param error Makes what its waits are told, if it has any. */
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
-  /** Counts a conflict about this key; `undefined`: nobody can tell any more. @returns What to throw. */
-  conflict(transaction: string, name: string | undefined): KvsError;
+  /** Counts a conflict. @returns What to throw. */
+  conflict(transaction: string, found: FoundConflict): KvsError;
   /** Notes the batch, proposes it in this turn, and waits until it is published. */
   // oxlint-disable-next-line eslint/max-params -- the last one is passed on, unread
   propose(

@@ -461,10 +461,10 @@ export class Transactions extends ManyFields {
         return this.#locks.acquireSet(request, names, onWait);
       },
       releaseLocks: (owner, error) => this.#locks.releaseAll(owner, error),
-      conflict: (transaction, name) => {
+      conflict: (transaction, { name, isOfRead }) => {
         this.#conflicts++;
         if (name === undefined) return tooOldToValidate(transaction);
-        return conflictError(transaction, this.#describe(name));
+        return conflictError(transaction, this.#describe(name), isOfRead);
       },
       propose: (writer, writes, batch, via) => {
         const pipe = pipeVia(this.#options.pipe, via);

@@ -1,0 +1,63 @@
+import { type ClientSession, type Collection, type MongoClient } from "mongodb";
+import { expect, test } from "vitest";
+import { startGateway } from "../world.ts";
+
+interface Post {
+  _id: number;
+  category: string;
+  likes?: number;
+}
+
+/** Two transactions read the posts of a category, and then write and commit one after the other. */
+async function overlap(
+  client: MongoClient,
+  write: (posts: Collection<Post>, session: ClientSession, at: number) => Promise<unknown>,
+): Promise<unknown[]> {
+  const posts = client.db("blog").collection<Post>("posts");
+  await posts.insertOne({ _id: 0, category: "news" });
+  const sessions = [client.startSession(), client.startSession()];
+  for (const session of sessions) {
+    session.startTransaction();
+    await posts.find({ category: "news" }, { session }).toArray();
+  }
+  const results = [];
+  for (const [at, session] of sessions.entries()) {
+    const committed = write(posts, session, at).then(() => session.commitTransaction());
+    results.push(await committed.then(() => "committed").catch((error: unknown) => error));
+  }
+  return results;
+}
+
+const addPost: Parameters<typeof overlap>[1] = (posts, session, at) =>
+  posts.insertOne({ _id: at + 1, category: "news" }, { session });
+
+test("under snapshot, transactions that write different documents both commit", async () => {
+  await using world = await startGateway({ gateway: { isolation: "snapshot" } });
+
+  expect(await overlap(await world.connect(), addPost)).toEqual(["committed", "committed"]);
+});
+
+test("by default the second of them fails, and its message names the setting", async () => {
+  await using world = await startGateway();
+
+  const [first, second] = await overlap(await world.connect(), addPost);
+
+  expect(first).toBe("committed");
+  expect(second).toMatchObject({ code: 112, errorLabels: ["TransientTransactionError"] });
+  expect(String(second)).toContain("--mongodb-isolation snapshot");
+});
+
+test.each(["snapshot", "serializable"] as const)(
+  "under %s, the second writer of a document fails, and no setting is advised",
+  async (isolation) => {
+    await using world = await startGateway({ gateway: { isolation } });
+
+    const [first, second] = await overlap(await world.connect(), (posts, session) =>
+      posts.updateOne({ _id: 0 }, { $inc: { likes: 1 } }, { session }),
+    );
+
+    expect(first).toBe("committed");
+    expect(second).toMatchObject({ code: 112, errorLabels: ["TransientTransactionError"] });
+    expect(String(second)).not.toContain("--mongodb-isolation");
+  },
+);
