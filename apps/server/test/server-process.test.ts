@@ -294,7 +294,7 @@ test("data of an unknown version is refused", async () => {
   const ending = await refuse();
 
   expect(ending.exitCode).toBe(1);
-  expect(ending.stderr).toMatch(/has format 99, this program knows 2; use a newer program\n$/);
+  expect(ending.stderr).toMatch(/has format 99, this program knows \d+; use a newer program\n$/);
 });
 
 test("help and version go to standard output, with exit code 0", () => {

@@ -5,7 +5,9 @@ import { type TestHooks } from "@kvs/env";
  * misread or ignore, and so lose, is a feature with a format of its own: it stays off until all who keep the
  * data know that format, and have noted it where an older program looks before it opens them.
  *
- * A new feature gets the next number here, unless the last is not released yet. Its code asks before it first writes what is new:
+ * Each new stored form takes the next number, in the commit that adds it. No number is used again or reserved: a program
+ * that knows format 5 claims to know all of 3 and 4. The seven features of format 2 were released together, in commit
+ * fabda1a8. A feature's code asks before it first writes what is new:
  *
  *   await engine.enable(INDEXES);     // DatabaseEngine of @kvs/query: the same call in a store and in a cluster
  *
