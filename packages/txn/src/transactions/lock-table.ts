@@ -23,7 +23,7 @@ export interface LockOwner {
   heldKeys?: string[] | undefined;
   /** Whether its locks come free whatever others do, once it has those that it waits for. */
   readonly endsByItself?: boolean;
-  /** Whether it is a write that belongs to no transaction: nobody has to come back and end it. */
+  /** Whether it is one request, and no caller's transaction: nobody has to come back and end it. */
   readonly isSingle?: boolean;
   /** Whether it has its locks, and only waits until writes are proposed that were called for before. */
   readonly waitsForTurn?: boolean;
@@ -53,8 +53,8 @@ export interface LockRequest {
   /** How long to wait at most; 0: not at all. */
   readonly timeoutMs: number;
   /**
-   * Whether it goes on waiting for a single write that waits for nobody else: a slow disk, or a process that stood
-   * still, is no reason to give up one of many writes, which would then be repeated behind later ones.
+   * Whether it goes on waiting for a single write that waits for no caller's transaction: a slow disk, other writers,
+   * or a process that stood still are no reason to give up a write, which would then be repeated behind later ones.
    */
   readonly isPatient?: boolean;
   /** Tells where in the user's code the key is asked for; called only if it has to wait. */
@@ -458,11 +458,21 @@ export class LockTable {
     const { timeoutMs, isPatient } = request;
     wait.timer = this.#options.clock.schedule(timeoutMs, () => {
       const { holder } = wait.lock;
-      const endsSoon = holder.isSingle === true && !this.isStuck(holder);
+      const endsSoon = holder.isSingle === true && !this.#waitsForCaller(holder);
       const goesOn = isPatient === true && (holder.waitsForTurn === true || endsSoon);
       if (goesOn) this.#scheduleTimeOut(wait, request);
       else this.#timeOut(wait, timeoutMs);
     });
+  }
+
+  /** Whether a chain of waits leads from this owner to a transaction that its caller has yet to end. */
+  #waitsForCaller(start: LockOwner): boolean {
+    const reached = new Set([start]);
+    for (const owner of reached) {
+      if (owner.isSingle !== true && owner.endsByItself !== true) return true;
+      for (const { lock } of this.#waits.get(owner) ?? []) reached.add(lock.holder);
+    }
+    return false;
   }
 
   #timeOut(wait: Wait, timeoutMs: number): void {

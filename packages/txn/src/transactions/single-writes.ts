@@ -364,9 +364,6 @@ function nameOf({ tree, key }: TreeKey): string {
   return keyName(tree ?? MAIN_TREE, key);
 }
 
-/** Tries of one that was the youngest of a deadlock. */
-const TRIES_MAX = 10;
-
 export interface SingleWriteParts {
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
@@ -410,7 +407,6 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
   /** The keys that its batch may write: with the further ones, if it has any. */
   written: Pick<SingleWriteParts, "names" | "nameSet">;
   readonly #parts: SingleWriteParts;
-  #tries = 1;
   /** By key: from whom it has the lock, if that one is not decided. */
   #followed: Map<string, LockOwner> | undefined = undefined;
 
@@ -533,10 +529,10 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
     return locks.acquire({ owner: this, key, timeoutMs, isPatient: true, site });
   }
 
-  /** Gives up its locks after a wait has failed. The youngest of a deadlock tries again, a few times. */
+  /** Gives up its locks after a wait has failed. The victim of a deadlock tries again: it keeps its age, so it wins at last. */
   mayTryAgain(error: unknown): boolean {
     this.#parts.locks.releaseAll(this, isKvsError(error) ? () => error : undefined);
-    return isKvsError(error, "TXN_DEADLOCK") && this.#tries++ < TRIES_MAX;
+    return isKvsError(error, "TXN_DEADLOCK");
   }
 
   #acquire(): Promise<void>[] | undefined {

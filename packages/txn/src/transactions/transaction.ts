@@ -68,6 +68,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   decided: Promise<Timestamp> | undefined = undefined;
   /** Set by a caller that has queued its commit behind other calls: `Transactions.close` then leaves it open. */
   isCommitDue = false;
+  /** Set by a database that begins it for one request. Such a transaction waits, and is waited for, as a single write. */
+  isSingle = false;
   /** Why it was ended by somebody else. */
   #endedBy: KvsError | undefined;
   #lastUseMs: number;

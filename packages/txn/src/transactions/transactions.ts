@@ -453,8 +453,10 @@ export class Transactions extends ManyFields {
       nowMs: () => clock.monotonicMs(),
       publishedTs: () => source.publishedTs,
       isInDoubt: () => this.#isInDoubt,
-      acquire: (owner, key) =>
-        this.#locks.acquire({ owner, key, timeoutMs: owner.options.lockTimeoutMs, site }),
+      acquire: (owner, key) => {
+        const timeoutMs = owner.options.lockTimeoutMs;
+        return this.#locks.acquire({ owner, key, timeoutMs, isPatient: owner.isSingle, site });
+      },
       acquireSet: (owner, names, onWait) => {
         if (!this.#locks.takesSet(names.size)) return undefined;
         const request = { owner, timeoutMs: owner.options.lockTimeoutMs, site };
