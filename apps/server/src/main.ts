@@ -4,6 +4,7 @@ import { enableCompileCache } from "node:module";
 import { availableParallelism } from "node:os";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
+import { groupMemoryBytes } from "@kvs/node/control-group";
 
 /**
  * Limits memory for short-lived objects to 48 MB, which saves some 70 MB under load. V8 reads it when a process starts,
@@ -81,10 +82,8 @@ function canStartAnew(): boolean {
   return !isAnew && process.platform !== "win32" && process.send === undefined;
 }
 
-/** Without a limit Node tells 0 or a number beyond any machine: "process.constrainedMemory()", nodejs.org/api/process.html. */
 function isSmallGroup(): boolean {
-  const groupBytes = process.constrainedMemory();
-  return process.platform === "linux" && groupBytes > 0 && groupBytes < SMALL_GROUP_BYTES;
+  return process.platform === "linux" && (groupMemoryBytes() ?? Infinity) < SMALL_GROUP_BYTES;
 }
 
 /** A name without a folder, which is all that Node.js knows where /proc is hidden, is found by a child, and not by execve(2). */

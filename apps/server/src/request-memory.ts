@@ -1,6 +1,7 @@
 import { availableParallelism, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import { MemoryBudget, type Trace } from "@kvs/env";
+import { groupMemoryBytes } from "@kvs/node/control-group";
 import { watchedBudget } from "./garbage-watch.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 
@@ -123,14 +124,10 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
   return isLimited ? watchedBudget(limitBytes, totalBytes) : new MemoryBudget(limitBytes);
 }
 
-/** Without a limit Node tells 0 or a number beyond any machine: "process.constrainedMemory()", nodejs.org/api/process.html. */
 function readLimits(): ProcessLimits {
-  const machineBytes = totalmem();
-  const groupBytes = process.constrainedMemory();
-  const isLimited = groupBytes > 0 && groupBytes < machineBytes;
   return {
-    groupBytes: isLimited ? groupBytes : undefined,
-    machineBytes,
+    groupBytes: groupMemoryBytes(),
+    machineBytes: totalmem(),
     heapBytes: getHeapStatistics().heap_size_limit,
     cores: availableParallelism(),
   };

@@ -1,6 +1,7 @@
 import { type KeyProvider } from "@kvs/env";
 import { open, realpath } from "node:fs/promises";
 import { masterKeyProvider, unavailable } from "./master-key-provider.ts";
+import { type SystemFiles, readMounts, readSystemFile } from "./mounts.ts";
 
 /** A file of master keys has a few lines. */
 const FILE_BYTES_MAX: number = 64 << 10;
@@ -40,7 +41,7 @@ export async function readKeyFile(path: string, name: string): Promise<string> {
   try {
     const { mode, size } = await file.stat();
     const isOpenToOthers = process.platform !== "win32" && (mode & RIGHTS_OF_OTHERS) !== 0;
-    if (isOpenToOthers && !SECRETS_OF_CONTAINERS.test(await realpath(path))) {
+    if (isOpenToOthers && !isSecretOfContainer(await realpath(path))) {
       const what =
         "is open to every user of this machine; run: chmod 600 on it, or give a secret the mode 0440";
       throw unavailable(name, what, { path, mode: (mode & 0o777).toString(8) });
@@ -52,4 +53,11 @@ export async function readKeyFile(path: string, name: string): Promise<string> {
   } finally {
     await file.close();
   }
+}
+
+/** A secret that is mounted with `subPath` is no link. Its folder shows only as the root of its mount. */
+export function isSecretOfContainer(realPath: string, read: SystemFiles = readSystemFile): boolean {
+  if (SECRETS_OF_CONTAINERS.test(realPath)) return true;
+  const mount = readMounts(read).findLast(({ point }) => point === realPath);
+  return mount !== undefined && SECRETS_OF_CONTAINERS.test(mount.root);
 }

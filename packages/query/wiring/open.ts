@@ -1,6 +1,7 @@
 import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
+import { groupMemoryBytes } from "@kvs/node/control-group";
 import { type Database } from "@kvs/protocol";
 import {
   type OpenOptions,
@@ -57,8 +58,7 @@ const SORT_BYTES_MAX: number = 64 << 20;
 /** Of the machine, or of the control group that the process is in. */
 const SORT_SHARE = 1 / 6;
 
-/** Without a limit Node tells 0 or a number beyond any machine: "process.constrainedMemory()", nodejs.org/api/process.html. */
-const LIMIT_BYTES: number = Math.min(process.constrainedMemory() || Infinity, totalmem());
+const LIMIT_BYTES: number = groupMemoryBytes() ?? totalmem();
 const SORT_MEMORY: MemoryBudget = new MemoryBudget(
   Math.min(SORT_BYTES_MAX, Math.floor(LIMIT_BYTES * SORT_SHARE)),
 );

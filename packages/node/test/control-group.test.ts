@@ -1,0 +1,74 @@
+import { expect, test } from "vitest";
+import { groupMemoryBytes } from "../src/control-group.ts";
+
+const MB = 2 ** 20;
+const MACHINE = 16_384 * MB;
+/** What cgroup v1 says for "no limit" with pages of 4 KiB. */
+const V1_NONE = "9223372036854771712\n";
+const V2_MOUNT =
+  "35 24 0:30 / /sys/fs/cgroup rw,nosuid,nodev,noexec,relatime shared:9 - cgroup2 cgroup2 rw,nsdelegate\n";
+const v1Mounts = (root: string): string =>
+  `37 36 0:33 ${root} /sys/fs/cgroup/cpu rw,relatime - cgroup cgroup rw,cpu
+40 36 0:36 ${root} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory
+46 36 0:42 / /sys/fs/cgroup/unified rw,relatime - cgroup2 cgroup2 rw
+`;
+
+function limitOf(files: Record<string, string>, constrainedBytes: number): number | undefined {
+  return groupMemoryBytes({ read: (path) => files[path], constrainedBytes, machineBytes: MACHINE });
+}
+
+test.each([
+  ["memory.max", 512 * MB],
+  ["memory.high", 768 * MB],
+])("%s of a systemd slice counts for a service in it", (name, bytes) => {
+  const files = {
+    "/proc/self/cgroup": "0::/data.slice/kvs.service\n",
+    "/proc/self/mountinfo": V2_MOUNT,
+    "/sys/fs/cgroup/data.slice/kvs.service/memory.max": `${1024 * MB}\n`,
+    "/sys/fs/cgroup/data.slice/kvs.service/memory.high": "max\n",
+    [`/sys/fs/cgroup/data.slice/${name}`]: `${bytes}\n`,
+  };
+
+  expect(limitOf(files, 1024 * MB)).toBe(bytes);
+});
+
+test("a container with a namespace of its own finds its limit at the root", () => {
+  const files = {
+    "/proc/self/cgroup": "0::/\n",
+    "/proc/self/mountinfo": V2_MOUNT,
+    "/sys/fs/cgroup/memory.max": `${256 * MB}\n`,
+  };
+
+  expect(limitOf(files, 0)).toBe(256 * MB);
+});
+
+test("under cgroup v1 a reservation is no limit, and the limit of a pod that cannot be seen is one", () => {
+  const container = (limit: string, ofAll: string): Record<string, string> => ({
+    "/proc/self/cgroup": "4:memory:/docker/4f2a\n1:cpu:/docker/4f2a\n0::/\n",
+    "/proc/self/mountinfo": v1Mounts("/docker/4f2a"),
+    "/sys/fs/cgroup/memory/memory.limit_in_bytes": limit,
+    "/sys/fs/cgroup/memory/memory.soft_limit_in_bytes": `${128 * MB}\n`,
+    "/sys/fs/cgroup/memory/memory.stat": `cache 0\nhierarchical_memory_limit ${ofAll}total_rss 0\n`,
+  });
+
+  expect(limitOf(container(`${4096 * MB}\n`, `${4096 * MB}\n`), 128 * MB)).toBe(4096 * MB);
+  expect(limitOf(container(V1_NONE, `${512 * MB}\n`), 128 * MB)).toBe(512 * MB);
+  expect(limitOf(container(V1_NONE, V1_NONE), 128 * MB)).toBe(undefined);
+});
+
+test("under cgroup v1 the limit of a parent counts", () => {
+  const files = {
+    "/proc/self/cgroup": "4:memory:/my services/kvs\n0::/\n",
+    "/proc/self/mountinfo": v1Mounts(String.raw`/my\040services`),
+    "/sys/fs/cgroup/memory/kvs/memory.limit_in_bytes": V1_NONE,
+    "/sys/fs/cgroup/memory/memory.limit_in_bytes": `${512 * MB}\n`,
+  };
+
+  expect(limitOf(files, Number(V1_NONE))).toBe(512 * MB);
+});
+
+test("without these files, what Node.js says counts", () => {
+  expect(limitOf({}, 512 * MB)).toBe(512 * MB);
+  expect(limitOf({}, 0)).toBe(undefined);
+  expect(limitOf({}, 2 ** 64)).toBe(undefined);
+});
