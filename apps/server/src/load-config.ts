@@ -184,6 +184,12 @@ const require = createRequire(import.meta.url);
 /** Loaded only if there is a file: it takes 40 ms of a start. */
 const yaml = (): typeof Yaml => require("yaml");
 
+/**
+ * A line up to its value. Text that is copied from a web page has no-break spaces there, which YAML would take for letters.
+ * Those within a value stay.
+ */
+const LINE_HEAD = /^[^\S\r\n]*(?:[\w.]+[^\S\r\n]*:[^\S\r\n]*)?/gm;
+
 /** The scalars of a file by their dotted place. */
 function readFile(
   file: { readonly path: string; readonly text: string },
@@ -191,7 +197,8 @@ function readFile(
 ): Map<string, Found> {
   const { LineCounter, parseDocument } = yaml();
   const lines = new LineCounter();
-  const document = parseDocument(file.text, { lineCounter: lines, prettyErrors: false });
+  const text = file.text.replaceAll(LINE_HEAD, (head) => head.replaceAll(/[\u00A0\u202F]/g, " "));
+  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
   for (const error of document.errors) {
     const { line, col } = lines.linePos(error.pos[0]);
     const hint = error.code === "BAD_DQ_ESCAPE" ? `; write paths as 'C:\\data' or C:/data` : "";

@@ -2,7 +2,11 @@ import { existsSync } from "node:fs";
 import { parseOrigin } from "@kvs/server";
 import * as z from "zod/mini";
 
-const UNITS: Readonly<Record<string, number>> = { "": 1, kb: 1 << 10, mb: 1 << 20, gb: 1 << 30 };
+/** `64MB`, `1.5 GiB`, and as Kubernetes and Docker write them: `512Mi`, `512m`. All are powers of 1024. */
+const SIZE = /^(?:(\d+)\s*b?|(\d+(?:\.\d+)?)\s*([kmgt])i?b?)$/i;
+const TIME = /^(?:(\d+)|(\d+(?:\.\d+)?)\s*(ms|s|m|h|d))$/;
+/** What only a shell expands: `~`, `$HOME`, `${HOME}`, `%APPDATA%`. */
+const OF_SHELLS = /^~(?=[/\\]|$)|\$\{\w+\}|^\$[A-Z_]+(?=[/\\]|$)|^%\w+%/;
 const TIME_UNITS: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1000,
@@ -31,10 +35,11 @@ export function text(least: number, most: number): z.ZodMiniType<string> {
 export function place(least: number): z.ZodMiniType<string> {
   const path = z.transform((value: string, context) => {
     // Earlier programs made a folder of that name: what is in it is still found.
-    if (!/^~(?:[/\\]|$)/.test(value) || existsSync(value)) return value;
+    const [word] = OF_SHELLS.exec(value) ?? [];
+    if (word === undefined || existsSync(value)) return value;
     return fail(
       context,
-      `is a path, and only shells know what ~ is: write it out, not ${show(value)}`,
+      `is a path, and only shells know what ${word} is: write it out, not ${show(value)}`,
     );
   });
   return z.pipe(text(least, 4096), path);
@@ -60,13 +65,14 @@ export const portOrOff: z.ZodMiniType<number | "off"> = z.transform((value: unkn
 /** Bytes, or a number with a unit: `64MB`. */
 export function size(least: number, most: number, multipleOf = 1): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {
-    const match = /^(\d+)\s*([kmg]b)?$/i.exec(String(value).trim());
-    const bytes = match === null ? Number.NaN : Number(match[1]) * UNITS[unitOf(match[2])]!;
+    const [, plain, number = plain, unit = ""] = SIZE.exec(String(value).trim()) ?? [];
+    const power = ["", "k", "m", "g", "t"].indexOf(unit.toLowerCase());
+    const bytes = Math.round(Number(number) * 1024 ** power);
     if (bytes >= least && bytes <= most && bytes % multipleOf === 0) return bytes;
     const multiple = multipleOf === 1 ? "" : `, a multiple of ${multipleOf}`;
     const range =
       least === most ? `${least}` : `${showSize(least)} to ${showSize(most)}${multiple}`;
-    return fail(context, `is a size such as 64MB (${range}), not ${show(value)}`);
+    return fail(context, `is a size such as 64MB (${range}), not ${show(value)}${hintOn(value)}`);
   });
 }
 
@@ -81,11 +87,11 @@ export function sizeOrZero(least: number, most: number): z.ZodMiniType<number> {
 /** Milliseconds, or a number with a unit: `60s`. */
 export function duration(leastMs: number, mostMs: number): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {
-    const match = /^(\d+)\s*(ms|s|m|h|d)?$/.exec(String(value).trim());
-    const ms = match === null ? Number.NaN : Number(match[1]) * TIME_UNITS[match[2] ?? "ms"]!;
+    const [, plain, number = plain, unit = "ms"] = TIME.exec(String(value).trim()) ?? [];
+    const ms = Math.round(Number(number) * TIME_UNITS[unit]!);
     if (ms >= leastMs && ms <= mostMs) return ms;
     const range = `${showTime(leastMs)} to ${showTime(mostMs)}`;
-    return fail(context, `is a time such as 60s (${range}), not ${show(value)}`);
+    return fail(context, `is a time such as 60s (${range}), not ${show(value)}${hintOn(value)}`);
   });
 }
 
@@ -111,13 +117,25 @@ export function choice<Name extends string>(...names: readonly Name[]): z.ZodMin
   });
 }
 
+/** A choice that also takes other words for its values. */
+export function withSynonyms<Name extends string>(
+  schema: z.ZodMiniType<Name>,
+  synonyms: Readonly<Record<string, NoInfer<Name>>>,
+): z.ZodMiniType<Name> {
+  const meant = z.transform((value: unknown): unknown => {
+    const word = String(value).toLowerCase();
+    return Object.hasOwn(synonyms, word) ? synonyms[word] : value;
+  });
+  return z.pipe(meant, schema);
+}
+
 function fail(context: z.core.ParsePayload, message: string): never {
   context.issues.push({ code: "custom", message, input: context.value });
   return z.NEVER;
 }
 
-function unitOf(unit: string | undefined): string {
-  return (unit ?? "").toLowerCase();
+function hintOn(value: unknown): string {
+  return /\d,\d/.test(String(value)) ? "; write decimals after a point, and no comma" : "";
 }
 
 function showSize(bytes: number): string {

@@ -13,6 +13,7 @@ import {
   sizeOrZero,
   text,
   whole,
+  withSynonyms,
 } from "./setting-schemas.ts";
 import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
 import { MONGODB_SETTINGS, type MongodbConfig } from "./mongodb-settings.ts";
@@ -142,7 +143,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     variable: "KVS_NETWORK_COMPRESSION",
     flag: "--network-compression <method>",
     description: "of long requests, answers and writes between nodes: none, fast or zstd",
-    schema: choice("none", "fast", "zstd"),
+    schema: withSynonyms(choice("none", "fast", "zstd"), { true: "fast", false: "none" }),
     fallback: "none",
   },
   networkThread: {
@@ -159,7 +160,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     variable: "KVS_NETWORK_ENCRYPTION",
     flag: "--network-encryption <method>",
     description: "TLS: none, optional during a change, or required",
-    schema: choice("none", "optional", "required"),
+    schema: withSynonyms(choice("none", "optional", "required"), { tls: "required" }),
     fallback: "none",
   },
   ...TLS_SETTINGS,
@@ -284,7 +285,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     variable: "KVS_MODE",
     flag: "--mode <mode>",
     description: "single: never with others; cluster: never begins alone; auto: as it is told",
-    schema: choice("auto", "single", "cluster"),
+    schema: withSynonyms(choice("auto", "single", "cluster"), { standalone: "single" }),
     fallback: "auto",
   },
   nodeId: {

@@ -15,7 +15,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   allowedOrigins: ["http://a.test:3000, *", "http://a.test:3000, *", "a.test"],
   networkCompression: ["zstd", "zstd", "gzip"],
   networkThread: ["on", "on", "two"],
-  networkEncryption: ["none", "none", "tls"],
+  networkEncryption: ["none", "none", "ssl"],
   tlsCertificateFile: ["n1.pem", "n1.pem", "{}"],
   tlsKeyFile: ["n1.key", "n1.key", "{}"],
   tlsAuthorityFile: ["authority.pem", "authority.pem", "{}"],
@@ -269,6 +269,41 @@ test("a path in double quotes, a setting without its section and a ~ are told wi
     "there is no setting port; did you mean network.port?",
   );
   expect(mistakeOf(fileWith("dataDir", "~/data"))).toContain('write it out, not "~/data"');
+});
+
+test.each<[SettingName, string, unknown]>([
+  ["memory", "1.5GB", 1536 << 20],
+  ["memory", "512Mi", 512 << 20],
+  ["memory", "1 GiB", 1 << 30],
+  ["memory", "512m", 512 << 20],
+  ["electionTimeout", "0.5s", 500],
+  ["mode", "standalone", "single"],
+  ["networkCompression", "true", "fast"],
+  ["networkCompression", "false", "none"],
+])("%s may be written as %s", (name, written, meant) => {
+  expect(loadConfig(fileWith(name, written))[name]).toBe(meant);
+});
+
+test("encryption: tls means that TLS is required", () => {
+  expect(mistakeOf(fileWith("networkEncryption", "tls"))).toContain("required needs a certificate");
+});
+
+test.each<[SettingName, string, string]>([
+  ["memory", "1,5GB", "write decimals after a point"],
+  ["electionTimeout", "150.5", "is a time such as 60s"],
+  ["dataDir", "${HOME}/kvs", "only shells know what ${HOME} is"],
+  ["dataDir", "$HOME/kvs", "only shells know what $HOME is"],
+])("%s is refused as %s, with what to write", (name, written, words) => {
+  expect(mistakeOf(fileWith(name, written))).toContain(words);
+});
+
+test("no-break spaces are blanks up to a value, and stay within one", () => {
+  const text = "network:\u00A0\n\u00A0 port:\u00A05001\nstorage:\n  data_dir\u00A0: a\u00A0b\n";
+
+  expect(loadConfig({ ...NOTHING, file: { path: "kvs.yaml", text } })).toMatchObject({
+    port: 5001,
+    dataDir: "a\u00A0b",
+  });
 });
 
 test("variables of a file that Windows wrote are read without its line ends", () => {
