@@ -1,8 +1,8 @@
 # Three servers, reached from this machine at the ports 5001 to 5003: docker compose -f compose.cluster.yaml up --build --wait
 name: kvs-cluster
-x-node: &node
+x-node:
+  &node # Each service gets a tag of its own: builds that run at once fail if they share one. The images share their layers.
   build: .
-  image: kvs
   init: true
   read_only: true
   healthcheck:
