@@ -6,6 +6,7 @@ import type { AddFlags } from "./commands/cluster.ts";
 import type { FindFlags } from "./commands/documents.ts";
 import type { OfflineFlags } from "./commands/encryption.ts";
 import { HISTORY_LEVELS, type HistoryFlags } from "./commands/history-levels.ts";
+import type { ExportFlags } from "./commands/export.ts";
 import type { ImportFlags } from "./commands/import.ts";
 import type { IndexFlags } from "./commands/indexes.ts";
 import type { PreparedFlags } from "./commands/in-doubt.ts";
@@ -278,10 +279,14 @@ function addFileCommands(program: Command): void {
     );
   program
     .command("export <collection> [file]")
-    .description("write all documents, as .jsonl or .json")
+    .description("write all documents, as .jsonl, .json or .csv")
+    .addOption(
+      new Option("--format <format>", "instead of the file's ending").choices(SOURCE_FORMATS),
+    )
+    .option("--verbatim", "CSV: write texts that look like formulas as they are")
     .addOption(extendedJson("write"))
     .action(
-      async (collection: string, file: string | undefined, flags: JsonFlags, command: Command) =>
+      async (collection: string, file: string | undefined, flags: ExportFlags, command: Command) =>
         (await load.export()).exportCollection(
           invocationOf(command),
           collection,

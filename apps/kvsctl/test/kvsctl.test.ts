@@ -377,7 +377,7 @@ test("mistakes are told in a line, with what was meant", async () => {
     [["import", "x", "."], 1, /say --format json, jsonl or csv/],
     [["import", "x", ".", "--format", "csv"], 1, /\. cannot be read: it is a folder/],
     [["import", "x", "a.json", "--format", "xml"], 2, /Allowed choices are json, jsonl, csv/],
-    [["export", "people", "people.csv"], 1, /export to \.jsonl or \.json/],
+    [["export", "people", "people.tsv"], 1, /export to \.csv/],
     [["export", "people", "none/people.json"], 1, /cannot be written \(ENOENT\)/],
     [["get", "x", "--url", "http://x"], 1, /begins with kvs:\/\/.*\(BAD_URL\)/],
     [["page", "dump", "x"], 2, /has to be a whole number/],

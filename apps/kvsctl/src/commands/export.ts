@@ -5,6 +5,8 @@ import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { formatOf } from "../import/record-source.ts";
+import { RECORD_BYTES_MAX } from "../import/record-text.ts";
+import type { SourceFormat } from "../import/source-format.ts";
 import type { ReadNotes } from "../json/exact-text.ts";
 import { type JsonFlags, toJson } from "../json/write-json.ts";
 import {
@@ -15,13 +17,30 @@ import {
   missingCollection,
   withDatabase,
 } from "../invocation.ts";
+import { CsvWriter, columnsOf } from "./export-csv.ts";
 
 /** Characters gathered before they are written. */
 const CHUNK_CHARACTERS: number = 64 << 10;
 
+export interface ExportFlags extends JsonFlags {
+  readonly format?: SourceFormat;
+  /** Of CSV: whether texts that look like formulas are written as they are. */
+  readonly verbatim?: boolean;
+}
+
+/** How documents become the text of a file. */
+interface Layout {
+  readonly textOf: (document: object) => string;
+  readonly before: string;
+  readonly between: string;
+  readonly after: string;
+  /** The file of a collection without documents. */
+  readonly empty: string;
+}
+
 /**
- * Writes all documents of a collection in the order of their ids: JSON Lines, or one JSON list into
- * a file that ends in `.json`. A file appears under its name when it is complete.
+ * Writes all documents of a collection in the order of their ids: as JSON Lines, one JSON list or CSV, as the file's
+ * ending says. A file appears under its name when it is complete.
  *
  * @throws {CommandFailure} if there is no such collection: a backup is not replaced by nothing.
  */
@@ -29,26 +48,23 @@ export async function exportCollection(
   invocation: Invocation,
   collection: string,
   file: string,
-  { extendedJson }: JsonFlags,
+  flags: ExportFlags,
 ): Promise<void> {
-  const format = exportFormatOf(file, collection);
+  const format = flags.format ?? exportFormatOf(file, collection);
+  if (format === "csv" && flags.extendedJson !== undefined) {
+    throw new CommandFailure("--extended-json is for .jsonl and .json; CSV has no types");
+  }
   const losses = new Losses();
-  const textOf = (document: object): string => {
-    const notes: ReadNotes = { losses: [] };
-    const text = toJson(document, extendedJson, notes);
-    for (const loss of notes.losses) losses.push(`kvsctl: ${loss}`);
-    return text;
-  };
   const count = await withDatabase(invocation, async (database) => {
     const problem = await missingCollection(database, collection);
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
-    const fill = (stream: Writable): Promise<number> =>
-      writeDocuments(
-        database.collection(collection).find({}, { exact: true }),
-        textOf,
-        stream,
-        format,
-      );
+    const documents = (): AsyncIterable<object> =>
+      database.collection(collection).find({}, { exact: format !== "csv" });
+    const layout =
+      format === "csv"
+        ? csvLayout(new CsvWriter(await columnsOf(documents()), flags.verbatim === true, losses))
+        : jsonLayout(format, flags, losses);
+    const fill = (stream: Writable): Promise<number> => writeDocuments(documents(), layout, stream);
     return await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
   });
   losses.report();
@@ -57,17 +73,39 @@ export async function exportCollection(
   else await invocation.output.say(`exported ${count} documents to ${file}`);
 }
 
-function exportFormatOf(file: string, collection: string): "json" | "jsonl" {
+function exportFormatOf(file: string, collection: string): SourceFormat {
+  if (/\.(?:tsv|tab)$/i.test(file)) {
+    throw new CommandFailure("an export separates fields by commas; export to .csv");
+  }
   const format = formatOf(file);
-  if (format === "json" || format === "jsonl") return format;
-  if (format === undefined && formatOf(collection) !== undefined) {
+  if (format !== undefined) return format;
+  if (formatOf(collection) !== undefined) {
     throw new CommandFailure(`the file comes last: kvsctl export ${file} ${collection}`);
   }
-  const reason =
-    format === undefined
-      ? `${file} does not tell its format`
-      : "CSV has no place for lists and objects";
-  throw new CommandFailure(`${reason}; export to .jsonl or .json`);
+  throw new CommandFailure(
+    `${file} does not tell its format; export to .jsonl or .json, or to .csv`,
+  );
+}
+
+function jsonLayout(format: "json" | "jsonl", { extendedJson }: JsonFlags, losses: Losses): Layout {
+  const textOf = (document: object): string => {
+    const notes: ReadNotes = { losses: [] };
+    const text = toJson(document, extendedJson, notes);
+    for (const loss of notes.losses) losses.push(`kvsctl: ${loss}`);
+    if (text.length > RECORD_BYTES_MAX) {
+      losses.push("kvsctl: the JSON of a document is longer than kvsctl import reads");
+    }
+    return text;
+  };
+  return format === "json"
+    ? { textOf, before: "[\n", between: ",\n", after: "\n]\n", empty: "[\n\n]\n" }
+    : { textOf, before: "", between: "\n", after: "\n", empty: "" };
+}
+
+function csvLayout(writer: CsvWriter): Layout {
+  const before = `${writer.header()}\r\n`;
+  const textOf = (document: object): string => writer.record(document);
+  return { textOf, before, between: "\r\n", after: "\r\n", empty: before };
 }
 
 /** Lets `fill` write a file; a file that was there stays until the new one is whole and on disk. */
@@ -137,11 +175,9 @@ async function syncFolder(path: string): Promise<void> {
 
 async function writeDocuments(
   documents: AsyncIterable<object>,
-  textOf: (document: object) => string,
+  { textOf, before, between, after, empty }: Layout,
   stream: Writable,
-  format: "json" | "jsonl",
 ): Promise<number> {
-  const [before, between, after] = format === "json" ? ["[\n", ",\n", "\n]\n"] : ["", "\n", "\n"];
   let count = 0;
   let text = before;
   for await (const document of documents) {
@@ -151,7 +187,7 @@ async function writeDocuments(
     await write(stream, text);
     text = "";
   }
-  if (count > 0 || format === "json") await write(stream, text + after);
+  await write(stream, count > 0 ? text + after : empty);
   return count;
 }
 

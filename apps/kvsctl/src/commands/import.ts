@@ -1,6 +1,7 @@
 import { existsSync, statSync } from "node:fs";
 import { documentsOf } from "../document-ids.ts";
 import { explain } from "../explain.ts";
+import { dateTypesOf } from "../import/field-dates.ts";
 import { ImportProgress } from "../import/import-progress.ts";
 import { type Column, type DecimalMark, isNumberLike } from "../import/csv-columns.ts";
 import {
@@ -248,9 +249,14 @@ const PLURALS = {
 
 const NAMELESS = "the first line was taken for names; if it is a record, say --header 0";
 
+/** An e-mail address, a URL or a UUID. */
+const VALUE = /^\S+@[^\s.@]+\.\S+$|^[a-z]+:\/\/|^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+
 /** Whether names of columns look like names. */
 function hasNames(columns: readonly Column[]): boolean {
-  return !columns.some(({ name }) => isNumberLike(name));
+  return !columns.some(
+    ({ name }) => isNumberLike(name) || VALUE.test(name) || dateTypesOf(name).length > 0,
+  );
 }
 
 async function sayHints(output: Output, hints: readonly string[]): Promise<void> {

@@ -7,6 +7,7 @@ import { fromJson } from "../json/read-json.ts";
 import { CommandFailure, callersPath, unreadable } from "../invocation.ts";
 import type { Column } from "./csv-columns.ts";
 import { JsonMembers, renameMembers } from "./json-members.ts";
+import { isPath, nestMembers } from "./nested-members.ts";
 import { type CsvTable, type CsvWishes, readCsv, readCsvStream, surveyCsv } from "./read-csv.ts";
 import type { SourceFormat } from "./source-format.ts";
 import type { SourceRecord } from "./source-record.ts";
@@ -78,19 +79,19 @@ export function openSource(
       if (table !== undefined) yield* readCsv(open(), table);
     }
   };
+  const { renames } = wishes;
+  const records =
+    format === "csv" || members === undefined
+      ? readTable()
+      : readJson(open, format, members, wishes.format === undefined ? path : undefined);
   return {
     name: path === "-" ? "stdin" : basename(path),
     isNamed: size !== undefined,
     totalBytes: isTwice ? 2 * size : size,
     bytesRead: () => bytes,
-    records: renameAll(
-      format === "csv" || members === undefined
-        ? readTable()
-        : readJson(open, format, members, wishes.format === undefined ? path : undefined),
-      wishes.renames,
-    ),
+    records: reshaped(records, renames, format === "csv"),
     columns: () => table?.columns,
-    hints: () => members?.hints() ?? table?.columns.flatMap(({ hints }) => hints) ?? [],
+    hints: () => members?.hints() ?? table?.columns.flatMap((each) => hintsOn(each, renames)) ?? [],
     stop: () => {
       isStopped = true;
       stream?.destroy();
@@ -98,21 +99,34 @@ export function openSource(
   };
 }
 
-function renameAll(
-  records: AsyncIterable<SourceRecord>,
-  renames: ReadonlyMap<string, string>,
-): AsyncIterable<SourceRecord> {
-  return renames.size === 0 ? records : renameEach(records, renames);
+function hintsOn({ name, hints }: Column, renames: ReadonlyMap<string, string>): readonly string[] {
+  if (renames.has(name) || !name.includes(".") || isPath(name)) return hints;
+  return [
+    ...hints,
+    `${name} has a dot in its name, so filters cannot reach it; --rename gives it another`,
+  ];
 }
 
-async function* renameEach(
+/** Members get their new names first, so that a column of CSV can be renamed to a path, or away from one. */
+function reshaped(
   records: AsyncIterable<SourceRecord>,
   renames: ReadonlyMap<string, string>,
+  isCsv: boolean,
+): AsyncIterable<SourceRecord> {
+  const renamed = (document: object): object =>
+    renames.size === 0 ? document : renameMembers(document, renames);
+  if (isCsv) return reshapeEach(records, (document) => nestMembers(renamed(document)));
+  return renames.size === 0 ? records : reshapeEach(records, renamed);
+}
+
+async function* reshapeEach(
+  records: AsyncIterable<SourceRecord>,
+  reshape: (document: object) => object,
 ): AsyncGenerator<SourceRecord> {
   for await (const record of records) {
     const { document } = record;
     if (document === undefined) yield record;
-    else yield { ...record, ...attempt(() => renameMembers(document, renames)) };
+    else yield { ...record, ...attempt(() => reshape(document)) };
   }
 }
 

@@ -8,8 +8,8 @@ export interface RecordText {
   readonly problem: string | undefined;
 }
 
-/** A record longer than this is no document: the limit of one is 16 MiB. */
-const RECORD_BYTES_MAX: number = 32 << 20;
+/** A document has up to 16 MiB, and JSON takes six bytes for a control character. */
+export const RECORD_BYTES_MAX: number = 128 << 20;
 const NOT_UTF8 = "it is not text in UTF-8; for a file of Excel say --encoding windows-1252";
 
 /** Gathers the bytes of a record from chunks. */

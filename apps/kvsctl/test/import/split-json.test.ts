@@ -88,7 +88,7 @@ test("bytes that are no UTF-8 spoil their own value only", async () => {
 });
 
 test("a value longer than any document is named and passed over", async () => {
-  const long = bytesOf(`{"a":"${"x".repeat(33 << 20)}"}`);
+  const long = bytesOf(`{"a":"${"x".repeat(129 << 20)}"}`);
   const pieces = await collect(splitJson(inChunks(Buffer.concat([long, bytesOf("\n5")]), 1 << 20)));
   const problem = "it is longer than any document";
 

@@ -1,0 +1,85 @@
+/** Documents as CSV (RFC 4180): a column for each path that leads to a value, as `kvsctl import` reads them. */
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { CommandFailure, type Losses } from "../invocation.ts";
+import { toJson } from "../json/write-json.ts";
+
+/** As many as a sheet of Excel has. Documents that use names as keys would have a column for each key. */
+const COLUMNS_MAX = 16_384;
+/** What makes a spreadsheet take a text for a formula (OWASP, "CSV Injection"). */
+const FORMULA = /^[=+\-@\t\r\n]/;
+
+/** The paths of all values, in the order in which they first appear. @throws {CommandFailure} if there are too many. */
+export async function columnsOf(documents: AsyncIterable<object>): Promise<string[]> {
+  const columns = new Set(["_id"]);
+  for await (const document of documents) {
+    for (const [path] of valuesOf(document as AnyDocument)) columns.add(path);
+    if (columns.size > COLUMNS_MAX) {
+      const reason = `the documents have more than ${COLUMNS_MAX} different members`;
+      throw new CommandFailure(`${reason}; export to .jsonl or .json`);
+    }
+  }
+  return [...columns];
+}
+
+/** Writes the lines of one table, without their ends. */
+export class CsvWriter {
+  readonly #columns: ReadonlyMap<string, number>;
+  readonly #isVerbatim: boolean;
+  readonly #losses: Losses;
+
+  /** @param isVerbatim Whether texts that look like formulas are written as they are. */
+  constructor(columns: readonly string[], isVerbatim: boolean, losses: Losses) {
+    this.#columns = new Map(columns.map((name, at) => [name, at]));
+    this.#isVerbatim = isVerbatim;
+    this.#losses = losses;
+  }
+
+  header(): string {
+    return [...this.#columns.keys()].map((name) => this.#text(name)).join(",");
+  }
+
+  record(document: object): string {
+    const fields = Array.from({ length: this.#columns.size }, () => "");
+    for (const [path, value] of valuesOf(document as AnyDocument)) {
+      const at = this.#columns.get(path);
+      if (at === undefined) {
+        this.#losses.push(`kvsctl: ${path} was written during the export, and has no column`);
+      } else if (fields[at] === "") fields[at] = this.#field(value);
+      else this.#losses.push(`kvsctl: a document has two values for ${path}; one is left out`);
+    }
+    return fields.join(",");
+  }
+
+  #field(value: DocumentValue): string {
+    if (value === null) return "";
+    if (typeof value === "string") return this.#text(value);
+    if (value instanceof Date) return value.toISOString();
+    const json = toJson(value);
+    // Numbers and ids are written without the wrapper that tells their type in JSON.
+    const [, number] = /^\{"\$(?:oid|bigint|number\w*)":"([^"]*)"\}$/.exec(json) ?? [];
+    return quoted(number ?? json);
+  }
+
+  #text(text: string): string {
+    if (this.#isVerbatim || !FORMULA.test(text)) return quoted(text);
+    const shown = JSON.stringify(text.slice(0, 20));
+    this.#losses.push(
+      `kvsctl: ${shown} got a ' in front, so that no spreadsheet runs it as a formula (--verbatim leaves it out)`,
+    );
+    return quoted(`'${text}`);
+  }
+}
+
+/** Lists and empty objects count as one value. */
+function* valuesOf(document: AnyDocument, prefix = ""): Generator<[string, DocumentValue]> {
+  for (const [name, value] of entriesOf(document)) {
+    if (isDocument(value) && entriesOf(value).length > 0) {
+      yield* valuesOf(value, `${prefix}${name}.`);
+    } else yield [prefix + name, value];
+  }
+}
+
+/** Also where other programs would split the field: a part of it could begin a formula. */
+function quoted(text: string): string {
+  return /[",;|\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}

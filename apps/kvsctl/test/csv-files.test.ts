@@ -1,0 +1,95 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { servedKvsctl } from "./served-kvsctl.ts";
+
+const { folder, run, lines, values, write } = servedKvsctl();
+const WITHOUT_ID = '{"projection":{"_id":0}}';
+
+test("columns with dots become nested members, which filters find", async () => {
+  const text = "name,address.city,No.,address.zip,__proto__.x\nAda,London,1,N1,y\nGrace,,2,,\n";
+
+  const said = await lines("import", "nested", write("nested.csv", text));
+
+  expect(await lines("find", "nested", WITHOUT_ID)).toEqual([
+    '{"name":"Ada","address":{"city":"London","zip":"N1"},"No.":1,"__proto__":{"x":"y"}}',
+    '{"name":"Grace","No.":2}',
+  ]);
+  expect(await values("find", "nested", '{"filter":{"address.city":"London"}}')).toHaveLength(1);
+  expect(said.at(-1)).toContain("No. has a dot in its name");
+});
+
+test("a renamed column is nested by its new name", async () => {
+  const file = write("iris.csv", "Sepal.Length,town\n5.1,Gaspé\n");
+  const renames = ["--rename", "Sepal.Length=length", "--rename", "town=site.town"];
+
+  await lines("import", "iris", file, ...renames);
+
+  expect(await values("find", "iris", WITHOUT_ID)).toEqual([
+    { length: 5.1, site: { town: "Gaspé" } },
+  ]);
+});
+
+test("a record with values for a member and for members of it is a bad one", async () => {
+  const ending = await run("import", "both", write("both.csv", "a,a.b\nx,\n,y\nx,y\n"));
+
+  expect(ending.stderr).toContain("record 3, line 4: it has a value for a, and values for members");
+  expect(await values("find", "both", WITHOUT_ID)).toEqual([{ a: "x" }, { a: { b: "y" } }]);
+});
+
+test.each(["ada@example.com", "https://example.com/a", "2026-01-31"])(
+  "a list without a header that begins with %s is noticed",
+  async (first) => {
+    const said = await lines(
+      "import",
+      "lists",
+      write("list.csv", `${first}\nother\n`),
+      "--replace",
+    );
+
+    expect(said).toContain(
+      "  the first line was taken for names; if it is a record, say --header 0",
+    );
+  },
+);
+
+test("an export to CSV has a column for each path, and can be imported", async () => {
+  const documents = [
+    '{"_id":"a","name":"Lovelace, \\"Ada\\"","born":1815,"address":{"city":"London"},"tags":["x",1]}',
+    '{"_id":{"$oid":"60a000000000000000000001"},"born":-1.5,"at":{"$date":"2026-01-31"},"name":null}',
+  ];
+  await lines("import", "people", write("people.jsonl", documents.join("\n")));
+
+  await lines("export", "people", "people.csv");
+  await lines("import", "copies", "people.csv");
+
+  expect(readFileSync(join(folder, "people.csv"), "utf8").split("\r\n")).toEqual([
+    "_id,name,born,address.city,tags,at",
+    'a,"Lovelace, ""Ada""",1815,London,"[""x"",1]",',
+    "60a000000000000000000001,,-1.5,,,2026-01-31T00:00:00.000Z",
+    "",
+  ]);
+  expect(await values("find", "copies", '{"filter":{"_id":"a"}}')).toMatchObject([
+    { name: 'Lovelace, "Ada"', born: 1815, address: { city: "London" } },
+  ]);
+});
+
+test("texts stay texts in a spreadsheet, unless the caller wants them verbatim", async () => {
+  await lines("import", "sums", write("sums.jsonl", '{"_id":"a","@x":"=1+1","y":"b;=2"}'));
+
+  const guarded = await run("export", "sums", "--format", "csv");
+  const verbatim = await run("export", "sums", "--format", "csv", "--verbatim");
+
+  expect(guarded.stdout).toBe(`_id,'@x,y\r\na,'=1+1,"b;=2"\r\n`);
+  expect(guarded.stderr).toContain("--verbatim");
+  expect(verbatim).toMatchObject({ stdout: `_id,@x,y\r\na,=1+1,"b;=2"\r\n`, stderr: "" });
+});
+
+test("a document of control characters, whose JSON is six times as long, comes back from its export", async () => {
+  const line = JSON.stringify({ _id: "raw", body: "\u0007\u001B".repeat(3 << 20) });
+  await lines("import", "mails", write("mails.jsonl", line));
+
+  await lines("export", "mails", "again.jsonl");
+
+  expect(readFileSync(join(folder, "again.jsonl"), "utf8") === `${line}\n`).toBe(true);
+});
