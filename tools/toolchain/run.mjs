@@ -19,6 +19,7 @@ import { installToolchain, toolchainEnvironment } from "./install.mjs";
 /** What each command runs, relative to the root. */
 const COMMANDS = {
   verify: ["tools/tidy/src/verify.ts"],
+  rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "rigs.config.ts"],
 };
 
 const FORWARDED_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];

@@ -68,21 +68,6 @@ test("the servers of the Compose files take their settings", () => {
   }
 });
 
-const hasCompose = spawnSync("docker-compose", ["version"]).status === 0;
-if (!hasCompose)
-  console.log("skipped: whether docker-compose reads its files, for it is not installed");
-
-test.skipIf(!hasCompose).each(FILES)("docker-compose reads %s", (file) => {
-  const options = { cwd: ROOT, encoding: "utf8" } as const;
-  const { status, stderr } = spawnSync(
-    "docker-compose",
-    ["-f", file, "config", "--quiet"],
-    options,
-  );
-
-  expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
-});
-
 /** Runs a command with names of hosts of its own, from a file. */
 const WITH_HOSTS = ["-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"'];
 const canMount = spawnSync("unshare", [...WITH_HOSTS, "/dev/null", "true"]).status === 0;

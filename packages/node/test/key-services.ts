@@ -1,11 +1,6 @@
 /**
  * Vault and moto (a mock of AWS) for tests, on loopback, and a recorder that stands before them or in their place.
- *
- *     micromamba create -p DIR -c conda-forge vault moto
- *     npm install --prefix SDK @aws-sdk/client-kms
- *     VAULT_PROGRAM=DIR/bin/vault MOTO_PROGRAM=DIR/bin/moto_server AWS_SDK_DIR=SDK vitest run …
- *
- * With `KVS_REWRITE=1` their answers are recorded anew.
+ * With `KVS_REWRITE=1 npm run test:rigs -- key-provider` their answers are recorded anew.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,8 +11,6 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished } from "vitest";
 import { tempFolder } from "./temp-folder.ts";
 
-export const VAULT_PROGRAM: string | undefined = process.env["VAULT_PROGRAM"];
-export const MOTO_PROGRAM: string | undefined = process.env["MOTO_PROGRAM"];
 const ROOT_TOKEN = "root-token-of-the-test";
 
 /** Serves until the test ends. Returns the address. */
@@ -38,15 +31,15 @@ export async function closedAddress(): Promise<string> {
 }
 
 /** A Vault in memory, which knows `ROOT_TOKEN`. Returns its address. */
-export async function startVault(): Promise<string> {
+export async function startVault(program: string): Promise<string> {
   const address = await closedAddress();
   const flags = ["-dev", "-dev-no-store-token", `-dev-listen-address=${new URL(address).host}`];
-  await startProgram([VAULT_PROGRAM!, "server", ...flags], /Root Token/);
+  await startProgram([program, "server", ...flags], /Root Token/);
   return address;
 }
 
-export async function startMoto(): Promise<string> {
-  const command = [MOTO_PROGRAM!, "--host", "127.0.0.1", "--port", "0"];
+export async function startMoto(program: string): Promise<string> {
+  const command = [program, "--host", "127.0.0.1", "--port", "0"];
   return await startProgram(command, /http:\/\/127\.0\.0\.1:\d+(?=\s)/);
 }
 

@@ -77,8 +77,9 @@ function judgeImport({ specifier }: Import, place: Place): string | undefined {
 
 function judgeRelative(specifier: string, { file, project }: Place): string | undefined {
   const target = posix.join(posix.dirname(file), specifier);
-  // The root configuration is shared by all.
-  if (!target.startsWith(`${project.folder}/`) && target !== "vitest.config.ts") {
+  // The root's configurations of tests are shared by all.
+  const isShared = target === "vitest.config.ts" || target === "rigs.config.ts";
+  if (!target.startsWith(`${project.folder}/`) && !isShared) {
     return `imports "${specifier}" of another project: import its public entry`;
   }
   if (target === `${project.folder}/src/index.ts` && !isTestFile(project, file)) {

@@ -7,17 +7,17 @@ import { connect } from "@kvs/client";
 import { newMasterKeyLine } from "@kvs/node";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { findProgram } from "../../../rigs.config.ts";
 import { runKvsctl } from "./real-kvsctl.ts";
 
-/** conda-forge has it: `micromamba create -p DIR -c conda-forge vault`. */
-const VAULT_PROGRAM = process.env["VAULT_PROGRAM"];
+const VAULT = findProgram("vault");
 const NODES = [0, 1, 2];
 
 /** A Vault with the key `kvs`. Returns its key source, and a way to administer it. */
 async function vaultIn(folder: string) {
   const [host, token] = [`127.0.0.1:${(await freePorts(1))[0]}`, randomUUID()];
   const env = { HOME: folder, VAULT_DEV_LISTEN_ADDRESS: host, VAULT_DEV_ROOT_TOKEN_ID: token };
-  const vault = spawn(VAULT_PROGRAM!, ["server", "-dev", "-dev-no-store-token"], {
+  const vault = spawn(VAULT, ["server", "-dev", "-dev-no-store-token"], {
     env: { ...env, AWS_EC2_METADATA_DISABLED: "true" },
     stdio: ["ignore", "pipe", "ignore"],
   });
@@ -69,10 +69,7 @@ async function clusterIn(folder: string) {
   return { url, servers, optionsOf, start, rewrap };
 }
 
-test("a cluster keeps answered writes while it moves to Vault, and that rotates and is sealed", async ({
-  skip,
-}) => {
-  skip(VAULT_PROGRAM === undefined, "VAULT_PROGRAM names no vault; a simulation changes keys too");
+test("a cluster keeps answered writes while it moves to Vault, and that rotates and is sealed", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvsctl-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const { ask, token, source: vault } = await vaultIn(folder);

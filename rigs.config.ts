@@ -1,0 +1,116 @@
+/**
+ * `npm run test:rigs`: the tests that need programs from outside npm. A rig is a file `test/NAME.rig.ts` of any project.
+ * It asks for its programs when it is loaded, so a run of one rig installs only what that rig needs:
+ *
+ *     const vault = findProgram("vault");
+ *
+ * A rig whose program cannot be had fails, and says how to get the program.
+ */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import type { ViteUserConfig } from "vitest/config";
+import config from "./vitest.config.ts";
+
+interface Program {
+  /** The environment variable that may name its file. */
+  readonly variable: string;
+  /** The packages of conda-forge that provide it. They are installed together, in a folder named after the first. */
+  readonly conda?: readonly [string, ...string[]];
+  /** The package of Debian that provides it. Installing that changes the machine, so it is left to the user. */
+  readonly debian?: string;
+}
+
+/** By the names of their files. A new rig adds its programs here. */
+const PROGRAMS = {
+  debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
+  "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
+  mongod: { variable: "MONGOD_PROGRAM", conda: ["mongodb"] },
+  mongodump: { variable: "MONGODUMP_PROGRAM", conda: ["mongo-tools"] },
+  mongorestore: { variable: "MONGORESTORE_PROGRAM", conda: ["mongo-tools"] },
+  moto_server: { variable: "MOTO_PROGRAM", conda: ["moto", "flask", "flask-cors"] },
+  vault: { variable: "VAULT_PROGRAM", conda: ["vault"] },
+} as const satisfies Readonly<Record<string, Program>>;
+
+/** Where programs and libraries are installed. */
+const RIGS_DIR = resolve(
+  process.env["RIGS_DIR"] ?? join(import.meta.dirname, "node_modules/.cache/rigs"),
+);
+
+export default {
+  test: {
+    ...config.test,
+    include: ["{packages,apps,tools}/*/test/**/*.rig.ts"],
+    reporters: ["verbose"],
+    // Rigs come from several projects, and their programs are large.
+    isolate: true,
+    maxWorkers: 1,
+  },
+} satisfies ViteUserConfig;
+
+/**
+ * The file of a program: the one that its variable names, else the one on the path, else one from conda-forge, which is
+ * installed at the first use.
+ *
+ * @throws {Error} with the ways to get it, if there is none.
+ */
+export function findProgram(name: keyof typeof PROGRAMS): string {
+  const { variable, conda, debian }: Program = PROGRAMS[name];
+  const named = process.env[variable];
+  if (named !== undefined) {
+    if (existsSync(named)) return resolve(named);
+    throw new Error(`${variable} names ${named}, which does not exist.`);
+  }
+  const found = findOnPath(name) ?? (conda && installFromConda(name, conda));
+  if (found !== undefined) return found;
+  const ways = [`put it on the path, or name its file in ${variable}`];
+  if (debian !== undefined) ways.push(`on Debian, run "apt-get install ${debian}"`);
+  if (conda !== undefined) ways.push("or install micromamba, with which the rigs fetch it");
+  throw new Error(`The program ${name} is missing: ${ways.join("; ")}.`);
+}
+
+/**
+ * A folder whose `node_modules` has a library that is too large for the workspace. It is installed at the first use.
+ *
+ * @throws {Error} if npm cannot install it.
+ */
+export function findLibrary(name: string, version: string): string {
+  const folder = join(RIGS_DIR, `npm-${name.replace("/", "+")}@${version}`);
+  if (existsSync(folder)) return folder;
+  const unfinished = `${folder}.partial`;
+  mkdirSync(unfinished, { recursive: true });
+  install("npm", ["install", "--prefix", unfinished, "--ignore-scripts", `${name}@${version}`]);
+  renameSync(unfinished, folder);
+  return folder;
+}
+
+function findOnPath(name: string): string | undefined {
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  return folders.map((folder) => resolve(folder, name)).find((file) => existsSync(file));
+}
+
+function installFromConda(
+  name: string,
+  packages: readonly [string, ...string[]],
+): string | undefined {
+  const folder = join(RIGS_DIR, packages[0]);
+  // Conda writes the folder's path into scripts, so a finished installation is marked and cannot be renamed.
+  const mark = join(folder, "installed");
+  if (!existsSync(mark)) {
+    if (findOnPath("micromamba") === undefined) return undefined;
+    rmSync(folder, { recursive: true, force: true });
+    install("micromamba", ["create", "--yes", "-p", folder, "-c", "conda-forge", ...packages]);
+    writeFileSync(mark, "");
+  }
+  return join(folder, "bin", name);
+}
+
+function install(installer: string, words: readonly string[]): void {
+  const command = [installer, ...words].join(" ");
+  process.stderr.write(`${command}\n`);
+  const { status, error, stderr } = spawnSync(installer, words, {
+    encoding: "utf8",
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  if (status !== 0) throw new Error(`"${command}" failed: ${error?.message ?? stderr}`);
+}
