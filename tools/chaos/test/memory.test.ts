@@ -5,14 +5,17 @@ import { gatewayMemoryScenarios } from "../src/scenarios/gateway-memory.ts";
 import { memoryScenarios } from "../src/scenarios/memory.ts";
 import { runOneRound } from "./one-round.ts";
 
-const lack = whatIsLacking();
+const missingCgroup = whatIsLacking();
 const scenarios = [...memoryScenarios("least"), ...gatewayMemoryScenarios("least")];
 
-describe.skipIf(lack !== undefined)(lack ?? "in a memory cgroup of 512 MB", () => {
-  test.each(scenarios)("a server lives through $name", async (scenario) => {
-    expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
-  });
-});
+describe.skipIf(missingCgroup !== undefined)(
+  missingCgroup ?? "in a memory cgroup of 512 MB",
+  () => {
+    test.each(scenarios)("a server lives through $name", async (scenario) => {
+      expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
+    });
+  },
+);
 
 function whatIsLacking(): string | undefined {
   const sandbox = Sandbox.create();

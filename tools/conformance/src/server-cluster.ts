@@ -14,13 +14,13 @@ export class ServerCluster {
   }
 
   /** Starts them on the data in a folder, each in one of its own. */
-  static async start(folder: string): Promise<ServerCluster> {
+  static async start(folder: string, ...flags: string[]): Promise<ServerCluster> {
     const ports = await freePorts(NODES.length);
     const list = NODES.map((name, at) => `${name}=127.0.0.1:${ports[at]}`).join();
     const servers = await Promise.all(
       NODES.map(async (name, at) => {
         const node = ["--port", String(ports[at]), "--node-name", name, "--cluster-nodes", list];
-        return [name, await ServerProcess.start(join(folder, name), ...node)] as const;
+        return [name, await ServerProcess.start(join(folder, name), ...node, ...flags)] as const;
       }),
     );
     return new ServerCluster(new Map(servers));

@@ -7,6 +7,7 @@ import { testSubject } from "./test-subject.ts";
 let folder = "";
 
 testSubject({
+  offers: ["reopen"],
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
   },
@@ -14,6 +15,5 @@ testSubject({
   newStore: async (caseNumber) => ({
     database: "default",
     open: (database) => open(join(folder, String(caseNumber)), { database, segmentBytes: 1 << 20 }),
-    isLasting: true,
   }),
 });

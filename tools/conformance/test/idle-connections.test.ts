@@ -31,10 +31,11 @@ const DESCRIPTORS_SLACK = 16;
 /** Between rounds of work. Without it, client and server take a core for as long as the test waits for time-outs. */
 const PAUSE_MS = 250;
 
-const missing = whatIsMissing();
-if (missing !== undefined) console.log(`skipped: idle connections: ${missing}`);
+const missingDescriptors = whatIsMissing();
+if (missingDescriptors !== undefined)
+  console.log(`skipped: idle connections: ${missingDescriptors}`);
 
-test.skipIf(missing !== undefined)(
+test.skipIf(missingDescriptors !== undefined)(
   "idle connections up to the limit get a typed answer and change nothing for who works",
   async () => {
     const folder = await mkdtemp(join(tmpdir(), "kvs-idle-"));

@@ -2,13 +2,15 @@ import { afterAll, beforeAll, test } from "vitest";
 import { isKvsError } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { ALL_CASES } from "../src/all-cases.ts";
-import { type ConformanceCase } from "../src/conformance-case.ts";
+import { type CaseContext, type ConformanceCase } from "../src/conformance-case.ts";
 
 /** How often a case may begin anew in a cluster. */
 const TRIES_MAX = 3;
 
 /** One kind of database. */
 export interface Subject {
+  /** What of a case's context it has: `reopen` if what was written outlives the closing, `connect` if it has connections. */
+  readonly offers: readonly (keyof CaseContext)[];
   start?(): Promise<void>;
   stop?(): Promise<void>;
   /** Names of cases that do not hold for it yet; it is an error if one of them does. */
@@ -26,26 +28,21 @@ export interface SubjectStore {
   /** The database that the case begins with. */
   readonly database: string;
   open(database: string): Promise<Database>;
-  /** Whether what was written is there when a database is opened again. */
-  readonly isLasting: boolean;
-  /** Whether a database may be opened more than once at a time. */
-  readonly isShared?: boolean;
 }
 
-/** Runs the suite. */
+/** Runs every case whose needs the subject meets. */
 export function testSubject(subject: Subject): void {
   beforeAll(async () => subject.start?.());
   afterAll(async () => subject.stop?.());
   for (const [number, each] of ALL_CASES.entries()) {
+    if (each.needs !== undefined && !subject.offers.includes(each.needs)) continue;
     const isGap = subject.gaps?.includes(each.name) === true;
-    test(each.name, { fails: isGap }, async ({ skip }) => {
+    test(each.name, { fails: isGap }, async () => {
       for (let tries = 1; ; tries++) {
         const store = await subject.newStore(number);
-        skip(each.needs === "reopen" && !store.isLasting, "nothing outlives the closing");
-        skip(each.needs === "connect" && store.isShared !== true, "there are no connections");
         const term = each.needsOrder === true ? await subject.term?.() : undefined;
         try {
-          await runCase(each, store);
+          await runCase(each, store, subject);
           return;
         } catch (error) {
           if (tries === TRIES_MAX || !(await wasDisturbed(subject, error, term))) throw error;
@@ -66,7 +63,11 @@ async function wasDisturbed(
   return term !== undefined && term !== (await subject.term());
 }
 
-async function runCase(each: ConformanceCase, store: SubjectStore): Promise<void> {
+async function runCase(
+  each: ConformanceCase,
+  store: SubjectStore,
+  { offers }: Subject,
+): Promise<void> {
   let current = await store.open(store.database);
   const reopen = async (database: string): Promise<Database> => {
     await current.close();
@@ -75,8 +76,8 @@ async function runCase(each: ConformanceCase, store: SubjectStore): Promise<void
   };
   try {
     await each.run(current, {
-      reopen: store.isLasting ? reopen : undefined,
-      connect: store.isShared === true ? () => store.open(store.database) : undefined,
+      reopen: offers.includes("reopen") ? reopen : undefined,
+      connect: offers.includes("connect") ? () => store.open(store.database) : undefined,
     });
   } finally {
     await current.close();

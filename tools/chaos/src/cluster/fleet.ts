@@ -7,7 +7,7 @@ import { type DocumentValue } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
-import { ServerProcess, THREAD_FLAGS } from "@kvs/server-app/testing";
+import { ServerProcess } from "@kvs/server-app/testing";
 import { type Sandbox } from "../sandbox.ts";
 import { openWorld } from "./host-world.ts";
 import { LOOPBACK, Wires } from "./wires.ts";
@@ -19,6 +19,8 @@ export const CLIENTS = ["c1", "c2", "c3"] as const;
 export const WITNESS = "witness";
 
 const PROGRAM = fileURLToPath(new URL("../cluster-node-main.ts", import.meta.url));
+/** A server has the thread from four cores on. Leadership moves, so the faults meet leaders and followers of both kinds. */
+const NETWORK_THREADS = { n1: "on", n2: "off", n3: "on" } as const;
 const POLL_MS = 50;
 /** A node that is asked how it is, and may stand still, is given so long. */
 const STATUS_TIMEOUT_MS = 1000;
@@ -87,7 +89,7 @@ export class Fleet {
       dataDir: this.folderOf(name),
       spawned: (server) =>
         void server.ended.then(this.#sandbox.later(() => server.signal("SIGKILL"))),
-      program: [PROGRAM, JSON.stringify(settings), ...THREAD_FLAGS],
+      program: [PROGRAM, JSON.stringify(settings), "--network-thread", NETWORK_THREADS[name]],
       ...(changes.length > 0 && {
         variables: changedEnvironment(changes, {
           NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],

@@ -1,0 +1,61 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ALL_CASES } from "../src/all-cases.ts";
+import { ServerCluster } from "../src/server-cluster.ts";
+import { ServerProcess } from "../src/server-process.ts";
+import { type Subject } from "./test-subject.ts";
+
+/** Before this case the leader of a cluster dies: the rest is for the two that are left. */
+const KILL_BEFORE = Math.floor(ALL_CASES.length / 2);
+
+/** One server for all cases, each of which has a database of its own. */
+export function serverSubject(...flags: string[]): Subject {
+  let folder = "";
+  let server: ServerProcess;
+  return {
+    offers: ["reopen", "connect"],
+    async start() {
+      folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
+      server = await ServerProcess.start(folder, ...flags);
+    },
+    async stop() {
+      await server.stop();
+      await rm(folder, { recursive: true });
+    },
+    newStore: async (caseNumber) => ({
+      database: `case-${caseNumber}`,
+      open: (database) => server.connect(database),
+    }),
+  };
+}
+
+/** One cluster of three servers for all cases. */
+export function clusterSubject(...flags: string[]): Subject {
+  let folder = "";
+  let stores = 0;
+  let cluster: ServerCluster;
+  let isLeaderDead = false;
+  return {
+    offers: ["reopen", "connect"],
+    term: () => cluster.term(),
+    async start() {
+      folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
+      cluster = await ServerCluster.start(folder, ...flags);
+    },
+    async stop() {
+      await cluster.stop();
+      await rm(folder, { recursive: true });
+    },
+    newStore: async (caseNumber) => {
+      if (caseNumber >= KILL_BEFORE && !isLeaderDead) {
+        isLeaderDead = true;
+        // A format is raised only while every node answers, and no case before may have needed it.
+        await using database = await cluster.connect("format");
+        await database.collection("things").setSchema({});
+        await cluster.killLeader();
+      }
+      return { database: `store-${++stores}`, open: (database) => cluster.connect(database) };
+    },
+  };
+}
