@@ -22,7 +22,7 @@ let tls: NetworkTlsSubject | undefined;
 beforeAll(() => void (tls = makeTlsSubject()));
 
 for (const { name, needsTls, run } of networkConformance()) {
-  test.skipIf(needsTls === true && !hasOpenssl)(
+  (needsTls === true ? test.runIf(hasOpenssl) : test)(
     `network: ${name}`,
     () =>
       run({

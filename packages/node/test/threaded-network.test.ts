@@ -54,7 +54,7 @@ describe("conformance", () => {
   beforeAll(() => void (tls = makeTlsSubject()));
 
   for (const { name, needsTls, run } of networkConformance()) {
-    test.skipIf(needsTls === true && !hasOpenssl)(name, () => {
+    (needsTls === true ? test.runIf(hasOpenssl) : test)(name, () => {
       const sides = { server: network, client: new WsNetwork(noTrace) };
       return run({ ...sides, clock: new NodeClock(), host: ADDRESS.host, ...(tls && { tls }) });
     });

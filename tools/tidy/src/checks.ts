@@ -1,10 +1,12 @@
 import { checkDocuments } from "./check-documents.ts";
 import { checkFaults } from "./check-faults.ts";
 import { checkFields } from "./check-fields.ts";
+import { checkInputs } from "./check-inputs.ts";
 import { checkLayers } from "./check-layers.ts";
 import { checkLengths } from "./check-lengths.ts";
 import { checkManifests } from "./check-manifests.ts";
 import { checkMutants } from "./check-mutants.ts";
+import { checkSkips } from "./check-skips.ts";
 import { checkWords } from "./check-words.ts";
 import { checkErrorCodes } from "./error-codes.ts";
 import { checkFence } from "./fence.ts";
@@ -33,6 +35,8 @@ export const CHECKS: readonly NamedCheck[] = [
   { name: "words", check: ({ tree }) => checkWords(tree) },
   { name: "documents", check: ({ tree }) => checkDocuments(tree) },
   { name: "faults", check: ({ tree }) => checkFaults(tree) },
+  { name: "skips", check: ({ tree }) => checkSkips(tree) },
+  { name: "inputs", check: ({ tree }) => checkInputs(tree) },
   { name: "mutants", check: ({ tree }) => checkMutants(tree) },
   { name: "errors", check: ({ tree }) => checkErrorCodes(tree) },
 ];

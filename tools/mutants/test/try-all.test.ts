@@ -1,0 +1,12 @@
+import { expect, test } from "vitest";
+import { listMutants } from "../src/catalogue.ts";
+import { trialsOf } from "../src/trial.ts";
+import { tryOne } from "../src/try-all.ts";
+
+// These show that a trial changes the sources and reads the verdict. `pnpm mutants` tries all mutants.
+test.each(["pager.ignore-checksum", "wal.ack-before-sync"])("%s is noticed", async (id) => {
+  const change = listMutants().get(id)!;
+  const trials = trialsOf(change).filter(({ type }) => type === "tests");
+
+  expect(await tryOne({ change, trials: trials.slice(0, 1) })).toMatchObject({ type: "noticed" });
+});
