@@ -32,11 +32,11 @@ const TEST_COMMANDS = /--setParameter[ =]enableTestCommands=(?:1|true)\b/u;
 /** The nearest role of KVS for each of MongoDB's. One that ends in `@` is held in one database. */
 const ROLES: ReadonlyMap<string, string> = new Map([
   ["read", "read@"],
-  ["readWrite", "write@"],
+  ["readWrite", "readWrite@"],
   ["dbAdmin", "admin@"],
   ["dbOwner", "admin@"],
   ["readAnyDatabase", "read"],
-  ["readWriteAnyDatabase", "write"],
+  ["readWriteAnyDatabase", "readWrite"],
   ["dbAdminAnyDatabase", "admin"],
   ["clusterMonitor", "monitor"],
   ["root", "admin"],
@@ -59,7 +59,8 @@ export function settingsOf(
   }
   if (seed !== undefined) checkSeed(seed, folder);
   const root = auth && { name: auth.customRootName, password: auth.customRootPwd };
-  const users = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
+  const given = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
+  const users = oneForEachName(given);
   const host = hostOf(instance.ip ?? "127.0.0.1");
   const hasTestCommands = TEST_COMMANDS.test(args.join(" "));
   return { host, folder, setName: instance.replSet, seed, hasTestCommands, users };
@@ -91,6 +92,34 @@ function userOf(user: CreateUser): User {
     throw badOption(`the role ${role} is not supported; use ${[...ROLES.keys()].join(", ")}`);
   });
   return { name, password, roles: [...new Set(roles)] };
+}
+
+/**
+ * MongoDB has users in each database, and KVS has one list. Users that share name and password become one with the roles of
+ * all. Otherwise only the first can log in.
+ */
+function oneForEachName(users: readonly User[]): User[] {
+  const byName = new Map<string, User>();
+  for (const user of users) {
+    const { name, password } = user;
+    const first = byName.get(name);
+    if (first === undefined) {
+      byName.set(name, user);
+      continue;
+    }
+    const isSame = first.password === password;
+    if (isSame) byName.set(name, { ...user, roles: [...new Set([...first.roles, ...user.roles])] });
+    const effect = isSame ? "they become one, with the roles of both" : "only the first can log in";
+    warn(
+      `two users are called ${name}, and users belong to the whole server: ${effect}; rename one`,
+    );
+  }
+  return [...byName.values()];
+}
+
+/** Tells the author of the tests of a difference from MongoDB. */
+export function warn(message: string): void {
+  process.emitWarning(message, { type: "KvsMemoryServerWarning" });
 }
 
 export function badOption(message: string): KvsError<"BAD_OPTION"> {

@@ -35,5 +35,7 @@ export async function addUser(
     await node.accounts.change({ action: "createUser", name, grant, verifier }, {});
   } catch (error) {
     if (!isKvsError(error, "ACCOUNT_EXISTS")) throw error;
+    // The folder may be from a release that had weaker roles for those of MongoDB.
+    await node.accounts.change({ action: "changeUser", name, grant }, {});
   }
 }

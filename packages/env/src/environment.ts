@@ -38,6 +38,8 @@ export interface Environment {
   readonly memory?: MemoryBudget;
   /** What sorts may hold together where requests share no memory. Absent: each engine has a budget of its own. */
   readonly sortMemory?: MemoryBudget;
+  /** The memory of this process, for reports. Absent in simulations. */
+  readonly processMemory?: () => ProcessMemory;
   /** A query that takes at least this long is noted in `trace`. Absent: none is. */
   readonly slowQueryMs?: number | undefined;
   /**
@@ -45,4 +47,10 @@ export interface Environment {
    * for garbage collection is not deterministic.
    */
   readonly whenLost?: (owner: object, release: () => void) => void;
+}
+
+export interface ProcessMemory {
+  readonly residentBytes: number;
+  /** `undefined` where the system does not tell. */
+  readonly virtualBytes: number | undefined;
 }

@@ -39,7 +39,7 @@ export {
   readFullyAtSync,
   writeFullyAt,
 } from "./disk.ts";
-export { type Environment } from "./environment.ts";
+export { type Environment, type ProcessMemory } from "./environment.ts";
 export { type Hashes, hashesOf } from "./hashes.ts";
 export {
   type KeyContext,

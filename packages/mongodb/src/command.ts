@@ -5,7 +5,7 @@
  */
 import type { DocumentValue } from "@kvs/codec";
 import type { CancelSignal } from "@kvs/env";
-import type { DatabaseExecutor, Executor, RequestContext } from "@kvs/protocol";
+import type { DatabaseExecutor, Executor, GatewayClient, RequestContext } from "@kvs/protocol";
 
 export interface Command {
   /** The first name of its body, as it was sent. */
@@ -15,6 +15,8 @@ export interface Command {
   readonly body: CommandBody;
   /** The same text for all connections of one account. Cursors and sessions serve only the owner that opened them. */
   readonly owner: string;
+  /** What the account may do beyond databases, whose executors check rights themselves. */
+  readonly caller: Pick<GatewayClient, "isAdministrator" | "mayReadStats">;
   /** Set when the connection has closed. */
   readonly signal: CancelSignal;
   /** The database behind all guards of the server. @throws {KvsError} if the caller may not use it. */

@@ -107,6 +107,7 @@ export class Connection {
     const { environment } = this.#parts;
     const bytes = await this.#read();
     if (bytes === undefined) return false;
+    this.#parts.handlers.status.countReceived(bytes.length);
     await TurnBudget.of(environment.clock).begin();
     const request = await readRequest(environment, bytes, this.#reader.maxBytes);
     if (request.wantsAnswer && this.#client.signal.aborted) return false;
@@ -154,7 +155,8 @@ export class Connection {
       const waiting = this.#client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
       if (waiting !== undefined) await waiting;
       checkRequest(request, name);
-      const { failPoints, sessions } = this.#parts;
+      const { failPoints, handlers, sessions } = this.#parts;
+      handlers.status.countCommand(name, request.body);
       const command = this.#commandOf(request, name);
       const run = (): Reply | Promise<Reply> =>
         isOwn ? this.#answer(request, name) : sessions.run(command);
@@ -172,6 +174,7 @@ export class Connection {
       database,
       body,
       owner: client.owner,
+      caller: client,
       signal: wantsAnswer ? client.signal : new CancelSource().signal,
       open: (named) => client.open(named),
     };
@@ -212,7 +215,9 @@ export class Connection {
       if (!isKvsError(error)) throw error;
       bytes = writeReply(request, errorReply(error));
     }
-    await this.#client.send(bytes instanceof Promise ? await bytes : bytes);
+    if (bytes instanceof Promise) bytes = await bytes;
+    this.#parts.handlers.status.countSent(bytes.length);
+    await this.#client.send(bytes);
   }
 
   #answer(request: Request, name: string): Reply | Promise<Reply> {

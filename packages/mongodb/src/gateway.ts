@@ -48,7 +48,11 @@ export class Gateway implements AsyncDisposable {
   static async start(environment: Environment, options: GatewayOptions): Promise<Gateway> {
     const ofTests = options.testCommands === true ? ["configureFailPoint"] : [];
     const otherNames = [...OWN, ...SESSION_COMMANDS, ...ofTests];
-    const handlers = new Handlers(environment, () => topology(), otherNames);
+    const handlers = new Handlers(environment, {
+      topology: () => topology(),
+      connections: () => port?.connections(),
+      otherNames,
+    });
     const known = new Topology(environment, options);
     const sessions = new Sessions(environment, handlers, () => known.cluster, options.isolation);
     let port: GatewayPort | undefined;

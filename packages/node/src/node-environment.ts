@@ -3,11 +3,13 @@ import {
   type Environment,
   type MemoryBudget,
   type Network,
+  type ProcessMemory,
   type TestHooks,
   type Trace,
   noTestHooks,
   noTrace,
 } from "@kvs/env";
+import { readFileSync } from "node:fs";
 import { nodeCiphers } from "./node-ciphers.ts";
 import { NodeClock } from "./node-clock.ts";
 import { nodeCompressors } from "./node-compressors.ts";
@@ -49,8 +51,23 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
     compressors: options.compressors ?? nodeCompressors,
     hashes: createNodeHashes(),
     timeZones: new NodeTimeZones(),
+    processMemory,
     trace,
     hooks: options.hooks ?? noTestHooks,
     ...(options.memory !== undefined && { memory: options.memory }),
   };
+}
+
+function processMemory(): ProcessMemory {
+  return { residentBytes: process.memoryUsage.rss(), virtualBytes: virtualBytes() };
+}
+
+/** Node.js has no call for it. Linux has a file, which the kernel writes without touching a disk. */
+function virtualBytes(): number | undefined {
+  try {
+    const kibibytes = /^VmSize:\s*(\d+)/mu.exec(readFileSync("/proc/self/status", "latin1"))?.[1];
+    return kibibytes === undefined ? undefined : 1024 * Number(kibibytes);
+  } catch {
+    return undefined;
+  }
 }

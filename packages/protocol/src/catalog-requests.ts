@@ -65,6 +65,16 @@ export interface CollectionDescription {
   readonly id: number;
   /** Those that were set. The collation lacks what is its default. */
   readonly options: ValidatorOptions & GatewayCollectionOptions & { readonly collation?: object };
+  /** Present if the request asked for sizes, unless the caller may not learn them. */
+  readonly sizes?: CollectionSizes | undefined;
+}
+
+/** Bytes of keys and values, before compression and without the free room in pages. Those of many rows are extrapolated. */
+export interface CollectionSizes {
+  readonly documentCount: number;
+  readonly documentBytes: number;
+  /** By name. `_id_` comes first: it stands for the keys under which the documents are stored. A view has none. */
+  readonly indexBytes: ReadonlyMap<string, number>;
 }
 
 export type CatalogRequest =
@@ -75,7 +85,15 @@ export type CatalogRequest =
       readonly options: Encoded | undefined;
     }
   // With a `name`, the list has that collection or is empty.
-  | { readonly type: "collections"; readonly name?: string | undefined }
+  | {
+      readonly type: "collections";
+      readonly name?: string | undefined;
+      /**
+       * Asks for `CollectionDescription.sizes`. `counted` reads a collection to count its documents, and `estimated` reads
+       * only the first of them. Gateways set it; it has no form on the wire.
+       */
+      readonly sizes?: "counted" | "estimated" | undefined;
+    }
   | {
       readonly type: "renameCollection";
       readonly collection: string;

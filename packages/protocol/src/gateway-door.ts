@@ -41,8 +41,18 @@ export interface GatewayPortOptions {
 export interface GatewayPort {
   readonly port: number;
   cluster(): GatewayCluster;
+  connections(): GatewayConnections;
   /** Refuses new commands, waits for those under way as `Server.close` does, and ends the connections. */
   close(): Promise<void>;
+}
+
+/** Of one port. */
+export interface GatewayConnections {
+  readonly openCount: number;
+  readonly openMax: number;
+  /** Those with a command under way, greetings aside. */
+  readonly busyCount: number;
+  readonly acceptedCount: number;
 }
 
 /** The cluster as this node sees it. */
@@ -91,6 +101,8 @@ export interface GatewayClient {
   readonly roles: readonly string[];
   /** Whether it may change the accounts, and so give itself every right. Without logins, everybody may. */
   readonly isAdministrator: boolean;
+  /** Whether it has the right `stats` in some database, and so may read the counters of the whole server. */
+  readonly mayReadStats: boolean;
   /** Stands for the account, on every node. It stays when the password changes, and not when the name is used anew. */
   readonly owner: string;
 

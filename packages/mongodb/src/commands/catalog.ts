@@ -3,7 +3,6 @@ import {
   type DocumentObject,
   type DocumentValue,
   SHORT_DOCUMENT_BYTES,
-  type Turns,
   compareValues,
   decodeExact,
   encodeDocument,
@@ -285,8 +284,8 @@ function describeCollection({ name, options: all }: CollectionDescription): Docu
   };
 }
 
-/** All databases share the files of one store, so `sizeOnDisk` is the size of the documents. */
-export async function listDatabases(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
+/** All databases share the files of one store, so `sizeOnDisk` is the size of the documents and their indexes. */
+export async function listDatabases(command: Command, scope: Scope): Promise<Reply> {
   requireAdmin(command);
   const isShort = membersOf(command).flag("nameOnly") === true;
   const names = await scope.executor.execute({ type: "databases" }, scope.context);
@@ -294,7 +293,7 @@ export async function listDatabases(command: Command, scope: Scope, turns: Turns
   const only = soleText(membersOf(command).filled("filter"), "name");
   const all: DocumentObject[] = [];
   for (const name of only === undefined ? names : names.filter((each) => each === only)) {
-    const bytes = isShort ? undefined : await estimateSize(command, name, scope, turns);
+    const bytes = isShort ? undefined : await estimateSize(command, name, scope);
     const size = bytes === undefined ? {} : { sizeOnDisk: BigInt(bytes) };
     all.push(isShort ? { name } : { name, ...size, empty: false });
   }

@@ -1,4 +1,5 @@
 import { type Environment, TurnBudget } from "@kvs/env";
+import type { GatewayConnections } from "@kvs/protocol";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
 import { bulkWrite } from "./bulk-write.ts";
@@ -11,7 +12,8 @@ import { firstStage, membersOf } from "./members.ts";
 import { Operations } from "./operations.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
-import { buildInfo, getLog, getParameter, listCommands, serverStatus } from "./server-facts.ts";
+import { buildInfo, getLog, getParameter, listCommands } from "./server-facts.ts";
+import { ServerStatus } from "./server-status.ts";
 import { collStats, dbStats } from "./statistics.ts";
 import { watchingNoView } from "./views.ts";
 import { Writes } from "./writes.ts";
@@ -70,7 +72,7 @@ const MEMBERS: Readonly<Record<string, string>> = {
   createIndexes: "indexes commitQuorum ignoreUnknownIndexOptions",
   listIndexes: "cursor",
   dropIndexes: "index",
-  dbStats: "scale",
+  dbStats: "scale freeStorage",
   collStats: "scale verbose",
 };
 
@@ -79,24 +81,29 @@ const ALSO_LOWER: ReadonlySet<string> = new Set(
   "findAndModify buildInfo dbStats collStats".split(" "),
 );
 
+/** What handlers learn from their gateway. */
+export interface HandlerOptions {
+  readonly topology?: () => Topology;
+  readonly connections?: () => GatewayConnections | undefined;
+  /** The commands that the gateway answers without a handler. */
+  readonly otherNames?: readonly string[];
+}
+
 /** The commands that reach data or describe the server, and the cursors that they leave open. */
 export class Handlers {
   readonly cursors: Cursors;
+  readonly status: ServerStatus;
   readonly #entries = new Map<string, HandlerEntry>();
   readonly #operations: Operations;
 
-  /** @param otherNames The commands that the gateway answers without a handler. */
-  constructor(
-    environment: Environment,
-    topology: () => Topology = () => new Topology(environment, {}),
-    otherNames: readonly string[] = [],
-  ) {
+  constructor(environment: Environment, options: HandlerOptions = {}) {
+    const { topology = () => new Topology(environment, {}), otherNames = [] } = options;
     const { clock } = environment;
     const operations = (this.#operations = new Operations(clock));
     const cursors = (this.cursors = new Cursors(environment));
     const writes = new Writes(environment);
     const turns = TurnBudget.of(clock);
-    const startedMs = clock.monotonicMs();
+    this.status = new ServerStatus(environment);
     this.#add(WRITE, {
       insert: (command, scope) => writes.insert(command, scope),
       update: (command, scope) => writes.update(command, scope),
@@ -121,7 +128,7 @@ export class Handlers {
       count,
       explain: (command, scope) => explain(command, scope, turns),
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
-      listDatabases: (command, scope) => catalog.listDatabases(command, scope, turns),
+      listDatabases: (command, scope) => catalog.listDatabases(command, scope),
       listIndexes: (command, scope) => listIndexes(command, scope, cursors),
       dbStats: (command, scope) => dbStats(command, scope, turns),
       collStats: (command, scope) => collStats(command, scope, turns),
@@ -140,7 +147,12 @@ export class Handlers {
       currentOp: (command, scope) => operations.currentOp(command, scope, GENERAL.split(" ")),
       replSetGetStatus: (command, scope) => replSetGetStatus(command, scope, topology()),
       replSetGetConfig: (command, scope) => replSetGetConfig(command, scope, topology()),
-      serverStatus: () => serverStatus(clock, startedMs, cursors.count),
+      serverStatus: (command) =>
+        this.status.answer(command, {
+          topology: topology(),
+          connections: options.connections?.(),
+          cursors: { open: { total: BigInt(cursors.count) } },
+        }),
     });
   }
 

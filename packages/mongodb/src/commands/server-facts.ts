@@ -1,6 +1,6 @@
 /** The commands that describe the server. Each figure is true; what KVS does not measure is left out. */
-import { DOCUMENT_MAX_BYTES, toDate } from "@kvs/codec";
-import { type Clock, quote } from "@kvs/env";
+import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
+import { quote } from "@kvs/env";
 import type { Command, Reply } from "../command.ts";
 import { requireAdmin } from "./catalog.ts";
 import { mongoError } from "./errors.ts";
@@ -8,7 +8,7 @@ import { membersOf } from "./members.ts";
 
 /** The release of MongoDB whose commands the gateway answers. Tools choose their commands by it. */
 const RELEASE = [8, 0, 0] as const;
-const VERSION = RELEASE.join(".");
+export const VERSION: string = RELEASE.join(".");
 
 export function buildInfo(): Reply {
   return {
@@ -43,18 +43,4 @@ export function listCommands(names: readonly string[]): Reply {
   const others = new Set(names.flatMap((name) => (/[A-Z]/u.test(name) ? name.toLowerCase() : [])));
   const listed = names.filter((name) => !others.has(name)).toSorted();
   return { commands: new Map(listed.map((name) => [name, { help: "see docs/mongodb.md" }])) };
-}
-
-/** @param startedMs When the gateway started, by `Clock.monotonicMs`. */
-export function serverStatus(clock: Clock, startedMs: number, openCursors: number): Reply {
-  const uptimeMs = Math.floor(clock.monotonicMs() - startedMs);
-  return {
-    version: VERSION,
-    process: "kvs",
-    uptime: Math.floor(uptimeMs / 1000),
-    uptimeMillis: BigInt(uptimeMs),
-    localTime: toDate(clock.wallMs()),
-    storageEngine: { name: "kvs" },
-    metrics: { cursor: { open: { total: BigInt(openCursors) } } },
-  };
 }

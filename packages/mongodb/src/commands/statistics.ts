@@ -1,10 +1,15 @@
 /**
- * Counts and sizes of collections. A size is that of the documents as BSON: exact for a small collection, else
- * extrapolated from its first documents. Bytes on disk are left out: all collections share the files of one store.
+ * Counts and sizes of collections: exact for a small one, else extrapolated from its first documents. `size` is that of the
+ * documents as BSON. The other sizes are those of the stored rows, since all collections share the files of one store.
  */
 import type { DocumentObject, Turns } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
-import { CURSOR_BATCH_BYTES, type CollectionDescription, type RequestOf } from "@kvs/protocol";
+import { isKvsError, quote } from "@kvs/env";
+import {
+  CURSOR_BATCH_BYTES,
+  type CollectionDescription,
+  type CollectionSizes,
+  type RequestOf,
+} from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { foundInTurns } from "../wire/bson.ts";
 import { mongoError, unsupported } from "./errors.ts";
@@ -21,40 +26,48 @@ const SCALE_MAX: number = 2 ** 31 - 1;
 const SAMPLE_DOCUMENTS = 1000;
 const SAMPLE_BYTES: number = 16 << 20;
 
-type Reader = Pick<Scope, "executor" | "context">;
-
-interface Figures {
-  readonly count: number;
-  readonly bytes: number;
-  readonly indexes: number;
+interface Figures extends CollectionSizes {
+  readonly bsonBytes: number;
 }
+
+const NO_FIGURES: Figures = {
+  documentCount: 0,
+  documentBytes: 0,
+  bsonBytes: 0,
+  indexBytes: new Map(),
+};
 
 export async function dbStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const scaleFactor = scaleOf(membersOf(command));
-  const all = await scope.executor.execute({ type: "collections" }, scope.context);
-  const collections = all.filter(isNoView);
-  let [objects, bytes, indexes] = [0, 0, 0];
-  for (const { name } of collections) {
-    const figures = await figuresOf(name, scope, turns);
-    objects += figures.count;
-    bytes += figures.bytes;
-    indexes += figures.indexes;
+  const all = await scope.executor.execute(
+    { type: "collections", sizes: "counted" },
+    scope.context,
+  );
+  const collections: Figures[] = [];
+  for (const collection of all) {
+    if (!isView(collection)) collections.push(await figuresOf(collection, scope, turns));
   }
+  const total = (figure: (figures: Figures) => number): number => sum(collections.map(figure));
+  const objects = total(({ documentCount }) => documentCount);
+  const bsonBytes = total((figures) => figures.bsonBytes);
   return {
     db: command.database,
     collections: collections.length,
     views: all.length - collections.length,
     objects,
-    avgObjSize: objects === 0 ? 0 : bytes / objects,
-    dataSize: bytes / scaleFactor,
-    indexes,
+    avgObjSize: objects === 0 ? 0 : bsonBytes / objects,
+    dataSize: bsonBytes / scaleFactor,
+    storageSize: total(({ documentBytes }) => documentBytes) / scaleFactor,
+    indexes: total(({ indexBytes }) => indexBytes.size),
+    indexSize: total(({ indexBytes }) => sum(indexBytes.values())) / scaleFactor,
+    totalSize: total(storedBytesOf) / scaleFactor,
     scaleFactor,
   };
 }
 
 export async function collStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const scale = scaleOf(membersOf(command));
-  const figures = (await figuresIfAny(command, scope, turns)) ?? { count: 0, bytes: 0, indexes: 0 };
+  const figures = (await figuresIfAny(command, scope, turns)) ?? NO_FIGURES;
   return { ns: `${command.database}.${collectionOf(command)}`, ...storageStats(figures, scale) };
 }
 
@@ -78,35 +91,24 @@ export async function statsRequest(
   const stats = {
     ns,
     ...(scale !== undefined && { storageStats: storageStats(figures, scale) }),
-    ...(asked.document("count") && { count: figures.count }),
+    ...(asked.document("count") && { count: figures.documentCount }),
   };
   return requestOver(command, [stats]);
 }
 
-/**
- * About how many bytes the documents of a database take, without a scan; `undefined` if the caller may not read them all.
- * The number of documents in a large collection is the planner's estimate.
- */
+/** About how many bytes a database stores, without a scan; `undefined` if the caller may not learn that of each collection. */
 export async function estimateSize(
   command: Command,
   database: string,
   { context }: Scope,
-  turns: Turns,
 ): Promise<number | undefined> {
   let release: (() => void) | undefined;
   try {
     const use = await command.open(database);
     release = () => use.release();
-    const { executor } = use;
-    let bytes = 0;
-    const all = await executor.execute({ type: "collections" }, context);
-    for (const { name } of all.filter(isNoView)) {
-      const sample = await sampleOf(name, { executor, context }, turns);
-      const request = { type: "explain", collection: name, query: { limit: 1 } } as const;
-      const rows = sample.isAll ? 0 : (await executor.execute(request, context)).plan.estimatedRows;
-      bytes += extrapolate(sample, Math.max(rows, sample.count));
-    }
-    return bytes;
+    const all = await use.executor.execute({ type: "collections", sizes: "estimated" }, context);
+    if (all.some(({ sizes }) => sizes === undefined)) return undefined;
+    return sum(all.map(({ sizes }) => storedBytesOf(sizes!)));
   } catch (error) {
     if (!isKvsError(error, "FORBIDDEN")) throw error;
     return undefined;
@@ -115,23 +117,38 @@ export async function estimateSize(
   }
 }
 
-function isNoView({ options }: CollectionDescription): boolean {
-  return options.viewOn === undefined;
+/** By its sizes, because a caller such as a monitor is not shown the options. Every collection has the index `_id_`. */
+function isView({ sizes }: CollectionDescription): boolean {
+  return sizes?.indexBytes.size === 0;
 }
 
 function scaleOf(members: Members): number {
   return Math.min(members.integer("scale", 1) ?? 1, SCALE_MAX);
 }
 
-function storageStats({ count, bytes, indexes }: Figures, scaleFactor: number): DocumentObject {
+function storageStats(figures: Figures, scaleFactor: number): DocumentObject {
+  const { documentCount: count, bsonBytes, indexBytes } = figures;
+  const scaled = (bytes: number): number => Math.floor(bytes / scaleFactor);
   return {
-    size: Math.floor(bytes / scaleFactor),
+    size: scaled(bsonBytes),
     count,
-    ...(count > 0 && { avgObjSize: Math.floor(bytes / count) }),
+    ...(count > 0 && { avgObjSize: Math.floor(bsonBytes / count) }),
+    storageSize: scaled(figures.documentBytes),
     capped: false,
-    nindexes: indexes,
+    nindexes: indexBytes.size,
+    totalIndexSize: scaled(sum(indexBytes.values())),
+    indexSizes: new Map(Array.from(indexBytes, ([name, bytes]) => [name, scaled(bytes)])),
+    totalSize: scaled(storedBytesOf(figures)),
     scaleFactor,
   };
+}
+
+function storedBytesOf({ documentBytes, indexBytes }: CollectionSizes): number {
+  return documentBytes + sum(indexBytes.values());
+}
+
+function sum(numbers: Iterable<number>): number {
+  return [...numbers].reduce((total, number) => total + number, 0);
 }
 
 async function figuresIfAny(
@@ -139,32 +156,35 @@ async function figuresIfAny(
   scope: Scope,
   turns: Turns,
 ): Promise<Figures | undefined> {
-  const name = collectionOf(command);
-  const found = await scope.executor.execute({ type: "collections", name }, scope.context);
-  return found.length === 0 ? undefined : figuresOf(name, scope, turns);
+  const request = { type: "collections", name: collectionOf(command), sizes: "counted" } as const;
+  const [found] = await scope.executor.execute(request, scope.context);
+  if (found === undefined || !isView(found)) return found && figuresOf(found, scope, turns);
+  throw mongoError("CommandNotSupportedOnView", `${quote(found.name)} is a view, not a collection`);
 }
 
-async function figuresOf(collection: string, reader: Reader, turns: Turns): Promise<Figures> {
-  const { executor, context } = reader;
-  const sample = await sampleOf(collection, reader, turns);
-  const count = sample.isAll
-    ? sample.count
-    : await executor.execute({ type: "count", collection, query: {} }, context);
-  const indexes = await executor.execute({ type: "indexes", collection }, context);
-  return { count, bytes: extrapolate(sample, count), indexes: indexes.length };
-}
-
-interface Sample {
-  readonly count: number;
-  readonly bytes: number;
-  readonly isAll: boolean;
-}
-
-async function sampleOf(
-  collection: string,
-  { executor, context }: Reader,
+async function figuresOf(
+  { name, sizes }: CollectionDescription,
+  scope: Scope,
   turns: Turns,
-): Promise<Sample> {
+): Promise<Figures> {
+  if (sizes === undefined) {
+    const message = `the sizes of ${quote(name)} need the right stats or count; ask the administrator of the server`;
+    throw mongoError("Unauthorized", message);
+  }
+  try {
+    const averageBytes = await averageBsonBytes(name, scope, turns);
+    return { ...sizes, bsonBytes: Math.round(averageBytes * sizes.documentCount) };
+  } catch (error) {
+    if (!isKvsError(error, "FORBIDDEN")) throw error;
+    return { ...sizes, bsonBytes: sizes.documentBytes }; // a monitor may not read the documents
+  }
+}
+
+async function averageBsonBytes(
+  collection: string,
+  { executor, context }: Scope,
+  turns: Turns,
+): Promise<number> {
   if (context.signal?.aborted === true) throw mongoError("Interrupted", "nobody waits any more");
   const batches = await executor.execute({ type: "find", collection, query: {} }, context);
   try {
@@ -175,12 +195,8 @@ async function sampleOf(
       [count, isAll] = [count + items.length, isEnd];
       await turns.wait();
     }
-    return { count, bytes, isAll };
+    return count === 0 ? 0 : bytes / count;
   } finally {
     await batches.close();
   }
-}
-
-function extrapolate(sample: Sample, count: number): number {
-  return sample.count === 0 ? 0 : Math.round((sample.bytes * count) / sample.count);
 }

@@ -29,6 +29,7 @@ import {
 import { type Snapshot } from "@kvs/txn";
 import { PipelineResults, aggregateInto } from "../aggregate/aggregate.ts";
 import { checkSchema, readSchema } from "../schema/schema-requests.ts";
+import { withSizes } from "./collection-sizes.ts";
 import { DocumentRows } from "./document-rows.ts";
 import { ModifyDocuments } from "./modify-documents.ts";
 import { QUERIES } from "./queries.ts";
@@ -192,9 +193,16 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   /** As they are now, also within a transaction. */
-  collections({ name }: RequestOf<"collections">): Promise<Answers["collections"]> {
+  collections(
+    { name, sizes }: RequestOf<"collections">,
+    { signal }: RequestContext,
+  ): Promise<Answers["collections"]> {
     if (name !== undefined) checkCollectionName(name);
-    return this.#parts.spaces.describeCollections(this.#parts.database, name);
+    const { database, rows, spaces } = this.#parts;
+    const listed = spaces.describeCollections(database, name);
+    if (sizes === undefined) return listed;
+    const source = { rows, catalogs: spaces.catalogs, isCounted: sizes === "counted", signal };
+    return listed.then((collections) => withSizes(source, collections));
   }
 
   databases(): Promise<Answers["databases"]> {

@@ -120,10 +120,10 @@ const LISTS: Record<keyof AccountLists, (accounts: Accounts, caller: Principal) 
       createdAtMs,
     })),
   roles: ({ roles }) =>
-    [...BUILT_IN_ROLES, ...roles].map(([name, grants]) => ({
+    Array.from(new Map([...BUILT_IN_ROLES, ...roles]), ([name, grants]) => ({
       name,
       grants,
-      isBuiltIn: BUILT_IN_ROLES.has(name),
+      isBuiltIn: !roles.has(name),
     })),
   keys: ({ keys }) =>
     Array.from(keys.values(), ({ name, id, roles, limits = {}, createdAtMs, expiresAtMs }) => ({

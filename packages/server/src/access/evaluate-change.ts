@@ -15,6 +15,7 @@ import { type KeyAccount, type UserAccount } from "./account-view.ts";
 import {
   BUILT_IN_ROLES,
   GRANTED_OPERATIONS,
+  REPLACEABLE_ROLE,
   Rights,
   accessOf,
   concernsServer,
@@ -102,7 +103,7 @@ class Evaluation {
 
   setRole(): BatchOperation {
     const { name, grants = [] } = this.#change;
-    refuseBuiltIn(name);
+    if (name !== REPLACEABLE_ROLE) refuseBuiltIn(name);
     for (const grant of grants) checkOperations(grant);
     if (!this.#rows.roles.has(name)) this.#requireRoom("roles");
     this.#requireAdministrator(new Map(this.#rows.roles).set(name, grants));
@@ -112,8 +113,10 @@ class Evaluation {
   removeRole(): BatchOperation {
     const { name } = this.#change;
     const { users, keys, roles } = this.#rows;
-    refuseBuiltIn(name);
-    if (!roles.has(name)) throw unknown("role", name);
+    if (!roles.has(name)) {
+      refuseBuiltIn(name);
+      throw unknown("role", name);
+    }
     const prefix = `${name}@`;
     for (const holder of [...users.values(), ...keys.values()]) {
       if (!holder.roles.some((held) => held === name || held.startsWith(prefix))) continue;

@@ -2,6 +2,7 @@
 import { type ErrorDetails, KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import {
   type Answers,
+  type CollectionDescription,
   type DataRequest,
   type DatabaseStats,
   type ModifyAnswer,
@@ -60,8 +61,10 @@ export function shownAnswer(rights: Rights, request: DataRequest, answer: unknow
     return (answer as Answers["databases"]).filter((name) => rights.knowsOfDatabase(name));
   if (request.type === "collections") {
     return (answer as Answers["collections"])
-      .filter(({ name }) => rights.knowsOf(name))
-      .map((each) => (rights.allows("schema", each.name) ? each : withoutOptions(each)));
+      .filter(
+        ({ name }) => rights.knowsOf(name) || (name === request.name && mayAskFor(rights, name)),
+      )
+      .map((each) => shownCollection(rights, each));
   }
   if (request.type !== "modify") return answer;
   const { errors } = answer as ModifyAnswer;
@@ -75,8 +78,21 @@ export function shownAnswer(rights: Rights, request: DataRequest, answer: unknow
   return { ...(answer as ModifyAnswer), errors: shown };
 }
 
-function withoutOptions({ name, id }: Answers["collections"][number]): object {
-  return { name, id, options: {} };
+/** Whoever may list the indexes of a collection, or count its documents, learns whether it exists. */
+function mayAskFor(rights: Rights, collection: string): boolean {
+  return rights.allows("indexes", collection) || rights.knowsSizeOf(collection);
+}
+
+function shownCollection(
+  rights: Rights,
+  { name, id, options, sizes }: CollectionDescription,
+): CollectionDescription {
+  return {
+    name,
+    id,
+    options: rights.allows("schema", name) ? options : {},
+    ...(sizes !== undefined && rights.knowsSizeOf(name) && { sizes }),
+  };
 }
 
 /** An error without the keys, ids and versions that the caller may not read. */

@@ -1,7 +1,7 @@
 /**
  * What each request needs, and what a list of roles allows. Nothing else in the server knows either.
  *
- * An *operation* is the type of a request, or the name of a route of HTTP.
+ * An *operation* is the type of a request, the name of a route of HTTP, or `createWithOptions`.
  */
 import {
   type Access,
@@ -13,7 +13,7 @@ import {
   splitHeldRole,
 } from "@kvs/protocol";
 
-export type Operation = RequestType | "health" | "metrics" | "cluster";
+export type Operation = RequestType | "health" | "metrics" | "cluster" | "createWithOptions";
 
 /** An operation, and its collection if it has one. */
 export interface Need {
@@ -71,6 +71,8 @@ const RULES: Readonly<Record<Operation, Rule>> = {
   schema: { place: "target", isForWriters: true },
   checkSchema: TARGET,
   createCollection: { place: "target", grantedAs: "insert" },
+  // A grant of `changeCollection` allows it, too.
+  createWithOptions: TARGET,
   changeCollection: TARGET,
   // It holds for both names. Under the new one, others may read the documents.
   renameCollection: { place: "target", shows: "find" },
@@ -120,11 +122,30 @@ export const GRANTED_OPERATIONS: readonly Operation[] = (Object.keys(RULES) as O
   (operation) => RULES[operation].place !== "none" && RULES[operation].grantedAs === undefined,
 );
 
+/**
+ * The one built-in role that a definition of the same name replaces. Format 2 has no such built-in role, so its stores and
+ * the scripts written for it may define one.
+ */
+export const REPLACEABLE_ROLE = "readWrite";
+
+/** What MongoDB's role `readWrite` allows beyond reads and writes. It lacks `collMod`, `dropDatabase` and bypassing validators. */
+const OF_READ_WRITE: readonly Operation[] = [
+  "createIndex",
+  "dropIndex",
+  "createWithOptions",
+  "renameCollection",
+  "drop",
+];
+
 export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<string, Grant[]>([
   ["admin", [{ access: "admin" }]],
   ["backup", [{ access: "admin", operations: ["copy", "checkpoint"] }]],
   ["monitor", [{ access: "admin", operations: ["health", "metrics", "cluster", "stats"] }]],
   ["read", [{ access: "read" }]],
+  [
+    REPLACEABLE_ROLE,
+    [{ access: "read" }, { access: "write" }, { access: "admin", operations: OF_READ_WRITE }],
+  ],
   ["write", [{ access: "read" }, { access: "write" }]],
 ]);
 
@@ -135,7 +156,7 @@ export function grantsOf(
 ): Grant[] {
   return held.flatMap((each) => {
     const { role, database } = splitHeldRole(each);
-    const grants = BUILT_IN_ROLES.get(role) ?? defined.get(role) ?? [];
+    const grants = defined.get(role) ?? BUILT_IN_ROLES.get(role) ?? [];
     if (database === undefined) return grants;
     const within = grants.filter((grant) => (grant.database ?? database) === database);
     return within.map((grant): Grant => Object.assign({}, grant, { database }));
@@ -176,6 +197,12 @@ export class Rights {
         .find((need) => need !== undefined);
     }
     if (request.type === "databases" && this.#grants.some(showsName)) return undefined;
+    if (request.type === "collections" && request.name !== undefined) {
+      const collection = request.name;
+      if (request.sizes !== undefined)
+        return this.knowsSizeOf(collection) ? undefined : { operation: "count", collection };
+      if (this.allows("indexes", collection)) return undefined;
+    }
     const missing = this.#missingOwn(request);
     return missing ?? furtherNeeds(request)?.find((need) => this.missing(need) !== undefined);
   }
@@ -217,6 +244,17 @@ export class Rights {
     return this.#ofCollections.has(collection) || this.#ofDatabase.some((g) => covers(g, "stats"));
   }
 
+  /** Whether the caller may learn how many documents a collection has, and how large they and its indexes are. */
+  knowsSizeOf(collection: string): boolean {
+    const grants = [...this.#ofDatabase, ...(this.#ofCollections.get(collection) ?? [])];
+    return grants.some((grant) => covers(grant, "stats") || covers(grant, "count"));
+  }
+
+  /** Whether some grant allows `stats`, whose counters are those of the whole server, in whatever database. */
+  get hasStatsAnywhere(): boolean {
+    return this.#grants.some((grant) => covers(grant, "stats"));
+  }
+
   /** Whether a list of databases may name this one. */
   knowsOfDatabase(name: string): boolean {
     return this.#grants.some((grant) => (grant.database ?? name) === name && showsName(grant));
@@ -251,10 +289,9 @@ function furtherNeeds(request: DataRequest): readonly Need[] | undefined {
     return operations.map((operation) => ({ operation, collection: request.to }));
   }
   if (request.type === "watch" && request.withKeys) return [{ operation: "scan" }];
-  const isOfAdmin =
-    (request.type === "modify" && request.bypassValidation === true) ||
-    (request.type === "createCollection" && request.options !== undefined);
-  return isOfAdmin
+  if (request.type === "createCollection" && request.options !== undefined)
+    return [{ operation: "createWithOptions", collection: request.collection }];
+  return request.type === "modify" && request.bypassValidation === true
     ? [{ operation: "changeCollection", collection: request.collection }]
     : undefined;
 }
@@ -271,14 +308,16 @@ function isOwnPassword(request: DataRequest): boolean {
 
 /** Whether a grant includes an operation, wherever it applies. */
 export function covers({ access, operations }: Grant, operation: Operation): boolean {
-  if (operations !== undefined && !operations.includes(operation)) return false;
+  if (operations !== undefined && !operations.includes(operation)) {
+    if (operation !== "createWithOptions" || !operations.includes("changeCollection")) return false;
+  }
   if (access === "admin" || access === accessOf(operation)) return true;
   return access === "write" && RULES[operation].isForWriters === true;
 }
 
 export function accessOf(operation: Operation): Access {
   const isRoute = operation === "health" || operation === "metrics" || operation === "cluster";
-  return isRoute ? "admin" : REQUEST_FORMATS[operation].access;
+  return isRoute || operation === "createWithOptions" ? "admin" : REQUEST_FORMATS[operation].access;
 }
 
 /** Whether only a grant for all databases allows an operation. */

@@ -98,6 +98,12 @@ export class GatewayConnection implements GatewayClient {
     return principal !== undefined && this.#host.access.authorise(principal, asked);
   }
 
+  get mayReadStats(): boolean {
+    const { principal } = this;
+    const rights = principal && this.#host.access.rightsOf(principal, undefined);
+    return rights?.hasStatsAnywhere === true;
+  }
+
   get owner(): string {
     return this.#login?.owner ?? "";
   }

@@ -1,6 +1,7 @@
 import { type ByteStream, type Listener, sleep } from "@kvs/env";
 import {
   type GatewayCluster,
+  type GatewayConnections,
   type GatewayPort,
   type GatewayPortOptions,
   WIRE_PATH,
@@ -24,6 +25,7 @@ export class OpenPort implements GatewayPort {
   readonly #connections = new Set<GatewayConnection>();
   readonly #unsubscribes: ((() => void) | undefined)[] = [];
   #listener: Listener | undefined;
+  #acceptedCount = 0;
   #closing: Promise<void> | undefined;
 
   constructor(host: GatewayHost, options: GatewayPortOptions, metrics: GatewayMetrics) {
@@ -101,6 +103,15 @@ export class OpenPort implements GatewayPort {
     };
   }
 
+  connections(): GatewayConnections {
+    return {
+      openCount: this.#connections.size,
+      openMax: this.#host.limits.connectionsMax,
+      busyCount: [...this.#connections].filter(({ isBusy }) => isBusy).length,
+      acceptedCount: this.#acceptedCount,
+    };
+  }
+
   /** Called a few times a second. */
   sweep(nowMs: number): void {
     for (const connection of this.#connections) connection.sweep(nowMs);
@@ -161,6 +172,7 @@ export class OpenPort implements GatewayPort {
     }
     metrics.connections.add();
     metrics.openCount++;
+    this.#acceptedCount++;
     this.#connections.add(connection);
     const forget = (): void => {
       connection.close();
