@@ -36,6 +36,7 @@ export async function openData(
   return ReplicatedNode.open(environment, {
     cluster: clusterOf(config),
     join: await joinOf(environment, config, tls),
+    foundsWithNewestFormat: true,
     tls,
     compression: compressionOf(config),
     store: {

@@ -170,6 +170,7 @@ const CODES = {
   ProtocolError: 17,
   AuthenticationFailed: 18,
   IllegalOperation: 20,
+  IncompatibleServerVersion: 188,
   InvalidBSON: 22,
   LockTimeout: 24,
   NamespaceNotFound: 26,
@@ -292,7 +293,9 @@ const TOLD_AS: Partial<Record<CodeName, readonly string[]>> = {
   NamespaceNotFound: ["COLLECTION_NOT_FOUND"],
   NamespaceExists: ["COLLECTION_EXISTS"],
   OutOfDiskSpace: ["DISK_FULL", "WAL_DISK_FULL"],
-  IllegalOperation: ["TXN_READ_ONLY", "CLUSTER_VERSION", "CHANGES_OFF"],
+  IllegalOperation: ["TXN_READ_ONLY", "CHANGES_OFF"],
+  // Drivers replace the message of an IllegalOperation that ends a retryable write.
+  IncompatibleServerVersion: ["CLUSTER_VERSION"],
   BadValue: ["PROTOCOL_BAD_REQUEST", "CODEC_UNSUPPORTED", "CODEC_DUPLICATE_NAME"],
   InternalError: ["QUERY_DAMAGED_ROW"],
 };

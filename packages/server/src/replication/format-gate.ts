@@ -22,7 +22,7 @@ export interface FormatGateParts {
 }
 
 /**
- * Turns features on that the release 30e44e9 would break or ignore, once no member can be of that release any
+ * Turns features on that an earlier release would break or ignore, once no member can be of such a release any
  * more. Heartbeats carry what is asked here:
  *
  *   leader                                             every other member
@@ -37,6 +37,8 @@ export interface FormatGateParts {
  * 2. The entry is written in the transaction that reads the member list. A node that joins later is checked as it
  *    joins.
  * 3. No step is undone. A crash or a change of leader in between is harmless: the next call continues.
+ * 4. A cluster that this program has founded has no earlier release to go back to. It takes these steps as soon as it has
+ *    several members, so that no feature's first use needs a node that is down.
  */
 export class FormatGate {
   readonly #parts: FormatGateParts;
@@ -44,6 +46,13 @@ export class FormatGate {
   readonly #enabling = new Mutex();
   /** The format that the log has turned on, permanently. */
   #enabled = FIRST_FORMAT;
+  /**
+   * The members that have not answered since a request first waited for them. Later requests do not wait for them anew: each
+   * would take `SILENT_MS`, one after the other.
+   */
+  readonly #silences = new Map<NodeId, Silence>();
+  /** The last refusal in the log. A busy application meets the same one with every write. */
+  #logged = "";
 
   constructor(parts: FormatGateParts) {
     this.#parts = parts;
@@ -65,16 +74,36 @@ export class FormatGate {
       await this.#untilAll(feature, ({ newest }) => newest);
       await this.#raise(feature.format);
       await this.#untilAll(feature, ({ current }) => current);
-      await this.#parts.book.change(async (change) => {
-        const { members } = await change.members();
-        const missing = this.#membersBelow(feature.format, members, ({ current }) => current);
-        if (missing.length > 0) throw refused(feature, missing); // members that were invited meanwhile
-        await change.setFormat(feature.format);
-      });
-      this.#enabled = feature.format;
-      const { trace } = this.#parts.environment;
-      trace.event("info", "server.cluster", "a feature is on", { ...feature });
+      await this.#record(feature);
     });
+  }
+
+  /** Takes the next step towards the format with which the cluster was founded, if it can without waiting. Called now and then on the leader. */
+  async raiseNewCluster(): Promise<void> {
+    const { book, file, roster } = this.#parts;
+    const format = Math.min(file.foundingFormat ?? 0, this.#newest);
+    if (format <= this.#enabled || roster.members.length === 1) return;
+    this.#enabled = Math.max(this.#enabled, await book.format());
+    if (format <= this.#enabled) return;
+    const unready = this.#membersBelow(format, roster.members, ({ newest }) => newest);
+    // With a member of an earlier release, the way back stays open as in a cluster that was upgraded.
+    if (unready.some((member) => isTooOld(member, format))) return file.forgetFoundingFormat();
+    if (unready.length > 0) return;
+    await this.#raise(format);
+    if (this.#membersBelow(format, roster.members, ({ current }) => current).length > 0) return;
+    await this.#record({ name: "the features of a new cluster", format });
+  }
+
+  async #record(feature: Feature): Promise<void> {
+    const { book, environment } = this.#parts;
+    await book.change(async (change) => {
+      const { members } = await change.members();
+      const missing = this.#membersBelow(feature.format, members, ({ current }) => current);
+      if (missing.length > 0) throw this.#refuse(feature, missing); // members that were invited meanwhile
+      await change.setFormat(feature.format);
+    });
+    this.#enabled = Math.max(this.#enabled, feature.format);
+    environment.trace.event("info", "server.cluster", "a feature is on", { ...feature });
   }
 
   /** A follower raises its data to the format of its leader's. Called now and then. */
@@ -107,16 +136,37 @@ export class FormatGate {
     const { clock } = environment;
     const { term } = node.core;
     const startMs = clock.monotonicMs();
-    const since = node.core.state.leading?.round; // an earlier report may be from an older release
+    const since = node.core.state.leading?.round ?? 0; // an earlier report may be from an older release
     for (;;) {
       if (node.role !== "leader" || node.core.term !== term)
         throw notLeader(roster.hint(node.leader));
       const missing = this.#membersBelow(feature.format, roster.members, tell, since);
       if (missing.length === 0) return;
-      const isOld = missing.some(({ newest }) => newest > 0 && newest < feature.format);
-      if (isOld || clock.monotonicMs() - startMs > SILENT_MS) throw refused(feature, missing);
+      const isOld = missing.some((member) => isTooOld(member, feature.format));
+      const nowMs = clock.monotonicMs();
+      if (isOld || nowMs - startMs > SILENT_MS) throw this.#refuse(feature, missing);
+      const wait = { term, round: since, sinceMs: startMs };
+      const silent = missing.filter(({ id }) => nowMs - this.#silentSinceMs(id, wait) > SILENT_MS);
+      if (silent.length > 0) throw this.#refuse(feature, silent);
       await sleep(clock, LOOK_MS);
     }
+  }
+
+  /** @param wait Stands for the member's silence, unless an earlier one still lasts. */
+  #silentSinceMs(id: NodeId, wait: Silence): number {
+    const earlier = this.#silences.get(id);
+    const lasts = earlier?.term === wait.term && this.#formatsOf(id, earlier.round).newest === 0;
+    if (!lasts) this.#silences.set(id, wait);
+    return lasts ? earlier.sinceMs : wait.sinceMs;
+  }
+
+  #refuse(feature: Feature, missing: readonly MissingMember[]): Error {
+    const error = refused(feature, missing);
+    if (error.message !== this.#logged) {
+      const fields = { ...feature, reason: (this.#logged = error.message) };
+      this.#parts.environment.trace.event("warn", "server.cluster", "a feature stays off", fields);
+    }
+    return error;
   }
 
   /** Members of the list and of the Raft group whose format is below this one, or not known yet. */
@@ -132,7 +182,7 @@ export class FormatGate {
     for (const id of ids) {
       const formats = this.#formatsOf(id, since);
       if (tell(formats) >= format) continue;
-      missing.push({ name: roster.node(id)?.name ?? `node ${id}`, newest: formats.newest });
+      missing.push({ id, name: roster.node(id)?.name ?? `node ${id}`, newest: formats.newest });
     }
     return missing;
   }
@@ -153,13 +203,25 @@ interface Formats {
   readonly current: number;
 }
 
+/** A member has not answered any round of heartbeats after this one. */
+interface Silence {
+  readonly term: number;
+  readonly round: number;
+  readonly sinceMs: number;
+}
+
 interface MissingMember {
+  readonly id: NodeId;
   readonly name: string;
   readonly newest: number;
 }
 
+function isTooOld({ newest }: MissingMember, format: number): boolean {
+  return newest > 0 && newest < format;
+}
+
 function refused({ name: feature, format }: Feature, missing: readonly MissingMember[]): Error {
-  const old = missing.filter(({ newest }) => newest > 0 && newest < format);
+  const old = missing.filter((member) => isTooOld(member, format));
   const names = (old.length > 0 ? old : missing).map(({ name }) => name).join(", ");
   const message =
     old.length > 0

@@ -114,7 +114,10 @@ function changeOf(tx: Transaction, { clock }: Environment): BookChange {
       return list;
     },
     setMembers: (list) => tx.put(MEMBERS_KEY, list),
-    setFormat: (format) => tx.put(FORMAT_KEY, format),
+    setFormat: async (format) => {
+      const before = (await tx.get<number>(FORMAT_KEY)) ?? FIRST_FORMAT;
+      if (format > before) await tx.put(FORMAT_KEY, format);
+    },
     token: (proof) => tx.getForUpdate<TokenRecord>([TOKENS, proof]),
     setToken: (proof, token) => {
       const ttlMs = Math.max(0, token.expiresAtMs - clock.wallMs()) + TOKEN_MEMORY_MS;

@@ -58,6 +58,8 @@ export interface MemberKeeperParts {
   readonly isBeginning: () => boolean;
   /** Raises this node's data format to the leader's. */
   readonly follow: () => Promise<void>;
+  /** Raises the format of a new cluster, a step at each call. */
+  readonly raiseNewCluster: () => Promise<void>;
   /** This node's own name and address, if known. They override the book while it leads. */
   readonly self: () => Partial<Pick<MemberEntry, "name" | "address">>;
 }
@@ -155,6 +157,7 @@ export class MemberKeeper {
       (await this.#takeIn(list, configuration)) ||
       (await this.#promote(list, configuration));
     if (!isDone) await this.#giveUp(list);
+    await this.#parts.raiseNewCluster();
   }
 
   /** Updates the book: which members have received entries, this node's name, and new addresses. */

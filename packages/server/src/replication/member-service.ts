@@ -90,6 +90,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
     self,
     handOver,
     follow: () => formats.follow(),
+    raiseNewCluster: () => formats.raiseNewCluster(),
     read: () => (isWitness ? witnessList.read() : book.read()),
     isLeading: () => replica.leadership.engine !== undefined,
     isBeginning: () => file.isSeceded,

@@ -40,6 +40,8 @@ const CONTENT = z.object({
   diskId: z.optional(z.string()),
   /** The disks with which the cluster began. Absent until this node knows that it has begun. */
   founders: z.optional(z.readonly(z.array(z.object({ id: count, diskId: z.string() })))),
+  /** The newest format of the program that founded the cluster without data; see `FormatGate`. Only founders have it. */
+  foundingFormat: z.optional(count),
   /** The directory of the store below the data directory; "" if it is the data directory itself. */
   state: z.string(),
   /** Distinguishes this log's keys from those of other logs. */
@@ -127,6 +129,15 @@ export class NodeFile {
     if (format > this.format) await this.#save({ format: FORMAT + format - FIRST_FORMAT });
   }
 
+  /** The format that the cluster is to take before any feature asks for it. */
+  get foundingFormat(): number | undefined {
+    return this.#content.foundingFormat;
+  }
+
+  async forgetFoundingFormat(): Promise<void> {
+    await this.#save({ foundingFormat: undefined });
+  }
+
   get isSeceded(): boolean {
     return this.#content.isSeceded;
   }
@@ -161,10 +172,18 @@ export class NodeFile {
     identity: NodeIdentity,
     members: readonly NodeRecord[],
     hasData: boolean,
+    foundingFormat?: number,
   ): Promise<void> {
     assert(this.identity === undefined, "a directory is claimed once");
     const diskId = members.length === 1 ? undefined : this.#drawText();
-    await this.#save({ identity, members, attempt: "", diskId, isSeceded: hasData });
+    await this.#save({
+      identity,
+      members,
+      attempt: "",
+      diskId,
+      isSeceded: hasData,
+      foundingFormat,
+    });
   }
 
   /** Records durably that the cluster has begun. @param founders `undefined` if only nodes without disk ids reported it. */
@@ -176,7 +195,12 @@ export class NodeFile {
   /** Releases the directory, so that a founder can join a cluster instead. */
   async giveUpFounding(): Promise<void> {
     assert(this.isFounding, "a member cannot become another node");
-    await this.#save({ identity: undefined, diskId: undefined, members: [] });
+    await this.#save({
+      identity: undefined,
+      diskId: undefined,
+      members: [],
+      foundingFormat: undefined,
+    });
   }
 
   /** Claims the directory durably for a node that a cluster has admitted. */

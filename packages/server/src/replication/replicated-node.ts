@@ -68,6 +68,11 @@ export interface ReplicatedNodeOptions {
   readonly cluster: ClusterOptions;
   /** Lets a new node join a cluster instead; one that is a member already only asks whether it still is. */
   readonly join?: JoinOptions | undefined;
+  /**
+   * Whether a cluster that this node founds takes the newest format of data as soon as it has several members, unless one of them
+   * is too old. Default: false; then a feature's first use raises the format, and needs every member to answer.
+   */
+  readonly foundsWithNewestFormat?: boolean;
   readonly membership?: Partial<MembershipSettings>;
   /** The same as the server's. Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
@@ -335,7 +340,7 @@ async function openParts(
   if (file.identity === undefined) {
     const hasStore = hasOwnData(state.store);
     if (known.length > 1 && hasStore) throw hasData(path);
-    await file.found(identity, known, hasStore);
+    await file.found(identity, known, hasStore, options.foundsWithNewestFormat);
   }
   const log = await openLogStore(environment, file, options.store);
   opened.push(log);

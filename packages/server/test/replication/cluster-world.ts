@@ -25,6 +25,7 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly raft?: ReplicatedNodeOptions["raft"];
   readonly timing?: ReplicatedNodeOptions["timing"];
   readonly membership?: ReplicatedNodeOptions["membership"];
+  readonly foundsWithNewestFormat?: boolean;
   /** Asked before each call of a node's disk. */
   readonly onDiskCall?: (host: string, call: DiskCall) => DiskVerdict | undefined;
   /** Hosts whose program knows a format of data that the others do not; as of their next start. */
@@ -93,6 +94,7 @@ export async function withNodes(
     raft = {},
     timing = {},
     membership = {},
+    foundsWithNewestFormat = false,
     onDiskCall = () => undefined,
     newer,
     tls: tlsOf,
@@ -115,6 +117,7 @@ export async function withNodes(
       raft,
       timing,
       membership,
+      foundsWithNewestFormat,
       onFailure: (error) => {
         environment.clock.defer(() => {
           throw error;

@@ -97,6 +97,69 @@ test("who joins later must know the format, a witness too", async () => {
   );
 });
 
+test("a new cluster takes its program's format, so that a feature's first use needs only a majority", async () => {
+  const newer = new Set(["n1", "n2", "n3"]);
+  await withNodes({ newer, foundsWithNewestFormat: true }, async (world) => {
+    const first = await world.leader();
+    await world.sleep(1000);
+
+    world.kill(first);
+
+    await world.node(await world.leader(first)).enable(FEATURE);
+  });
+});
+
+test("a server keeps its first format while it is alone, and takes the newest when others have joined", async () => {
+  const newer = new Set(["n1", "n2", "n3"]);
+  const options = { names: ["n1"], spares: ["n2", "n3"], newer, foundsWithNewestFormat: true };
+  await withNodes(options, async (world) => {
+    await world.sleep(5000);
+    expect(world.node("n1").store.format).toBe(1);
+
+    await grow(world, "n2");
+    await grow(world, "n3");
+    world.kill("n3");
+
+    await world.node("n1").enable(FEATURE);
+  });
+});
+
+test("a cluster that began with a node of an earlier release keeps its way back after that node's upgrade", async () => {
+  const newer = new Set(["n1"]);
+  const options = { names: ["n1"], spares: ["n2"], newer, foundsWithNewestFormat: true };
+  await withNodes(options, async (world) => {
+    await grow(world, "n2");
+
+    newer.add("n2");
+    world.kill("n2");
+    await world.restart("n2");
+    await world.sleep(5000);
+
+    expect(["n1", "n2"].map((name) => world.node(name).store.format)).toEqual([1, 1]);
+  });
+});
+
+test("requests that wait for a silent member fail together, and work once it is back", async () => {
+  const newer = new Set(["n1", "n2", "n3"]);
+  await withNodes({ newer }, async (world) => {
+    const { node, environment } = world;
+    const first = await world.leader();
+    const other = [...newer].find((name) => name !== first)!;
+    world.kill(other);
+    const startMs = environment.clock.monotonicMs();
+
+    const refusals = [1, 2, 3].map(() =>
+      expect(node(first).enable(FEATURE)).rejects.toMatchObject({ details: { nodes: other } }),
+    );
+    await Promise.all(refusals);
+
+    expect(Math.round((environment.clock.monotonicMs() - startMs) / 1000)).toBe(10); // simulated
+    await world.restart(other);
+    await world.sleep(1000);
+    await node(await world.leader()).enable(FEATURE);
+  });
+});
+
 /** What the data of the nodes may have, as each durably says. */
 function formatsOf({ node }: ClusterWorld): number[] {
   return ["n1", "n2", "n3"].map((name) => node(name).raft.core.state.formats.current);
