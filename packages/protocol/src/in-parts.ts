@@ -5,6 +5,8 @@ import type { Modification, ModifyAnswer } from "./modify.ts";
 
 /** Documents of one commit. A part that is too large all the same is halved. */
 const PART_DOCUMENTS = 1000;
+/** One long document at the head of a list must not give each of the others a commit of its own. */
+const CUTS_MAX = 64;
 
 export interface PartsTarget {
   /** The exact `_id`s of the documents that a query finds, as of one moment. */
@@ -36,9 +38,9 @@ export async function modifyInParts(
         total[name] += answer[name] ?? 0;
       written = ids.slice(-1);
     } catch (error) {
-      if (!isKvsError(error, "TXN_TOO_LARGE") || ids.length === 1) throw error;
-      await write(ids.slice(0, ids.length >> 1));
-      await write(ids.slice(ids.length >> 1));
+      const ends = cutsAfter(error, ids.length);
+      if (ends === undefined) throw error;
+      for (const [at, end] of ends.entries()) await write(ids.slice(ends[at - 1], end));
     }
   };
   try {
@@ -56,6 +58,21 @@ export async function modifyInParts(
   } catch (error) {
     throw afterParts(error, total.modified + total.deleted);
   }
+}
+
+/**
+ * Where to cut a list that was refused as too large for one commit: the end of each shorter part. The cuts depend on the
+ * error and the length alone. `undefined` for any other error, and for a list of one.
+ */
+export function cutsAfter(error: unknown, length: number): number[] | undefined {
+  if (length < 2 || !isKvsError(error, "TXN_TOO_LARGE") || error.outcome !== "none")
+    return undefined;
+  // Somewhat fewer than did fit, for the next ones may be larger.
+  const wanted = Math.floor(0.8 * Number(error.details["fitting"] ?? Infinity));
+  const size = Math.min(Math.max(wanted, Math.ceil(length / CUTS_MAX)), Math.ceil(length / 2));
+  return Array.from({ length: Math.ceil(length / size) }, (_, at) =>
+    Math.min((at + 1) * size, length),
+  );
 }
 
 /** The error of a write of which `written` documents were committed before. */

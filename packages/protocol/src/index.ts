@@ -172,7 +172,7 @@ export {
   readWelcome,
   welcomeDocument,
 } from "./handshake.ts";
-export { afterParts, modifyInParts } from "./in-parts.ts";
+export { afterParts, cutsAfter, modifyInParts } from "./in-parts.ts";
 export { hostedExecutor } from "./hosted-executor.ts";
 export { PassedTransaction } from "./passed-transaction.ts";
 export {

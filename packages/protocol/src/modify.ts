@@ -27,7 +27,15 @@ export interface ModifyRequest {
   readonly returns?: "before" | "after" | undefined;
   /** Whether its documents may break the schema and the validator of the collection. It needs an admin's right. */
   readonly bypassValidation?: boolean | undefined;
+  /** It is for callers in the same process, outside a transaction: the wire lacks it. Default: `request`. */
+  readonly atomicity?: Atomicity | undefined;
 }
+
+/**
+ * What takes effect whole or not at all. With `document`, a write may be of any size: one `isMany` operation without a
+ * number takes several commits, and a list that does not fit a short commit is refused so that `cutsAfter` can cut it.
+ */
+export type Atomicity = "request" | "document";
 
 /** One operation. */
 export interface Modification {

@@ -100,6 +100,7 @@ test("the package exports these names", () => {
       "chooseVersion",
       "clusterStatusDocument",
       "clusterTimeOf",
+      "cutsAfter",
       "decodeModifyAnswer",
       "decodeOptions",
       "decodeQuery",

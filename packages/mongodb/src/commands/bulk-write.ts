@@ -87,7 +87,7 @@ export async function bulkWrite(
         bypassValidation,
       } as const;
       const answer = await scope.within!(database, (executor) =>
-        commit({ ...scope, executor }, request, turns, from),
+        commit({ ...scope, executor }, request, from),
       );
       await results.add(run, answer, onError === "stop", turns);
       if (answer.errors !== undefined && onError === "stop") break;

@@ -2,54 +2,50 @@
  * Commits the statements of a write. MongoDB promises no atomicity beyond one document, and takes lists and changes of
  * any size. So outside a transaction:
  *
- * 1. A long list is cut into parts, each one commit. The cuts depend on the command alone, and each part has a session
- *    row of its own: every copy of a retryable write finds the same parts, and executes those that are not done.
- * 2. A write that is not retryable is cut further if it turns out too large, down to some of the documents of one
- *    `updateMany` or `deleteMany`. Drivers never repeat these two.
- * 3. An error after the first commit has the outcome `applied` or `unknown`.
+ * 1. A long list is cut into parts, each one commit. These cuts depend on the command alone.
+ * 2. The database refuses a part that turns out too large, or keeps meeting other writers. It is then cut further.
+ * 3. Each part of a retryable write has a session row of its own, which keeps its answer or its refusal. The further cuts
+ *    depend on that refusal alone. So every copy of the write finds the same parts, and executes those that are not done.
+ * 4. The database itself cuts one `updateMany` or `deleteMany`. Drivers never repeat these two.
+ * 5. An error after the first commit has the outcome `applied` or `unknown`.
  */
-import { type DocumentValue, type Turns, concatBytes, encodeUtf8 } from "@kvs/codec";
-import { type KvsError, isKvsError } from "@kvs/env";
+import { concatBytes, encodeUtf8 } from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
 import {
   type Encoded,
-  type FindQuery,
   type Modification,
   type ModifyAnswer,
   type ModifyRequest,
-  OpenBatches,
   type OperationError,
   type PlacedId,
   afterParts,
-  decodeQueryInTurns,
-  modifyInParts,
+  cutsAfter,
 } from "@kvs/protocol";
 import type { Scope } from "../command.ts";
-import { Members } from "./members.ts";
 
-/** A commit has room for 500,000 entries of indexes: some hundred for each document, and one for each word of a text. */
+/** A retry may reach a node of another release, so these two never change. */
 const PART_STATEMENTS = 1000;
 const PART_BYTES: number = 1 << 20;
 /** Errors that keep their message and key: 100,000 of these would not fit an answer. */
 const MESSAGES_MAX = 1000;
 
 /** @param offset Where the request begins in the list of its command. */
-export function commit(
-  scope: Scope,
-  request: ModifyRequest,
-  turns: Turns,
-  offset = 0,
-): Promise<ModifyAnswer> {
-  if (scope.isInTransaction) return modify(scope, request);
-  const { retryable } = scope.context;
-  const write = (part: ModifyRequest, from: number): Promise<ModifyAnswer> => {
-    if (retryable === undefined) return modifyOrCut(scope, part, turns);
-    if (offset + from === 0) return modify(scope, part);
-    const session = concatBytes([retryable.session, encodeUtf8(`/${offset + from}`)]);
-    const context = { ...scope.context, retryable: { ...retryable, session } };
-    return modify({ ...scope, context }, part);
-  };
+export function commit(scope: Scope, request: ModifyRequest, offset = 0): Promise<ModifyAnswer> {
+  if (scope.isInTransaction) return modify(scope, request).catch(rethrowInTransaction);
+  const whole = { ...request, atomicity: "document" } as const;
+  const write = (part: ModifyRequest, from: number): Promise<ModifyAnswer> =>
+    modifyOrCut(scope, part, offset + from, offset + from === 0 ? "" : `/${offset + from}`);
   const ends = endsOfParts(request.operations);
-  return ends.length === 1 ? write(request, 0) : writeParts(request, ends, write);
+  return ends.length === 1 ? write(whole, 0) : writeParts(whole, ends, write);
+}
+
+/** The database's own advice names an option that drivers do not have. */
+function rethrowInTransaction(cause: unknown): never {
+  if (!isKvsError(cause, "TXN_TOO_LARGE")) throw cause;
+  const message =
+    "the transaction writes more than one commit holds, and is aborted; split it into smaller transactions, " +
+    "or make these writes outside a transaction, where they may have any size";
+  throw new KvsError(cause.code, message, { outcome: cause.outcome, cause });
 }
 
 function endsOfParts(operations: readonly Modification[]): number[] {
@@ -112,28 +108,33 @@ export function toldError(error: OperationError, place: number): OperationError 
   return { index, code, message: code, details: Object.fromEntries(kept) };
 }
 
+/**
+ * @param from Where the part begins in the list of its command.
+ * @param name What tells its session row from those of the other parts.
+ */
 async function modifyOrCut(
   scope: Scope,
   request: ModifyRequest,
-  turns: Turns,
+  from: number,
+  name: string,
 ): Promise<ModifyAnswer> {
-  const { collection, operations } = request;
-  const [first, { length }] = [operations[0]!, operations];
   try {
-    return await modify(scope, request);
+    return await modify(scopeOfPart(scope, name), request);
   } catch (error) {
-    const isTooLarge = isKvsError(error, "TXN_TOO_LARGE") && error.outcome === "none";
-    if (!isTooLarge || (length === 1 && first.isMany !== true)) throw error;
+    const ends = cutsAfter(error, request.operations.length);
+    if (ends === undefined) throw error;
+    return writeParts(request, ends, (part, at) => {
+      const start = from + at;
+      return modifyOrCut(scope, part, start, `/${start}-${start + part.operations.length}`);
+    });
   }
-  if (length > 1)
-    return writeParts(request, [length >> 1, length], (half) => modifyOrCut(scope, half, turns));
-  const query = await decodeQueryInTurns((first.query as Encoded).bytes, turns);
-  const target = {
-    ids: (finding: FindQuery) => idsOf(scope, collection, finding),
-    modify: async (part: Modification) =>
-      scope.executor.execute({ ...request, operations: [part], onError: "undo" }, scope.context),
-  };
-  return modifyInParts(target, { ...first, query });
+}
+
+function scopeOfPart(scope: Scope, name: string): Scope {
+  const { retryable } = scope.context;
+  if (retryable === undefined || name === "") return scope;
+  const session = concatBytes([retryable.session, encodeUtf8(name)]);
+  return { ...scope, context: { ...scope.context, retryable: { ...retryable, session } } };
 }
 
 /** One request. A list takes a transaction, so a single update or delete is sent alone, and its error is listed here. */
@@ -148,32 +149,9 @@ async function modify({ executor, context }: Scope, request: ModifyRequest): Pro
   }
 }
 
-/** Whether a statement has failed for what it says or meets, and would fail again. */
+/** Whether a statement has failed for what it says or meets, and would fail again. One of many documents may have written some. */
 function isOfStatement(error: unknown): error is KvsError {
-  if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
+  if (!isKvsError(error) || error.retryable || error.outcome === "unknown") return false;
   const isOfCommand = error.code === "QUERY_BAD_NAME" || error.code === "QUERY_TIME_LIMIT";
   return !isOfCommand && /^(?:QUERY|UPDATE|INDEX|DUPLICATE|SCHEMA|CODEC)_/u.test(error.code);
-}
-
-async function* idsOf(
-  { executor, context }: Scope,
-  collection: string,
-  query: FindQuery,
-): AsyncGenerator<DocumentValue, void, undefined> {
-  const request = {
-    type: "find",
-    collection,
-    query: { ...query, projection: { _id: 1 } },
-  } as const;
-  const batches = new OpenBatches(executor.execute(request, context));
-  try {
-    for (let isEnd = false; !isEnd;) {
-      const step = await batches.next(1000, Infinity);
-      for (const { id, data } of step.items)
-        yield id ?? Members.within(data, "").value("_id") ?? null;
-      ({ isEnd } = step);
-    }
-  } finally {
-    await batches.close();
-  }
 }

@@ -143,7 +143,7 @@ export class Writes {
     const operations = await this.readList(command, name, operationOf);
     const request = requestOf(command, operations, onErrorOf(membersOf(command), scope));
     try {
-      return await commit(scope, request, this.#turns);
+      return await commit(scope, request);
     } catch (error) {
       throw inNamespace(error, `${command.database}.${request.collection}`);
     }

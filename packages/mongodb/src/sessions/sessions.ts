@@ -10,6 +10,7 @@ import {
   type DataRequest,
   type Executor,
   type GatewayCluster,
+  REQUEST_FORMATS,
   type RequestContext,
   protocolError,
 } from "@kvs/protocol";
@@ -26,13 +27,11 @@ import {
 } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
 import { Snapshots } from "./snapshots.ts";
-import { type Isolation, LIFETIME_MS, Transactions } from "./transactions.ts";
+import { type Isolation, Transactions } from "./transactions.ts";
 
 const TIMEOUT_MINUTES = 30;
 /** As in MongoDB, and the longest delay of a timer. */
 const TIME_MS_MAX: number = 2 ** 31 - 1;
-/** Waits of 5 s each, which together outlast a transaction. */
-const LOCK_WAITS_MAX: number = LIFETIME_MS / 5000 + 1;
 
 const ENDS: ReadonlySet<string> = new Set(["commitTransaction", "abortTransaction"]);
 const OF_SESSIONS: ReadonlySet<string> = new Set(
@@ -128,8 +127,9 @@ export class Sessions {
     const release = (): void => {
       if (--holders === 0) use.release();
     };
+    const mayWrite = access === "write" || access === "admin" || command.name === "aggregate";
     const scope: Scope = {
-      executor: access === "write" ? patient(use.executor) : use.executor,
+      executor: mayWrite ? patient(use.executor) : use.executor,
       context: { signal: command.signal, consistency, retryable },
       isInTransaction: false,
       isClosing: this.#isClosing,
@@ -230,19 +230,24 @@ export class Sessions {
   }
 }
 
-/** Applications expect no `WriteConflict` outside a transaction: a write waits until the holder of its lock has ended. */
+/**
+ * Applications expect no `WriteConflict` outside a transaction: a write waits until the holder of its lock has ended, or
+ * its caller has left.
+ */
 function patient(executor: Executor): Executor {
-  const modify = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
-    for (let waits = 1; ; waits++) {
+  const write = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
+    for (;;) {
       try {
         return await executor.execute(request, context);
       } catch (error) {
-        const isOver = waits === LOCK_WAITS_MAX || context.signal?.aborted === true;
-        if (isOver || !isKvsError(error, "TXN_LOCK_TIMEOUT")) throw error;
+        const hasWaited = isKvsError(error, "TXN_LOCK_TIMEOUT") && error.outcome === "none";
+        if (!hasWaited || context.signal?.aborted === true) throw error;
       }
     }
   };
   const execute = (request: DataRequest, context: RequestContext): unknown =>
-    request.type === "modify" ? modify(request, context) : executor.execute(request, context);
+    REQUEST_FORMATS[request.type].kind.isWrite
+      ? write(request, context)
+      : executor.execute(request, context);
   return { execute: execute as Executor["execute"] };
 }

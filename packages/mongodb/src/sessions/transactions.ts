@@ -30,7 +30,7 @@ import type { Numbering } from "./numbering.ts";
 import { TransactionParts } from "./transaction-parts.ts";
 
 /** MongoDB's `transactionLifetimeLimitSeconds`. */
-export const LIFETIME_MS = 60_000;
+const LIFETIME_MS = 60_000;
 /** Half of what a store allows: its own clients need some, too. One owner cannot take all. */
 const OPEN_MAX = 5000;
 const OWNER_OPEN_MAX = 1000;

@@ -14,11 +14,7 @@ test("each part of a retryable list has room for the words of its texts in an in
   const retryable = { session: Uint8Array.of(1) };
   const scope = { executor: { execute }, context: { retryable } } as unknown as Scope;
 
-  await commit(
-    scope,
-    { type: "modify", collection: "c", operations, onError: "stop" },
-    { wait: () => undefined },
-  );
+  await commit(scope, { type: "modify", collection: "c", operations, onError: "stop" });
 
   expect(parts.reduce((sum, count) => sum + count)).toBe(1000);
   expect(Math.max(...parts) * wordCount).toBeLessThan(entriesMax);

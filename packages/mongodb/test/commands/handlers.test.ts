@@ -378,14 +378,15 @@ describe("writes beyond the memory of one commit", () => {
   });
 
   test("a failure after the first commit does not pass for one without an effect", async () => {
-    const db = await filled(100);
+    const db = await filled();
+    const documents = Array.from({ length: 8 }, (_, at) => ({ _id: 100 + at }));
 
-    await expect(run(db, raiseAll, 6)).rejects.toMatchObject({
+    await expect(run(db, { insert: "c", documents }, 4)).rejects.toMatchObject({
       code: "NOT_LEADER",
       outcome: "applied",
     });
 
-    expect((await idsOf(db, { n: { $gte: 100 } })).length).toBeGreaterThan(0);
+    expect(await idsOf(db, { _id: { $gte: 100 } })).toEqual([100, 101]);
   });
 
   test.each([

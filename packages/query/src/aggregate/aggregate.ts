@@ -159,7 +159,9 @@ export async function aggregateInto(
     const run = new PipelineRun(documents, context.memoryBytes);
     await whileAwaited(run, context, () => begin(request, run));
     const space = await documents.space(collection, true);
-    return await rows.atomically(space!, context, (within) => attempt(documents.within(within)));
+    return await rows.atomically({ space: space! }, context, (within) =>
+      attempt(documents.within(within)),
+    );
   } catch (error) {
     throw explained(error);
   } finally {

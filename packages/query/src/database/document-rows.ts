@@ -56,6 +56,7 @@ import { KEYS_AT_ONCE_MAX, type RowAccess } from "./row-access.ts";
 import { decodeDocumentRow, rowKey, storedDocument } from "./rows.ts";
 import { type SessionRow } from "./session-rows.ts";
 import { type SpaceList, whileMoved } from "./space-list.ts";
+import { PartSize } from "./write-parts.ts";
 
 /** Copying such a document takes as long as reading it: half a millisecond a megabyte. */
 const LONG_BYTES: number = 1 << 20;
@@ -65,6 +66,7 @@ export interface DocumentRowsParts {
   readonly rows: RowAccess;
   readonly spaces: SpaceList;
   readonly bypassesValidation?: boolean;
+  readonly part?: PartSize | undefined;
 }
 
 /** The documents of one database, in its collections. */
@@ -73,6 +75,8 @@ export class DocumentRows {
   readonly catalogs: Catalogs;
   /** Where new rows lie. */
   readonly memory: ByteSlabs = new ByteSlabs();
+  /** Counts all that is written through this object, if that is a part of a longer write. */
+  readonly part: PartSize | undefined;
   readonly #database: string;
   readonly #spaces: SpaceList;
   readonly #bypassesValidation: boolean;
@@ -81,6 +85,7 @@ export class DocumentRows {
   constructor(parts: DocumentRowsParts) {
     this.#database = parts.database;
     this.rows = parts.rows;
+    this.part = parts.part;
     this.#spaces = parts.spaces;
     this.catalogs = parts.spaces.catalogs;
     this.#bypassesValidation = parts.bypassesValidation === true;
@@ -92,17 +97,27 @@ export class DocumentRows {
 
   /** The same documents, reached through a transaction. */
   within(rows: RowAccess, bypassesValidation: boolean = this.#bypassesValidation): DocumentRows {
-    const [database, spaces] = [this.#database, this.#spaces];
-    return new DocumentRows({ database, rows, spaces, bypassesValidation });
+    return new DocumentRows({ ...this.#parts(), rows, bypassesValidation });
+  }
+
+  /** The same documents, for one try of a part of a longer write: see write-parts.ts. */
+  asPart(): DocumentRows {
+    return new DocumentRows({ ...this.#parts(), part: new PartSize() });
+  }
+
+  #parts(): DocumentRowsParts {
+    const { database, rows, part } = this;
+    const bypassesValidation = this.#bypassesValidation;
+    return { database, rows, spaces: this.#spaces, bypassesValidation, part };
   }
 
   /** What `mutationsFor` takes, for the space that `space` gave. */
   target(collection: string, space: number, replaces = false): CollectionRows {
-    const { rows, catalogs } = this;
+    const { rows, catalogs, part } = this;
     const requireNamed = (): void => this.#spaces.requireNamed(space, collection);
     const bypassesValidation = this.#bypassesValidation;
     const marksReplaced = replaces && this.#spaces.isLogging;
-    return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced };
+    return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced, part };
   }
 
   /** The collation of the collection, for the space that `space` gave. */

@@ -9,6 +9,7 @@ import {
   type OperationError,
   type PlacedId,
   type RequestContext,
+  afterParts,
   checkCollectionName,
   decodeModifyAnswer,
   encodeModifyAnswer,
@@ -26,16 +27,20 @@ import { type DocumentRows } from "./document-rows.ts";
 import { mutationsFor } from "./mutations-for.ts";
 import { QUERIES } from "./queries.ts";
 import { QueryExecution } from "./query-execution.ts";
+import { type WriteScope } from "./row-access.ts";
 import { type DocumentRow, decodeDocumentRow, encodeDocumentRow, storedDocument } from "./rows.ts";
 import { type SessionRow } from "./session-rows.ts";
 import { whileMoved } from "./space-list.ts";
 import { type StoredAnswers } from "./stored-answers.ts";
 import { WriteOperation, wholeBytes } from "./write-operation.ts";
+import { partError, writeInParts } from "./write-parts.ts";
 import { withScore } from "../text/text-score.ts";
 
 /** Documents that are evaluated together, and their bytes with those of the update. */
 const CHUNK_DOCUMENTS = 256;
 const CHUNK_BYTES: number = 1 << 20;
+/** Documents of one commit, where a write of many takes several. */
+const PART_DOCUMENTS = 1000;
 /** The limit of a document counts its `_id`. A result of this length fits with any, and is copied within a turn. */
 const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** How often a write of any one document looks for another, after others have changed the one that it found. */
@@ -53,6 +58,10 @@ const KEY_BYTES = 200;
  *    moment of the commit, which is all that was asked.
  * 3. All else relies on documents that are *not* there: none earlier in the sort, none further that matches, none at
  *    all before an upsert. That takes a transaction, whose reads are validated.
+ *
+ * A request that needs to be atomic only for each document is bounded as write-parts.ts describes. A list is one part,
+ * which its caller cuts if it is refused. A write of many documents is cut here, unless it has a number: a number covers
+ * one commit.
  */
 export class ModifyDocuments {
   readonly #request: ModifyRequest;
@@ -169,6 +178,7 @@ export class ModifyDocuments {
   async #runByFilter(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
     const documents = this.#documents;
     const { isMany, upsert } = operation.given;
+    if (isMany === true && this.#mayTakeSeveralCommits) return this.#runMany(space, operation);
     const isAny = isMany !== true && operation.given.ifVersion === undefined && !operation.isSorted;
     for (let looks = isAny ? LOOKS_MAX : 0; looks > 0; looks--) {
       const [keys] = await this.#find(documents, space, operation);
@@ -177,7 +187,58 @@ export class ModifyDocuments {
       const answer = await this.#write({ documents, space, operation, keys, isLast: false });
       if (answer.matched !== 0) return answer;
     }
-    return this.#atomically(space, (within) => this.#runWithin(within, space, operation));
+    return this.#atomically({ space }, (within) => this.#runWithin(within, space, operation));
+  }
+
+  async #runMany(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
+    const answer = await this.#runInParts(space, operation);
+    if (answer.matched !== 0) return answer;
+    if (operation.given.upsert !== true) return nothingFound(operation);
+    return this.#atomically({ space }, (within) => this.#runWithin(within, space, operation));
+  }
+
+  get #mayTakeSeveralCommits(): boolean {
+    const { write, retryable } = this.#context;
+    return this.#request.atomicity === "document" && (write ?? retryable) === undefined;
+  }
+
+  /** Whether the request is a list that its caller cuts if it is refused. */
+  get #isPart(): boolean {
+    return this.#request.atomicity === "document" && this.#request.operations.length > 1;
+  }
+
+  /** Takes the documents that match at one moment, and writes each once if it still matches when it is locked. */
+  async #runInParts(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
+    const documents = this.#documents;
+    const total = new Total();
+    const write = async (keys: readonly Uint8Array[]): Promise<void> => {
+      const batch = { documents, space, operation, keys, isLast: false };
+      const answer = await (keys.length === 1
+        ? this.#write(batch)
+        : this.#atomically({ space, isPart: true }, (within) =>
+            this.#write({ ...batch, documents: within, isWithin: true }),
+          ));
+      total.add(answer, 0);
+    };
+    const means = { rows: documents.rows, context: this.#context };
+    const execution = new QueryExecution(operation.plan, this.#source(documents), false);
+    const keys: Uint8Array[] = [];
+    let bytes = 0;
+    try {
+      for await (const some of execution.found()) {
+        for (const document of some) {
+          keys.push(rowKeyOfId(space, idOf(document))!);
+          bytes += document.data.length + (operation.given.content?.length ?? 0);
+          if (keys.length < PART_DOCUMENTS && bytes < CHUNK_BYTES) continue;
+          await writeInParts(keys.splice(0), write, means);
+          bytes = 0;
+        }
+      }
+      if (keys.length > 0) await writeInParts(keys, write, means);
+      return total.answer;
+    } catch (error) {
+      throw afterParts(error, total.writtenCount);
+    }
   }
 
   /** Inserts need no transaction, unless it has to be found out which of them fail. */
@@ -186,11 +247,13 @@ export class ModifyDocuments {
     const documents = operations.map(({ content }) => new Encoded(content!));
     try {
       const request = { type: "insert", collection, documents } as const;
-      const ids = await this.#documents.insert(request, {}, this.#session);
+      const target = this.#isPart ? this.#documents.asPart() : this.#documents;
+      const ids = await target.insert(request, {}, this.#session);
       return { inserted: [...ids.entries()] };
     } catch (error) {
       const isAlone = operations.length === 1 && onError === "undo";
       if (isAlone || !isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
+      if (error.code === "TXN_TOO_LARGE" && (this.#isPart || onError === "undo")) throw error;
       return this.#runList();
     }
   }
@@ -199,9 +262,11 @@ export class ModifyDocuments {
     const { collection, operations, onError } = this.#request;
     const makes = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
     const space = await this.#documents.space(collection, makes);
+    let doneCount = 0;
     const runAll = async (documents: DocumentRows): Promise<ModifyAnswer> => {
       const total = new Total();
       for (const [index, given] of operations.entries()) {
+        doneCount = index;
         await documents.rows.budget.wait();
         try {
           total.add(await this.#runListed(documents, space, given), index);
@@ -213,7 +278,13 @@ export class ModifyDocuments {
       }
       return total.answer;
     };
-    return space === undefined ? runAll(this.#documents) : this.#atomically(space, runAll);
+    if (space === undefined) return runAll(this.#documents);
+    const isPart = this.#isPart;
+    try {
+      return await this.#atomically({ space, isPart }, runAll);
+    } catch (error) {
+      throw isPart ? partError(error, operations.length, doneCount) : error;
+    }
   }
 
   async #runListed(
@@ -227,21 +298,24 @@ export class ModifyDocuments {
     const operation = compiled.under(documents.collationOf(space));
     if (space === undefined) return nothingFound(operation);
     if (given.isMany !== true) return this.#runWithin(documents, space, operation);
-    return documents.rows.atomically(space, {}, () => this.#runWithin(documents, space, operation));
+    return documents.rows.atomically({ space }, {}, () =>
+      this.#runWithin(documents, space, operation),
+    );
   }
 
   /** Runs `body` in a transaction, or under a savepoint of the caller's, and stores its answer with its writes. */
   async #atomically(
-    space: number,
+    scope: WriteScope,
     body: (documents: DocumentRows) => Promise<ModifyAnswer>,
   ): Promise<ModifyAnswer> {
     try {
-      return await this.#documents.rows.atomically(space, this.#context, async (rows) => {
+      return await this.#documents.rows.atomically(scope, this.#context, async (rows) => {
         // After a rename, a further try would keep other writers out of the wrong space.
-        this.#documents.target(this.#request.collection, space).requireNamed!();
+        this.#documents.target(this.#request.collection, scope.space).requireNamed!();
         this.#heldBytes = 0;
         if (this.#session !== undefined) await this.#session.lock(rows);
-        const answer = await body(this.#documents.within(rows));
+        const within = this.#documents.within(rows);
+        const answer = await body(scope.isPart === true ? within.asPart() : within);
         const ofSession = hasModified(answer) ? this.#session?.mutations(answer) : undefined;
         const stored = ofSession ?? this.#stored(answer);
         if (stored.length > 0) await rows.write([], () => stored);
@@ -249,7 +323,9 @@ export class ModifyDocuments {
       });
     } catch (error) {
       const isOfCommit = isKvsError(error, "TXN_TOO_LARGE") && !("memoryBytes" in error.details);
-      throw isOfCommit ? tooLarge(error) : error;
+      throw isOfCommit && this.#documents.part === undefined && scope.isPart !== true
+        ? tooLarge(error)
+        : error;
     }
   }
 
@@ -392,6 +468,7 @@ export class ModifyDocuments {
           return yield* awaited(this.#evaluateUnmatched(batch, row !== undefined, changes));
         continue;
       }
+      documents.part?.requireRoom(changes.length, bytes);
       matched++;
       const change = yield* settled(this.#changeOf(operation, key, row.value));
       returned = this.#toReturn(key, row.value, change);
@@ -625,6 +702,10 @@ class Total {
     this.#errors.push(
       isTold ? { index, code, message, details } : { index, code, message: code, details: {} },
     );
+  }
+
+  get writtenCount(): number {
+    return this.#modified + this.#deleted;
   }
 
   get answer(): ModifyAnswer {

@@ -5,6 +5,7 @@ import { type Catalog, type Catalogs } from "../indexes/catalog.ts";
 import { type DocumentChange, IndexChanges } from "../indexes/index-changes.ts";
 import { type RowAccess } from "./row-access.ts";
 import { decodeDocumentRow } from "./rows.ts";
+import { type PartSize } from "./write-parts.ts";
 
 /** A collection that is written. */
 export interface CollectionRows {
@@ -18,6 +19,8 @@ export interface CollectionRows {
   readonly hasOnlyOldTypes?: boolean;
   /** Whether the change log is to tell the new documents as replacements. */
   readonly marksReplaced?: boolean;
+  /** Counts the changes, if they are a part of a longer write. */
+  readonly part?: PartSize | undefined;
 }
 
 /** More documents are looked through over several turns. */
@@ -53,7 +56,7 @@ function withCatalog(
   target.requireNamed?.();
   const derive = (): Evaluated | Promise<Evaluated> =>
     catalog.maintained.length === 0
-      ? { basis: catalog, mutations: marked(target, changes) }
+      ? withoutIndexes(target, catalog, changes)
       : withIndexes(target, catalog, changes);
   if (catalog.rules.length === 0 || target.bypassesValidation === true) return derive();
   return enforce(target, catalog, changes).then(derive);
@@ -67,13 +70,22 @@ async function enforce(
   for (const each of rules) await each.enforce(changes, rows, catalogs.trace);
 }
 
+function withoutIndexes(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): Evaluated {
+  if (target.part !== undefined) for (const change of changes) target.part.addDocument(change);
+  return { basis: catalog, mutations: marked(target, changes) };
+}
+
 async function withIndexes(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<Evaluated> {
   const further = new IndexChanges(target.rows, catalog.maintained, catalog.members);
-  await further.find(changes);
+  await further.find(changes, target.part);
   return {
     basis: catalog,
     mutations: marked(target, changes),

@@ -1,71 +1,177 @@
-import { Mutex, isKvsError } from "@kvs/env";
-import { type RequestContext } from "@kvs/protocol";
-import { type RowAccess } from "./row-access.ts";
+/**
+ * Serializable transactions that the database begins itself, for one request whose reads and writes belong together. Its
+ * caller never hears of a conflict or a deadlock: the request is repeated, and takes more for itself each time.
+ *
+ *   shared ──two conflicts, or a deadlock──▶ alone ──conflict or deadlock──▶ alone again …
+ *      ▲                                       │
+ *      └───────a transaction holds a key───────┘
+ *
+ * 1. A shared try runs beside all other writers.
+ * 2. A try that runs alone waits for the other requests of this kind in its collection, and keeps all writers out of that
+ *    collection. Repeating alone would not do: an update of many documents of a busy collection would conflict every time.
+ * 3. Such a try soon stops waiting for a lock of a caller's transaction, or all writers would wait for that caller, too.
+ * 4. A part of a longer write keeps no plain writer out. It fails instead, and its caller cuts it into shorter parts.
+ */
+import { KvsError, Mutex, isKvsError, sleep, withoutCode } from "@kvs/env";
+import { type RequestContext, protocolError } from "@kvs/protocol";
+import { UNORDERED } from "@kvs/txn";
+import { type RowAccess, type WriteScope } from "./row-access.ts";
 import type { RowStore } from "./row-store.ts";
 import { rowRange } from "./rows.ts";
 import { TransactionRows } from "./transaction-rows.ts";
 
-/** Tries beside other writers, and in all. The later ones fail only for prepared or idle transactions. */
-const TRIES_SHARED = 2;
-const TRIES_MAX = 8;
+const SHARED_TRIES = 2;
+/** How long a request waits for a caller's transaction, as any write does. */
+const LOCK_WAIT_MS = 5000;
+/** The same while others wait for the request: rules 3 and 4. It doubles, so that a request passes slow transactions too. */
+const SHORT_LOCK_WAIT_MS = 250;
+/** How long a try that is to run alone waits for the shared ones. One of them may be waiting for a caller's transaction. */
+const SHARED_WAIT_MS = 200;
+/** A request gives up when so many tries have failed alone, over `LOCK_WAIT_MS`: a prepared transaction is in its way. */
+const ALONE_TRIES_MIN = 8;
+const PAUSE_MS_MAX = 100;
 
-/**
- * Serializable transactions that the database begins itself, for one request whose reads and writes belong together.
- *
- * Repeating after a conflict is not enough: an update of many documents on a busy collection would conflict every time.
- * So after two conflicts the request keeps other writers out of the collection while it runs.
- */
+type Body<T> = (rows: RowAccess) => Promise<T>;
+
+/** The requests under way in one collection. */
+interface Writers {
+  /** Held by the try that runs alone. */
+  readonly mutex: Mutex;
+  readonly shared: Set<Promise<unknown>>;
+  requestCount: number;
+}
+
+interface Request<T> {
+  readonly scope: WriteScope;
+  readonly context: RequestContext;
+  readonly body: Body<T>;
+  readonly writers: Writers;
+}
+
 export class OwnTransactions {
   readonly #rows: RowStore;
   /** By the space of a collection. */
-  readonly #favoured = new Map<number, Mutex>();
+  readonly #writers = new Map<number, Writers>();
 
   constructor(rows: RowStore) {
     this.#rows = rows;
   }
 
   /** As `RowAccess.atomically`. */
-  async run<T>(
-    space: number,
-    context: RequestContext,
-    body: (rows: RowAccess) => Promise<T>,
-  ): Promise<T> {
-    const rows = this.#rows;
-    const call = rows.begin(false);
+  async run<T>(scope: WriteScope, context: RequestContext, body: Body<T>): Promise<T> {
+    const writers = this.#writers.get(scope.space) ?? {
+      mutex: new Mutex(),
+      shared: new Set(),
+      requestCount: 0,
+    };
+    this.#writers.set(scope.space, writers);
+    writers.requestCount++;
+    const call = this.#rows.begin(false);
     try {
-      for (let tries = 1; ; tries++) {
-        try {
-          if (tries <= TRIES_SHARED) return await this.#runOnce(context, body);
-          const mutex = this.#favoured.get(space) ?? new Mutex();
-          this.#favoured.set(space, mutex);
-          return await mutex.run(() => this.#runOnce(context, body, space));
-        } catch (error) {
-          const isOver =
-            tries === TRIES_MAX || rows.clock.monotonicMs() > (context.deadlineMs ?? Infinity);
-          if (isOver || !isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK")) throw error;
-        }
-      }
+      return await this.#repeat({ scope, context, body, writers });
     } finally {
-      rows.end(call);
+      this.#rows.end(call);
+      if (--writers.requestCount === 0) this.#writers.delete(scope.space);
     }
   }
 
+  async #repeat<T>(request: Request<T>): Promise<T> {
+    for (let lockWaitMs = SHORT_LOCK_WAIT_MS; ; lockWaitMs *= 2) {
+      for (let tries = 0; tries < SHARED_TRIES; tries++) {
+        try {
+          return await this.#runShared(request);
+        } catch (error) {
+          await this.#requireRepeatable(error, request.context);
+          if (isKvsError(error, "TXN_DEADLOCK")) break;
+        }
+      }
+      if (request.scope.isPart === true) return this.#runAlone(request, lockWaitMs);
+      const done = await this.#repeatAlone(request, lockWaitMs);
+      if (done !== undefined) return done.result;
+    }
+  }
+
+  /** @returns `undefined` if a caller's transaction holds a key: rule 3. */
+  async #repeatAlone<T>(
+    request: Request<T>,
+    lockWaitMs: number,
+  ): Promise<{ readonly result: T } | undefined> {
+    const { clock } = this.#rows;
+    const endMs = clock.monotonicMs() + LOCK_WAIT_MS;
+    for (let tries = 1; ; tries++) {
+      try {
+        return { result: await this.#runAlone(request, lockWaitMs) };
+      } catch (error) {
+        if (isKvsError(error, "TXN_LOCK_TIMEOUT") && lockWaitMs < LOCK_WAIT_MS) return undefined;
+        await this.#requireRepeatable(error, request.context);
+        if (tries >= ALONE_TRIES_MIN && clock.monotonicMs() > endMs) throw stillHeld(error);
+        await sleep(clock, Math.min(2 ** tries, PAUSE_MS_MAX));
+      }
+    }
+  }
+
+  /** Throws unless another try may succeed where one has failed with this error. */
+  async #requireRepeatable(error: unknown, { deadlineMs }: RequestContext): Promise<void> {
+    if (!isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK")) throw error;
+    // A write that a full disk has left in doubt conflicts with every try. This ends when it is durable, or says why not.
+    await this.#rows.write([], () => [], undefined, UNORDERED);
+    if (this.#rows.clock.monotonicMs() <= (deadlineMs ?? Infinity)) return;
+    const message = "the time of the request ran out beside other writers, and nothing was changed";
+    throw protocolError("DEADLINE_EXCEEDED", message, { outcome: "none" });
+  }
+
+  async #runShared<T>(request: Request<T>): Promise<T> {
+    const { mutex, shared } = request.writers;
+    const lockWaitMs = request.scope.isPart === true ? SHORT_LOCK_WAIT_MS : LOCK_WAIT_MS;
+    const start = (): { readonly result: Promise<T> } => {
+      const result = this.#runOnce(request, lockWaitMs, false);
+      shared.add(result);
+      return { result };
+    };
+    const { result } = mutex.isHeld ? await mutex.run(start) : start();
+    try {
+      return await result;
+    } finally {
+      shared.delete(result);
+    }
+  }
+
+  #runAlone<T>(request: Request<T>, lockWaitMs: number): Promise<T> {
+    const { mutex, shared } = request.writers;
+    return mutex.run(async () => {
+      const { promise: waited, resolve } = Promise.withResolvers<void>();
+      const timer = this.#rows.clock.schedule(SHARED_WAIT_MS, resolve);
+      await Promise.race([Promise.allSettled(shared), waited]);
+      timer.cancel();
+      return this.#runOnce(request, lockWaitMs, request.scope.isPart !== true);
+    });
+  }
+
   async #runOnce<T>(
-    { write }: RequestContext,
-    body: (rows: RowAccess) => Promise<T>,
-    favoured?: number,
+    { scope, context, body }: Request<T>,
+    lockTimeoutMs: number,
+    keepsWritersOut: boolean,
   ): Promise<T> {
     const rows = this.#rows;
-    const transaction = rows.transactions.begin();
+    // A pipeline may compute for minutes between two writes.
+    const transaction = rows.transactions.begin({ lockTimeoutMs, timeoutMs: Infinity });
+    transaction.isSingle = true;
     transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
     try {
-      if (favoured !== undefined)
-        await rows.transactions.favour(transaction, rowRange(favoured, undefined, undefined));
+      if (keepsWritersOut)
+        await rows.transactions.favour(transaction, rowRange(scope.space, undefined, undefined));
       const result = await body(new TransactionRows(rows, transaction));
-      await transaction.commit(rows.viaOf(write));
+      await transaction.commit(rows.viaOf(context.write));
       return result;
     } finally {
       await transaction.rollback();
     }
   }
+}
+
+function stillHeld(cause: unknown): KvsError {
+  const message =
+    `transactions have held what this request reads for more than ${LOCK_WAIT_MS} ms, and nothing was changed; ` +
+    `decide those that are prepared, and try again. The last try: ${withoutCode(cause as KvsError)}`;
+  return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true, cause });
 }

@@ -91,11 +91,9 @@ export interface RowAccess {
   /**
    * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
    * caller's. It may be called more than once.
-   *
-   * @param space That of the collection which it writes.
    */
   atomically<T>(
-    space: number,
+    scope: WriteScope,
     context: RequestContext,
     body: (rows: RowAccess) => Promise<T>,
   ): Promise<T>;
@@ -120,6 +118,14 @@ export interface RowAccess {
     make: () => number | Promise<number>,
     find: () => number | undefined | Promise<number | undefined>,
   ): Promise<number | undefined>;
+}
+
+/** What a request writes within `RowAccess.atomically`. */
+export interface WriteScope {
+  /** That of its collection. */
+  readonly space: number;
+  /** Whether its caller can cut it into shorter parts. Only then does it fail for a conflict or a deadlock. */
+  readonly isPart?: boolean;
 }
 
 /** Rows as of one moment, with the writes of the transaction that it belongs to. Close it. */

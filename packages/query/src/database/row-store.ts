@@ -29,7 +29,7 @@ import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { OwnTransactions } from "./own-transactions.ts";
-import { type RowAccess, type RowView } from "./row-access.ts";
+import { type RowAccess, type RowView, type WriteScope } from "./row-access.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
@@ -231,11 +231,11 @@ export class RowStore extends ManyFields implements RowAccess {
   }
 
   atomically<T>(
-    space: number,
+    scope: WriteScope,
     context: RequestContext,
     body: (rows: RowAccess) => Promise<T>,
   ): Promise<T> {
-    return this.#own.run(space, context, body);
+    return this.#own.run(scope, context, body);
   }
 
   /**

@@ -457,7 +457,8 @@ const TRIES_MAX = 8;
 /** Begins a write again that has failed with `COLLECTION_MOVED`. The first try begins within the call. */
 export function whileMoved<T>(write: (isFirst: boolean) => Promise<T>, tries = 1): Promise<T> {
   return write(tries === 1).catch((error: unknown) => {
-    if (tries === TRIES_MAX || !isKvsError(error, "COLLECTION_MOVED")) throw error;
+    const isRepeatable = isKvsError(error, "COLLECTION_MOVED") && error.outcome === "none";
+    if (tries === TRIES_MAX || !isRepeatable) throw error;
     return whileMoved(write, tries + 1);
   });
 }

@@ -221,7 +221,7 @@ export class TransactionRows implements RowAccess {
   }
 
   async atomically<T>(
-    _space: number,
+    _scope: unknown,
     _context: RequestContext,
     body: (rows: RowAccess) => Promise<T>,
   ): Promise<T> {

@@ -4,6 +4,7 @@ import { type FurtherRows, type Mutation } from "@kvs/txn";
 import { describeIdOf, keyDetails } from "../database/document-id.ts";
 import { type RowAccess } from "../database/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../database/rows.ts";
+import type { PartSize } from "../database/write-parts.ts";
 import { showValue } from "../show-value.ts";
 import { type Index, namesOf } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
@@ -53,9 +54,11 @@ export class IndexChanges implements FurtherRows {
   }
 
   /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`. */
-  async find(changes: readonly DocumentChange[]): Promise<void> {
+  async find(changes: readonly DocumentChange[], part?: PartSize): Promise<void> {
     for (let at = 0; at < changes.length; at++) {
       const change = changes[at]!;
+      const entryCount = this.keys.length;
+      part?.addDocument(change);
       const hasTime = at % 32 === 31 ? this.#rows.budget.wait() : undefined;
       if (hasTime !== undefined) await hasTime;
       const reading = this.#membersOf(change.key, change.before);
@@ -66,8 +69,14 @@ export class IndexChanges implements FurtherRows {
         const comparing = this.#compare(place, change, before, after);
         if (comparing !== undefined) await comparing;
       }
+      part?.addEntries(this.keys.length - entryCount);
     }
-    for (const key of this.#indexes.flatMap((index, at) => markerKeys(index, this.#markers[at]!))) {
+    const markers = this.#indexes.flatMap((index, at) => markerKeys(index, this.#markers[at]!));
+    if (markers.length > 0) await this.#noteMarkers(markers);
+  }
+
+  async #noteMarkers(keys: readonly Uint8Array[]): Promise<void> {
+    for (const key of keys) {
       // A marker is read without its lock, so one that is still on its way may fail while this write succeeds.
       const { publishedTs } = this.#rows; // before the wait, in which later writes may pass a refused one
       const marker = await this.#rows.readForWrite(key);

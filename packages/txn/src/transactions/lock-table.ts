@@ -113,7 +113,7 @@ interface LockSet {
  * 1. A lock passes to whoever waits for it longest; nobody overtakes.
  * 2. Whoever holds a lock gets it again at once.
  * 3. A wait that would close a circle of waits is noticed in the call that begins it: of each circle
- *    the youngest transaction, and no other, is rolled back.
+ *    the youngest transaction, and no other, is rolled back. One that guards keys counts as older than all others.
  * 4. A wait ends: with the lock, with `TXN_DEADLOCK`, or with `TXN_LOCK_TIMEOUT`.
  * 5. One that may follow gets the lock of one that is placed before that one is decided. If it lets the
  *    lock go earlier, that one has it back.
@@ -446,7 +446,8 @@ export class LockTable {
       this.#deadlockCount++;
       const steps = cycle.map(({ wait, waitsFor }) => this.#stepOf(wait, waitsFor));
       const owners = cycle.map(({ wait }) => wait.owner);
-      const victim = owners.reduce((a, b) => (b.age > a.age ? b : a));
+      const unguarded = owners.filter((owner) => !this.#guards.has(owner));
+      const victim = (unguarded[0] ? unguarded : owners).reduce((a, b) => (b.age > a.age ? b : a));
       const error = deadlockError(victim.id, steps);
       victim.onVictim(error);
       assert(!this.#waits.has(victim), "a victim gives up its locks and waits at once");
@@ -696,6 +697,10 @@ class LockGuards {
 
   get isEmpty(): boolean {
     return this.#guards.size === 0;
+  }
+
+  has(owner: LockOwner): boolean {
+    return this.#guards.has(owner);
   }
 
   /** An owner guards once. */
