@@ -160,6 +160,7 @@ export {
   type KeyEntry,
   type KeyOperation,
   type KeyRangeOptions,
+  type KeyScan,
   type KeyValue,
   type PrepareOptions,
   type PreparedTransaction,

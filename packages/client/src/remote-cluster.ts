@@ -1,6 +1,8 @@
 import {
+  CallerStackExecutor,
   type ClusterMember,
   type ClusterStatus,
+  type Executor,
   type Invitation,
   type JoinRequest,
   type JoinToken,
@@ -72,13 +74,15 @@ export interface Cluster {
 
 export class RemoteCluster implements Cluster {
   readonly #path: Dispatcher;
+  readonly #calls: Executor;
 
   constructor(path: Dispatcher) {
     this.#path = path;
+    this.#calls = new CallerStackExecutor({ execute: (request) => send(path, request) });
   }
 
   async getClusterStatus(): Promise<ClusterStatus> {
-    return send(this.#path, { type: "clusterStatus" });
+    return this.#calls.execute({ type: "clusterStatus" }, {});
   }
 
   async getLeader(): Promise<ClusterMember | undefined> {
@@ -105,22 +109,22 @@ export class RemoteCluster implements Cluster {
 
   async transferLeadership(to?: string): Promise<string> {
     if (to !== undefined) checkNodeName(to);
-    return send(this.#path, { type: "transferLeadership", to });
+    return this.#calls.execute({ type: "transferLeadership", to }, {});
   }
 
   async addNode(options?: AddNodeOptions): Promise<JoinToken> {
     const { name, ttlMs = TOKEN_MS } = ADD_OPTIONS.read(options);
     checkInteger("ttlMs", ttlMs, 1);
     if (name !== undefined) checkNodeName(name);
-    return send(this.#path, { type: "addNode", name, ttlMs });
+    return this.#calls.execute({ type: "addNode", name, ttlMs }, {});
   }
 
   async joinCluster(node: JoinRequest): Promise<Invitation> {
-    return send(this.#path, { type: "joinCluster", node });
+    return this.#calls.execute({ type: "joinCluster", node }, {});
   }
 
   async leaveCluster(name: string): Promise<void> {
     checkNodeName(name);
-    await send(this.#path, { type: "leaveCluster", name });
+    await this.#calls.execute({ type: "leaveCluster", name }, {});
   }
 }

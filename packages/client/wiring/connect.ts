@@ -1,4 +1,5 @@
 import { createNodeEnvironment } from "@kvs/node";
+import { rejectWithCallerStack } from "@kvs/protocol";
 import { type ClientOptions } from "../src/client-options.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
 
@@ -14,5 +15,5 @@ import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
  * ```
  */
 export function connect(url: string, options: ClientOptions = {}): Promise<ConnectedDatabase> {
-  return connectWith(createNodeEnvironment(), url, options);
+  return connectWith(createNodeEnvironment(), url, options).catch(rejectWithCallerStack);
 }

@@ -10,6 +10,7 @@ import {
   type RequestContext,
 } from "./executor.ts";
 import type { PipelineExplanation } from "./explanation.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { protocolError } from "./protocol-error.ts";
 
 /**
@@ -30,6 +31,10 @@ export class PipelineCursor<T> implements AggregateCursor<T> {
   readonly #aggregation: Aggregation;
   readonly #context: RequestContext;
   #isUsed = false;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "cursor");
+  }
 
   constructor(
     executor: Executor,

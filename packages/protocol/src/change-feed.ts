@@ -10,6 +10,7 @@ import {
 } from "@kvs/codec";
 import { type CancelSignal, CancelSource, isKvsError, throwIfCanceled } from "@kvs/env";
 import { badArgument, describeGiven } from "./arguments.ts";
+import { withCallerStack } from "./caller-stack.ts";
 import {
   CHANGES_WAIT_MS,
   type RawChange,
@@ -148,7 +149,7 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
       }
     } catch (error) {
       if (this.#token === undefined || !isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED"))
-        throw error;
+        throw withCallerStack(error);
     }
   }
 

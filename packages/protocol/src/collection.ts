@@ -10,6 +10,7 @@ import type {
   BulkOperation,
   BulkOptions,
   BulkResult,
+  BypassOptions,
   DeleteManyOptions,
   DeleteOneOptions,
   DeleteResult,
@@ -65,6 +66,8 @@ export interface Collection<T extends object, Id = string> {
    *   encoded.
    */
   insert(document: T): Promise<Id>;
+  /** As `insert`, with the result of MongoDB's driver. */
+  insertOne(document: T, options?: BypassOptions): Promise<{ readonly insertedId: Id }>;
   /** Stores new documents: all or none, or with the option `ordered` as `bulkWrite` does. */
   insertMany(documents: readonly T[], options?: BulkOptions): Promise<Id[]>;
   get(id: Id, options?: DocumentReadOptions): Promise<Stored<T, Id> | undefined>;

@@ -1,13 +1,17 @@
 import { type DocumentObject, SeriesDecoder } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { refuseCallback } from "./arguments.ts";
+import { withCallerStack } from "./caller-stack.ts";
 import { FOUND_LIMITS, type FoundDocument } from "./encoded.ts";
 import { type Batches, type Executor, OpenBatches, type RequestContext } from "./executor.ts";
 import type { Explanation } from "./explanation.ts";
 import { FIND_QUERY } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "./limits.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { protocolError } from "./protocol-error.ts";
-import type { CollationOptions, ProjectionSpec, Sort } from "./query-spelling.ts";
+import { noFilter } from "./query-document.ts";
+import type { CollationOptions, ProjectionSpec, Sort, SortDirection } from "./query-spelling.ts";
+import type { Projected } from "./typed-collection.ts";
 
 /** A query in MongoDB's syntax. */
 export interface FindQuery {
@@ -53,7 +57,31 @@ export interface Cursor<T> extends AsyncIterable<T> {
    * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
    */
   explain(): Promise<Explanation>;
-  /** Sets `FindQuery.hint`, before the cursor is used. */
+  /**
+   * Sets `FindQuery.filter`. Like the methods that follow, it replaces what the query had, and comes before the cursor is used.
+   *
+   * @example
+   * ```ts
+   * await people.find().filter({ born: { $gte: 1900 } }).sort({ born: -1 }).limit(10).toArray();
+   * ```
+   */
+  filter(filter: object): this;
+  /** Sets `FindQuery.sort`. */
+  sort(sort: Sort): this;
+  sort(field: string, direction: SortDirection): this;
+  /** Sets `FindQuery.skip`. */
+  skip(count: number): this;
+  /** Sets `FindQuery.limit`. */
+  limit(count: number): this;
+  /** Sets `FindQuery.projection`. The type of the results has what the projection leaves, or is the type argument. */
+  project<Found, const Given extends ProjectionSpec>(
+    this: AsyncIterable<Found>,
+    projection: Given,
+  ): Cursor<Projected<Found, Given>>;
+  project<Result extends object>(projection: ProjectionSpec): Cursor<Result>;
+  /** Sets `FindQuery.collation`. */
+  collation(collation: CollationOptions): this;
+  /** Sets `FindQuery.hint`. */
   hint(hint: Hint): this;
   /** Sets `FindQuery.maxTimeMS`. */
   maxTimeMS(maxTimeMS: number): this;
@@ -73,6 +101,10 @@ export class ExecutorCursor<T> implements Cursor<T> {
   readonly #context: RequestContext;
   #query: FindQuery;
   #isUsed = false;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "cursor");
+  }
 
   constructor(executor: Executor, collection: string, query: FindQuery, context: RequestContext) {
     this.#executor = executor;
@@ -116,6 +148,32 @@ export class ExecutorCursor<T> implements Cursor<T> {
     this.#use();
     const request = { type: "explain", collection: this.#collection, query: this.#query } as const;
     return this.#executor.execute(request, this.#context);
+  }
+
+  filter(filter: object): this {
+    // A forgotten variable must not stand for all documents.
+    if (filter === undefined) throw noFilter("filter", filter);
+    return this.#set({ filter });
+  }
+
+  sort(sort: Sort, direction?: SortDirection): this {
+    return this.#set({ sort: direction === undefined ? sort : [[sort as string, direction]] });
+  }
+
+  skip(skip: number): this {
+    return this.#set({ skip });
+  }
+
+  limit(limit: number): this {
+    return this.#set({ limit });
+  }
+
+  project<Result>(projection: ProjectionSpec): Cursor<Result> {
+    return this.#set({ projection }) as unknown as Cursor<Result>;
+  }
+
+  collation(collation: CollationOptions): this {
+    return this.#set({ collation });
   }
 
   hint(hint: Hint): this {
@@ -171,7 +229,8 @@ export async function readAll(open: () => Batches<FoundDocument>): Promise<Docum
       }
     } catch (error) {
       const isGone = isKvsError(error) && IS_CURSOR_GONE.has(error.code);
-      if (!isGone || found.isRepeatable !== true || restarts === RESTARTS_MAX) throw error;
+      if (!isGone || found.isRepeatable !== true || restarts === RESTARTS_MAX)
+        throw withCallerStack(error);
     } finally {
       await found.close();
     }
@@ -189,6 +248,8 @@ export async function* stepsOf(
       if (batch.items.length > 0) yield batch.items.map((item) => decoded(item, decoder));
       isEnd = batch.isEnd;
     }
+  } catch (error) {
+    throw withCallerStack(error);
   } finally {
     await found.close();
   }

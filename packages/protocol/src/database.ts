@@ -1,5 +1,6 @@
 import { type DocumentValue, toPlain } from "@kvs/codec";
 import { type Clock, type Random, quote } from "@kvs/env";
+import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
 import {
   type CollectionChanges,
   type CollectionDescription,
@@ -19,10 +20,11 @@ import { type ChangeLogStatus, type ChangeRetention, checkedRetention } from "./
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
-import { type DatabaseExecutor, PLAIN } from "./executor.ts";
+import { type DatabaseExecutor, type Executor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { CURSOR_BATCH_BYTES } from "./limits.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { checkCollectionName } from "./names.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
 import { protocolError } from "./protocol-error.ts";
@@ -189,12 +191,18 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   readonly name: string;
   readonly kv: KeyValue;
   readonly #parts: ExecutorDatabaseParts;
+  readonly #calls: Executor;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "db");
+  }
 
   constructor(name: string, parts: ExecutorDatabaseParts) {
     super(parts.executor);
     this.name = name;
     this.kv = new ExecutorKeyValue(parts.executor);
     this.#parts = parts;
+    this.#calls = new CallerStackExecutor(parts.executor);
   }
 
   /** The overloads of `HasCollections` differ only in their types. */
@@ -205,7 +213,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   async createCollection(collection: string, given?: CreateCollectionOptions): Promise<boolean> {
     checkCollectionName(collection);
     const options = encodeCreateOptions(given);
-    const answer = await this.executor.execute(
+    const answer = await this.#calls.execute(
       { type: "createCollection", collection, options },
       PLAIN,
     );
@@ -216,14 +224,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   async collections(name?: string): Promise<CollectionDescription[]> {
     if (name !== undefined) checkCollectionName(name);
-    const found = await this.executor.execute({ type: "collections", name }, PLAIN);
+    const found = await this.#calls.execute({ type: "collections", name }, PLAIN);
     return toPlain(found as unknown as DocumentValue) as unknown as CollectionDescription[];
   }
 
   async changeCollection(collection: string, given: CollectionChanges): Promise<boolean> {
     checkCollectionName(collection);
     const changes = encodeChanges(given);
-    return this.executor.execute({ type: "changeCollection", collection, changes }, PLAIN);
+    return this.#calls.execute({ type: "changeCollection", collection, changes }, PLAIN);
   }
 
   async renameCollection(collection: string, to: string, options?: RenameOptions): Promise<void> {
@@ -231,15 +239,15 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     checkFlag("dropTarget", dropTarget);
     checkCollectionName(collection);
     checkCollectionName(to);
-    await this.executor.execute({ type: "renameCollection", collection, to, dropTarget }, PLAIN);
+    await this.#calls.execute({ type: "renameCollection", collection, to, dropTarget }, PLAIN);
   }
 
   async dropDatabase(): Promise<boolean> {
-    return this.executor.execute({ type: "dropDatabase" }, PLAIN);
+    return this.#calls.execute({ type: "dropDatabase" }, PLAIN);
   }
 
   async databases(): Promise<string[]> {
-    return [...(await this.executor.execute({ type: "databases" }, PLAIN))];
+    return [...(await this.#calls.execute({ type: "databases" }, PLAIN))];
   }
 
   watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {
@@ -247,16 +255,20 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   async changeRetention(): Promise<ChangeLogStatus> {
-    return this.executor.execute({ type: "changeRetention" }, PLAIN);
+    return this.#calls.execute({ type: "changeRetention" }, PLAIN);
   }
 
   async setChangeRetention(given: ChangeRetention): Promise<void> {
     const retention = checkedRetention(given);
-    await this.executor.execute({ type: "setChangeRetention", retention }, PLAIN);
+    await this.#calls.execute({ type: "setChangeRetention", retention }, PLAIN);
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {
-    return new ExecutorTransaction(await this.executor.begin(checkTransactionOptions(options)));
+    try {
+      return new ExecutorTransaction(await this.executor.begin(checkTransactionOptions(options)));
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
@@ -269,28 +281,28 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   async commitPrepared(globalId: string): Promise<{ readonly version: number }> {
     checkGlobalId(globalId);
     const request = { type: "decidePrepared", globalId, isCommit: true } as const;
-    return { version: await this.executor.execute(request, PLAIN) };
+    return { version: await this.#calls.execute(request, PLAIN) };
   }
 
   async rollbackPrepared(globalId: string): Promise<void> {
     checkGlobalId(globalId);
-    await this.executor.execute({ type: "decidePrepared", globalId, isCommit: false }, PLAIN);
+    await this.#calls.execute({ type: "decidePrepared", globalId, isCommit: false }, PLAIN);
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {
-    return this.executor.execute({ type: "inDoubt" }, PLAIN);
+    return this.#calls.execute({ type: "inDoubt" }, PLAIN);
   }
 
   async checkpoint(): Promise<void> {
-    await this.executor.execute({ type: "checkpoint" }, PLAIN);
+    await this.#calls.execute({ type: "checkpoint" }, PLAIN);
   }
 
   async stats(): Promise<DatabaseStats> {
-    return this.executor.execute({ type: "stats" }, PLAIN);
+    return this.#calls.execute({ type: "stats" }, PLAIN);
   }
 
   backup(): Backups {
-    const { executor } = this;
+    const executor = this.#calls;
     return {
       async *copy() {
         const chunks = await executor.execute({ type: "copy" }, PLAIN);
@@ -300,6 +312,8 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
             yield* batch.items;
             isEnd = batch.isEnd;
           }
+        } catch (error) {
+          throw withCallerStack(error);
         } finally {
           await chunks.close();
         }

@@ -138,7 +138,7 @@ function updateUnsupported(name: string): Error {
 }
 
 /**
- * Whether the filter of a `count` looks like a query of `find`: it asks a member named `filter` for
+ * Whether a filter looks like a query of `find`: it asks a member named `filter` for
  * equality with a document.
  */
 export function isQueryForFilter(filter: unknown): boolean {

@@ -13,6 +13,7 @@ import {
   describeGiven,
   refuseCallback,
 } from "./arguments.ts";
+import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
 import {
   type ChangeFeed,
   type DocumentChange,
@@ -57,6 +58,7 @@ import {
   VALIDATION_OPTIONS,
 } from "./known-options.ts";
 import { BATCH_OPERATIONS_MAX } from "./limits.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import type { Modification, ModifyAnswer, ModifyRequest } from "./modify.ts";
 import { protocolError } from "./protocol-error.ts";
 import { QUERY_LIMITS, noFilter, queryDocument } from "./query-document.ts";
@@ -70,6 +72,7 @@ import {
   encodeRules,
   withOutcome,
 } from "./schema-rules.ts";
+import { refuseWrappedFilter } from "./wrapped-filter.ts";
 import {
   BULK_OPTIONS,
   type BulkOperation,
@@ -78,6 +81,7 @@ import {
   BulkWriteError,
   type BypassOptions,
   type DeleteResult,
+  INSERT_OPTIONS,
   type UpdateResult,
   WRITE_METHODS,
   type WriteMethod,
@@ -98,15 +102,21 @@ type WriteCall = readonly [
   options: WriteOptions | undefined,
 ];
 
+type FilteredWrite = ReturnType<WriteMethod["operation"]>;
+
 /** Implements `Collection` over an executor. */
 export class ExecutorCollection<T extends object, Id = string> implements Collection<T, Id> {
   readonly name: string;
   readonly #executor: Executor;
   readonly #isInTransaction: boolean;
 
+  static {
+    adviseOnMisnamedCalls(this.prototype, "collection");
+  }
+
   /** @param name One that `checkCollectionName` accepts. */
   constructor(executor: Executor, name: string, isInTransaction = false) {
-    this.#executor = executor;
+    this.#executor = new CallerStackExecutor(executor);
     this.name = name;
     this.#isInTransaction = isInTransaction;
   }
@@ -115,6 +125,12 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     refuseCallback("insert", callback);
     const [id] = await this.insertMany([document]);
     return id!;
+  }
+
+  async insertOne(document: T, options?: BypassOptions): Promise<{ readonly insertedId: Id }> {
+    checkDocumentInput("insertOne", document);
+    const [id] = await this.insertMany([document], INSERT_OPTIONS.read(options));
+    return { insertedId: id! };
   }
 
   async insertMany(list: readonly T[], options?: BulkOptions): Promise<Id[]> {
@@ -325,9 +341,17 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   ): Promise<BulkResult<Id>> {
     const entries = listOf("bulkWrite", list);
     if (entries.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(entries.length);
-    return bulkResult(
-      await this.#writeList(entries.map(bulkOperation).map(withEncodedQuery), options),
-    );
+    let operations: Modification[];
+    let wrapped: object | undefined;
+    try {
+      operations = entries.map(bulkOperation);
+      wrapped = operations.map(filterOf).find(isQueryForFilter);
+      operations = operations.map(withEncodedQuery);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+    if (wrapped !== undefined) await this.#refuseWrapped("an operation of bulkWrite", wrapped);
+    return bulkResult(await this.#writeList(operations, options));
   }
 
   async createIndex(fields: IndexFields, options?: IndexOptions): Promise<string> {
@@ -414,11 +438,37 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     return this.find(query, read);
   }
 
-  #write(method: WriteMethod, [filter, change, options]: WriteCall): Promise<ModifyAnswer> {
-    const operation = method.operation(filter, change, options);
+  #write(
+    method: WriteMethod,
+    [filter, change, options]: WriteCall,
+    returns?: ModifyRequest["returns"],
+  ): Promise<ModifyAnswer> {
+    let operation: FilteredWrite;
+    try {
+      operation = method.operation(filter, change, options);
+    } catch (error) {
+      throw withCallerStack(error); // the frames of the encoder would leave no room for the caller
+    }
+    if (!isQueryForFilter(filter)) return this.#send(operation, options, returns);
+    // The caller may change its filter while the check runs. A write in parts needs the filter itself.
+    const kept = options?.atomic === false ? operation : withEncodedQuery(operation);
+    return this.#refuseWrapped(method.name, filter).then(() => this.#send(kept, options, returns));
+  }
+
+  #refuseWrapped(call: string, given: object): Promise<void> {
+    const exists = async (filter: object): Promise<boolean> =>
+      (await this.find({ filter, limit: 1 }, { consistency: "linearizable" }).count()) > 0;
+    return refuseWrappedFilter(call, given, exists);
+  }
+
+  #send(
+    operation: FilteredWrite,
+    options: WriteOptions | undefined,
+    returns: ModifyRequest["returns"],
+  ): Promise<ModifyAnswer> {
     // Within a transaction all parts would be one commit all the same.
     if (options?.atomic !== false || this.#isInTransaction)
-      return this.#modify([operation], "undo", options);
+      return this.#modify([operation], "undo", options, returns);
     const modify = (part: Modification): Promise<ModifyAnswer> =>
       this.#modify([part], "undo", options);
     return modifyInParts({ ids: (query) => this.#ids(query), modify }, operation);
@@ -434,13 +484,8 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     method: WriteMethod,
     [filter, change, options]: WriteCall,
   ): Promise<Stored<T, Id> | undefined> {
-    const operation = method.operation(filter, change, options);
-    const { document: data } = await this.#modify(
-      [operation],
-      "undo",
-      options,
-      options?.returnDocument ?? "before",
-    );
+    const returns = options?.returnDocument ?? "before";
+    const { document: data } = await this.#write(method, [filter, change, options], returns);
     return (
       data && (objectOf(options?.exact === true ? exact({ data }) : { data }) as Stored<T, Id>)
     );
@@ -477,6 +522,10 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     if (!this.#isInTransaction) return;
     throw protocolError("BAD_OPTION", `${what} within a transaction; do it outside`);
   }
+}
+
+function filterOf({ query }: Modification): object | undefined {
+  return (query as FindQuery | undefined)?.filter;
 }
 
 function reading(options: DocumentReadOptions | undefined): RequestContext {

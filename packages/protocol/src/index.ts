@@ -79,6 +79,7 @@ export {
   type UpdateOneOptions,
   type UpdateResult,
 } from "./write-options.ts";
+export { CallerStackExecutor, rejectWithCallerStack } from "./caller-stack.ts";
 export { type Cursor, type FindQuery, type Hint } from "./cursor.ts";
 export {
   type Backups,
@@ -222,7 +223,9 @@ export {
   type KeyEntry,
   type KeyOperation,
   type KeyRangeOptions,
+  type KeyScan,
   type KeyValue,
+  keyScanOf,
   type PutOptions,
   type ValueEntry,
   type VersionCondition,

@@ -1,5 +1,6 @@
-import { type DocumentValue, type Key, decodeDocument, decodeKey } from "@kvs/codec";
+import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
 import { batchTooLarge, checkInteger, refuseCallback } from "./arguments.ts";
+import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "./executor.ts";
 import { listOf } from "./document-input.ts";
 import type { RawEntry } from "./hosted-database.ts";
@@ -11,6 +12,7 @@ import {
   CURSOR_BATCH_DEFAULT,
   TTL_MS_MAX,
 } from "./limits.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { type ReadOptions, checkReadOptions, stalenessOf } from "./read-options.ts";
 
 /** Ordered keys, each with a value: anything a document may hold. */
@@ -35,8 +37,16 @@ export interface KeyValue {
   /**
    * Walks over keys in order, as of the moment of the first step. Leave the loop to end early. On a
    * server it may end with `CURSOR_EXPIRED` or `CONNECTION_LOST`, as a `Cursor` may.
+   *
+   * @typeParam K The type of the keys: texts after a prefix that is a text, arrays after one that is an array.
    */
-  scan<V = DocumentValue>(range?: KeyRangeOptions): AsyncIterable<KeyEntry<V>>;
+  scan<V = DocumentValue, K extends string = string>(
+    range: KeyRangeOptions & { readonly prefix: string },
+  ): KeyScan<V, NoInfer<K>>;
+  scan<V = DocumentValue, K extends readonly KeyPart[] = readonly KeyPart[]>(
+    range: KeyRangeOptions & { readonly prefix: readonly KeyPart[] },
+  ): KeyScan<V, NoInfer<K>>;
+  scan<V = DocumentValue>(range?: KeyRangeOptions): KeyScan<V>;
   /** Applies operations, all or nothing. Of several on one key the last one counts. */
   batch(operations: readonly KeyOperation[]): Promise<{ readonly version: number }>;
 }
@@ -46,8 +56,16 @@ export interface ValueEntry<V> {
   readonly version: number;
 }
 
-export interface KeyEntry<V> extends ValueEntry<V> {
-  readonly key: Key;
+export interface KeyEntry<V, K = Key> extends ValueEntry<V> {
+  readonly key: K;
+}
+
+/** The entries of a range of keys. Use it once: as an async iterable, or through one of the methods. */
+export interface KeyScan<V, K = Key> extends AsyncIterable<KeyEntry<V, K>> {
+  /** All entries, in memory at once. */
+  toArray(): Promise<KeyEntry<V, K>[]>;
+  /** The first entry, or `undefined`. */
+  first(): Promise<KeyEntry<V, K> | undefined>;
 }
 
 export interface VersionCondition {
@@ -82,28 +100,40 @@ export type KeyOperation =
   | { readonly type: "put"; readonly key: Key; readonly value: unknown; readonly ttlMs?: number }
   | { readonly type: "delete"; readonly key: Key };
 
-/** Implements `KeyValue` over an executor. */
+/** Implements `KeyValue` over an executor. Each call catches its own failure for the stack, which costs nothing if there is none. */
 export class ExecutorKeyValue implements KeyValue {
   readonly #executor: Executor;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "kv");
+  }
 
   constructor(executor: Executor) {
     this.#executor = executor;
   }
 
   async get<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<V | undefined> {
-    const found = this.#read(key, options);
-    const entry = found instanceof Promise ? await found : found;
-    return entry === undefined ? undefined : (decodeDocument(entry.value) as V);
+    try {
+      const found = this.#read(key, options);
+      const entry = found instanceof Promise ? await found : found;
+      return entry === undefined ? undefined : (decodeDocument(entry.value) as V);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   async getEntry<V = DocumentValue>(
     key: Key,
     options?: ReadOptions,
   ): Promise<ValueEntry<V> | undefined> {
-    const found = this.#read(key, options);
-    const entry = found instanceof Promise ? await found : found;
-    if (entry === undefined) return undefined;
-    return { value: decodeDocument(entry.value) as V, version: entry.version };
+    try {
+      const found = this.#read(key, options);
+      const entry = found instanceof Promise ? await found : found;
+      if (entry === undefined) return undefined;
+      return { value: decodeDocument(entry.value) as V, version: entry.version };
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   async put(key: Key, value: unknown, options?: PutOptions): Promise<{ readonly version: number }> {
@@ -111,16 +141,30 @@ export class ExecutorKeyValue implements KeyValue {
     checkInteger("ifVersion", ifVersion, 0);
     checkInteger("ttlMs", ttlMs, 1, TTL_MS_MAX);
     const request = { type: "put", key, value, ifVersion, ttlMs } as const;
-    return { version: await this.#executor.execute(request, PLAIN) };
+    try {
+      return { version: await this.#executor.execute(request, PLAIN) };
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   async delete(key: Key, options?: VersionCondition): Promise<boolean> {
     const { ifVersion } = DELETE_OPTIONS.read(options);
     checkInteger("ifVersion", ifVersion, 0);
-    return this.#executor.execute({ type: "delete", key, ifVersion }, PLAIN);
+    try {
+      return await this.#executor.execute({ type: "delete", key, ifVersion }, PLAIN);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
-  async *scan<V = DocumentValue>(options?: KeyRangeOptions): AsyncGenerator<KeyEntry<V>> {
+  scan<V = DocumentValue, K = Key>(
+    options?: KeyRangeOptions,
+  ): KeyScan<V, K> & AsyncGenerator<KeyEntry<V, K>> {
+    return keyScanOf(this.#entries<V, K>(options));
+  }
+
+  async *#entries<V, K>(options: KeyRangeOptions | undefined): AsyncGenerator<KeyEntry<V, K>> {
     const range = SCAN_OPTIONS.read(options);
     const { from, to } = keyBounds(range);
     const { reverse: isReverse = false, keysOnly: isKeysOnly = false, limit } = range;
@@ -134,10 +178,12 @@ export class ExecutorKeyValue implements KeyValue {
         const batch = await batches.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
         for (const { key, value, version } of batch.items) {
           const decoded = (value === undefined ? undefined : decodeDocument(value)) as V;
-          yield { key: decodeKey(key), value: decoded, version };
+          yield { key: decodeKey(key) as K, value: decoded, version };
         }
         isEnd = batch.isEnd;
       }
+    } catch (error) {
+      throw withCallerStack(error);
     } finally {
       await batches.close();
     }
@@ -154,7 +200,11 @@ export class ExecutorKeyValue implements KeyValue {
       checkOperation(operation);
       if (operation.type !== "delete") checkInteger("ttlMs", operation.ttlMs, 1, TTL_MS_MAX);
     }
-    return { version: await this.#executor.execute({ type: "batch", operations }, PLAIN) };
+    try {
+      return { version: await this.#executor.execute({ type: "batch", operations }, PLAIN) };
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   #read(
@@ -166,4 +216,24 @@ export class ExecutorKeyValue implements KeyValue {
     checkReadOptions(options);
     return this.#executor.execute({ type: "get", key }, { consistency: options });
   }
+}
+
+/** Adds the methods of a `KeyScan` to a generator, which stays one: programs call its `next` and `return`. */
+export function keyScanOf<V, K>(
+  entries: AsyncGenerator<KeyEntry<V, K>>,
+): KeyScan<V, K> & AsyncGenerator<KeyEntry<V, K>> {
+  return Object.assign(entries, { toArray, first });
+}
+
+async function toArray<E>(this: AsyncIterable<E>, callback?: unknown): Promise<E[]> {
+  refuseCallback("toArray", callback);
+  const all: E[] = [];
+  for await (const entry of this) all.push(entry);
+  return all;
+}
+
+async function first<E>(this: AsyncIterable<E>, callback?: unknown): Promise<E | undefined> {
+  refuseCallback("first", callback);
+  for await (const entry of this) return entry;
+  return undefined;
 }

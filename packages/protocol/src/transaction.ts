@@ -1,19 +1,22 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { checkSavepoint } from "./arguments.ts";
+import { CallerStackExecutor } from "./caller-stack.ts";
 import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import { ExecutorCollection } from "./executor-collection.ts";
-import { PLAIN, type TransactionExecutor } from "./executor.ts";
+import { type Executor, PLAIN, type TransactionExecutor } from "./executor.ts";
 import { Encoded } from "./encoded.ts";
 import type { HostedTransaction, RawEntry } from "./hosted-database.ts";
 import {
   ExecutorKeyValue,
-  type KeyEntry,
   type KeyOperation,
   type KeyRangeOptions,
+  type KeyScan,
+  type KeyValue,
   type ValueEntry,
 } from "./key-value.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { checkCollectionName } from "./names.ts";
 import type { NumberedWrite } from "./numbered-write.ts";
 import { type PrepareOptions, checkGlobalId, checkPrepareOptions } from "./prepared-transaction.ts";
@@ -63,13 +66,14 @@ export interface Savepoint {
  * `TXN_LOCK_TIMEOUT`, and the transaction is rolled back: begin it again, or let `transaction` do it. Versions of what
  * the transaction wrote itself are 0 until it is committed.
  */
-export interface Transaction extends AsyncDisposable, HasCollections {
+export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyValue, "scan"> {
   readonly id: string;
+  /** The keys within the transaction, with the interface of `db.kv`: for code that takes either. */
+  readonly kv: KeyValue;
   get<V = DocumentValue>(key: Key): Promise<V | undefined>;
   getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined>;
   /** As `get`, and no other transaction writes the key before this transaction ends. */
   getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined>;
-  scan<V = DocumentValue>(range?: KeyRangeOptions): AsyncIterable<KeyEntry<V>>;
   put(
     key: Key,
     value: unknown,
@@ -104,10 +108,20 @@ export interface Transaction extends AsyncDisposable, HasCollections {
 /** Implements `Transaction` over an executor. */
 export class ExecutorTransaction extends RawView<TransactionExecutor> implements HostedTransaction {
   readonly #kv: ExecutorKeyValue;
+  readonly #calls: Executor;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "tx");
+  }
 
   constructor(executor: TransactionExecutor) {
     super(executor);
     this.#kv = new ExecutorKeyValue(executor);
+    this.#calls = new CallerStackExecutor(executor);
+  }
+
+  get kv(): KeyValue {
+    return this.#kv;
   }
 
   get id(): string {
@@ -135,12 +149,12 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   }
 
   async getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined> {
-    const entry = await this.executor.execute({ type: "getForUpdate", key }, PLAIN);
+    const entry = await this.#calls.execute({ type: "getForUpdate", key }, PLAIN);
     return entry === undefined ? undefined : (decodeDocument(entry.value) as V);
   }
 
-  scan<V = DocumentValue>(range?: KeyRangeOptions): AsyncIterable<KeyEntry<V>> {
-    return this.#kv.scan<V>(range);
+  scan<V = DocumentValue, K = Key>(range?: KeyRangeOptions): KeyScan<V, K> {
+    return this.#kv.scan<V, K>(range);
   }
 
   async put(
@@ -166,7 +180,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   }
 
   async savepoint(): Promise<Savepoint> {
-    const mark = await this.executor.execute({ type: "savepoint" }, PLAIN);
+    const mark = await this.#calls.execute({ type: "savepoint" }, PLAIN);
     return { transaction: this.id, mark };
   }
 
@@ -178,21 +192,21 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
       const details = { transaction: this.id };
       throw new KvsError("TXN_ENDED", message, { outcome: "none", details });
     }
-    await this.executor.execute({ type: "rollbackTo", mark }, PLAIN);
+    await this.#calls.execute({ type: "rollbackTo", mark }, PLAIN);
   }
 
   async commit(write?: NumberedWrite): Promise<{ readonly version: number }> {
-    return { version: await this.executor.execute({ type: "commit" }, { write }) };
+    return { version: await this.#calls.execute({ type: "commit" }, { write }) };
   }
 
   async prepare(globalId: string, options?: PrepareOptions): Promise<void> {
     checkGlobalId(globalId);
     const coordinator = checkPrepareOptions(options);
-    await this.executor.execute({ type: "prepare", globalId, coordinator }, PLAIN);
+    await this.#calls.execute({ type: "prepare", globalId, coordinator }, PLAIN);
   }
 
   async rollback(): Promise<void> {
-    await this.executor.execute({ type: "rollback" }, PLAIN);
+    await this.#calls.execute({ type: "rollback" }, PLAIN);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -7,7 +7,7 @@
 import type { Collection, CollectionOptions, DocumentReadOptions, Stored } from "./collection.ts";
 import type { Cursor, FindQuery } from "./cursor.ts";
 import type { IndexOptions, IndexOrder } from "./index-options.ts";
-import type { SortDirection } from "./query-spelling.ts";
+import type { CollationOptions, SortDirection } from "./query-spelling.ts";
 import type { ReadOptions } from "./read-options.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import type {
@@ -390,7 +390,7 @@ export interface TypedCollection<
   find<const Given = Whole>(
     query?: Typed<FindQuery, D, Index> & Projecting<D, Given> & { readonly filter?: Filter<D> },
     options?: DocumentReadOptions,
-  ): TypedCursor<Projected<D, Given>, Hint<D, Index>>;
+  ): TypedCursor<Projected<D, Given>, D, Index>;
   findOne<const Given = Whole>(
     filter?: Filter<D>,
     options?: Typed<Omit<FindQuery, "limit">, D, Index> &
@@ -449,12 +449,21 @@ export interface TypedCollection<
   createIndex(fields: Ordered<D, IndexOrder>, options?: IndexOptions): Promise<string>;
 }
 
-/** A `Cursor` whose `hint` takes only the indexes that the collection has. */
-interface TypedCursor<Result, Hinted> extends Omit<
+/** A `Cursor` whose methods take only the paths and indexes that the collection has. */
+interface TypedCursor<Result, D, Index> extends Pick<
   Cursor<Result>,
-  "hint" | "maxTimeMS" | "comment"
+  "toArray" | "first" | "count" | "explain" | typeof Symbol.asyncIterator
 > {
-  hint(hint: Hinted): this;
+  filter(filter: Filter<D>): this;
+  sort(sort: SortOf<D>): this;
+  sort(field: Path<D>, direction: SortDirection): this;
+  skip(count: number): this;
+  limit(count: number): this;
+  project<const Given>(
+    projection: Projection<D, Given>,
+  ): TypedCursor<Projected<D, Given>, D, Index>;
+  collation(collation: CollationOptions): this;
+  hint(hint: Hint<D, Index>): this;
   maxTimeMS(maxTimeMS: number): this;
   comment(comment: unknown): this;
 }

@@ -12,6 +12,7 @@ import type {
 import { makeApiKey, parseApiKey } from "./api-key.ts";
 import { badArgument } from "./arguments.ts";
 import type { CallerLimits } from "./caller-limits.ts";
+import { CallerStackExecutor } from "./caller-stack.ts";
 import { type Executor, PLAIN } from "./executor.ts";
 import { KnownOptions } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "./limits.ts";
@@ -124,7 +125,7 @@ export class ExecutorUsers implements Users {
 
   constructor(environment: Pick<Environment, "random" | "hashes">, executor: Executor) {
     this.#environment = environment;
-    this.#executor = executor;
+    this.#executor = new CallerStackExecutor(executor);
   }
 
   async create(name: string, options?: NewUser): Promise<void> {

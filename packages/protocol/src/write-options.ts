@@ -261,6 +261,10 @@ export const BULK_OPTIONS: KnownOptions<BulkOptions> = new KnownOptions("a list 
   bypassValidation: true,
 });
 
+export const INSERT_OPTIONS: KnownOptions<BypassOptions> = new KnownOptions("insertOne", {
+  bypassValidation: true,
+});
+
 const INSERT_ONE: KnownOptions<{ readonly document: unknown }> = new KnownOptions("insertOne", {
   document: true,
 });

@@ -4,6 +4,7 @@ import { CHANGE_CASES } from "./cases/change-cases.ts";
 import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
+import { FIRST_CALL_CASES } from "./cases/first-call-cases.ts";
 import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
@@ -32,6 +33,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...PLAN_CASES,
   ...AGGREGATE_CASES,
   ...INPUT_CASES,
+  ...FIRST_CALL_CASES,
   ...DATABASE_CASES,
   ...TRANSACTION_CASES,
   ...TRANSACTION_END_CASES,

@@ -1,7 +1,14 @@
 /** A program that is only compiled: each `@ts-expect-error` is a mistake that the types must find. */
-import type { ObjectId } from "@kvs/codec";
+import type { Key, KeyPart, ObjectId } from "@kvs/codec";
 import * as z from "zod";
-import type { Collection, Database, Filter, Stored, TypedCollection } from "../../src/index.ts";
+import type {
+  Collection,
+  Cursor,
+  Database,
+  Filter,
+  Stored,
+  TypedCollection,
+} from "../../src/index.ts";
 
 type IsSame<A, B> = [A, B] extends [B, A] ? (0 extends 1 & A ? false : true) : false;
 declare function typeOf<A>(value: A): {
@@ -179,6 +186,37 @@ export async function withTypeArguments(db: Database, id: ObjectId): Promise<voi
   await loose.updateOne({ n: 1, "any.thing": "a" }, { $set: { other: 1 }, $inc: { n: 1 } });
   // @ts-expect-error -- a number
   await loose.count({ n: "a" });
+}
+
+export async function inChains(db: Database): Promise<void> {
+  const users = db.collection("users", { schema: User });
+  const named = await users
+    .find()
+    .filter({ age: 1 })
+    .sort({ age: -1 })
+    .skip(1)
+    .limit(2)
+    .project({ name: 1 })
+    .toArray();
+  typeOf(named).is<{ name: string; readonly _id: string }[]>();
+  // @ts-expect-error -- no such path
+  users.find().sort({ aeg: 1 });
+  // @ts-expect-error -- no such path
+  users.find().project({ nmae: 1 });
+
+  const loose = db.collection<User>("users");
+  typeOf(await loose.find().project({ name: 1, _id: 0 }).first()).is<
+    { name: string } | undefined
+  >();
+  typeOf(await loose.find().project<{ n: 1 }>({ n: "$age" }).first()).is<{ n: 1 } | undefined>();
+  typeOf((await loose.insertOne({} as User)).insertedId).is<string>();
+  const wider: Cursor<{ name: string }> = loose.find();
+  await wider.toArray();
+
+  for await (const { key } of db.kv.scan<User>({ prefix: "user:" })) typeOf(key).is<string>();
+  for await (const { key } of db.kv.scan({ prefix: ["user"] }))
+    typeOf(key).is<readonly KeyPart[]>();
+  for await (const { key } of db.kv.scan({ gte: "a" })) typeOf(key).is<Key>();
 }
 
 /** What the first release took. */

@@ -28,6 +28,7 @@ import {
   type KeyEntry,
   type KeyOperation,
   type KeyRangeOptions,
+  type KeyScan,
   type KeyValue,
   type PreparedTransaction,
   type PutOptions,
@@ -46,6 +47,7 @@ import {
   type VersionCondition,
   checkCollectionName,
   keyBounds,
+  keyScanOf,
   protocolError,
 } from "@kvs/protocol";
 
@@ -379,7 +381,11 @@ class MemoryKeyValue implements KeyValue {
     return this.#database.deleteRaw(encodeKey(key), { ifVersion: options.ifVersion });
   }
 
-  async *scan<V = DocumentValue>(range: KeyRangeOptions = {}): AsyncIterable<KeyEntry<V>> {
+  scan<V = DocumentValue, K = Key>(range: KeyRangeOptions = {}): KeyScan<V, K> {
+    return keyScanOf(this.#entries<V, K>(range));
+  }
+
+  async *#entries<V, K>(range: KeyRangeOptions): AsyncGenerator<KeyEntry<V, K>> {
     const { reverse = false, keysOnly = false, limit } = range;
     const cursor = this.#database.scanRaw({
       ...keyBounds(range),
@@ -391,7 +397,7 @@ class MemoryKeyValue implements KeyValue {
       const { entries } = await cursor.next(Infinity, Infinity);
       for (const { key, value, version } of entries) {
         const decoded = value === undefined ? undefined : decodeDocument(value);
-        yield { key: decodeKey(key), value: decoded as V, version };
+        yield { key: decodeKey(key) as K, value: decoded as V, version };
       }
     } finally {
       cursor.close();
@@ -522,7 +528,7 @@ class MemoryCollection<T extends object> {
   }
 
   find(query: FindQuery = {}): Cursor<Stored<T>> {
-    return new MemoryCursor(() => this.#find(query) as Stored<T>[]);
+    return new MemoryCursor(() => this.#find(query) as Stored<T>[]) as unknown as Cursor<Stored<T>>;
   }
 
   async count(filter: object = {}): Promise<number> {
@@ -555,7 +561,7 @@ function versionMismatch(expected: number, found: number): Error {
   return protocolError("VERSION_MISMATCH", message, { details: { expected, found } });
 }
 
-class MemoryCursor<T> implements Cursor<T> {
+class MemoryCursor<T> {
   readonly #find: () => T[];
 
   constructor(find: () => T[]) {
