@@ -172,9 +172,11 @@ export class NodeFile {
     identity: NodeIdentity,
     members: readonly NodeRecord[],
     hasData: boolean,
-    foundingFormat?: number,
+    takesNewestFormat = false,
   ): Promise<void> {
     assert(this.identity === undefined, "a directory is claimed once");
+    const isNew = takesNewestFormat && !hasData;
+    const foundingFormat = isNew ? newestFormat(this.#environment.hooks) : undefined;
     const diskId = members.length === 1 ? undefined : this.#drawText();
     await this.#save({
       identity,

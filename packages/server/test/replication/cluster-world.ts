@@ -94,7 +94,7 @@ export async function withNodes(
     raft = {},
     timing = {},
     membership = {},
-    foundsWithNewestFormat = false,
+    foundsWithNewestFormat,
     onDiskCall = () => undefined,
     newer,
     tls: tlsOf,
@@ -117,7 +117,7 @@ export async function withNodes(
       raft,
       timing,
       membership,
-      foundsWithNewestFormat,
+      foundsWithNewestFormat: foundsWithNewestFormat === true,
       onFailure: (error) => {
         environment.clock.defer(() => {
           throw error;
