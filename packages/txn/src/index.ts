@@ -62,15 +62,18 @@ export {
   type WriteCall,
 } from "./transactions/single-writes.ts";
 export {
-  type Isolation,
   type Savepoint,
   Transaction,
-  type TransactionMode,
-  type TransactionOptions,
   type TransactionSource,
   type WriteBasis,
 } from "./transactions/transaction.ts";
 export { type TransactionErrorCode } from "./transactions/transaction-error.ts";
+export {
+  type Isolation,
+  type TransactionMode,
+  type TransactionOptions,
+} from "./transactions/transaction-options.ts";
+export { type FilteredRead, type RowFilter } from "./transactions/filtered-reads.ts";
 export { type TransactionScan } from "./transactions/transaction-scan.ts";
 export {
   type TransactionStats,

@@ -9,6 +9,7 @@ import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
+import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { SCHEMA_CASES } from "./cases/schema-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
@@ -37,6 +38,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...DATABASE_CASES,
   ...TRANSACTION_CASES,
   ...TRANSACTION_END_CASES,
+  ...PREDICATE_CASES,
   ...PREPARED_CASES,
   ...HERMITAGE_CASES,
   ...CHANGE_CASES,

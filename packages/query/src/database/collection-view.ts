@@ -5,7 +5,9 @@ import { type Catalog, type Catalogs } from "../indexes/catalog.ts";
 import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
+import type { QueryPlan } from "./query-plan.ts";
 import { type RowView } from "./row-access.ts";
+import { rowFilterOf } from "./row-filter.ts";
 import { rowRange, storedDocument } from "./rows.ts";
 
 /** Where a query finds its documents. */
@@ -31,16 +33,38 @@ export class CollectionView {
   readonly space: number;
   readonly rows: RowView;
   readonly #catalogs: Catalogs;
+  /** Where the catalog is read: a change of it is a conflict whatever a filter matches. */
+  readonly #unfiltered: RowView;
 
-  constructor(space: number, rows: RowView, catalogs: Catalogs) {
+  constructor(space: number, rows: RowView, catalogs: Catalogs, unfiltered: RowView = rows) {
+    this.#unfiltered = unfiltered;
     this.space = space;
     this.rows = rows;
     this.#catalogs = catalogs;
   }
 
+  /**
+   * The view for a query whose answer depends only on the documents that its filter matches. In a serializable transaction,
+   * what is read through it conflicts only with writes of such documents.
+   */
+  filteredBy(plan: QueryPlan): CollectionView {
+    const { rows, space } = this;
+    const filter = rows.noteFilter && rowFilterOf(plan, space);
+    const query = filter && rows.noteFilter(filter);
+    if (query === undefined) return this;
+    const filtered: RowView = {
+      ...rows,
+      read: (row) => rows.read(row, query),
+      walk: (range) => rows.walk({ ...range, query }),
+      scan: (range) => rows.scan({ ...range, query }),
+      readFirst: (range, limit) => rows.readFirst(range, limit, query),
+    };
+    return new CollectionView(space, filtered, this.#catalogs, rows);
+  }
+
   /** The same object for as long as the catalog does not change. */
   catalog(): Catalog | Promise<Catalog> {
-    return this.#catalogs.seenBy(this.rows, this.space);
+    return this.#catalogs.seenBy(this.#unfiltered, this.space);
   }
 
   /** @param key That of its row. */

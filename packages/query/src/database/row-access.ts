@@ -11,10 +11,13 @@ import {
   type Entry,
   type EntryBatch,
   type Evaluate,
+  type FilteredRead,
   type KeyInterval,
+  type RowFilter,
   type ScanOptions,
   type ScanRange,
   type Timestamp,
+  type TransactionScan,
   type VersionedValue,
   type WriteBasis,
   type WriteCall,
@@ -130,13 +133,18 @@ export interface WriteScope {
 
 /** Rows as of one moment, with the writes of the transaction that it belongs to. Close it. */
 export interface RowView {
-  read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  read(
+    row: Uint8Array,
+    query?: FilteredRead,
+  ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** As `RowAccess.walk`. */
-  walk(range: ScanRange): AsyncGenerator<readonly Entry[], void, undefined>;
+  walk(range: ViewRange): AsyncGenerator<readonly Entry[], void, undefined>;
   /** As `Store.scanBatches`: the caller lets others have their turns. */
-  scan(range: ScanRange): AsyncGenerator<EntryBatch, void, undefined>;
+  scan(range: ViewRange): AsyncGenerator<EntryBatch, void, undefined>;
   /** As `Store.readFirst`. */
-  readFirst(range: KeyInterval, limit: number): readonly Entry[] | undefined;
+  readFirst(range: KeyInterval, limit: number, query?: FilteredRead): readonly Entry[] | undefined;
+  /** As `Transaction.noteFilter`. Only a transaction whose reads are validated has it. */
+  readonly noteFilter?: ((filter: RowFilter) => FilteredRead | undefined) | undefined;
   /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
   estimate(range: KeyInterval): number | Promise<number>;
   /** Whether a transaction's own writes are among its rows. */
@@ -145,6 +153,8 @@ export interface RowView {
   readonly timestamp?: Timestamp;
   close(): void;
 }
+
+type ViewRange = ScanRange & Pick<TransactionScan, "query">;
 
 /** A write of more keys calls `nameKeys` first: so many take about 8 ms to name and lock. */
 export const KEYS_AT_ONCE_MAX = 4096;

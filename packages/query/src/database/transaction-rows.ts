@@ -286,11 +286,15 @@ export class TransactionRows implements RowAccess {
     // Otherwise a cursor would find a document again that its reader has moved to a later part of an index.
     const { mark } = this.#transaction.savepoint();
     const moment = snapshot === undefined ? { mark } : { mark, snapshot };
+    const { isolation, readOnly } = this.#transaction.options;
+    const isValidated = isolation === "serializable" && !readOnly;
     return {
-      read: (row) => this.#transaction.read(row, MAIN_TREE, snapshot, mark),
+      read: (row, query) => this.#transaction.read(row, MAIN_TREE, snapshot, mark, query),
       walk: (range) => this.walk({ ...range, ...moment }),
       scan: (range) => this.#transaction.scanBatches({ ...range, ...moment }),
-      readFirst: (range, limit) => this.#transaction.readFirst(range, limit, snapshot),
+      readFirst: (range, limit, query) =>
+        this.#transaction.readFirst(range, limit, snapshot, query),
+      noteFilter: isValidated ? (filter) => this.#transaction.noteFilter(filter) : undefined,
       estimate: (range) => this.#rows.estimate(range),
       hasWrites: mark > 0,
       close: () => snapshot?.close(),

@@ -79,7 +79,8 @@ export class DocumentSearch {
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
   async choose(explains: boolean): Promise<void> {
-    const view = this.#view;
+    // An explanation counts the documents that do not match, too.
+    const view = explains ? this.#view : this.#view?.filteredBy(this.#query);
     const { text, hint } = this.#query;
     if (view === undefined) {
       if (text !== undefined && !this.#isById) throw noTextIndex();

@@ -12,6 +12,10 @@ export interface WindowEntry {
   readonly names: readonly string[];
   /** `Infinity` while it is under way. */
   timestamp: Timestamp;
+  /** Its place among all batches that were noted, from 1. */
+  readonly sequence: number;
+  /** The batch while it is under way, when its values cannot be read from the store yet. A blind write has none. */
+  batch: Uint8Array | undefined;
 }
 
 /**
@@ -35,6 +39,7 @@ export class ConflictWindow {
   /** Those of large prepared transactions. */
   readonly #pinnedSets = new Set<NameSet>();
   #keyCount = 0;
+  #sequence = 0;
   /** Whoever reads below it cannot be validated any more. */
   #floor: Timestamp = 0;
 
@@ -57,8 +62,8 @@ export class ConflictWindow {
    *
    * @param nameSet The same names, of a large batch: it is then noted and forgotten in constant time.
    */
-  note(names: readonly string[], nameSet?: NameSet): WindowEntry {
-    const entry = { names, timestamp: Number.POSITIVE_INFINITY };
+  note(names: readonly string[], nameSet?: NameSet, batch?: Uint8Array): WindowEntry {
+    const entry = { names, timestamp: Number.POSITIVE_INFINITY, sequence: ++this.#sequence, batch };
     this.#entries.push(entry);
     if (nameSet === undefined) for (const name of names) this.#latest.set(name, entry);
     else this.#sets.set(entry, nameSet);
@@ -70,6 +75,7 @@ export class ConflictWindow {
   /** The batch took effect. */
   settle(entry: WindowEntry, timestamp: Timestamp): void {
     entry.timestamp = timestamp;
+    entry.batch = undefined;
   }
 
   /** The batch certainly has no effect. */
@@ -129,6 +135,25 @@ export class ConflictWindow {
       if (found !== undefined) return found;
     }
     return undefined;
+  }
+
+  /** The first batch behind the one with this `sequence` that was written after the timestamp, or is under way. */
+  nextEntry(sequence: number, timestamp: Timestamp): WindowEntry | undefined {
+    const entries = this.#entries;
+    let low = 0;
+    for (let high = entries.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (entries[middle]!.sequence <= sequence) low = middle + 1;
+      else high = middle;
+    }
+    while (low < entries.length && entries[low]!.timestamp <= timestamp) low++;
+    return entries[low];
+  }
+
+  /** Whether a later batch than this one is known to have written the key, and is decided. */
+  isSuperseded(name: string, { sequence }: WindowEntry): boolean {
+    const latest = this.#latest.get(name);
+    return latest !== undefined && latest.sequence > sequence && latest.timestamp !== Infinity;
   }
 
   /** Forgets what nobody needs who reads at this timestamp or above. */

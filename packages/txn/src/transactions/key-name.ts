@@ -1,4 +1,5 @@
-import { KEY_BYTES_MAX } from "../batch-format.ts";
+import { KEY_BYTES_MAX, MAIN_TREE } from "../batch-format.ts";
+import type { KeyInterval } from "../short-scan.ts";
 
 /**
  * A key of a tree as text: what locks, windows and write sets are looked up by. Names of one tree
@@ -57,6 +58,11 @@ export interface NameRange {
   readonly tree: number;
   readonly from: string;
   readonly to: string | undefined;
+}
+
+/** The names of some keys of the main tree. */
+export function namesOf({ gte, lt }: KeyInterval): NameRange {
+  return { tree: MAIN_TREE, from: keyName(MAIN_TREE, gte), to: keyName(MAIN_TREE, lt) };
 }
 
 /** Whether a name lies in the range. */

@@ -11,6 +11,13 @@ const RANGES_MAX = 1000;
 export interface OpenRange extends NameRange {
   from: string;
   to: string | undefined;
+  /** All that its scan may come to read. */
+  readonly bounds?: NameRange;
+}
+
+/** Counts the keys and ranges of several sets that share one limit. */
+export interface ReadQuota {
+  used: number;
 }
 
 /**
@@ -19,18 +26,30 @@ export interface OpenRange extends NameRange {
  */
 export class ReadSet {
   readonly #pointsMax: number;
+  readonly #quota: ReadQuota | undefined;
+  /** Its own part of the quota. */
+  #countedSize = 0;
   readonly #points = new Set<string>();
   #ranges: NameRange[] = [];
   /** Made with the first range: most transactions have none. */
   #open: Set<OpenRange> | undefined;
 
-  constructor(pointsMax: number = POINTS_MAX) {
+  constructor(pointsMax: number = POINTS_MAX, quota?: ReadQuota) {
     this.#pointsMax = pointsMax;
+    this.#quota = quota;
   }
 
   addPoint(name: string): void {
     this.#points.add(name);
     if (this.#points.size > this.#pointsMax) this.#widenPoints();
+    if (this.#quota !== undefined) this.#keepWithin(this.#quota);
+  }
+
+  /** Adds what another set has read so far. */
+  addAll(other: ReadSet): void {
+    const { points, ranges } = other.footprint(Infinity);
+    for (const name of points) this.addPoint(name);
+    for (const range of ranges) this.closeRange(this.openRange({ ...range }));
   }
 
   /** Begins a range: move its ends before what lies between them is told to anybody. */
@@ -44,12 +63,25 @@ export class ReadSet {
     if (this.#open?.delete(range) !== true) return;
     this.#ranges.push(range);
     if (this.#ranges.length > RANGES_MAX) this.#ranges = spansOf(this.#ranges);
+    if (this.#quota !== undefined) this.#keepWithin(this.#quota);
   }
 
-  /** A key that was written after the timestamp and belongs to what was read, if there is one. */
-  firstChange(window: ConflictWindow, timestamp: Timestamp): string | undefined {
+  /**
+   * A key that was written after the timestamp and belongs to what was read, if there is one.
+   *
+   * @param countsUnread Whether the rest of each open scan counts as read. A scan goes on at the snapshot at which it
+   *   began, so the transaction may move to a newer snapshot only if that rest is the same in both.
+   */
+  firstChange(
+    window: ConflictWindow,
+    timestamp: Timestamp,
+    countsUnread = false,
+  ): string | undefined {
     for (const name of this.#points) if (window.isWrittenAfter(name, timestamp)) return name;
-    return changeIn(this.#ranges, window, timestamp) ?? changeIn(this.#open, window, timestamp);
+    const open = countsUnread
+      ? Array.from(this.#open ?? [], (each) => each.bounds ?? each)
+      : this.#open;
+    return changeIn(this.#ranges, window, timestamp) ?? changeIn(open, window, timestamp);
   }
 
   /** All that was read, in points and ranges; in few ranges, if the names would take more than this. */
@@ -65,6 +97,13 @@ export class ReadSet {
     if (bytes <= bytesMax) return { points: [...this.#points], ranges };
     const points = [...this.#points].map((name) => pointRange(name));
     return { points: [], ranges: spansOf([...ranges, ...points]) };
+  }
+
+  #keepWithin(quota: ReadQuota): void {
+    const others = quota.used - this.#countedSize;
+    if (others + this.#points.size + this.#ranges.length > this.#pointsMax) this.#widenPoints();
+    this.#countedSize = this.#points.size + this.#ranges.length;
+    quota.used = others + this.#countedSize;
   }
 
   #widenPoints(): void {

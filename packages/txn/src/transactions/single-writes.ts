@@ -6,7 +6,8 @@ import { type Proposal, type ProposedRows } from "./proposed-rows.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { withoutEffect } from "../txn-error.ts";
 import { SEPARATE_NAMES_MAX, SLICE_NAMES, keyName } from "./key-name.ts";
-import { LOCK_TIMEOUT_MS_DEFAULT, type WriteBasis } from "./transaction.ts";
+import { type WriteBasis } from "./transaction.ts";
+import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction-options.ts";
 import { type WriteOrder, type WritePlace } from "./write-order.ts";
 
 /** A write of more keys takes several turns of the event loop: some milliseconds each. */

@@ -3,6 +3,7 @@ import { MAIN_TREE } from "../batch-format.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type Timestamp } from "../timestamp.ts";
+import { type FilteredRead } from "./filtered-reads.ts";
 import { type NameRange, keyName, keyOfName } from "./key-name.ts";
 import { type OpenRange, type ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
@@ -14,6 +15,8 @@ export interface TransactionScan extends ScanRange {
   readonly snapshot?: Snapshot;
   /** That of a savepoint: the scan does not see what the transaction wrote since. */
   readonly mark?: number;
+  /** The query for which it reads: see `Transaction.noteFilter`. */
+  readonly query?: FilteredRead | undefined;
 }
 
 export interface ScanSource {
@@ -254,9 +257,10 @@ function boundsOf({ gt, gte, lt, lte }: TransactionScan, tree: number): NameRang
 }
 
 /** Nothing of the range: its first end. */
-function startOf({ tree, from, to }: NameRange, reverse: boolean): OpenRange {
-  if (!reverse) return { tree, from, to: from };
-  return { tree, from: to ?? lastNameOf(tree), to };
+function startOf(bounds: NameRange, reverse: boolean): OpenRange {
+  const { tree, from, to } = bounds;
+  if (!reverse) return { tree, from, to: from, bounds };
+  return { tree, from: to ?? lastNameOf(tree), to, bounds };
 }
 
 /** The first name behind this one. */

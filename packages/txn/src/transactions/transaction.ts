@@ -10,7 +10,9 @@ import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type ConflictWindow, type FoundConflict, findConflict } from "./conflict-window.ts";
+import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
 import { type NameSet, SLICE_NAMES, keyName } from "./key-name.ts";
+import { type ResolvedTransactionOptions } from "./transaction-options.ts";
 import { ReadSet } from "./read-set.ts";
 import {
   endedError,
@@ -53,6 +55,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   readonly #context: TransactionContext;
   readonly #writes: WriteSet;
   readonly #reads: ReadSet | undefined;
+  /** Its queries, which note their reads apart from `#reads`. */
+  #queries: FilteredReads | undefined;
   /** The key that was locked last, and is compared with the snapshot. */
   #lockedLast: string | undefined;
   #bases: Set<WriteBasis> | undefined;
@@ -140,21 +144,36 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    *
    * @param snapshot As `TransactionScan.snapshot`.
    * @param mark As `TransactionScan.mark`.
+   * @param query As `TransactionScan.query`.
    */
+  // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each row that is read
   read(
     key: Uint8Array,
     tree: number = MAIN_TREE,
     snapshot?: Snapshot,
     mark?: number,
+    query?: FilteredRead,
   ): Found | Promise<Found> {
     this.#use();
     if (this.#reads !== undefined || this.#writes.size > 0) {
       const name = keyName(tree, key);
       const own = this.#writes.get(name, mark);
       if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };
-      this.#reads?.addPoint(name);
+      (query?.reads ?? this.#reads)?.addPoint(name);
     }
     return this.#readCommitted(key, tree, this.#takeSnapshot() ?? snapshot);
+  }
+
+  /**
+   * Notes a query whose answer depends only on the rows that a filter matches. What is read for that query conflicts only
+   * with writes of rows that match, before or after the write.
+   *
+   * @returns What to give to each read of the query; `undefined` if its reads count as all others do.
+   */
+  noteFilter(filter: RowFilter): FilteredRead | undefined {
+    if (this.#reads === undefined) return undefined;
+    this.#queries ??= new FilteredReads(this.#context, () => this.#snapshot);
+    return this.#queries.add(filter);
   }
 
   /**
@@ -181,7 +200,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** The entries of a range in order, its own writes among them. @throws {KvsError} as `get`. */
   scan(range: TransactionScan = {}): AsyncGenerator<Entry, void, undefined> {
-    return scanTransaction(this.#toScan(), range);
+    return scanTransaction(this.#toScan(range.query), range);
   }
 
   /**
@@ -189,16 +208,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * its `limit`. All entries of a batch count as read.
    */
   scanBatches(range: TransactionScan = {}): AsyncGenerator<EntryBatch, void, undefined> {
-    return scanTransactionBatches(this.#toScan(), range);
+    return scanTransactionBatches(this.#toScan(range.query), range);
   }
 
   /**
    * As `Store.readFirst`, in the main tree. The range counts as read up to the last entry, or whole if they are fewer.
    *
    * @param snapshot As `TransactionScan.snapshot`.
+   * @param query As `TransactionScan.query`.
    */
-  readFirst(range: KeyInterval, limit: number, snapshot?: Snapshot): Entry[] | undefined {
-    return readFirstInTransaction(this.#toScan(), range, limit, () => {
+  readFirst(
+    range: KeyInterval,
+    limit: number,
+    snapshot?: Snapshot,
+    query?: FilteredRead,
+  ): Entry[] | undefined {
+    return readFirstInTransaction(this.#toScan(query), range, limit, () => {
       const moment = this.#takeSnapshot() ?? snapshot;
       return this.#context.source.readFirst?.(range, limit, moment && { snapshot: moment });
     });
@@ -339,13 +364,15 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     const writes = this.#writes;
     const isOptimistic = this.options.mode === "optimistic";
     const isLong = this.#isLong;
-    const place = order?.isEmpty === true && !isOptimistic && !isLong ? undefined : order?.come();
+    const mayWait = isOptimistic || isLong || this.#queries !== undefined;
+    const place = order?.isEmpty === true && !mayWait ? undefined : order?.come();
     const isCounted = underWay.begin(); // closing the store waits until it is proposed
     try {
       if (place !== undefined) await this.#waitForTurn(order!, place);
       else if (isOptimistic) await this.#lockAll();
       this.endsByItself = true;
       const batch = isLong ? await this.#checkAndEncodeInTurns() : writes.encode.bind(writes);
+      if (this.#queries !== undefined) await this.#queries.testInTurns();
       this.#validate(); // from here to `propose` in one turn
       this.decided = this.#context.propose(this, writes, batch, via);
     } finally {
@@ -429,7 +456,9 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       const writes = this.#writes;
       await this.#withMemory(async () => {
         const batch = this.#isLong ? await this.#checkAndEncodeInTurns() : undefined;
+        if (this.#queries !== undefined) await this.#queries.testInTurns();
         this.#validate(); // in one turn with `propose`
+        this.#queries?.addTo(this.#reads!); // filters are not stored, so plain ranges are guarded
         const long = batch && { batch, nameSet: writes.nameSet };
         await propose([...writes.names()], (writer) => writes.encode(writer), this.#reads, long);
       });
@@ -465,11 +494,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     });
   }
 
-  #toScan(): ScanSource {
+  #toScan(query: FilteredRead | undefined): ScanSource {
     this.#use();
     return {
       writes: this.#writes,
-      reads: this.#reads,
+      reads: query?.reads ?? this.#reads,
       committed: (range) => this.#scanCommitted(range),
       use: () => this.#use(),
     };
@@ -530,8 +559,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (name === this.#lockedLast) return undefined;
     const waiting = this.#context.acquire(this, name);
     if (waiting !== undefined) return this.#lockLater(name, waiting);
-    this.#catchUpWith(name);
-    return undefined;
+    return this.#catchUpSoon(name);
   }
 
   async #lockLater(name: string, waiting: Promise<void>): Promise<void> {
@@ -542,7 +570,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       throw error;
     }
     this.#use();
+    const catchingUp = this.#catchUpSoon(name);
+    if (catchingUp !== undefined) await catchingUp;
+  }
+
+  /** As `#catchUpWith`, after the tests that its queries need for that. @returns `undefined` if it is done now. */
+  #catchUpSoon(name: string): Promise<void> | undefined {
+    const queries = this.#queries;
+    const timestamp = this.#snapshot?.timestamp ?? Infinity;
+    if (queries !== undefined && this.#context.window.isWrittenAfter(name, timestamp)) {
+      return queries.testInTurns(true).then(() => {
+        this.#use();
+        return this.#catchUpWith(name);
+      });
+    }
     this.#catchUpWith(name);
+    return undefined;
   }
 
   /** Takes its place at every key in one turn, so that two commits never wait for each other in a circle. */
@@ -573,16 +616,23 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (snapshot === undefined && !this.#context.isInDoubt()) return;
     const timestamp = snapshot?.timestamp ?? this.#context.publishedTs();
     if (!window.isWrittenAfter(name, timestamp)) return;
-    const isUntouched =
-      this.#reads === undefined
-        ? !this.#hasRead
-        : findConflict(window, timestamp, undefined, this.#reads) === undefined;
+    const isUntouched = this.#isUntouchedSince(timestamp);
     if (snapshot === undefined || !isUntouched) {
       this.giveUp(this.#context.conflict(this.id, { name }));
       this.#requireOpen();
     }
     this.#snapshot = source.snapshot(); // all that it saw is the same there
     snapshot?.close();
+  }
+
+  /** Whether all that it has read, and all that its open scans will read, is the same in the newest snapshot. */
+  #isUntouchedSince(timestamp: Timestamp): boolean {
+    const { window } = this.#context;
+    if (this.#reads === undefined) return !this.#hasRead;
+    if (timestamp < window.floor) return false;
+    const name =
+      this.#reads.firstChange(window, timestamp, true) ?? this.#queries?.firstChange(true);
+    return name === undefined;
   }
 
   /** @throws {KvsError} `TXN_CONFLICT`. */
@@ -595,6 +645,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`
     const conflict = findConflict(this.#context.window, timestamp, writes, this.#reads);
     if (conflict !== undefined) throw this.#context.conflict(this.id, conflict);
+    const name = this.#queries?.firstChange();
+    if (name !== undefined) throw this.#context.conflict(this.id, { name, isOfRead: true });
   }
 
   #useToWrite(): void {
@@ -696,48 +748,8 @@ export type PrepareWrites = (
   long?: { readonly batch: Uint8Array; readonly nameSet: NameSet | undefined },
 ) => Promise<unknown>;
 
-/**
- * What a transaction sees of others.
- *
- * - `read-committed`: each statement sees what was committed before it. Writes wait for each other.
- * - `snapshot`: all of it sees one moment; a key that another wrote since cannot be written.
- * - `serializable`: as if the transactions had run one after the other, in an order that agrees with
- *   real time.
- */
-export type Isolation = "read-committed" | "snapshot" | "serializable";
-
-/** When writes are locked: as they are made, or at commit. */
-export type TransactionMode = "pessimistic" | "optimistic";
-
-export interface TransactionOptions {
-  /** Default: `serializable`. */
-  readonly isolation?: Isolation;
-  /** Default: `pessimistic`. */
-  readonly mode?: TransactionMode;
-  /** It only reads: it never waits, and never fails for what others do. Default: false. */
-  readonly readOnly?: boolean;
-  /** After so long without a call it is rolled back. Default: 60,000. */
-  readonly timeoutMs?: number;
-  /** How long a write waits for a lock. Default: 5000, less than a client waits for an answer. */
-  readonly lockTimeoutMs?: number;
-}
-
 /** A moment of a transaction to go back to. */
 export interface Savepoint {
   readonly transaction: string;
   readonly mark: number;
-}
-
-const TIMEOUT_MS_DEFAULT = 60_000;
-export const LOCK_TIMEOUT_MS_DEFAULT = 5000;
-
-export type ResolvedTransactionOptions = Required<TransactionOptions>;
-
-export function resolveTransactionOptions(
-  options: TransactionOptions | Isolation = {},
-): ResolvedTransactionOptions {
-  const given: TransactionOptions = typeof options === "string" ? { isolation: options } : options;
-  const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
-  const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
-  return { isolation, mode, readOnly, timeoutMs, lockTimeoutMs };
 }

@@ -10,7 +10,7 @@ import {
   scheduleUpkeep,
   sleep,
 } from "@kvs/env";
-import { MAIN_TREE, encodeBatch } from "../batch-format.ts";
+import { encodeBatch } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
 import { LockTable } from "./lock-table.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
@@ -25,25 +25,16 @@ import {
 } from "./single-writes.ts";
 import { BlindWrites } from "./blind-writes.ts";
 import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
-import {
-  type NameRange,
-  type NameSet,
-  isInRange,
-  keyName,
-  keyOfName,
-  treeOfName,
-} from "./key-name.ts";
+import { type NameSet, isInRange, keyOfName, namesOf, treeOfName } from "./key-name.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
 import { RewriteMemory } from "./rewrite-memory.ts";
+import { Transaction, type TransactionContext, type TransactionSource } from "./transaction.ts";
 import {
   type Isolation,
-  Transaction,
-  type TransactionContext,
   type TransactionOptions,
-  type TransactionSource,
   resolveTransactionOptions,
-} from "./transaction.ts";
+} from "./transaction-options.ts";
 import {
   conflictError,
   describeName,
@@ -73,10 +64,6 @@ const FAVOUR_WAIT_MS = 200;
 interface KeyRange {
   readonly gte: Uint8Array;
   readonly lt: Uint8Array;
-}
-
-function namesOf({ gte, lt }: KeyRange): NameRange {
-  return { tree: MAIN_TREE, from: keyName(MAIN_TREE, gte), to: keyName(MAIN_TREE, lt) };
 }
 
 /** A batch on its way into the pipe. */
@@ -504,7 +491,7 @@ export class Transactions extends ManyFields {
   ): Promise<Timestamp> {
     const batch = typeof given === "function" ? this.#encode(given) : given;
     this.#blindWrites.lockAll();
-    const entry = this.#window.note(names, nameSet);
+    const entry = this.#window.note(names, nameSet, batch);
     const proposed = pipe.propose(batch, undefined, writer);
     return proposed.then(
       ({ version }) => {

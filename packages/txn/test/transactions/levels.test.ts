@@ -2,7 +2,7 @@ import { createRandom } from "@kvs/env";
 import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { type Isolation } from "../../src/transactions/transaction.ts";
+import { type Isolation } from "../../src/transactions/transaction-options.ts";
 import { newStorage, withStore } from "../fixture.ts";
 import { makeTransactions, runCrowd } from "./random-history.ts";
 

@@ -24,10 +24,26 @@ export const mutants = [
     shows: /wrong-value|serializable shows|who read past it|write skew|ring|bank/,
   },
   {
+    id: "txn.filter-skips-old-value",
+    breaks: "a row may cease to match a query's filter before its transaction commits",
+    file: "packages/txn/src/transactions/filtered-reads.ts",
+    find: "if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return name;",
+    replace: "",
+    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is judged by the filter" },
+  },
+  {
+    id: "txn.filter-forgets-outdated",
+    breaks: "a row that has entered an index range is not watched at a newer snapshot",
+    file: "packages/txn/src/transactions/filtered-reads.ts",
+    find: "query.isOutdated ||=",
+    replace: "query.isOutdated =",
+    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "enters the index" },
+  },
+  {
     id: "txn.skip-range-validation",
     breaks: "a range that was read may have changed when the transaction commits",
     file: "packages/txn/src/transactions/read-set.ts",
-    find: "return changeIn(this.#ranges, window, timestamp) ?? changeIn(this.#open, window, timestamp);",
+    find: "return changeIn(this.#ranges, window, timestamp) ?? changeIn(open, window, timestamp);",
     replace: "return undefined;",
     tests: {
       "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
@@ -63,7 +79,7 @@ export const mutants = [
     id: "txn.drop-in-flight",
     breaks: "commits do not see writes that are on their way",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "const entry = this.#window.note(names, nameSet);",
+    find: "const entry = this.#window.note(names, nameSet, batch);",
     replace: "const entry = this.#window.note([]);",
     tests: {
       "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",

@@ -2,7 +2,8 @@ import { type Random, isKvsError } from "@kvs/env";
 import { type MicroOperation, type Transaction as JudgedTransaction } from "@kvs/sim";
 
 import { type Store } from "../../src/index.ts";
-import { type Transaction, type TransactionOptions } from "../../src/transactions/transaction.ts";
+import { type Transaction } from "../../src/transactions/transaction.ts";
+import { type TransactionOptions } from "../../src/transactions/transaction-options.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, text } from "../fixture.ts";
 

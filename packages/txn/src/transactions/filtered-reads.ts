@@ -1,0 +1,261 @@
+/**
+ * Predicate validation. A query reads many rows to find the few that its filter matches, so a plain read set makes it
+ * conflict with writes that could not have changed its answer. Here each query notes its reads in a set of its own, beside
+ * its filter. It is in conflict only if both of these hold:
+ *
+ * 1. Something in that set was written since the snapshot. Otherwise the query would read the same bytes again.
+ * 2. A row of the filter's range was written since, and matches before or after. Otherwise the same rows match, and they
+ *    have the same values.
+ *
+ * The second test covers the filter's whole range, not only the rows that were read. One write may move a document into
+ * the part of an index that was read, and a second write may make it match without touching that index.
+ *
+ * What cannot be tested counts as matching: a write of a prepared transaction, a batch whose outcome is unknown, a row that
+ * cannot be read, and everything beyond the limits below.
+ *
+ * Source: Neumann, Mühlbauer & Kemper, "Fast Serializable Multi-Version Concurrency Control for Main-Memory Database
+ * Systems" (2015), which validates against the writes' before and after images.
+ */
+import { type TurnBudget, isKvsError } from "@kvs/env";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
+import { type KeyInterval } from "../short-scan.ts";
+import { type Snapshot } from "../snapshots.ts";
+import { type VersionedValue } from "../store-reads.ts";
+import { type Store } from "../store.ts";
+import { type ConflictWindow, type WindowEntry } from "./conflict-window.ts";
+import { type NameRange, SLICE_NAMES, isInRange, keyName, keyOfName, namesOf } from "./key-name.ts";
+import { type ReadQuota, ReadSet } from "./read-set.ts";
+
+/** Memory for the filters of one transaction. Its further queries are validated by their plain ranges. */
+const FILTERS_BYTES_MAX: number = 1 << 20;
+/** What a filter takes beside its own bytes, so a transaction keeps 1024 filters at most. */
+const FILTER_OVERHEAD_BYTES = 1024;
+/** Steps for one transaction: about a second of work, during which the later writes of an embedded store wait. */
+const STEPS_MAX = 500_000;
+/** Steps in the turn that proposes a commit. They are for the batches of the few moments since `testInTurns` ended. */
+const STEPS_AT_ONCE_MAX = 128;
+
+/** The condition by which a query chooses among the rows of a range of the main tree. */
+export interface RowFilter {
+  /** All rows that may match. */
+  readonly range: KeyInterval;
+  /** About the memory that `matches` keeps. */
+  readonly sizeBytes: number;
+  /** Gives the same answer at every call, and true if it cannot tell. It keeps no reference to the bytes. */
+  matches(key: Uint8Array, value: Uint8Array): boolean;
+}
+
+/** One query of a transaction. Its caller only hands it back to the transaction, with each read of that query. */
+export class FilteredRead {
+  readonly filter: RowFilter;
+  readonly range: NameRange;
+  readonly reads: ReadSet;
+  /**
+   * Whether rule 1 has been found to hold. It stays true when the transaction moves to a newer snapshot, because `reads`
+   * then lacks rows that the query would read at that snapshot.
+   */
+  isOutdated = false;
+  /** The batches up to this `WindowEntry.sequence` have changed no row that matches. */
+  testedSequence = 0;
+
+  constructor(filter: RowFilter, quota: ReadQuota) {
+    this.filter = filter;
+    this.range = namesOf(filter.range);
+    this.reads = new ReadSet(undefined, quota);
+  }
+}
+
+export interface FilteredReadsParts {
+  readonly source: Pick<Store, "read" | "publishedTs">;
+  readonly window: ConflictWindow;
+  readonly turns: TurnBudget;
+  /** As `TransactionContext.isInDoubt`. */
+  isInDoubt(): boolean;
+}
+
+type Found = VersionedValue | undefined;
+/** Work that yields a read for which it waits, or `undefined` where it may pause. */
+type Steps<T> = Generator<Promise<Found> | undefined, T, Found>;
+
+/** The queries of one serializable transaction. */
+export class FilteredReads {
+  readonly #parts: FilteredReadsParts;
+  readonly #snapshot: () => Snapshot | undefined;
+  readonly #queries: FilteredRead[] = [];
+  readonly #quota: ReadQuota = { used: 0 };
+  #sizeBytes = 0;
+  #stepCount = 0;
+
+  /** @param snapshot Gives the transaction's, which may be replaced by a newer one. */
+  constructor(parts: FilteredReadsParts, snapshot: () => Snapshot | undefined) {
+    this.#parts = parts;
+    this.#snapshot = snapshot;
+  }
+
+  /** @returns `undefined` if there is no memory for the filter. */
+  add(filter: RowFilter): FilteredRead | undefined {
+    const sizeBytes = this.#sizeBytes + filter.sizeBytes + FILTER_OVERHEAD_BYTES;
+    if (sizeBytes > FILTERS_BYTES_MAX) return undefined;
+    this.#sizeBytes = sizeBytes;
+    this.#queries.push(new FilteredRead(filter, this.#quota));
+    return this.#queries.at(-1);
+  }
+
+  /**
+   * Tests what others have written, with pauses and with reads from the disk. It leaves little for `firstChange`, which
+   * gives the verdict. It stops at a row that matches or cannot be read, and `firstChange` meets that row again.
+   *
+   * @param countsUnread As for `ReadSet.firstChange`.
+   */
+  async testInTurns(countsUnread = false): Promise<void> {
+    // A query that has passed may be outdated by a write during a later pause.
+    for (let hasWaited = true; hasWaited;) {
+      hasWaited = false;
+      const steps = this.#findFirstMatch(countsUnread);
+      let step = steps.next();
+      while (step.done !== true) {
+        if (++this.#stepCount > STEPS_MAX) break;
+        const waiting = step.value ?? this.#parts.turns.begin(); // others wait for its locks
+        hasWaited ||= waiting !== undefined;
+        if (waiting === undefined) step = steps.next();
+        else
+          step = await waiting.then(
+            (row) => steps.next(row as Found),
+            (error: unknown) => steps.throw(error),
+          );
+      }
+      if (step.done !== true) step.value?.catch(() => undefined); // nobody waits for this read
+      if (step.done !== true || step.value !== undefined) return;
+    }
+  }
+
+  *#findFirstMatch(countsUnread: boolean): Steps<string | undefined> {
+    for (const query of this.#queries) {
+      const name = this.#isOutdated(query, countsUnread)
+        ? yield* this.#findMatch(query)
+        : undefined;
+      if (name !== undefined) return name;
+    }
+    return undefined;
+  }
+
+  /**
+   * A key whose change may have changed the answer of a query, if there is one. The answer holds for this turn.
+   *
+   * @param countsUnread As for `ReadSet.firstChange`.
+   */
+  firstChange(countsUnread = false): string | undefined {
+    return this.#changes(countsUnread).next().value?.name;
+  }
+
+  *#changes(countsUnread: boolean): Generator<{ name: string; query: FilteredRead }, undefined> {
+    let stepCount = 0;
+    for (const query of this.#queries) {
+      if (!this.#isOutdated(query, countsUnread)) continue;
+      const steps = this.#findMatch(query);
+      let step = steps.next();
+      while (step.done !== true && step.value === undefined && ++stepCount <= STEPS_AT_ONCE_MAX)
+        step = steps.next();
+      if (step.done !== true) step.value?.catch(() => undefined); // nobody waits for this read
+      const name = step.done === true ? step.value : this.#anyChange(query);
+      if (name !== undefined) yield { name, query };
+    }
+    return undefined;
+  }
+
+  /** Adds to a plain set all that must stay unchanged for the queries to keep their answers. */
+  addTo(reads: ReadSet): void {
+    for (const query of this.#queries) {
+      reads.addAll(query.reads);
+      if (query.isOutdated) reads.closeRange(reads.openRange({ ...query.range }));
+    }
+  }
+
+  /** Rule 1. */
+  #isOutdated(query: FilteredRead, countsUnread: boolean): boolean {
+    const timestamp = this.#snapshot()?.timestamp;
+    if (timestamp === undefined) return false;
+    const { window } = this.#parts;
+    query.isOutdated ||= query.reads.firstChange(window, timestamp, countsUnread) !== undefined;
+    return query.isOutdated;
+  }
+
+  /** Rule 2, where everything counts as matching. */
+  #anyChange({ range }: FilteredRead): string | undefined {
+    return this.#parts.window.writtenInRange(range, this.#snapshot()!.timestamp);
+  }
+
+  /** Rule 2. @returns The name of a row that matches. */
+  *#findMatch(query: FilteredRead): Steps<string | undefined> {
+    const { window } = this.#parts;
+    try {
+      for (;;) {
+        if (this.#parts.isInDoubt()) return this.#anyChange(query);
+        const entry = window.nextEntry(query.testedSequence, this.#snapshot()!.timestamp);
+        if (entry === undefined) return window.writtenInRange(query.range, Infinity);
+        const name = yield* this.#findMatchIn(entry, query);
+        if (name !== undefined) return name;
+        query.testedSequence = Math.max(query.testedSequence, entry.sequence);
+      }
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return this.#anyChange(query);
+    }
+  }
+
+  /**
+   * A batch that is under way may still fail, so its values and the published ones are all tested. Of the published values
+   * of a row only the newest counts.
+   */
+  *#findMatchIn(entry: WindowEntry, query: FilteredRead): Steps<string | undefined> {
+    const { source, window } = this.#parts;
+    const { range, filter } = query;
+    const inBatch = yield* findMatchInBatch(entry, query);
+    if (typeof inBatch === "string") return inBatch;
+    for (const [at, name] of entry.names.entries()) {
+      if (at % SLICE_NAMES === SLICE_NAMES - 1) yield undefined;
+      if (!isInRange(name, range) || window.isSuperseded(name, entry)) continue;
+      if (!inBatch && entry.timestamp > source.publishedTs) return name;
+      const key = keyOfName(name);
+      if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return name;
+      if (!inBatch && (yield* this.#matchesAt(undefined, key, filter))) return name;
+      yield undefined;
+    }
+    return undefined;
+  }
+
+  /** @param snapshot `undefined` for the newest published value. */
+  *#matchesAt(snapshot: Snapshot | undefined, key: Uint8Array, filter: RowFilter): Steps<boolean> {
+    const reading = this.#parts.source.read(key, {
+      ...(snapshot && { snapshot }),
+      holdsLocks: true,
+    });
+    const row = reading instanceof Promise ? yield reading : reading;
+    return row !== undefined && filter.matches(key, row.value);
+  }
+}
+
+/**
+ * Tests the values of a batch that is under way.
+ *
+ * @returns The name of a row that matches, or else whether all were tested: the window lets a decided batch go.
+ */
+function* findMatchInBatch(
+  entry: WindowEntry,
+  { range, filter }: FilteredRead,
+): Steps<string | boolean> {
+  const { batch } = entry;
+  if (batch === undefined) return false;
+  let count = 0;
+  for (const reader = new BatchReader().reset(batch); reader.next();) {
+    const key = batch.subarray(reader.keyFrom, reader.keyTo);
+    const name = reader.tree === MAIN_TREE ? keyName(MAIN_TREE, key) : undefined;
+    const isTested =
+      reader.type !== MUTATION_DELETE && name !== undefined && isInRange(name, range);
+    if (isTested && filter.matches(key, batch.subarray(reader.valueFrom, reader.valueTo)))
+      return name;
+    if (isTested || ++count % SLICE_NAMES === 0) yield undefined;
+    if (entry.batch === undefined) return false;
+  }
+  return true;
+}
