@@ -20,7 +20,7 @@ import { type ChangeLogStatus, type ChangeRetention, checkedRetention } from "./
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
-import { type DatabaseExecutor, type Executor, PLAIN } from "./executor.ts";
+import { type BeginOptions, type DatabaseExecutor, type Executor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { CURSOR_BATCH_BYTES } from "./limits.ts";
@@ -29,7 +29,7 @@ import { checkCollectionName } from "./names.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
 import { protocolError } from "./protocol-error.ts";
 import { RawView } from "./deprecated.ts";
-import { runTransaction } from "./run-transaction.ts";
+import { type TransactionRunner, runTransaction } from "./run-transaction.ts";
 import { checkTransactionOptions } from "./transaction-options.ts";
 import {
   ExecutorTransaction,
@@ -273,9 +273,16 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const { clock, random } = this.#parts;
-    const begin = (given: Isolation | TransactionOptions): Promise<Transaction> =>
-      this.begin(given);
+    // A program may replace `begin`, and then sees every attempt.
+    const begin: TransactionRunner["begin"] = (given, retryOf) =>
+      retryOf === undefined || this.begin !== ExecutorDatabase.prototype.begin
+        ? this.begin(given)
+        : this.#beginAgain({ ...checkTransactionOptions(given), retryOf });
     return runTransaction({ clock, random, begin }, body, options);
+  }
+
+  async #beginAgain(options: BeginOptions): Promise<Transaction> {
+    return new ExecutorTransaction(await this.executor.begin(options));
   }
 
   async commitPrepared(globalId: string): Promise<{ readonly version: number }> {

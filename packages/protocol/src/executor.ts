@@ -80,6 +80,11 @@ export interface BeginOptions extends TransactionOptions {
    * executors was asked to commit, and all get the same answer; any of them rolls it back. It has no form on the wire.
    */
   readonly joins?: string;
+  /**
+   * The id of the failed attempt that this transaction repeats. It keeps that attempt's age, and after two conflicts it
+   * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
+   */
+  readonly retryOf?: string | undefined;
 }
 
 /** Answers requests within a transaction, and about it. */

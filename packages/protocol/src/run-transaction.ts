@@ -1,4 +1,4 @@
-import { type Clock, type Random, isKvsError, sleep } from "@kvs/env";
+import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
 import type { Isolation, RetryOptions, Transaction, TransactionOptions } from "./transaction.ts";
 import { badArgument, describeGiven } from "./arguments.ts";
 import { checkRetryOptions } from "./transaction-options.ts";
@@ -12,7 +12,8 @@ const PAUSE_MS_MAX = 500;
 export interface TransactionRunner {
   readonly clock: Clock;
   readonly random: Random;
-  readonly begin: (options: Isolation | TransactionOptions) => Promise<Transaction>;
+  /** @param retryOf As `BeginOptions.retryOf`. */
+  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<Transaction>;
 }
 
 /**
@@ -33,9 +34,11 @@ export async function runTransaction<R>(
   const { deadlineMs = DEADLINE_MS_DEFAULT, attempts, begin } = checkRetryOptions(options);
   const endMs = runner.clock.monotonicMs() + deadlineMs;
   let pauseMs = PAUSE_MS_FIRST;
+  let tx: Transaction | undefined;
   for (let tries = 1; ; tries++) {
     try {
-      return await runOnce(runner, body, begin);
+      tx = await runner.begin(begin, tx?.id);
+      return await runOnce(tx, body);
     } catch (error) {
       const mayRepeat = isKvsError(error) && error.retryable && error.outcome === "none";
       const restMs = endMs - runner.clock.monotonicMs();
@@ -46,18 +49,13 @@ export async function runTransaction<R>(
   }
 }
 
-async function runOnce<R>(
-  { begin }: TransactionRunner,
-  body: (tx: Transaction) => Promise<R>,
-  options: Isolation | TransactionOptions,
-): Promise<R> {
-  const tx = await begin(options);
+async function runOnce<R>(tx: Transaction, body: (tx: Transaction) => Promise<R>): Promise<R> {
   let result: R;
   try {
     result = await body(tx);
   } catch (error) {
     await tx.rollback().catch(() => undefined); // the body's error is more useful
-    throw error;
+    throw waitedForItself(error, tx) ?? error;
   }
   try {
     await tx.commit();
@@ -65,6 +63,20 @@ async function runOnce<R>(
     if (!isPrepared(error)) throw error;
   }
   return result;
+}
+
+/**
+ * The error for a body that has waited for a call outside of its transaction, while that call waited for a lock of the
+ * transaction. Another attempt would do the same. The wait cannot be refused when it begins: a call that the body does not
+ * await gets its lock after the commit.
+ */
+function waitedForItself(error: unknown, { id }: Transaction): KvsError | undefined {
+  if (!isKvsError(error, "TXN_LOCK_TIMEOUT") || error.details["holder"] !== id) return undefined;
+  const { code, outcome, details } = error;
+  const message =
+    `the body of transaction ${id} waited for a write of ${details["key"]} outside of that transaction, which has it locked; ` +
+    "within the body, use tx in place of the database: tx.put(…), tx.collection(…)";
+  return new KvsError(code, message, { outcome, retryable: false, details, cause: error });
 }
 
 /** Whether the body prepared the transaction. Its coordinator then decides, so there is nothing to commit. */

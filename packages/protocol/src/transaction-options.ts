@@ -1,5 +1,6 @@
 import type { DocumentObject, DocumentValue } from "@kvs/codec";
 import { badArgument, checkInteger, describeGiven } from "./arguments.ts";
+import type { BeginOptions } from "./executor.ts";
 import { KnownOptions, type OptionNames } from "./known-options.ts";
 import { TRANSACTION_TIMEOUT_MS_MAX } from "./limits.ts";
 import type { Isolation, RetryOptions, TransactionOptions } from "./transaction.ts";
@@ -63,9 +64,12 @@ export function checkRetryOptions(options: Isolation | RetryOptions = {}): Check
 
 /** The fields of a BEGIN, as a document. @throws {KvsError} `BAD_OPTION`. */
 export function transactionOptionsDocument(
-  options: Isolation | TransactionOptions | undefined,
+  options: Isolation | BeginOptions | undefined,
 ): DocumentObject {
-  return { ...checkTransactionOptions(options) };
+  if (typeof options !== "object" || options.retryOf === undefined)
+    return { ...checkTransactionOptions(options) };
+  const { retryOf, ...others } = options;
+  return { ...checkTransactionOptions(others), retryOf };
 }
 
 /**
@@ -73,10 +77,11 @@ export function transactionOptionsDocument(
  *
  * @throws {KvsError} `BAD_OPTION`.
  */
-export function readTransactionOptions(document: DocumentValue): TransactionOptions {
+export function readTransactionOptions(document: DocumentValue): BeginOptions {
   const isObject = typeof document === "object" && document !== null;
-  const { isolation, mode, readOnly, timeoutMs } = (isObject ? document : {}) as TransactionOptions;
-  return checkTransactionOptions({ isolation, mode, readOnly, timeoutMs } as TransactionOptions);
+  const { isolation, mode, readOnly, timeoutMs, retryOf } = (isObject ? document : {}) as BeginOptions;
+  const options = checkTransactionOptions({ isolation, mode, readOnly, timeoutMs } as TransactionOptions);
+  return typeof retryOf === "string" ? { ...options, retryOf } : options;
 }
 
 function requireOneOf(name: string, value: unknown, allowed: readonly unknown[]): void {

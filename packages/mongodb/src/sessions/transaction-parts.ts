@@ -21,6 +21,11 @@ export class TransactionParts {
     this.#options = options;
   }
 
+  /** That of the store's transaction, once it has begun. */
+  get id(): string | undefined {
+    return this.#first?.id;
+  }
+
   /** Whether it has begun, and is over. */
   get hasEnded(): boolean {
     return this.#first?.isOpen === false;

@@ -126,13 +126,15 @@ export class Transactions {
       throw mongoError("ConflictingOperationInProgress", message);
     }
     this.#requireRoom(command.owner);
+    const name = encodeBase64(numbering.session);
+    // A driver does not say that it retries, but it does so in the same session.
+    const retryOf = this.#latest.get(name)?.abortedId;
     const transaction = new Transaction(this.#clock, {
       owner: command.owner,
       retryable: numbering,
-      options: this.#options,
+      options: retryOf === undefined ? this.#options : { ...this.#options, retryOf },
       released: () => this.#open.delete(transaction),
     });
-    const name = encodeBase64(numbering.session);
     this.#latest.delete(name);
     this.#latest.set(name, transaction);
     this.#open.add(transaction);
@@ -207,6 +209,11 @@ class Transaction {
     this.#lifetime = scheduleUpkeep(clock, LIFETIME_MS, () => {
       this.abort(`it was open for more than ${LIFETIME_MS / 1000} s`);
     });
+  }
+
+  /** Its id in the store, if it has begun there and was aborted. */
+  get abortedId(): string | undefined {
+    return this.#state === "aborted" ? this.#parts.id : undefined;
   }
 
   /** A driver sends the first command again if the server was too busy for it. */

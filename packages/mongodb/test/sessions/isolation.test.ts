@@ -61,3 +61,29 @@ test.each(["snapshot", "serializable"] as const)(
     expect(String(second)).not.toContain("--mongodb-isolation");
   },
 );
+
+test.each(["snapshot", "serializable"] as const)(
+  "under %s, withTransaction commits although its document is written during every attempt",
+  async (isolation) => {
+    await using world = await startGateway({ gateway: { isolation } });
+    const client = await world.connect();
+    const posts = client.db("blog").collection<Post>("posts");
+    await posts.insertOne({ _id: 0, category: "news", likes: 0 });
+    const native = await world.databases.open("blog");
+    const likes: Promise<unknown>[] = [];
+
+    await client.withSession((session) =>
+      session.withTransaction(async () => {
+        await posts.findOne({ category: "news" }, { session });
+        const like = { isDone: false };
+        likes.push(posts.updateOne({ _id: 0 }, { $inc: { likes: 1 } }).then(() => (like.isDone = true)));
+        await expect.poll(async () => like.isDone || (await native.stats()).transactions.waits > 0, { interval: 1 }).toBe(true);
+        await posts.updateOne({ _id: 0 }, { $set: { category: "old" } }, { session });
+      }, { timeoutMS: 20_000 }),
+    );
+
+    await Promise.all(likes);
+    expect(likes.length).toBeGreaterThanOrEqual(3);
+    expect(await posts.findOne()).toEqual({ _id: 0, category: "old", likes: likes.length });
+  },
+);

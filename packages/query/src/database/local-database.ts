@@ -11,7 +11,7 @@ import {
   type RequestMethods,
   type RequestOf,
   type TransactionExecutor,
-  type TransactionOptions,
+  type BeginOptions,
   type WatchRequest,
   checkGlobalId,
   protocolError,
@@ -89,14 +89,17 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     this.#collections = new CollectionService(name, rows, spaces);
   }
 
-  async begin(options: TransactionOptions): Promise<TransactionExecutor> {
+  async begin(options: BeginOptions): Promise<TransactionExecutor> {
     const { rows, spaces, answers, transactions } = this.#parts;
+    const transaction = transactions.begin({ ...options, database: this.#name });
+    const reserving = options.joins === undefined ? transactions.reserve(transaction) : undefined;
+    if (reserving !== undefined) await reserving;
     return new LocalTransaction(this.#name, {
       answers,
       rows,
       spaces,
       keys: this.keys,
-      transaction: transactions.begin(options),
+      transaction,
       prepared: () => transactions.prepared,
     });
   }

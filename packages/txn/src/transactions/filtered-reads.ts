@@ -24,7 +24,7 @@ import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
 import { type ConflictWindow, type WindowEntry } from "./conflict-window.ts";
 import { type NameRange, SLICE_NAMES, isInRange, keyName, keyOfName, namesOf } from "./key-name.ts";
-import { type ReadQuota, ReadSet } from "./read-set.ts";
+import { type Footprint, type ReadQuota, ReadSet } from "./read-set.ts";
 
 /** Memory for the filters of one transaction. Its further queries are validated by their plain ranges. */
 const FILTERS_BYTES_MAX: number = 1 << 20;
@@ -161,6 +161,14 @@ export class FilteredReads {
       if (name !== undefined) yield { name, query };
     }
     return undefined;
+  }
+
+  /** What the queries that are in conflict have read, and the rows that put them there. */
+  conflicting(): Footprint[] {
+    return Array.from(this.#changes(false), ({ name, query }) => {
+      const { points, ranges } = query.reads.exactFootprint();
+      return { points: [name, ...points], ranges };
+    });
   }
 
   /** Adds to a plain set all that must stay unchanged for the queries to keep their answers. */

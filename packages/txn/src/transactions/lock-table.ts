@@ -1,5 +1,6 @@
 import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert } from "@kvs/env";
 import { type NameSet, SEPARATE_NAMES_MAX, SLICE_NAMES } from "./key-name.ts";
+import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;
@@ -258,13 +259,41 @@ export class LockTable {
 
   /**
    * From now on nobody else gets a lock on these keys, of which there may be any number, before this
-   * owner's locks are released. It must not be waiting, and guards nothing else. Whoever holds one of them
+   * owner's locks are released. It must not be waiting, and gives up what it guarded before. Whoever holds one of them
    * keeps it: ask `heldByOthers`.
    */
   guard(owner: LockOwner, keys: GuardedKeys): void {
     assert(!this.#waits.has(owner), "who guards keys does not wait");
     this.#options.beforeAsking?.();
     this.#guards.add(owner, keys);
+  }
+
+  /** Ends what `guard` began. The owner keeps its locks. */
+  unguard(owner: LockOwner): void {
+    this.#guards.delete(owner);
+    const held = owner.heldKeys ?? [];
+    const guarded = new Set(
+      held.filter((key) => {
+        const lock = this.#locks.get(key);
+        return lock instanceof Lock && lock.isGuarded && lock.holder === owner;
+      }),
+    );
+    const kept = held.filter((key) => !guarded.has(key));
+    owner.heldKeys = kept.length === 0 ? undefined : kept;
+    for (const key of guarded) this.#passOn(key, owner);
+  }
+
+  /** Those who wait for a key that passes the test. Cost: looks at all who wait. */
+  waitersAt(test: (key: string) => boolean): LockOwner[] {
+    const waiters: LockOwner[] = [];
+    for (const waits of this.#waits.values()) {
+      for (const { owner, lock } of waits) if (test(lock.key)) waiters.push(owner);
+    }
+    return waiters;
+  }
+
+  isWaiting(owner: LockOwner): boolean {
+    return this.#waits.has(owner);
   }
 
   /** One of these keys that somebody else holds. Cost: where there are ranges, looks at every lock. */
@@ -674,75 +703,6 @@ function stepsTo(
     owner = step.wait.owner;
   }
   return steps.toReversed();
-}
-
-/** Keys that one keeps as they are, whether they are there or not. */
-export interface GuardedKeys {
-  readonly points: readonly string[];
-  /** Whether a key lies in the ranges that are kept besides; `undefined`: there are none. */
-  readonly covers: ((key: string) => boolean) | undefined;
-}
-
-/**
- * Keys that owners keep from being written, without a lock on each.
- *
- * Cost: a look-up for each key that is asked for, and a call for each owner that keeps ranges.
- */
-class LockGuards {
-  readonly #guards = new Map<LockOwner, GuardedKeys>();
-  /** By key: who keeps it. Several may. */
-  readonly #owners = new Map<string, Set<LockOwner>>();
-  /** Those that keep ranges. */
-  readonly #ranged = new Map<LockOwner, (key: string) => boolean>();
-
-  get isEmpty(): boolean {
-    return this.#guards.size === 0;
-  }
-
-  has(owner: LockOwner): boolean {
-    return this.#guards.has(owner);
-  }
-
-  /** An owner guards once. */
-  add(owner: LockOwner, keys: GuardedKeys): void {
-    const { points, covers } = keys;
-    if (points.length === 0 && covers === undefined) return;
-    this.#guards.set(owner, keys);
-    if (covers !== undefined) this.#ranged.set(owner, covers);
-    for (const key of points) {
-      const owners = this.#owners.get(key);
-      if (owners === undefined) this.#owners.set(key, new Set([owner]));
-      else owners.add(owner);
-    }
-  }
-
-  delete(owner: LockOwner): void {
-    if (this.#guards.size === 0) return;
-    const keys = this.#guards.get(owner);
-    if (keys === undefined) return;
-    this.#guards.delete(owner);
-    this.#ranged.delete(owner);
-    for (const key of keys.points) {
-      const owners = this.#owners.get(key);
-      owners?.delete(owner);
-      if (owners?.size === 0) this.#owners.delete(key);
-    }
-  }
-
-  move(from: LockOwner, to: LockOwner): void {
-    const keys = this.#guards.get(from);
-    if (keys === undefined) return;
-    this.delete(from);
-    this.add(to, keys);
-  }
-
-  /** One who keeps this key from being written, and is not the one who asks. */
-  guardianOf(key: string, asking: LockOwner | undefined): LockOwner | undefined {
-    if (this.#guards.size === 0) return undefined;
-    for (const owner of this.#owners.get(key) ?? []) if (owner !== asking) return owner;
-    for (const [owner, covers] of this.#ranged) if (owner !== asking && covers(key)) return owner;
-    return undefined;
-  }
 }
 
 /**

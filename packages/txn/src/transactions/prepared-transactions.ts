@@ -1,7 +1,8 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
 import { type Clock, type KvsError, Mutex, TurnBudget, assert, isKvsError } from "@kvs/env";
 import { BatchReader, checkSizes, encodeBatchInTurns, writeMutation } from "../batch-format.ts";
-import { type GuardedKeys, type LockOwner, type LockTable } from "./lock-table.ts";
+import { type GuardedKeys } from "./lock-guards.ts";
+import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
 import { type NameRange, type NameSet, SEPARATE_NAMES_MAX, isInRange } from "./key-name.ts";

@@ -31,6 +31,8 @@ export class ReadSet {
   #countedSize = 0;
   readonly #points = new Set<string>();
   #ranges: NameRange[] = [];
+  /** Whether its ranges may hold keys that were never read, even of other databases. */
+  #isWidened = false;
   /** Made with the first range: most transactions have none. */
   #open: Set<OpenRange> | undefined;
 
@@ -62,7 +64,10 @@ export class ReadSet {
   closeRange(range: OpenRange): void {
     if (this.#open?.delete(range) !== true) return;
     this.#ranges.push(range);
-    if (this.#ranges.length > RANGES_MAX) this.#ranges = spansOf(this.#ranges);
+    if (this.#ranges.length > RANGES_MAX) {
+      this.#ranges = spansOf(this.#ranges);
+      this.#isWidened = true;
+    }
     if (this.#quota !== undefined) this.#keepWithin(this.#quota);
   }
 
@@ -99,6 +104,11 @@ export class ReadSet {
     return { points: [], ranges: spansOf([...ranges, ...points]) };
   }
 
+  /** The keys and ranges that are known to have been read. */
+  exactFootprint(): Footprint {
+    return this.#isWidened ? { points: [...this.#points], ranges: [] } : this.footprint(Infinity);
+  }
+
   #keepWithin(quota: ReadQuota): void {
     const others = quota.used - this.#countedSize;
     if (others + this.#points.size + this.#ranges.length > this.#pointsMax) this.#widenPoints();
@@ -107,6 +117,7 @@ export class ReadSet {
   }
 
   #widenPoints(): void {
+    this.#isWidened = true;
     const points = [...this.#points].map((name) => pointRange(name));
     this.#ranges = spansOf([...this.#ranges, ...points]);
     this.#points.clear();

@@ -22,12 +22,16 @@ export interface TransactionOptions {
   readonly timeoutMs?: number;
   /** How long a write waits for a lock. Default: 5000, less than a client waits for an answer. */
   readonly lockTimeoutMs?: number;
+  /** The id of the failed attempt that it repeats, whose priority it inherits. An unknown id is ignored. */
+  readonly retryOf?: string | undefined;
+  /** Who may repeat it: a retry with the same name here. Without one, no retry inherits from it. */
+  readonly database?: string | undefined;
 }
 
 const TIMEOUT_MS_DEFAULT = 60_000;
 export const LOCK_TIMEOUT_MS_DEFAULT = 5000;
 
-export type ResolvedTransactionOptions = Required<TransactionOptions>;
+export type ResolvedTransactionOptions = Required<Omit<TransactionOptions, "retryOf">>;
 
 export function resolveTransactionOptions(
   options: TransactionOptions | Isolation = {},
@@ -35,5 +39,5 @@ export function resolveTransactionOptions(
   const given: TransactionOptions = typeof options === "string" ? { isolation: options } : options;
   const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
-  return { isolation, mode, readOnly, timeoutMs, lockTimeoutMs };
+  return { isolation, mode, readOnly, timeoutMs, lockTimeoutMs, database: given.database };
 }

@@ -13,7 +13,8 @@ import { type ConflictWindow, type FoundConflict, findConflict } from "./conflic
 import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
 import { type NameSet, SLICE_NAMES, keyName } from "./key-name.ts";
 import { type ResolvedTransactionOptions } from "./transaction-options.ts";
-import { ReadSet } from "./read-set.ts";
+import { type Footprint, ReadSet } from "./read-set.ts";
+import type { Attempts } from "./retries.ts";
 import {
   endedError,
   noMemoryError,
@@ -48,6 +49,9 @@ const LONG_WRITES_BYTES: number = 1 << 20;
  * Calls may overlap; each sees the writes whose calls have returned. Keys and values are copied.
  */
 export class Transaction extends ManyFields implements LockOwner, AsyncDisposable {
+  /** Unique in its store, and part of its id. */
+  readonly number: number;
+  /** Its number, or that of the first attempt if it is a retry. */
   readonly age: number;
   readonly options: ResolvedTransactionOptions;
   /** When it began, on the monotonic clock. */
@@ -74,6 +78,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   isCommitDue = false;
   /** Set by a database that begins it for one request. Such a transaction waits, and is waited for, as a single write. */
   isSingle = false;
+  /** What it and the attempts before it have met. Only `Retries` changes it. */
+  attempts: Attempts | undefined;
+  /** Whether its caller has rolled it back. */
+  isAbandoned = false;
   /** Why it was ended by somebody else. */
   #endedBy: KvsError | undefined;
   #lastUseMs: number;
@@ -82,10 +90,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Once it was joined: the calls of `commit` that are missing, and the answer to all of them. */
   #joint: (PromiseWithResolvers<{ readonly version: Timestamp }> & { missing: number }) | undefined;
 
-  constructor(context: TransactionContext, options: ResolvedTransactionOptions) {
+  constructor(context: TransactionContext, options: ResolvedTransactionOptions, attempts?: Attempts) {
     super();
     this.#context = context;
-    this.age = context.nextAge();
+    this.number = context.nextAge();
+    this.age = attempts?.age ?? this.number;
+    this.attempts = attempts;
     this.options = options;
     this.#writes = new WriteSet(context.copies);
     const isChecked = options.isolation === "serializable" && !options.readOnly;
@@ -95,7 +105,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   get id(): string {
-    return this.#context.nameOf(this.age);
+    return this.#context.nameOf(this.number);
   }
 
   get isOpen(): boolean {
@@ -277,7 +287,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** @throws {KvsError} as `relyOn`, for all that it was given. */
   checkBases(): void {
     const name = this.#outdatedBasis();
-    if (name !== undefined) this.giveUp(this.#context.conflict(this.id, { name }));
+    if (name !== undefined) this.giveUp(this.#context.conflict(this, { name }));
     this.#use();
   }
 
@@ -288,6 +298,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       if (!basis.isCurrent || basis.version > timestamp) return keyName(MAIN_TREE, basis.key);
     }
     return undefined;
+  }
+
+  /** What it has read and written. Of its queries, only those that are in conflict count. */
+  dependencies(): Footprint {
+    const queries = this.#queries?.conflicting() ?? [];
+    const all = this.#reads === undefined ? [] : [...queries, this.#reads.exactFootprint()];
+    const points = [...all.flatMap((each) => each.points), ...this.#writes.names()];
+    return { points, ranges: all.flatMap((each) => each.ranges) };
   }
 
   /** A moment to go back to with `rollbackTo`. */
@@ -394,7 +412,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       let count = 0;
       for (const name of this.#writes.names()) {
         if (++count % SLICE_NAMES === 0) await turns.wait();
-        if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this.id, { name });
+        if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this, { name });
       }
     }
     return this.#writes.encodeInTurns(turns);
@@ -425,7 +443,9 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** Ends it without any effect; one that has ended stays as it is. */
   async rollback(): Promise<void> {
-    if (this.#state === "open") this.#end(undefined);
+    if (this.#state !== "open") return;
+    this.isAbandoned = true;
+    this.#end(undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -618,7 +638,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (!window.isWrittenAfter(name, timestamp)) return;
     const isUntouched = this.#isUntouchedSince(timestamp);
     if (snapshot === undefined || !isUntouched) {
-      this.giveUp(this.#context.conflict(this.id, { name }));
+      this.giveUp(this.#context.conflict(this, { name }));
       this.#requireOpen();
     }
     this.#snapshot = source.snapshot(); // all that it saw is the same there
@@ -639,14 +659,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   #validate(): void {
     if (this.#state === "ended") this.#requireOpen(); // an overlapping call failed, and the locks are gone
     const outdated = this.#outdatedBasis();
-    if (outdated !== undefined) throw this.#context.conflict(this.id, { name: outdated });
+    if (outdated !== undefined) throw this.#context.conflict(this, { name: outdated });
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
     const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`
     const conflict = findConflict(this.#context.window, timestamp, writes, this.#reads);
-    if (conflict !== undefined) throw this.#context.conflict(this.id, conflict);
+    if (conflict !== undefined) throw this.#context.conflict(this, conflict);
     const name = this.#queries?.firstChange();
-    if (name !== undefined) throw this.#context.conflict(this.id, { name, isOfRead: true });
+    if (name !== undefined) throw this.#context.conflict(this, { name, isOfRead: true });
   }
 
   #useToWrite(): void {
@@ -715,7 +735,7 @@ export interface TransactionContext {
   /** Memory that the writes of all may take; `undefined`: what they need. */
   readonly writeMemory: WriteMemory | undefined;
   nextAge(): number;
-  nameOf(age: number): string;
+  nameOf(number: number): string;
   nowMs(): number;
   publishedTs(): Timestamp;
   /** Whether something is applied of which its writer was told that nobody knows whether it is durable. */
@@ -727,7 +747,7 @@ export interface TransactionContext {
   /** @param error Makes what its waits are told, if it has any. */
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
   /** Counts a conflict. @returns What to throw. */
-  conflict(transaction: string, found: FoundConflict): KvsError;
+  conflict(transaction: Transaction, found: FoundConflict): KvsError;
   /** Notes the batch, proposes it in this turn, and waits until it is published. */
   // oxlint-disable-next-line eslint/max-params -- the last one is passed on, unread
   propose(

@@ -12,6 +12,7 @@ import {
 } from "@kvs/env";
 import { encodeBatch } from "../batch-format.ts";
 import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
+import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
@@ -28,6 +29,7 @@ import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
 import { type NameSet, isInRange, keyOfName, namesOf, treeOfName } from "./key-name.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
+import { type Attempts, Retries } from "./retries.ts";
 import { RewriteMemory } from "./rewrite-memory.ts";
 import { Transaction, type TransactionContext, type TransactionSource } from "./transaction.ts";
 import {
@@ -114,7 +116,8 @@ export class Transactions extends ManyFields {
   readonly #order: WriteOrder | undefined;
   readonly #window: ConflictWindow;
   readonly #proposed = new ProposedRows();
-  /** By age. */
+  readonly #retries: Retries;
+  /** By number. */
   readonly #open = new FreshMap<number, Transaction>();
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
   /** An open transaction keeps two slabs in memory at most, which no budget counts. */
@@ -155,6 +158,7 @@ export class Transactions extends ManyFields {
       beforeAsking: () => this.#blindWrites.lockAll(),
     });
     this.#blindWrites = this.#makeBlindWrites();
+    this.#retries = this.#makeRetries();
     this.#order = options.pipe.tellsPlaces === true ? new WriteOrder() : undefined;
     const { memory } = environment;
     this.#writeMemory =
@@ -228,10 +232,25 @@ export class Transactions extends ManyFields {
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
     this.#blindWrites.lockAll();
-    const transaction = new Transaction(this.#context, resolveTransactionOptions(options));
-    this.#open.set(transaction.age, transaction);
+    const transaction = new Transaction(this.#context, resolveTransactionOptions(options), this.#attemptsBefore(options));
+    this.#open.set(transaction.number, transaction);
     this.#scheduleSweep();
     return transaction;
+  }
+
+  #attemptsBefore(options: TransactionOptions | Isolation | undefined): Attempts | undefined {
+    if (typeof options !== "object" || options.retryOf === undefined) return undefined;
+    return this.#retries.take(options.retryOf, options.database);
+  }
+
+  /**
+   * Has a retry that has just begun reserve what its earlier attempts conflicted on: see retries.ts. Make no call of the
+   * transaction meanwhile.
+   *
+   * @returns `undefined` if there is nothing to reserve.
+   */
+  reserve(transaction: Transaction): Promise<void> | undefined {
+    return this.#retries.reserve(transaction);
   }
 
   #join(id: string): Transaction {
@@ -327,10 +346,13 @@ export class Transactions extends ManyFields {
    * It is for a transaction that would otherwise conflict again and again; what it reads is validated as always. Call
    * it before the transaction's first read, and for one transaction of a range at a time.
    */
-  async favour(transaction: Transaction, range: KeyRange): Promise<void> {
-    const { clock } = this.#environment;
+  favour(transaction: Transaction, range: KeyRange): Promise<void> {
     const names = namesOf(range);
-    const keys = { points: [], covers: (name: string) => isInRange(name, names) };
+    return this.#guard(transaction, { points: [], covers: (name) => isInRange(name, names) });
+  }
+
+  async #guard(transaction: Transaction, keys: GuardedKeys): Promise<void> {
+    const { clock } = this.#environment;
     this.#locks.guard(transaction, keys);
     this.#order?.lookAgain(); // its commit must not wait for a write that now waits for it
     const endMs = clock.monotonicMs() + FAVOUR_WAIT_MS;
@@ -420,6 +442,15 @@ export class Transactions extends ManyFields {
     });
   }
 
+  #makeRetries(): Retries {
+    return new Retries({
+      clock: this.#environment.clock,
+      locks: this.#locks,
+      window: this.#window,
+      guard: (transaction, keys) => this.#guard(transaction, keys),
+    });
+  }
+
   #makeContext(): TransactionContext {
     const { source, callSite: site } = this.#options;
     const { clock } = this.#environment;
@@ -436,7 +467,7 @@ export class Transactions extends ManyFields {
       writeBytesMax: this.#options.writeBytesMax ?? WRITE_BYTES_MAX,
       writeMemory: this.#writeMemory,
       nextAge: () => ++this.#lastAge,
-      nameOf: (age) => `t-${this.#epoch}-${age}`,
+      nameOf: (number) => `t-${this.#epoch}-${number}`,
       nowMs: () => clock.monotonicMs(),
       publishedTs: () => source.publishedTs,
       isInDoubt: () => this.#isInDoubt,
@@ -452,8 +483,9 @@ export class Transactions extends ManyFields {
       releaseLocks: (owner, error) => this.#locks.releaseAll(owner, error),
       conflict: (transaction, { name, isOfRead }) => {
         this.#conflicts++;
-        if (name === undefined) return tooOldToValidate(transaction);
-        return conflictError(transaction, this.#describe(name), isOfRead);
+        this.#retries.noteConflict(transaction, name);
+        if (name === undefined) return tooOldToValidate(transaction.id);
+        return conflictError(transaction.id, this.#describe(name), isOfRead);
       },
       propose: (writer, writes, batch, via) => {
         const pipe = pipeVia(this.#options.pipe, via);
@@ -540,7 +572,8 @@ export class Transactions extends ManyFields {
   #noteEnd(transaction: Transaction, isCommitted: boolean): void {
     if (isCommitted) this.#committed++;
     else this.#rolledBack++;
-    this.#open.delete(transaction.age);
+    this.#open.delete(transaction.number);
+    this.#retries.noteEnd(transaction, !isCommitted && !transaction.isAbandoned);
     this.#trimSometimes();
   }
 

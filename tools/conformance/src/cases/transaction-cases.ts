@@ -17,6 +17,22 @@ interface Account {
 /** What transactions read and write. */
 export const TRANSACTION_CASES: readonly ConformanceCase[] = [
   {
+    name: "a transaction commits although what it reads is written during every attempt",
+    async run(database) {
+      const writes: Promise<unknown>[] = [];
+      const body = async (tx: Transaction): Promise<void> => {
+        await tx.get("hot");
+        const write = { isDone: false };
+        writes.push(database.kv.put("hot", writes.length).then(() => (write.isDone = true)));
+        while (!write.isDone && (await database.stats()).transactions.waits === 0) await wait(1);
+        await tx.put("attempts", writes.length);
+      };
+      await database.transaction(body);
+      await Promise.all(writes);
+      assert.equal(await database.kv.get("attempts"), writes.length);
+    },
+  },
+  {
     name: "a transaction's keys and documents take effect together, or not at all",
     async run(database) {
       const accounts = database.collection<Account>("accounts");

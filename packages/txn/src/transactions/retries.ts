@@ -1,0 +1,241 @@
+/**
+ * Priority for transactions that are run again. Validation lets the first committer win, so a slow transaction would lose
+ * to quick writers for ever. A retry names the attempt before it, and inherits from that attempt:
+ *
+ *   attempt ──fails──▶ retry: keeps its age ──second conflict──▶ retry: waits for its turn ──▶ reserves ──▶ reads
+ *
+ * 1. A retry keeps the age of the first attempt, so it is not the victim of every deadlock.
+ * 2. After two conflicts it reserves the keys and ranges that had changed, before its first read. Others who want to write
+ *    there wait. After a further conflict it reserves all that it had read or written.
+ * 3. Reservations that overlap take turns, the oldest first: two at once would end in a deadlock. Writers that waited for
+ *    one reservation go before the next, so a queue of retries does not starve them.
+ * 4. A reservation expires, because its client may stall. It only spares conflicts: validation stays the same.
+ */
+import { type Clock, type Timer, sleep } from "@kvs/env";
+import { type ConflictWindow } from "./conflict-window.ts";
+import { type NameRange, isInRange } from "./key-name.ts";
+import { type GuardedKeys } from "./lock-guards.ts";
+import { type LockTable } from "./lock-table.ts";
+import { type Footprint } from "./read-set.ts";
+import { type Transaction } from "./transaction.ts";
+
+const CONFLICTS_BEFORE_RESERVING = 2;
+/** A reservation lasts twice as long as an attempt without one did, within these bounds. Writers wait 5 s for a lock. */
+const RESERVATION_MS_MIN = 500;
+const RESERVATION_MS_MAX = 4000;
+/** A retry that has waited so long for its turn runs without a reservation. */
+const TURN_WAIT_MS = 2000;
+/** How long a reservation waits for the writers that an earlier one held up. */
+const WRITERS_WAIT_MS = 200;
+/** Of one reservation. Each request for a lock looks through the ranges of all reservations. */
+const POINTS_MAX = 4096;
+const RANGES_MAX = 64;
+/** Failed attempts are remembered for ten times the longest pause of `Database.transaction`. */
+const REMEMBERED_MS = 5000;
+/** Failed attempts that are remembered, and their keys and ranges, together: some 10 MB. */
+const REMEMBERED_SIZE_MAX = 100_000;
+
+/** What the attempts of one transaction have met so far. */
+export interface Attempts {
+  readonly age: number;
+  readonly conflictCount: number;
+  /** The longest of the attempts that had no reservation. */
+  readonly durationMs: number;
+  /** What the next attempt reserves. */
+  readonly contended: Footprint;
+}
+
+interface FailedAttempt extends Attempts {
+  readonly database: string;
+  readonly endedMs: number;
+}
+
+interface Reservation {
+  readonly transaction: Transaction;
+  readonly points: ReadonlySet<string>;
+  readonly ranges: readonly NameRange[];
+  /** Ends the wait for its turn. */
+  readonly admit: () => void;
+  /** Ends that wait, and later the reservation. */
+  timer: Timer;
+}
+
+export interface RetriesParts {
+  readonly clock: Clock;
+  readonly locks: LockTable;
+  readonly window: ConflictWindow;
+  /** Guards the keys, and waits a short while for those who hold some of them. */
+  guard(transaction: Transaction, keys: GuardedKeys): Promise<void>;
+}
+
+const NOTHING: Footprint = { points: [], ranges: [] };
+
+export class Retries {
+  readonly #parts: RetriesParts;
+  /** By the id of the transaction, the oldest first. */
+  readonly #failed = new Map<string, FailedAttempt>();
+  #failedSize = 0;
+  readonly #holding = new Map<Transaction, Reservation>();
+  /** The oldest first. */
+  #waiting: Reservation[] = [];
+
+  constructor(parts: RetriesParts) {
+    this.#parts = parts;
+  }
+
+  /** What a retry inherits. Only one retry gets it, and only in the same database: ids are easy to guess. */
+  take(id: string, database: string | undefined): Attempts | undefined {
+    this.#forgetOld();
+    const failed = this.#failed.get(id);
+    if (failed === undefined || failed.database !== database) return undefined;
+    this.#forget(id, failed);
+    return failed;
+  }
+
+  /** Call it before the transaction ends. @param name The key of the conflict, if that is known. */
+  noteConflict(transaction: Transaction, name: string | undefined): void {
+    if (transaction.options.database === undefined) return;
+    const before = attemptsOf(transaction);
+    const conflictCount = before.conflictCount + 1;
+    if (conflictCount < CONFLICTS_BEFORE_RESERVING) {
+      transaction.attempts = { ...before, conflictCount };
+      return;
+    }
+    const { window } = this.#parts;
+    const isWhole = conflictCount > CONFLICTS_BEFORE_RESERVING;
+    const timestamp = isWhole ? undefined : transaction.readTimestamp;
+    let { points, ranges } = transaction.dependencies();
+    if (timestamp !== undefined) {
+      points = points.filter((point) => window.isWrittenAfter(point, timestamp));
+      ranges = ranges.filter((range) => window.writtenInRange(range, timestamp) !== undefined);
+    }
+    const found = { points: name === undefined ? [] : [name], ranges: [] };
+    const contended = unionOf([found, before.contended, { points, ranges }]);
+    transaction.attempts = { ...before, conflictCount, contended };
+  }
+
+  /** Call it for every transaction that ends. @param hasFailed Whether it ended against its caller's will. */
+  noteEnd(transaction: Transaction, hasFailed: boolean): void {
+    if (transaction.attempts !== undefined) this.#release(transaction);
+    const { database } = transaction.options;
+    if (!hasFailed || database === undefined) return;
+    const attempts = attemptsOf(transaction);
+    const endedMs = this.#parts.clock.monotonicMs();
+    // A reservation may have made the attempt longer: its body may wait for a write that it holds up.
+    const ownMs = attempts.conflictCount > CONFLICTS_BEFORE_RESERVING ? 0 : endedMs - transaction.beganMs;
+    const durationMs = Math.max(attempts.durationMs, ownMs);
+    this.#failed.set(transaction.id, { ...attempts, durationMs, database, endedMs });
+    this.#failedSize += sizeOf(attempts);
+    this.#forgetOld();
+  }
+
+  /** Rules 2 to 4, for a transaction that has done nothing yet. @returns `undefined` if it reserves nothing. */
+  reserve(transaction: Transaction): Promise<void> | undefined {
+    const { attempts } = transaction;
+    if (attempts === undefined || sizeOf(attempts) === 1) return undefined;
+    return this.#reserve(transaction, attempts);
+  }
+
+  async #reserve(transaction: Transaction, { contended, durationMs }: Attempts): Promise<void> {
+    const { clock, locks } = this.#parts;
+    const { points, ranges } = contended;
+    const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
+    const waitMs = Math.min(TURN_WAIT_MS, transaction.options.timeoutMs / 2);
+    const timer = clock.schedule(waitMs, () => this.#release(transaction));
+    const reservation = { transaction, points: new Set(points), ranges, admit, timer };
+    const place = this.#waiting.findLastIndex((each) => each.transaction.age < transaction.age) + 1;
+    this.#waiting.splice(place, 0, reservation);
+    this.#admitWaiting();
+    await turn;
+    const endMs = clock.monotonicMs() + WRITERS_WAIT_MS;
+    const writers = locks.waitersAt((name) => covers(reservation, name));
+    while (writers.some((writer) => locks.isWaiting(writer)) && clock.monotonicMs() < endMs)
+      await sleep(clock, 1);
+    if (!this.#holding.has(transaction)) return;
+    const inRanges = (name: string): boolean => ranges.some((range) => isInRange(name, range));
+    await this.#parts.guard(transaction, { points, covers: ranges.length > 0 ? inRanges : undefined });
+    if (!this.#holding.has(transaction)) return;
+    const lastsMs = Math.min(Math.max(2 * durationMs, RESERVATION_MS_MIN), RESERVATION_MS_MAX);
+    reservation.timer = clock.schedule(lastsMs, () => {
+      // A commit ends by itself, and a transaction that is being prepared has guards that must stay.
+      if (transaction.isCommitting) return;
+      locks.unguard(transaction);
+      this.#release(transaction);
+    });
+  }
+
+  /** Rule 3. */
+  #admitWaiting(): void {
+    const waiting: Reservation[] = [];
+    for (const reservation of this.#waiting) {
+      const isInWay = (other: Reservation): boolean => overlaps(reservation, other);
+      if (waiting.some(isInWay) || [...this.#holding.values()].some(isInWay)) {
+        waiting.push(reservation);
+        continue;
+      }
+      this.#holding.set(reservation.transaction, reservation);
+      reservation.timer.cancel();
+      reservation.admit();
+    }
+    this.#waiting = waiting;
+  }
+
+  /** Gives up the turn of a transaction, or its wait for one. */
+  #release(transaction: Transaction): void {
+    const reservation =
+      this.#holding.get(transaction) ??
+      this.#waiting.find((each) => each.transaction === transaction);
+    if (reservation === undefined) return;
+    this.#holding.delete(transaction);
+    this.#waiting = this.#waiting.filter((each) => each !== reservation);
+    reservation.timer.cancel();
+    reservation.admit();
+    this.#admitWaiting();
+  }
+
+  #forgetOld(): void {
+    const oldestMs = this.#parts.clock.monotonicMs() - REMEMBERED_MS;
+    for (const [id, failed] of this.#failed) {
+      if (failed.endedMs >= oldestMs && this.#failedSize <= REMEMBERED_SIZE_MAX) return;
+      this.#forget(id, failed);
+    }
+  }
+
+  #forget(id: string, failed: FailedAttempt): void {
+    this.#failed.delete(id);
+    this.#failedSize -= sizeOf(failed);
+  }
+}
+
+function attemptsOf({ attempts, age }: Transaction): Attempts {
+  return attempts ?? { age, conflictCount: 0, durationMs: 0, contended: NOTHING };
+}
+
+function sizeOf({ contended }: Attempts): number {
+  return 1 + contended.points.length + contended.ranges.length;
+}
+
+/** Each key and range once. Beyond the limits, the later ones are left out. */
+function unionOf(footprints: readonly Footprint[]): Footprint {
+  const points = new Set(footprints.flatMap((each) => each.points.slice(0, POINTS_MAX)));
+  const ranges: NameRange[] = [];
+  for (const range of footprints.flatMap((each) => each.ranges)) {
+    const isKnown = ranges.some(({ from, to }) => from === range.from && to === range.to);
+    if (!isKnown && ranges.push(range) === RANGES_MAX) break;
+  }
+  return { points: [...points].slice(0, POINTS_MAX), ranges };
+}
+
+function covers({ points, ranges }: Reservation, name: string): boolean {
+  return points.has(name) || ranges.some((range) => isInRange(name, range));
+}
+
+function overlaps(a: Reservation, b: Reservation): boolean {
+  return beginsWithin(a, b) || beginsWithin(b, a);
+}
+
+/** Whether a key of the first, or the start of one of its ranges, lies in the second. */
+function beginsWithin(first: Reservation, second: Reservation): boolean {
+  for (const name of first.points) if (covers(second, name)) return true;
+  return first.ranges.some(({ from }) => covers(second, from));
+}
