@@ -46,7 +46,8 @@ export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {
     ...executorOf(methods, replaced, own),
     begin: isBeginOwn
       ? (options) => own.begin(options)
-      : async ({ retryOf: _retryOf, ...options }) => transactionExecutor(await hosted.begin(options)),
+      : async ({ retryOf: _retryOf, ...options }) =>
+          transactionExecutor(await hosted.begin(options)),
   };
 }
 

@@ -13,7 +13,10 @@ export interface TransactionRunner {
   readonly clock: Clock;
   readonly random: Random;
   /** @param retryOf As `BeginOptions.retryOf`. */
-  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<Transaction>;
+  readonly begin: (
+    options: Isolation | TransactionOptions,
+    retryOf?: string,
+  ) => Promise<Transaction>;
 }
 
 /**
@@ -71,10 +74,13 @@ async function runOnce<R>(tx: Transaction, body: (tx: Transaction) => Promise<R>
  * await gets its lock after the commit.
  */
 function waitedForItself(error: unknown, { id }: Transaction): KvsError | undefined {
-  if (!isKvsError(error, "TXN_LOCK_TIMEOUT") || error.details["holder"] !== id) return undefined;
+  if (!isKvsError(error)) return undefined;
+  // A client repeats the call until its deadline, and then names the last refusal.
+  const wait = error.code === "DEADLINE_EXCEEDED" ? error.cause : error;
+  if (!isKvsError(wait, "TXN_LOCK_TIMEOUT") || wait.details["holder"] !== id) return undefined;
   const { code, outcome, details } = error;
   const message =
-    `the body of transaction ${id} waited for a write of ${details["key"]} outside of that transaction, which has it locked; ` +
+    `the body of transaction ${id} waited for a write of ${wait.details["key"]} outside of that transaction, which has it locked; ` +
     "within the body, use tx in place of the database: tx.put(…), tx.collection(…)";
   return new KvsError(code, message, { outcome, retryable: false, details, cause: error });
 }

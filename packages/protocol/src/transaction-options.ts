@@ -79,8 +79,15 @@ export function transactionOptionsDocument(
  */
 export function readTransactionOptions(document: DocumentValue): BeginOptions {
   const isObject = typeof document === "object" && document !== null;
-  const { isolation, mode, readOnly, timeoutMs, retryOf } = (isObject ? document : {}) as BeginOptions;
-  const options = checkTransactionOptions({ isolation, mode, readOnly, timeoutMs } as TransactionOptions);
+  const { isolation, mode, readOnly, timeoutMs, retryOf } = (
+    isObject ? document : {}
+  ) as BeginOptions;
+  const options = checkTransactionOptions({
+    isolation,
+    mode,
+    readOnly,
+    timeoutMs,
+  } as TransactionOptions);
   return typeof retryOf === "string" ? { ...options, retryOf } : options;
 }
 

@@ -73,13 +73,22 @@ test.each(["snapshot", "serializable"] as const)(
     const likes: Promise<unknown>[] = [];
 
     await client.withSession((session) =>
-      session.withTransaction(async () => {
-        await posts.findOne({ category: "news" }, { session });
-        const like = { isDone: false };
-        likes.push(posts.updateOne({ _id: 0 }, { $inc: { likes: 1 } }).then(() => (like.isDone = true)));
-        await expect.poll(async () => like.isDone || (await native.stats()).transactions.waits > 0, { interval: 1 }).toBe(true);
-        await posts.updateOne({ _id: 0 }, { $set: { category: "old" } }, { session });
-      }, { timeoutMS: 20_000 }),
+      session.withTransaction(
+        async () => {
+          await posts.findOne({ category: "news" }, { session });
+          const like = { isDone: false };
+          likes.push(
+            posts.updateOne({ _id: 0 }, { $inc: { likes: 1 } }).then(() => (like.isDone = true)),
+          );
+          await expect
+            .poll(async () => like.isDone || (await native.stats()).transactions.waits > 0, {
+              interval: 1,
+            })
+            .toBe(true);
+          await posts.updateOne({ _id: 0 }, { $set: { category: "old" } }, { session });
+        },
+        { timeoutMS: 20_000 },
+      ),
     );
 
     await Promise.all(likes);

@@ -122,7 +122,8 @@ export class Retries {
     const attempts = attemptsOf(transaction);
     const endedMs = this.#parts.clock.monotonicMs();
     // A reservation may have made the attempt longer: its body may wait for a write that it holds up.
-    const ownMs = attempts.conflictCount > CONFLICTS_BEFORE_RESERVING ? 0 : endedMs - transaction.beganMs;
+    const ownMs =
+      attempts.conflictCount > CONFLICTS_BEFORE_RESERVING ? 0 : endedMs - transaction.beganMs;
     const durationMs = Math.max(attempts.durationMs, ownMs);
     this.#failed.set(transaction.id, { ...attempts, durationMs, database, endedMs });
     this.#failedSize += sizeOf(attempts);
@@ -153,7 +154,10 @@ export class Retries {
       await sleep(clock, 1);
     if (!this.#holding.has(transaction)) return;
     const inRanges = (name: string): boolean => ranges.some((range) => isInRange(name, range));
-    await this.#parts.guard(transaction, { points, covers: ranges.length > 0 ? inRanges : undefined });
+    await this.#parts.guard(transaction, {
+      points,
+      covers: ranges.length > 0 ? inRanges : undefined,
+    });
     if (!this.#holding.has(transaction)) return;
     const lastsMs = Math.min(Math.max(2 * durationMs, RESERVATION_MS_MIN), RESERVATION_MS_MAX);
     reservation.timer = clock.schedule(lastsMs, () => {

@@ -90,7 +90,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Once it was joined: the calls of `commit` that are missing, and the answer to all of them. */
   #joint: (PromiseWithResolvers<{ readonly version: Timestamp }> & { missing: number }) | undefined;
 
-  constructor(context: TransactionContext, options: ResolvedTransactionOptions, attempts?: Attempts) {
+  constructor(
+    context: TransactionContext,
+    options: ResolvedTransactionOptions,
+    attempts?: Attempts,
+  ) {
     super();
     this.#context = context;
     this.number = context.nextAge();

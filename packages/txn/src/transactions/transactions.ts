@@ -232,7 +232,11 @@ export class Transactions extends ManyFields {
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
     this.#blindWrites.lockAll();
-    const transaction = new Transaction(this.#context, resolveTransactionOptions(options), this.#attemptsBefore(options));
+    const transaction = new Transaction(
+      this.#context,
+      resolveTransactionOptions(options),
+      this.#attemptsBefore(options),
+    );
     this.#open.set(transaction.number, transaction);
     this.#scheduleSweep();
     return transaction;
