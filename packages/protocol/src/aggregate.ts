@@ -9,6 +9,7 @@ import type { FindQuery } from "./cursor.ts";
 import { Encoded } from "./encoded.ts";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
+import type { Atomicity } from "./modify.ts";
 import { QUERY_LIMITS, checkMember } from "./query-document.ts";
 import { RequestCode, kind } from "./request-kind.ts";
 import type { Access, RequestFormat } from "./requests.ts";
@@ -51,6 +52,8 @@ export interface AggregateIntoRequest extends PipelineFields {
   readonly into: string;
   /** The database goes by this, not by the member of `pipeline`. */
   readonly bypassValidation?: boolean | undefined;
+  /** As in `ModifyRequest`: with `document`, `$merge` takes several commits. The wire lacks it. */
+  readonly atomicity?: Atomicity | undefined;
 }
 
 /**

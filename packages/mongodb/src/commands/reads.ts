@@ -176,7 +176,7 @@ async function writeResults(
   if (concern && Members.within(concern, "readConcern").text("level") === "linearizable")
     throw mongoError("InvalidOptions", "$out and $merge do not take the read concern linearizable");
   try {
-    await executor.execute(request, context);
+    await executor.execute({ ...request, atomicity: "document" }, context);
   } catch (error) {
     throw inNamespace(error, `${command.database}.${request.into}`);
   }

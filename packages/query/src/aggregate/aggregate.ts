@@ -1,6 +1,5 @@
-/** Answers the requests `aggregate` and `aggregateInto`: docs/aggregation.md. */
+/** Answers the request `aggregate`: docs/aggregation.md. */
 import { type DocumentValue, decodeExactInTurns, entriesOf, isDocument, toPlain } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
 import {
   type AggregateIntoRequest,
   type AggregateRequest,
@@ -13,19 +12,16 @@ import {
   QUERY_VALUES_MAX,
   type RequestContext,
   checkInteger,
-  hasModified,
   protocolError,
 } from "@kvs/protocol";
 import { parseCollation } from "../collation/collation.ts";
 import { type DocumentRows } from "../database/document-rows.ts";
-import { ModifyDocuments } from "../database/modify-documents.ts";
-import { type StoredAnswers } from "../database/stored-answers.ts";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument, bytesOfAll } from "../sort/sorted-runs.ts";
 import { PipelineRun } from "./pipeline-run.ts";
 import { type Pipeline, compilePipeline } from "./pipeline.ts";
 import { NO_INPUT, StageCall, type Surroundings, givenStages } from "./stage.ts";
-import { type Target, type Writer, compileWriter } from "./write-stages.ts";
+import { type Writer, compileWriter } from "./write-stages.ts";
 
 /** The results of a pipeline, which begins with the first step. */
 export class PipelineResults implements Batches<FoundDocument> {
@@ -107,98 +103,6 @@ async function explain(
   };
 }
 
-/**
- * Runs a pipeline that ends in `$out` or `$merge`, as one commit. One that reads what it writes is a serializable
- * transaction. Any other reads a snapshot, or it would conflict for ever with the writers of a busy collection.
- *
- * @returns Whether something was written.
- */
-export async function aggregateInto(
-  documents: DocumentRows,
-  answers: StoredAnswers,
-  request: AggregateIntoRequest,
-  context: RequestContext,
-): Promise<boolean> {
-  const { into: collection, bypassValidation } = request;
-  const { rows } = documents;
-  if (rows.noteAbsentSpace !== undefined) {
-    const message = "$out and $merge do not run within a transaction; run the pipeline outside";
-    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 263 } });
-  }
-  const readsTarget = request.collection === collection || request.reads.includes(collection);
-  const attempt = async (within: DocumentRows): Promise<boolean> => {
-    let hasWritten = false;
-    const modify: Target["modify"] = async (operations) => {
-      const write = {
-        type: "modify",
-        collection,
-        operations,
-        onError: "undo",
-        bypassValidation,
-      } as const;
-      const answer = await new ModifyDocuments(within, answers, write, {}).run();
-      hasWritten ||= hasModified(answer);
-    };
-    const run = new PipelineRun(readsTarget ? within : documents, context.memoryBytes);
-    await whileAwaited(run, context, async () => {
-      const { pipeline, writer, aggregation } = await begin(request, run);
-      if (writer?.collection !== collection)
-        throw badRequest("the pipeline does not write the collection of its request");
-      const makesObjectIds = aggregation.makesObjectIds === true;
-      await writer.write(pipeline.stage(NO_INPUT), {
-        source: within.source(collection),
-        makesObjectIds,
-        modify,
-      });
-    });
-    return hasWritten;
-  };
-  const call = rows.begin(false);
-  try {
-    // A pipeline that is refused does not make its collection.
-    const run = new PipelineRun(documents, context.memoryBytes);
-    await whileAwaited(run, context, () => begin(request, run));
-    const space = await documents.space(collection, true);
-    return await rows.atomically({ space: space! }, context, (within) =>
-      attempt(documents.within(within)),
-    );
-  } catch (error) {
-    throw explained(error);
-  } finally {
-    rows.end(call);
-  }
-}
-
-async function whileAwaited(
-  run: PipelineRun,
-  { signal }: RequestContext,
-  body: () => Promise<unknown>,
-): Promise<void> {
-  const cancel = (): void => run.cancel();
-  if (signal?.aborted === true) cancel();
-  signal?.addEventListener("abort", cancel);
-  run.meter.start();
-  try {
-    await body();
-  } finally {
-    signal?.removeEventListener("abort", cancel);
-    await run.close();
-  }
-}
-
-function explained(cause: unknown): unknown {
-  // Retryable, or a cluster would take it as the final answer of a write whose client sends it again.
-  if (isKvsError(cause, "CANCELED"))
-    return new KvsError("CANCELED", "the pipeline was given up", {
-      outcome: "none",
-      retryable: true,
-    });
-  if (!isKvsError(cause, "TXN_TOO_LARGE")) return cause;
-  const message =
-    "the pipeline writes more than one commit holds, and nothing was changed; $merge it in parts, each with a $match";
-  return new KvsError("TXN_TOO_LARGE", message, { outcome: "none", cause });
-}
-
 interface Begun {
   readonly aggregation: Aggregation;
   readonly pipeline: Pipeline;
@@ -206,7 +110,7 @@ interface Begun {
 }
 
 /** Takes the moment that the pipeline sees, and then compiles it. */
-async function begin(
+export async function begin(
   request: AggregateRequest | AggregateIntoRequest,
   run: PipelineRun,
 ): Promise<Begun> {

@@ -1,4 +1,4 @@
-/** `$out` and `$merge`. They write within one transaction, through `modify`, so indexes and schemas hold. */
+/** What `$out` and `$merge` write for each result. aggregate-into.ts decides how that is committed. */
 import {
   type AnyDocument,
   type DocumentValue,
@@ -22,17 +22,9 @@ import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { EncodedPath } from "./encoded-parts.ts";
 import { type Soon } from "./pipeline-run.ts";
-import {
-  type StageCall,
-  type Stream,
-  expressionOptions,
-  givenStages,
-  planWithin,
-  visitAll,
-  heapBytes,
-} from "./stage.ts";
+import { type StageCall, expressionOptions, givenStages, planWithin, heapBytes } from "./stage.ts";
 
-/** The collection that a pipeline writes, as its transaction sees it. */
+/** The collection that a pipeline writes, as one commit sees it. */
 export interface Target {
   readonly source: DocumentSource;
   /** As `Aggregation.makesObjectIds`. */
@@ -43,7 +35,12 @@ export interface Target {
 /** A compiled last stage. */
 export interface Writer {
   readonly collection: string;
-  write(results: Stream, target: Target): Promise<void>;
+  /** Whether its results replace all documents of the collection. */
+  readonly isOut: boolean;
+  /** Checks or empties the collection, before the first results. */
+  begin(target: Target): Promise<void>;
+  /** It may be called again with the same results, after their commit has failed. */
+  write(results: readonly StoredDocument[], target: Target): Promise<void>;
 }
 
 /** @throws {KvsError} `QUERY_…`. */
@@ -55,10 +52,11 @@ function out(call: StageCall): Writer {
   if (isDocument(call.operand)) call.members(["coll"], ["db"]);
   return {
     collection: call.collection(call.operand, 16_990),
+    isOut: true,
+    begin: (target) => target.modify([{ type: "delete", query: {}, isMany: true }]),
     async write(results, target) {
-      await target.modify([{ type: "delete", query: {}, isMany: true }]);
-      for await (const documents of results)
-        await target.modify(documents.map((document) => insertion(call, document, target)));
+      await call.run.wait();
+      await target.modify(results.map((document) => insertion(call, document, target)));
     },
   };
 }
@@ -81,12 +79,15 @@ type Change = (stored: AnyDocument, result: AnyDocument) => Soon<DocumentValue>;
 
 class Merge implements Writer {
   readonly collection: string;
+  readonly isOut = false;
   readonly #call: StageCall;
   readonly #on: readonly (readonly string[])[];
   readonly #names: MemberNames;
   readonly #whenMatched: Value;
   readonly #whenNotMatched: Value;
   readonly #change: Change;
+  /** Whether the index of the fields `on` is sparse. */
+  #isSparse = false;
 
   constructor(call: StageCall) {
     const members = isDocument(call.operand)
@@ -123,12 +124,16 @@ class Merge implements Writer {
       throw call.malformed("let needs a pipeline as whenMatched; leave it out", 51_199);
   }
 
-  async write(results: Stream, target: Target): Promise<void> {
-    const isSparse = await this.#requireIndex(target.source);
-    await visitAll(results, this.#call.run, async (result) => {
-      const operation = await this.#operationFor(result, target, isSparse);
+  async begin({ source }: Target): Promise<void> {
+    this.#isSparse = await this.#requireIndex(source);
+  }
+
+  async write(results: readonly StoredDocument[], target: Target): Promise<void> {
+    for (const result of results) {
+      const operation = await this.#operationFor(result, target);
       if (operation !== undefined) await target.modify([operation]);
-    });
+      await this.#call.run.wait();
+    }
   }
 
   /** The fields must name one document at most. @returns Whether they must not be null. */
@@ -156,15 +161,9 @@ class Merge implements Writer {
     }
   }
 
-  async #operationFor(
-    result: StoredDocument,
-    target: Target,
-    isSparse: boolean,
-  ): Promise<Modification | undefined> {
+  async #operationFor(result: StoredDocument, target: Target): Promise<Modification | undefined> {
     const call = this.#call;
-    const filter = await call.run.read(result, this.#names, (members) =>
-      this.#filterFor(members, isSparse),
-    );
+    const filter = await call.run.read(result, this.#names, (members) => this.#filterFor(members));
     let stored: StoredDocument | undefined;
     if (filter !== undefined) {
       // Ids are unique under their collection's collation, whatever that of the pipeline is.
@@ -186,7 +185,7 @@ class Merge implements Writer {
   }
 
   /** `undefined` for a result that gets a new `_id`, and so matches nothing. */
-  #filterFor(members: AnyDocument, isSparse: boolean): Map<string, object> | undefined {
+  #filterFor(members: AnyDocument): Map<string, object> | undefined {
     const filter = new Map<string, object>();
     for (const path of this.#on) {
       const value = path.reduce<Value>(
@@ -195,7 +194,7 @@ class Merge implements Writer {
       );
       const field = path.join(".");
       if (field === "_id" && value === undefined) return undefined;
-      if (isArray(value) || (isSparse && isNullish(value)))
+      if (isArray(value) || (this.#isSparse && isNullish(value)))
         throw this.#call.needs(`one value at ${field} to match by`, value, 51_132);
       filter.set(field, { $eq: value ?? null });
     }

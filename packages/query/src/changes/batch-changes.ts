@@ -18,7 +18,7 @@ import {
   rowRange,
   spaceOfRow,
 } from "../database/rows.ts";
-import { readListed } from "../database/space-list.ts";
+import { MOVED_NOW, readListed } from "../database/space-list.ts";
 import { type LoggedChange, Tag } from "./log-rows.ts";
 
 /** Mutations between two looks at the clock. */
@@ -31,6 +31,8 @@ interface Name {
   readonly collection: string;
   readonly space: number | undefined;
   readonly isDropped: boolean;
+  /** Whether the batch that writes the row gives the name another space. */
+  readonly isMoved: boolean;
 }
 
 export interface ReadBatch {
@@ -70,8 +72,9 @@ export async function readBatch(batch: Uint8Array, turns: TurnBudget): Promise<R
 function namesIn(key: Uint8Array, value: Uint8Array): Name[] {
   const parts = decodeKey(keyOfRow(key)) as [string, string, string] | null;
   if (parts === null) return [];
-  const { space, isDropped = false } = readListed({ value, version: 0 });
-  return [{ database: parts[0], collection: parts[2], space, isDropped }];
+  const { space, isDropped = false, movedAt } = readListed({ value, version: MOVED_NOW });
+  const isMoved = movedAt === MOVED_NOW;
+  return [{ database: parts[0], collection: parts[2], space, isDropped, isMoved }];
 }
 
 /**
@@ -133,7 +136,17 @@ export class BatchChanges {
       yield { type: typeOf(change, batch.replaced), ...change };
     }
     yield* this.#dropsAndRenames(batch.names);
+    yield* this.#replacements(batch.names);
     for (const database of batch.dropped) yield { type: "dropDatabase", database, collection: "" };
+  }
+
+  /** `$out` gives its target a space that had no name. Readers see a rename, as those of MongoDB do. */
+  *#replacements(names: readonly Name[]): Iterable<LoggedChange> {
+    for (const { database, collection: to, space, isMoved } of names) {
+      if (!isMoved || space === undefined || database === this.#unlogged) continue;
+      if (!this.#bySpace.has(space))
+        yield { type: "rename", database, collection: `tmp.agg_out.${space}`, to };
+    }
   }
 
   *#dropsAndRenames(names: readonly Name[]): Iterable<LoggedChange> {

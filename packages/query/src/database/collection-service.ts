@@ -7,7 +7,7 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
+import { KvsError, isKvsError, quote, sleep, withoutCode } from "@kvs/env";
 import {
   type Answers,
   CATALOG_OPTIONS,
@@ -16,6 +16,7 @@ import {
   type CreateCollectionOptions,
   type GatewayCollectionOptions,
   type NumberedWrite,
+  type RequestContext,
   type RequestOf,
   type ViewOptions,
   checkCollectionName,
@@ -43,9 +44,13 @@ import {
   readListed,
   whileMoved,
 } from "./space-list.ts";
+import { requireOpen } from "./write-parts.ts";
 
 /** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
 const IN_PLACE_ROWS_MAX = 10_000;
+
+/** How often `replace` looks whether the indexes are built. */
+const BUILD_LOOK_MS = 50;
 
 type Options = CreateCollectionOptions & GatewayCollectionOptions;
 
@@ -60,6 +65,16 @@ interface Found {
 interface Outcome {
   readonly listed?: Listed | undefined;
   readonly entry?: CatalogEntry | undefined;
+  /** The catalog of `MoreChanges.incoming`. */
+  readonly incoming?: CatalogEntry;
+}
+
+/** What a change of names writes besides. */
+interface MoreChanges {
+  /** For the change log. */
+  readonly marks?: readonly Mutation[];
+  /** A space that gets its first name. */
+  readonly incoming?: number;
 }
 
 /** A drop, which may take several commits. */
@@ -71,7 +86,7 @@ interface Removal {
 }
 
 /**
- * Creates, changes, renames and drops the collections of one database.
+ * Creates, changes, renames, replaces and drops the collections of one database.
  *
  * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
  * 2. A drop takes the name from its space and marks the catalog. `CollectionUpkeep` frees the rows afterwards.
@@ -172,6 +187,63 @@ export class CollectionService {
     return whileMoved(() => this.#rewrite([collection, to], decide, number));
   }
 
+  /**
+   * Replaces all documents of a collection at one moment, however many there are. `fill` inserts the new ones into a space
+   * without a name, which has the indexes and rules of the collection. One commit then moves the name there.
+   *
+   * Until that commit the space is stored as dropped, and only `Catalogs.hold` keeps it. So it is freed after any failure,
+   * also by the next leader, and by a program that does not know this method. The feature `COLLECTIONS` must be on.
+   *
+   * @throws {KvsError} `COLLECTION_MOVED` if the indexes or rules have changed meanwhile; `COLLECTION_IS_VIEW`.
+   */
+  async replace(
+    collection: string,
+    fill: (space: number) => Promise<void>,
+    { write, signal }: RequestContext,
+  ): Promise<void> {
+    const { catalogs } = this.#spaces;
+    const before = await this.#entryWithoutBuilds(collection, signal);
+    const indexes: StoredIndex[] = [];
+    for (const index of livingIndexes(before))
+      indexes.push({ ...index, space: await this.#spaces.takeNumber() });
+    const space = await this.#spaces.takeNumber();
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      const { listed, entry } = found!;
+      if (listed.isView === true) throw isView(collection);
+      if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
+      const named = { space, collation: listed.collation, movedAt: MOVED_NOW };
+      return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
+    };
+    catalogs.hold(space, { ...before, indexes });
+    try {
+      await catalogs.change(space, () => droppedEntry({ indexes }));
+      await fill(space);
+      let isReplaced: boolean | undefined;
+      // Each further try means that somebody else has moved the name, so racing callers all come to their turn.
+      while (isReplaced === undefined) {
+        const more = { incoming: space };
+        isReplaced = await this.#rewrite([collection], decide, write, more).catch(unlessMoved);
+      }
+      if (!isReplaced) throw collectionMoved(collection);
+    } finally {
+      catalogs.release(space);
+    }
+  }
+
+  /** Waits for the indexes that are being built: whoever waits for one of them knows it by its space. */
+  async #entryWithoutBuilds(name: string, signal: RequestContext["signal"]): Promise<CatalogEntry> {
+    for (;;) {
+      const space = await this.#spaces.find(this.#database, "collection", name);
+      if (space === undefined) return { indexes: [] };
+      const { entry } = await this.#spaces.catalogs.current(space);
+      if (entry.options?.viewOn !== undefined) throw isView(name);
+      if (!entry.indexes.some(({ state }) => state === "building")) return entry;
+      if (signal?.aborted === true) return entry; // `fill` fails at once
+      requireOpen(this.#rows);
+      await sleep(this.#rows.clock, BUILD_LOOK_MS);
+    }
+  }
+
   /** Drops all of them in one commit, unless it is in place. @returns Whether any was there. */
   async drop(names: readonly string[], number: NumberedWrite | undefined): Promise<boolean> {
     for (const name of names) checkCollectionName(name);
@@ -195,7 +267,7 @@ export class CollectionService {
         : { listed: { ...listed, isDropped: true } };
     };
     const marks = isAll ? this.#droppedMarks() : [];
-    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.number, marks);
+    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.number, { marks });
   }
 
   #droppedMarks(): Mutation[] {
@@ -274,7 +346,7 @@ export class CollectionService {
     names: readonly string[],
     decide: (found: readonly Found[]) => readonly Outcome[],
     number: NumberedWrite | undefined,
-    marks: readonly Mutation[] = [],
+    { marks = [], incoming }: MoreChanges = {},
   ): Promise<boolean> {
     const [database, list] = [this.#database, this.#spaces];
     const keys = names.map((name) => listKey(database, "collection", name));
@@ -292,17 +364,22 @@ export class CollectionService {
       const entries = new Map<number, CatalogEntry>();
       const rows: Mutation[] = [];
       const renamed: string[] = [];
-      for (const [at, { listed, entry }] of decide(found).entries()) {
+      for (const [at, outcome] of decide(found).entries()) {
+        const { listed, entry } = outcome;
+        if (outcome.incoming !== undefined) entries.set(incoming!, outcome.incoming);
         if (entry !== undefined) entries.set(spaces[at]!, entry);
         if (listed === undefined) continue;
         rows.push({ type: "put", key: keys[at]!, value: encodeDocument(listed as DocumentObject) });
         renamed.push(names[at]!);
       }
       if (rows.length > 0) rows.push(...marks);
-      const proposing = (decided: Promise<void>): void => list.forget(database, renamed, decided);
+      const proposing = (decided: Promise<void>): void => {
+        list.forget(database, renamed, decided);
+        if (incoming !== undefined) list.catalogs.release(incoming);
+      };
       return { entries, rows, proposing };
     };
-    const locked = { spaces: spaces.filter((space) => space !== undefined), keys };
+    const locked = { spaces: [...spaces, incoming].filter((space) => space !== undefined), keys };
     return list.catalogs.changeAll(locked, evaluate, number);
   }
 
@@ -361,6 +438,21 @@ async function removing(
 function taken(name: string): Error {
   const message = `there is a collection ${quote(name)}; choose another name, or replace it with dropTarget`;
   return protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
+}
+
+function unlessMoved(error: unknown): undefined {
+  if (!isKvsError(error, "COLLECTION_MOVED")) throw error;
+}
+
+function livingIndexes({ indexes }: CatalogEntry): StoredIndex[] {
+  return indexes.filter(({ state }) => state !== "dropping");
+}
+
+/** All that the documents of a collection have to fit, whatever its spaces are. */
+function rulesOf(entry: CatalogEntry): DocumentValue {
+  const { schema = null, options = {} } = entry;
+  const indexes = livingIndexes(entry).map(({ definition, state }) => [definition, state]);
+  return [schema, options, indexes] as DocumentValue;
 }
 
 function detached({ listed, entry }: Found): Outcome {

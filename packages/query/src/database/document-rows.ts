@@ -67,6 +67,8 @@ export interface DocumentRowsParts {
   readonly spaces: SpaceList;
   readonly bypassesValidation?: boolean;
   readonly part?: PartSize | undefined;
+  /** Where inserts go, whatever collection they name: see `CollectionService.replace`. */
+  readonly unnamedSpace?: number | undefined;
 }
 
 /** The documents of one database, in its collections. */
@@ -80,12 +82,14 @@ export class DocumentRows {
   readonly #database: string;
   readonly #spaces: SpaceList;
   readonly #bypassesValidation: boolean;
+  readonly #unnamedSpace: number | undefined;
   #encoder: ByteWriter | undefined;
 
   constructor(parts: DocumentRowsParts) {
     this.#database = parts.database;
     this.rows = parts.rows;
     this.part = parts.part;
+    this.#unnamedSpace = parts.unnamedSpace;
     this.#spaces = parts.spaces;
     this.catalogs = parts.spaces.catalogs;
     this.#bypassesValidation = parts.bypassesValidation === true;
@@ -105,16 +109,24 @@ export class DocumentRows {
     return new DocumentRows({ ...this.#parts(), part: new PartSize() });
   }
 
+  /** Documents whose inserts fill a space that has no name yet. */
+  inUnnamed(unnamedSpace: number): DocumentRows {
+    return new DocumentRows({ ...this.#parts(), unnamedSpace });
+  }
+
   #parts(): DocumentRowsParts {
     const { database, rows, part } = this;
     const bypassesValidation = this.#bypassesValidation;
-    return { database, rows, spaces: this.#spaces, bypassesValidation, part };
+    const unnamedSpace = this.#unnamedSpace;
+    return { database, rows, spaces: this.#spaces, bypassesValidation, part, unnamedSpace };
   }
 
   /** What `mutationsFor` takes, for the space that `space` gave. */
   target(collection: string, space: number, replaces = false): CollectionRows {
     const { rows, catalogs, part } = this;
-    const requireNamed = (): void => this.#spaces.requireNamed(space, collection);
+    const requireNamed = (): void => {
+      if (space !== this.#unnamedSpace) this.#spaces.requireNamed(space, collection);
+    };
     const bypassesValidation = this.#bypassesValidation;
     const marksReplaced = replaces && this.#spaces.isLogging;
     return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced, part };
@@ -428,7 +440,7 @@ export class DocumentRows {
   }
 
   #ensureSpace(collection: string): number | Promise<number> {
-    return this.#spaces.ensureFor(this.rows, this.#database, collection);
+    return this.#unnamedSpace ?? this.#spaces.ensureFor(this.rows, this.#database, collection);
   }
 
   /** Writes rows none of which is there yet. It has its place when this returns. */

@@ -17,12 +17,14 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
+import { AggregateInto } from "../aggregate/aggregate-into.ts";
 import { type LogKeeper } from "../changes/log-keeper.ts";
 import { type Watchers } from "../changes/watchers.ts";
 import { type IndexService } from "../indexes/index-service.ts";
 import { setSchema } from "../schema/schema-requests.ts";
 import { CollectionService } from "./collection-service.ts";
 import { type EngineParts } from "./database-engine.ts";
+import { DocumentRows } from "./document-rows.ts";
 import { type Expiry } from "./expiry.ts";
 import { KeyRows } from "./key-rows.ts";
 import { LocalTransaction } from "./local-transaction.ts";
@@ -150,6 +152,16 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     { write }: RequestContext,
   ): Promise<boolean> {
     return this.#collections.rename(request, write);
+  }
+
+  override aggregateInto(
+    request: RequestOf<"aggregateInto">,
+    context: RequestContext,
+  ): Promise<boolean> {
+    const { rows, spaces, answers } = this.#parts;
+    const documents = new DocumentRows({ database: this.#name, rows, spaces });
+    const parts = { documents, answers, collections: this.#collections };
+    return new AggregateInto(parts, request, context).run();
   }
 
   override drop({ collection }: RequestOf<"drop">, { write }: RequestContext): Promise<boolean> {

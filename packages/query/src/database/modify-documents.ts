@@ -33,14 +33,12 @@ import { type SessionRow } from "./session-rows.ts";
 import { whileMoved } from "./space-list.ts";
 import { type StoredAnswers } from "./stored-answers.ts";
 import { WriteOperation, wholeBytes } from "./write-operation.ts";
-import { partError, writeInParts } from "./write-parts.ts";
+import { LIST_BYTES, LIST_DOCUMENTS, partError, writeInParts } from "./write-parts.ts";
 import { withScore } from "../text/text-score.ts";
 
 /** Documents that are evaluated together, and their bytes with those of the update. */
 const CHUNK_DOCUMENTS = 256;
 const CHUNK_BYTES: number = 1 << 20;
-/** Documents of one commit, where a write of many takes several. */
-const PART_DOCUMENTS = 1000;
 /** The limit of a document counts its `_id`. A result of this length fits with any, and is copied within a turn. */
 const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** How often a write of any one document looks for another, after others have changed the one that it found. */
@@ -229,7 +227,7 @@ export class ModifyDocuments {
         for (const document of some) {
           keys.push(rowKeyOfId(space, idOf(document))!);
           bytes += document.data.length + (operation.given.content?.length ?? 0);
-          if (keys.length < PART_DOCUMENTS && bytes < CHUNK_BYTES) continue;
+          if (keys.length < LIST_DOCUMENTS && bytes < LIST_BYTES) continue;
           await writeInParts(keys.splice(0), write, means);
           bytes = 0;
         }

@@ -27,7 +27,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Snapshot } from "@kvs/txn";
-import { PipelineResults, aggregateInto } from "../aggregate/aggregate.ts";
+import { PipelineResults } from "../aggregate/aggregate.ts";
 import { checkSchema, readSchema } from "../schema/schema-requests.ts";
 import { withSizes } from "./collection-sizes.ts";
 import { DocumentRows } from "./document-rows.ts";
@@ -217,8 +217,13 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return new PipelineResults(this.#documents, request, context);
   }
 
-  aggregateInto(request: RequestOf<"aggregateInto">, context: RequestContext): Promise<boolean> {
-    return aggregateInto(this.#documents, this.#parts.answers, request, context);
+  /** A database has its own. */
+  async aggregateInto(
+    _request: RequestOf<"aggregateInto">,
+    _context: RequestContext,
+  ): Promise<boolean> {
+    const message = "$out and $merge do not run within a transaction; run the pipeline outside";
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 263 } });
   }
 
   indexes({ collection }: RequestOf<"indexes">): Promise<Answers["indexes"]> {

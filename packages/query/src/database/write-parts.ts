@@ -11,6 +11,9 @@ import { type RequestContext, cutsAfter } from "@kvs/protocol";
 import type { DocumentChange } from "../indexes/index-changes.ts";
 import type { RowAccess } from "./row-access.ts";
 
+/** How many documents are tried as one part at first, and their bytes as they are found. */
+export const LIST_DOCUMENTS = 1000;
+export const LIST_BYTES: number = 1 << 20;
 /** What a part may hold before its last document: documents as they were and as they become, and entries of indexes. */
 const PART_BYTES: number = 4 << 20;
 /** What an entry of an index counts as. A part has room for 32,768 of them. */
@@ -93,7 +96,7 @@ export async function writeInParts<T>(
 }
 
 /** Closing a database waits for the part under way, and not for gigabytes more. */
-function requireOpen(rows: RowAccess): void {
+export function requireOpen(rows: RowAccess): void {
   const call = rows.begin(false);
   rows.end(call);
   if (call.isCounted) return;

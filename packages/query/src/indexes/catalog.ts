@@ -137,6 +137,8 @@ export class Catalogs {
   readonly #seen = new Map<number, Catalog>();
   /** Settles when the change that is proposed is decided. */
   readonly #changing = new Map<number, Promise<void>>();
+  /** See `hold`. */
+  readonly #held = new Map<number, Catalog>();
   #changeCount = 0;
   /** Called after a change of a collection's entry, also if nobody knows whether it took effect. */
   onChanged: ((space: number) => void) | undefined;
@@ -174,6 +176,25 @@ export class Catalogs {
   /** The entry for a change that has locked it. */
   async newest(space: number): Promise<CatalogEntry> {
     return entryOf(await this.#rows.readForWrite(catalogKey(space)));
+  }
+
+  /**
+   * Has writes and the upkeep take this entry for that of a space, whatever is stored. Only this engine knows of it: to
+   * any later one, a space that is stored as dropped is one to be freed.
+   */
+  hold(space: number, entry: CatalogEntry): void {
+    const catalog = new Catalog(space, { value: encodeEntry(entry), version: 0 });
+    catalog.isCurrent = true;
+    this.#held.set(space, catalog);
+  }
+
+  /** Ends `hold`, unless it has ended. The stored entry counts again. */
+  release(space: number): void {
+    const catalog = this.#held.get(space);
+    if (catalog === undefined) return;
+    catalog.isCurrent = false;
+    this.#held.delete(space);
+    if (!this.#changing.has(space)) this.onChanged?.(space);
   }
 
   /** Frees what queries keep of a space that has lost its name. */
@@ -278,6 +299,8 @@ export class Catalogs {
   #load(space: number): Catalog | Promise<Catalog> {
     const changing = this.#changing.get(space);
     if (changing !== undefined) return changing.then(() => this.current(space));
+    const held = this.#held.get(space);
+    if (held !== undefined) return held;
     const found = this.#rows.readForWrite(catalogKey(space));
     if (!(found instanceof Promise)) return this.#makeCurrent(space, found);
     const changeCount = this.#changeCount;
@@ -327,11 +350,11 @@ export function droppedEntry({ indexes }: CatalogEntry): CatalogEntry {
 function mutationOf([space, entry]: [number, CatalogEntry | undefined]): Mutation {
   const key = catalogKey(space);
   if (entry === undefined) return { type: "delete", key };
-  return {
-    type: "put",
-    key,
-    value: encodeDocument(entry as unknown as DocumentObject, ENTRY_LIMITS),
-  };
+  return { type: "put", key, value: encodeEntry(entry) };
+}
+
+function encodeEntry(entry: CatalogEntry): Uint8Array {
+  return encodeDocument(entry as unknown as DocumentObject, ENTRY_LIMITS);
 }
 
 function catalogKey(space: number): Uint8Array {
