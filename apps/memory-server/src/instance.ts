@@ -8,8 +8,8 @@ import { type SeededValues } from "./seeded-values.ts";
 import { type Settings, badOption } from "./settings.ts";
 import { addUser, openNode } from "./single-node.ts";
 
-/** Suites make a database for each test, and do not wait long for a command when they end. */
-const LIMITS = { databasesMax: 10_000, closeGraceMs: 1000 };
+/** Suites do not wait long for a command when they end. */
+const LIMITS = { closeGraceMs: 1000 };
 
 interface Running {
   readonly databases: MemoryDatabases | ReplicatedNode;

@@ -225,6 +225,11 @@ export class Channel extends ManyFields {
     return () => this.#cursorReaders.delete(call);
   }
 
+  /** Whether a cursor on it is still to be read or closed. */
+  get hasCursors(): boolean {
+    return this.#cursorReaders.size > 0;
+  }
+
   /** Records that a request has succeeded on this channel. */
   prove(): void {
     this.#isProven = true;

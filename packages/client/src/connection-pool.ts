@@ -15,6 +15,9 @@ import { type Dialer } from "./dialer.ts";
 import { backoffMs, seekDelayMs } from "./retry-policy.ts";
 import { type Topology, isSame } from "./topology.ts";
 
+/** How long a retired channel without cursors stays open for its transactions. */
+const RETIRED_MS = 60_000;
+
 export interface PoolHandlers extends Omit<ChannelHandlers, "draining"> {
   /** There is a channel to send on. */
   readonly opened: () => void;
@@ -148,7 +151,8 @@ export class ConnectionPool {
       if (!channel.isAlive) this.#retired.delete(channel);
       channel.sweep(nowMs);
       // A channel on which no request succeeded has no cursors or transactions.
-      const isOver = !channel.isProven || nowMs - sinceMs > CURSOR_IDLE_MS;
+      const keptMs = channel.hasCursors ? CURSOR_IDLE_MS : RETIRED_MS;
+      const isOver = !channel.isProven || nowMs - sinceMs > keptMs;
       if (isOver && !this.#handlers.isBusy(channel)) channel.close();
     }
   }

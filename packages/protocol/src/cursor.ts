@@ -43,7 +43,7 @@ export type Hint =
  * The documents that a query finds, as of the moment of the first step. Use it once: as an async
  * iterable, or through one of the methods; a second use is `BAD_OPTION`.
  *
- * On a server, a cursor fails with `CURSOR_EXPIRED` after an idle minute, and with `CONNECTION_LOST` if its connection
+ * On a server, a cursor fails with `CURSOR_EXPIRED` after 30 idle minutes, and with `CONNECTION_LOST` if its connection
  * breaks. Leaving the loop releases its resources.
  */
 export interface Cursor<T> extends AsyncIterable<T> {

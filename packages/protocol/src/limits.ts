@@ -50,8 +50,8 @@ export const CURSOR_BATCH_DEFAULT = 500;
 export const CURSOR_BATCH_BYTES: number = 1 << 20;
 /** Open cursors of one connection: each pins old versions. */
 export const CURSORS_MAX = 100;
-/** The server closes a cursor that is idle for this long. */
-export const CURSOR_IDLE_MS = 60_000;
+/** The server closes a cursor that is idle for this long, as MongoDB closes that of a driver. */
+export const CURSOR_IDLE_MS = 1_800_000;
 
 /** Open transactions of one connection: each holds locks, and its writes in memory. */
 export const TRANSACTIONS_MAX = 1000;

@@ -22,7 +22,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `SESSION_EXPIRED`: the cluster has forgotten the session of a write, or a write that is so old. With the outcome
  *   `none` the write had no effect, and can be repeated in a new session; otherwise read the data before you repeat it.
  * - `DEADLINE_EXCEEDED`: the request was not answered in time; the outcome says whether it may have taken effect.
- * - `CURSOR_EXPIRED`: the cursor was idle for 60 s, or is closed; begin again.
+ * - `CURSOR_EXPIRED`: the cursor was idle for too long, as a rule 30 minutes, or is closed; begin again.
  * - `TOO_MANY_CURSORS` (retryable): the connection has 100 cursors open; end some, for example by leaving their loops.
  * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 transactions open; commit some, or roll them back.
  * - `BATCH_TOO_LARGE`: a request has too many operations or documents; split it.

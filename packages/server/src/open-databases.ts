@@ -1,6 +1,9 @@
 import { type DatabaseProvider, type HostedDatabase } from "@kvs/protocol";
 import { serverError } from "./server-error.ts";
 
+/** An open database takes some kilobytes, and a suite of tests may use thousands once each. */
+const UNUSED_MAX = 1000;
+
 interface Entry {
   readonly opening: Promise<HostedDatabase>;
   leases: number;
@@ -17,13 +20,15 @@ export interface DatabaseLease {
  * The open databases, each shared by all of its connections.
  *
  * 1. A database stays open when its last connection goes: the next one comes soon.
- * 2. At the limit, the oldest unused database is closed for the new one.
+ * 2. The database that has been unused for the longest is closed for a new one: at the limit, and beyond `UNUSED_MAX`.
  * 3. A failure to open is not cached: the next request tries again.
  */
 export class OpenDatabases {
   readonly #provider: DatabaseProvider;
   readonly #limit: number;
   readonly #entries = new Map<string, Entry>();
+  /** The names of the entries without leases, the longest unused first. */
+  readonly #unused = new Set<string>();
   /** Databases being closed, by name: each is opened again only afterwards. */
   readonly #closing = new Map<string, Promise<void>>();
 
@@ -44,10 +49,13 @@ export class OpenDatabases {
    */
   async acquire(name: string): Promise<DatabaseLease> {
     const entry = this.#entries.get(name) ?? this.#add(name);
-    entry.leases++;
+    if (entry.leases++ === 0) this.#unused.delete(name);
+    const release = (): void => {
+      if (--entry.leases === 0 && this.#entries.get(name) === entry) this.#unused.add(name);
+    };
     try {
       const database = await entry.opening;
-      return { database, release: () => void entry.leases-- };
+      return { database, release };
     } catch (error) {
       if (this.#entries.get(name) === entry) this.#entries.delete(name);
       throw error;
@@ -61,7 +69,7 @@ export class OpenDatabases {
   }
 
   #add(name: string): Entry {
-    if (this.#entries.size >= this.#limit) this.#closeUnused();
+    if (this.#entries.size >= this.#limit || this.#unused.size >= UNUSED_MAX) this.#closeUnused();
     const entry = { opening: this.#open(name), leases: 0 };
     this.#entries.set(name, entry);
     return entry;
@@ -73,15 +81,12 @@ export class OpenDatabases {
   }
 
   #closeUnused(): void {
-    for (const [name, { leases }] of this.#entries) {
-      if (leases > 0) continue;
-      this.#close(name);
-      return;
-    }
+    const [oldest] = this.#unused;
+    if (oldest !== undefined) return this.#close(oldest);
     throw serverError(
       "TOO_MANY_DATABASES",
       `${this.#limit} databases are in use, as many as the server may hold open; ` +
-        "use fewer at once, or raise the limit",
+        "close connections, cursors or transactions in some of them",
       { retryable: true, details: { databasesMax: this.#limit } },
     );
   }
@@ -89,6 +94,7 @@ export class OpenDatabases {
   #close(name: string): void {
     const { opening } = this.#entries.get(name)!;
     this.#entries.delete(name);
+    this.#unused.delete(name);
     const closed = opening
       .then(
         (database) => database.close(),

@@ -80,7 +80,7 @@ export interface PeerDoor {
 export interface ServerLimits {
   /** Connections at once. Default: 10,000. */
   readonly connectionsMax: number;
-  /** Databases open at once. Default: 100. */
+  /** Databases open at once. Default: 50,000, more than all connections and a gateway's cursors can keep in use. */
   readonly databasesMax: number;
   /** Bytes of one frame. Default: 64 MiB + 64 KiB, one largest batch. */
   readonly frameBytesMax: number;
@@ -97,7 +97,7 @@ export interface ServerLimits {
   readonly bytesMax: number;
   /** Open cursors of one connection. Default: 100. */
   readonly cursorsMax: number;
-  /** A cursor not stepped for so long is closed. Default: 60,000. */
+  /** A cursor not stepped for so long is closed. Default: 1,800,000. */
   readonly cursorIdleMs: number;
   /** Open transactions of one connection. Default: 1000. */
   readonly transactionsMax: number;
@@ -120,7 +120,7 @@ export interface ServerLimits {
 /** The limits where the options name none. */
 export const DEFAULT_LIMITS: ServerLimits = {
   connectionsMax: 10_000,
-  databasesMax: 100,
+  databasesMax: 50_000,
   frameBytesMax: FRAME_BYTES_MAX,
   connectionRequestsMax: 4096,
   connectionBytesMax: 64 << 20,

@@ -64,31 +64,68 @@ test("a step ends with the item that reaches a mebibyte", async () => {
   });
 });
 
+/** Sends only heartbeats for so long. */
+async function idle({ sleep }: World, client: Peer, ms: number): Promise<void> {
+  for (let waited = 0; waited < ms; waited += 20_000) {
+    await sleep(20_000);
+    await client.fields(RequestCode.PING);
+  }
+}
+
 /** A cursor that nobody steps for `ms`, and what a step then comes to. */
 async function stepAfter(ms: number): Promise<DocumentValue | undefined> {
   let code: DocumentValue | undefined;
-  await withServer({}, async ({ peer, sleep, metric }) => {
-    const client = await peer();
+  await withServer({}, async (world) => {
+    const client = await world.peer();
     await fill(client, 10);
     const [cursor] = await openScan(client, 1);
-    expect(metric("kvs_cursors")).toBe(1);
-    for (let waited = 0; waited < ms; waited += 20_000) {
-      await sleep(20_000);
-      await client.fields(RequestCode.PING);
-    }
+    expect(world.metric("kvs_cursors")).toBe(1);
+    await idle(world, client, ms);
     const answer = await client.ask(RequestCode.CURSOR_NEXT, cursor, 1);
     code = answer[1] === 0 ? undefined : answer[2];
   });
   return code;
 }
 
-test("a cursor that is not stepped for a minute expires", async () => {
-  expect(await stepAfter(40_000)).toBeUndefined();
-  expect(await stepAfter(80_000)).toBe("CURSOR_EXPIRED");
+test("a cursor that is not stepped for half an hour expires", async () => {
+  expect(await stepAfter(1_780_000)).toBeUndefined();
+  expect(await stepAfter(1_820_000)).toBe("CURSOR_EXPIRED");
+});
+
+test("a copy expires after a minute, because the store keeps its log for it", async () => {
+  await withServer({}, async (world) => {
+    const client = await world.peer();
+    await fill(client, 10);
+    await client.fields(RequestCode.COPY, 1);
+
+    await idle(world, client, 40_000);
+    const before = world.metric("kvs_cursors");
+    await idle(world, client, 40_000);
+
+    expect([before, world.metric("kvs_cursors")]).toEqual([1, 0]);
+  });
+});
+
+test("a connection at its limit loses the cursor that has been idle longest, after a minute", async () => {
+  await withServer({ server: { limits: { cursorsMax: 2 } } }, async (world) => {
+    const client = await world.peer();
+    await fill(client, 10);
+    const [[read], [abandoned]] = [await openScan(client, 1), await openScan(client, 1)];
+    await next(client, read, 1);
+
+    await idle(world, client, 40_000);
+    const refused = await client.ask(RequestCode.SCAN, null, null, 0, null, 1);
+    await idle(world, client, 40_000);
+    await openScan(client, 1);
+
+    expect(refused[2]).toBe("TOO_MANY_CURSORS");
+    expect(await next(client, read, 1)).toEqual([read, 1]);
+    expect((await client.ask(RequestCode.CURSOR_NEXT, abandoned, 1))[2]).toBe("CURSOR_EXPIRED");
+  });
 });
 
 test("a cursor that is stepped now and then lives on", async () => {
-  await withServer({}, async ({ peer, sleep }) => {
+  await withServer({ server: { limits: { cursorIdleMs: 60_000 } } }, async ({ peer, sleep }) => {
     const client = await peer();
     await fill(client, 10);
     const [cursor] = await openScan(client, 1);

@@ -16,10 +16,11 @@ export const mutants = [
     id: "server.no-cursor-expiry",
     breaks: "cursors live as long as their connection",
     file: "packages/server/src/connection/cursor-table.ts",
-    find: "nowMs - cursor.lastUsedMs < this.#options.idleMs",
+    find: "nowMs - cursor.lastUsedMs < idleMs",
     replace: "true",
     tests: {
-      "packages/server/test/cursors.test.ts": "a cursor that is not stepped for a minute expires",
+      "packages/server/test/cursors.test.ts":
+        "a cursor that is not stepped for half an hour expires",
     },
   },
   {

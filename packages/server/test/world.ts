@@ -90,8 +90,8 @@ export async function withServer(
       isDone = true;
     },
   });
-  await simulation.run({ until: () => isDone, untilMs: 600_000 });
-  if (!isDone) throw new Error("the body did not end within ten virtual minutes");
+  await simulation.run({ until: () => isDone, untilMs: 3_600_000 });
+  if (!isDone) throw new Error("the body did not end within a virtual hour");
   return simulation;
 }
 

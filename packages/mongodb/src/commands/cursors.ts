@@ -2,21 +2,15 @@
  * Results that a driver fetches in batches.
  *
  * 1. A cursor serves any connection of its owner. To everybody else it does not exist.
- * 2. It ends with its last document, an error, `killCursors`, its transaction, its database, the gateway, or after
- *    `IDLE_MS`. It also ends if a connection closes while a batch is made for it, since that batch is lost.
+ * 2. It ends with its last document, an error, `killCursors`, its transaction, its database or the gateway; when its time
+ *    is over (cursor-lifetimes.ts); and to make room for others (cursor-limits.ts). It also ends if a connection closes
+ *    while a batch is made for it, since that batch is lost.
  * 3. A cursor that was ended early fails. It never passes for complete.
  * 4. A batch counts as request memory while it grows. Once that is short, it ends at the size of KVS's own batches. A
  *    single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
-import {
-  type CancelSignal,
-  type Environment,
-  FreshMap,
-  type Timer,
-  TurnBudget,
-  scheduleUpkeep,
-} from "@kvs/env";
+import { type CancelSignal, type Environment, FreshMap, TurnBudget } from "@kvs/env";
 import {
   type Batch,
   type Batches,
@@ -28,21 +22,13 @@ import {
 import type { Command, Reply, Scope } from "../command.ts";
 import { type BsonDocument, SLICE_BYTES } from "../wire/bson-writer.ts";
 import { foundInTurns } from "../wire/bson.ts";
+import { CURSOR_IDLE_MS, CursorLifetimes } from "./cursor-lifetimes.ts";
+import { type BoundedCursor, CursorLimits } from "./cursor-limits.ts";
 import { mongoError } from "./errors.ts";
 import { membersOf } from "./members.ts";
 
 /** As in MongoDB. */
 const FIRST_BATCH_DOCUMENTS = 101;
-const IDLE_MS = 600_000;
-/** With `noCursorTimeout`. MongoDB, too, ends such a cursor with its idle session. */
-const LONG_IDLE_MS = 1_800_000;
-/** Each pins old versions of documents. One owner cannot take all. */
-const CURSORS_MAX = 10_000;
-const OWNER_CURSORS_MAX = 1000;
-/** What the cursors of an owner may have read ahead. As request memory, idle cursors would make everybody wait. */
-const OWNER_AHEAD_BYTES_MAX: number = 256 << 20;
-/** On a small server the bound is half of the request memory, but it has room for two of the longest documents. */
-const OWNER_AHEAD_BYTES_MIN: number = 2 * DOCUMENT_MAX_BYTES;
 /** What an element of an array takes beside its value: its type and its index. */
 const ELEMENT_BYTES = 10;
 
@@ -52,6 +38,7 @@ export interface CursorOptions {
   /** Documents of the first batch. */
   readonly batchSize?: number | undefined;
   readonly isSingleBatch?: boolean | undefined;
+  /** `noCursorTimeout`. */
   readonly isLongLived?: boolean | undefined;
   /** Its batches, if it is a change stream. */
   readonly stream?: Stream;
@@ -67,16 +54,26 @@ export interface Stream extends Batches<FoundDocument> {
 
 /** The cursors of one gateway. */
 export class Cursors {
+  readonly lifetimes: CursorLifetimes;
+  readonly #limits: CursorLimits;
   readonly #environment: Environment;
   readonly #open = new FreshMap<bigint, Cursor>();
   #isClosed = false;
 
-  constructor(environment: Environment) {
+  /** @param idleMs How long a cursor without a session may be idle. */
+  constructor(environment: Environment, idleMs: () => number = () => CURSOR_IDLE_MS) {
     this.#environment = environment;
+    this.lifetimes = new CursorLifetimes(environment.clock, idleMs);
+    this.#limits = new CursorLimits(environment);
   }
 
   get count(): number {
     return this.#open.size;
+  }
+
+  /** Those that the gateway has ended because they were idle: for too long, or when others needed their room. */
+  get timedOutCount(): number {
+    return this.lifetimes.expiredCount + this.#limits.evictedCount;
   }
 
   /**
@@ -92,12 +89,16 @@ export class Cursors {
   ): Promise<Reply> {
     const batches = await begin({ ...scope.context, deadlineMs: undefined, signal: undefined });
     const id = this.#newId();
-    const cursor = new Cursor(this.#environment, batches, {
+    const cursor: Cursor = new Cursor(this.#environment, batches, {
       ...options,
       owner: command.owner,
       database: command.database,
       transactionEnd: scope.transactionEnd,
-      onEnd: () => this.#open.delete(id),
+      limits: this.#limits,
+      onEnd: () => {
+        this.#open.delete(id);
+        this.lifetimes.remove(cursor);
+      },
     });
     this.#open.set(id, cursor);
     if (this.#isClosed) void cursor.end();
@@ -106,14 +107,10 @@ export class Cursors {
       command.signal,
     );
     const isLast = cursor.isComplete || options.isSingleBatch === true;
-    if (isLast) await cursor.end();
-    if (!cursor.isEnded && this.#isOverLimit(command.owner)) {
-      await cursor.end();
-      const message = "too many cursors are open; read them to their end, or close them";
-      throw mongoError("TemporarilyUnavailable", message);
+    if (!cursor.isEnded) {
+      cursor.release = scope.keep();
+      this.lifetimes.add(cursor, command, options.isLongLived === true);
     }
-    if (this.#holdsTooMuch(cursor)) await refuseMemory(cursor);
-    if (!cursor.isEnded) cursor.release = scope.keep();
     const postBatchResumeToken = options.stream?.resumeToken;
     return {
       cursor: { firstBatch, postBatchResumeToken, id: isLast ? 0n : id, ns: options.namespace },
@@ -126,7 +123,7 @@ export class Cursors {
     const ns = `${command.database}.${members.text("collection") ?? members.missing("collection")}`;
     const batchSize = members.integer("batchSize") ?? 0;
     const cursor = this.#owned(id, command);
-    if (cursor === undefined) throw mongoError("CursorNotFound", `cursor id ${id} not found`);
+    if (cursor === undefined) throw notFound(id);
     const { namespace, transactionEnd, stream } = cursor.facts;
     if (namespace !== ns)
       throw mongoError("Unauthorized", `cursor ${id} belongs to ${namespace}, not to ${ns}`);
@@ -137,7 +134,7 @@ export class Cursors {
     if (cursor.isBusy) throw mongoError("CursorInUse", `cursor id ${id} is already in use`);
     stream?.waitFor(members.integer("maxTimeMS"));
     const nextBatch = await cursor.next(batchSize === 0 ? Infinity : batchSize, command.signal);
-    if (this.#holdsTooMuch(cursor)) await refuseMemory(cursor);
+    this.lifetimes.noteBatch(cursor);
     const postBatchResumeToken = stream?.resumeToken;
     return { cursor: { nextBatch, postBatchResumeToken, id: cursor.isComplete ? 0n : id, ns } };
   }
@@ -194,21 +191,6 @@ export class Cursors {
     return cursor?.facts.owner === owner ? cursor : undefined;
   }
 
-  #isOverLimit(owner: string): boolean {
-    if (this.#open.size <= OWNER_CURSORS_MAX) return false;
-    const owned = [...this.#open.values()].filter(({ facts }) => facts.owner === owner);
-    return this.#open.size > CURSORS_MAX || owned.length > OWNER_CURSORS_MAX;
-  }
-
-  /** A cursor within its own share always passes. */
-  #holdsTooMuch({ aheadBytes, isEnded, facts: { owner } }: Cursor): boolean {
-    const halfBytes = (this.#environment.memory?.limitBytes ?? Infinity) / 2;
-    const bytesMax = Math.min(OWNER_AHEAD_BYTES_MAX, Math.max(OWNER_AHEAD_BYTES_MIN, halfBytes));
-    if (isEnded || aheadBytes <= bytesMax / OWNER_CURSORS_MAX) return false;
-    const owned = [...this.#open.values()].filter(({ facts }) => facts.owner === owner);
-    return owned.reduce((bytes, each) => bytes + each.aheadBytes, 0) > bytesMax;
-  }
-
   /** From 2^62 on: a driver makes a smaller long a number, and may send that back as another type. */
   #newId(): bigint {
     const { random } = this.#environment;
@@ -219,10 +201,9 @@ export class Cursors {
   }
 }
 
-async function refuseMemory(cursor: Cursor): Promise<never> {
-  await cursor.end();
-  const message = "the open cursors of this account hold too many long documents; close some";
-  throw mongoError("ExceededMemoryLimit", message);
+function notFound(id: bigint): Error {
+  const reasons = "it has ended, was idle for too long, or has made room for newer cursors";
+  return mongoError("CursorNotFound", `cursor id ${id} not found: ${reasons}; begin again`);
 }
 
 function killed(): Error {
@@ -238,10 +219,11 @@ interface CursorFacts extends CursorOptions {
   readonly owner: string;
   readonly database: string;
   readonly transactionEnd: CancelSignal | undefined;
+  readonly limits: CursorLimits;
   readonly onEnd: () => void;
 }
 
-class Cursor {
+class Cursor implements BoundedCursor {
   readonly facts: CursorFacts;
   isBusy = false;
   isEnded = false;
@@ -258,7 +240,6 @@ class Cursor {
   #batchBytes = 0;
   /** What a long document of the latest step is charged with. */
   #stepBytes = 0;
-  #idle: Timer | undefined;
   #isDropped = false;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
@@ -268,6 +249,10 @@ class Cursor {
     facts.transactionEnd?.addEventListener("abort", this.#stop);
   }
 
+  get owner(): string {
+    return this.facts.owner;
+  }
+
   /** Whether all its documents were given out. */
   get isComplete(): boolean {
     return this.#step.isEnd && this.#used === this.#step.items.length;
@@ -275,7 +260,6 @@ class Cursor {
 
   /** At most `count` documents and 16 MB. @param lost Set if nobody receives them. */
   async next(count: number, lost: CancelSignal): Promise<BsonDocument[]> {
-    this.#idle?.cancel();
     this.isBusy = true;
     lost.addEventListener("abort", this.#stop);
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
@@ -283,11 +267,8 @@ class Cursor {
       if (this.#isDropped) throw mongoError("QueryPlanKilled", "the database was dropped");
       const batch = await (this.facts.stream ? this.#takeStep(count) : this.#fill(count));
       this.#keepUnused();
-      if (this.isComplete) await this.end();
-      if (!this.isEnded) {
-        const idleMs = this.facts.isLongLived === true ? LONG_IDLE_MS : IDLE_MS;
-        this.#idle = scheduleUpkeep(this.#environment.clock, idleMs, this.#stop);
-      }
+      if (this.isComplete || this.facts.isSingleBatch === true) await this.end();
+      if (!this.isEnded) await this.facts.limits.keep(this);
       return batch;
     } catch (error) {
       await this.end();
@@ -304,7 +285,7 @@ class Cursor {
   async end(): Promise<void> {
     if (this.isEnded) return;
     this.isEnded = true;
-    this.#idle?.cancel();
+    this.facts.limits.remove(this);
     this.facts.transactionEnd?.removeEventListener("abort", this.#stop);
     this.facts.onEnd();
     await this.#batches.close();
@@ -317,6 +298,7 @@ class Cursor {
     const { release } = this;
     [this.release, this.#isDropped] = [undefined, true];
     [this.#step, this.#used, this.aheadBytes] = [{ items: [], isEnd: false }, 0, 0];
+    this.facts.limits.note(this);
     await this.#batches.close();
     release?.();
   }
@@ -365,22 +347,26 @@ class Cursor {
 
   /** Returns false, and reads nothing, if a batch that has `length` of `count` documents must end here. */
   async #readStep(count: number, length: number): Promise<boolean> {
-    this.#chargeStep(0);
-    if (length > 1 && this.#mustEndBatch()) return false;
+    // The BSON of the last step counts as the batch by now. The engine holds its documents until it has read the next.
+    this.#chargeStep(this.#stepBytes / 2);
+    // A single batch of one document, as that of `findOne`, is never refused: only its end is still to be read.
+    const lengthMin = this.facts.isSingleBatch === true ? 2 : 1;
+    if (length >= lengthMin && this.#mustEndBatch()) return false;
     const wanted = Math.min(count - length + 1, CURSOR_BATCH_DEFAULT);
     this.#step = await this.#batches.next(wanted, CURSOR_BATCH_BYTES);
     this.#used = 0;
     // Only the last document of a step can be long. Its conversion takes many turns, and as much memory again.
     const lastBytes = this.#step.items.at(-1)?.data.length ?? 0;
-    if (lastBytes >= CURSOR_BATCH_BYTES) this.#chargeStep(2 * lastBytes);
+    this.#chargeStep(lastBytes >= CURSOR_BATCH_BYTES ? 2 * lastBytes : 0);
     if (!this.#step.isEnd) await TurnBudget.of(this.#environment.clock).wait();
     return true;
   }
 
   #chargeStep(bytes: number): void {
     const { memory } = this.#environment;
-    if (this.#stepBytes > 0) memory?.give(this.#stepBytes);
-    memory?.charge((this.#stepBytes = bytes));
+    const before = this.#stepBytes;
+    memory?.charge((this.#stepBytes = bytes)); // first, or those who wait would be let in between
+    if (before > 0) memory?.give(before);
   }
 
   #keepUnused(): void {

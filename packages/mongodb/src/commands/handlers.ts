@@ -151,7 +151,10 @@ export class Handlers {
         this.status.answer(command, {
           topology: topology(),
           connections: options.connections?.(),
-          cursors: { open: { total: BigInt(cursors.count) } },
+          cursors: {
+            timedOut: BigInt(cursors.timedOutCount),
+            open: { total: BigInt(cursors.count) },
+          },
         }),
     });
   }

@@ -2,7 +2,7 @@
  * Runs each command in the session that it names: alone, as a write that may be repeated, or within a transaction.
  *
  * A session needs no beginning. What it has written last is a row of the store, which the engine keeps with the write
- * (see `RequestContext.retryable`). Only transactions and snapshots take memory here.
+ * (see `RequestContext.retryable`). Only transactions, snapshots and cursors take memory here.
  */
 import { UUID } from "@kvs/codec";
 import { CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
@@ -15,6 +15,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { SESSION_IDLE_MINUTES } from "../commands/cursor-lifetimes.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";
 import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
 import { membersOf } from "../commands/members.ts";
@@ -29,7 +30,6 @@ import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts"
 import { Snapshots } from "./snapshots.ts";
 import { type Isolation, Transactions } from "./transactions.ts";
 
-const TIMEOUT_MINUTES = 30;
 /** As in MongoDB, and the longest delay of a timer. */
 const TIME_MS_MAX: number = 2 ** 31 - 1;
 
@@ -70,6 +70,7 @@ export class Sessions {
   /** The whole answer, with `ok`. It rejects only for a bug. */
   async run(command: Command): Promise<Reply> {
     let reply: Reply;
+    this.#handlers.cursors.lifetimes.noteCommand(command);
     try {
       const unmet = writeConcernError(command, this.#cluster());
       reply = { ...(await this.#dispatch(command)), writeConcernError: unmet, ok: 1 };
@@ -191,16 +192,20 @@ export class Sessions {
     const { random, clock } = this.#environment;
     if (name === "startSession") {
       const id = new UUID(random.fill(new Uint8Array(16)));
-      return { id: { id }, timeoutMinutes: TIMEOUT_MINUTES };
+      return { id: { id }, timeoutMinutes: SESSION_IDLE_MINUTES };
     }
     const named = body.list(name);
     if (named === undefined) throw mongoError("TypeMismatch", `${name} takes an array`);
     if (name === "killAllSessions" && named.length > 0)
       throw unsupported("killAllSessions for named users", "an empty list kills the caller's own");
-    if (name.startsWith("kill") && named.length === 0) await this.#transactions.abortAll(owner);
+    const { lifetimes } = this.#handlers.cursors;
+    if (name.startsWith("kill") && named.length === 0)
+      await Promise.all([this.#transactions.abortAll(owner), lifetimes.endSessionsOf(owner)]);
     for (const lsid of named) {
       const session = sessionOf(lsid, owner);
-      if (name !== "refreshSessions") await this.#transactions.endSession(session);
+      if (name === "refreshSessions") lifetimes.refreshSession(session);
+      else
+        await Promise.all([this.#transactions.endSession(session), lifetimes.endSession(session)]);
       await TurnBudget.of(clock).wait();
     }
     return {};

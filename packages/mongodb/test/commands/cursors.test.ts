@@ -1,6 +1,7 @@
 import { type DocumentValue, encodeDocument } from "@kvs/codec";
 import { CancelSource, type Environment, MemoryBudget, createRandom } from "@kvs/env";
 import type { Batches, FoundDocument } from "@kvs/protocol";
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { Command, Reply, Scope } from "../../src/command.ts";
 import { Cursors, batchesOf } from "../../src/commands/cursors.ts";
@@ -15,21 +16,34 @@ interface Page {
 /** Cursors on a clock whose timers the test fires. */
 class Fixture {
   readonly timers = new Map<() => void, number>();
-  readonly memory = new MemoryBudget(64 << 20);
-  readonly cursors = new Cursors({
-    memory: this.memory,
-    random: createRandom(1),
-    clock: {
-      monotonicMs: () => 0,
-      defer: () => undefined,
-      schedule: (delayMs: number, action: () => void) => {
-        this.timers.set(action, delayMs);
-        return { cancel: () => this.timers.delete(action) };
-      },
-    },
-  } as unknown as Environment);
+  readonly memory: MemoryBudget;
+  readonly cursors: Cursors;
+  nowMs = 0;
   /** Open answers of the database, and uses of it. */
   held = 0;
+
+  constructor(memoryBytes = 64 << 20) {
+    this.memory = new MemoryBudget(memoryBytes);
+    const clock = {
+      monotonicMs: () => this.nowMs,
+      defer: (action: () => void) => queueMicrotask(action),
+      schedule: (delayMs: number, action: () => void) => {
+        this.timers.set(action, this.nowMs + delayMs);
+        return { cancel: () => this.timers.delete(action) };
+      },
+    };
+    const environment = { memory: this.memory, random: createRandom(1), clock };
+    this.cursors = new Cursors(environment as unknown as Environment);
+  }
+
+  /** Lets what has begun come to its next wait, then moves the clock and fires the timers that are due. */
+  async advance(ms: number): Promise<void> {
+    await setImmediate();
+    this.nowMs += ms;
+    for (const [action, dueMs] of this.timers) {
+      if (dueMs <= this.nowMs && this.timers.delete(action)) action();
+    }
+  }
 
   async start(
     batches: Batches<FoundDocument>,
@@ -135,22 +149,66 @@ test("a long single batch is refused while others hold the memory", async () => 
   expect(fixture.memory.usedBytes).toBe(fixture.memory.limitBytes);
 });
 
-test("what the cursors of an owner have read ahead is bounded by half of the memory", async () => {
+test("no document is read ahead of a long one while others wait for memory", async () => {
+  const fixture = new Fixture();
+  const source = documents(3, "x".repeat(2 << 20));
+  let stepCount = 0;
+  const next: Batches<FoundDocument>["next"] = () => (stepCount++, source.next(1, 1));
+  fixture.memory.charge(1);
+  void fixture.memory.take(fixture.memory.limitBytes);
+
+  const first = await fixture.start({ ...source, next });
+
+  expect([first.firstBatch.length, stepCount]).toEqual([1, 1]);
+});
+
+test("what cursors have read ahead counts as request memory, and takes at most half of it", async () => {
   const fixture = new Fixture();
   const [short, long] = [{}, { text: "x".repeat(15 << 20) }].map((each) => ({
     data: encodeDocument(each),
   }));
-  const start = (owner: string, ...items: FoundDocument[]): Promise<Page> =>
-    fixture.start(batchesOf(items), { owner, batchSize: 0 });
-  const { id } = await start("ada", short!, long!);
-  for (let count = 0; count < 2; count++) await start("ada", long!);
+  const start = (...items: FoundDocument[]): Promise<Page> =>
+    fixture.start(batchesOf(items), { batchSize: 0 });
+  const { id } = await start(short!, long!);
+  for (let count = 0; count < 2; count++) await start(long!);
   const body = command({ getMore: id, collection: "c", batchSize: 1 }).body;
 
-  const refusals = [await start("ada", long!).catch(nameOf), await fixture.more(id, { body })];
-  await start("bob", long!);
+  const refusals = [await start(long!).catch(nameOf), await fixture.more(id, { body })];
 
   expect(refusals).toEqual(["ExceededMemoryLimit", "ExceededMemoryLimit"]);
-  expect([fixture.cursors.count, fixture.held]).toEqual([3, 6]);
+  expect([fixture.cursors.count, fixture.held, fixture.memory.usedBytes >> 20]).toEqual([2, 4, 30]);
+});
+
+test("the account that holds the most memory loses a cursor to another at once", async () => {
+  const fixture = new Fixture();
+  const start = (owner: string, mebibytes: number): Promise<Page> =>
+    fixture.start(documents(1, "x".repeat(mebibytes << 20)), { owner, batchSize: 0 });
+  const pages = [await start("eve", 1), await start("ada", 15), await start("ada", 15)];
+
+  pages.push(await start("bob", 10));
+
+  const outcomes = [];
+  for (const [at, owner] of ["eve", "ada", "ada", "bob"].entries())
+    outcomes.push(await fixture.more(pages[at]!.id, { owner }));
+  expect(outcomes).toMatchObject([{ id: 0n }, "CursorNotFound", { id: 0n }, { id: 0n }]);
+});
+
+test("a cursor that finds no room waits until the longest idle one counts as abandoned", async () => {
+  const fixture = new Fixture();
+  const start = (mebibytes: number): Promise<Page> =>
+    fixture.start(documents(1, "x".repeat(mebibytes << 20)), { batchSize: 0 });
+  const abandoned = await start(15);
+  await fixture.advance(1000);
+  const younger = await start(15);
+
+  const starting = start(3);
+  await fixture.advance(3999);
+  const early = await Promise.race([starting, setImmediate("waiting")]);
+  await fixture.advance(1);
+
+  expect([early, await fixture.more((await starting).id)]).toMatchObject(["waiting", { id: 0n }]);
+  expect(await fixture.more(abandoned.id)).toBe("CursorNotFound");
+  expect(await fixture.more(younger.id)).toMatchObject({ id: 0n });
 });
 
 test("the documents behind a projection count as read ahead", async () => {
@@ -191,15 +249,14 @@ test.each(["idle", "killed", "transaction", "closed"])(
       batchSize: 0,
       transactionEnd: transaction.signal,
     });
-    const [[expire, idleMs] = []] = fixture.timers;
 
-    if (how === "idle") expire!();
+    if (how === "idle") await fixture.advance(600_000);
     if (how === "killed") await fixture.cursors.kill(command({ killCursors: "c", cursors: [id] }));
     if (how === "transaction") transaction.cancel();
     if (how === "closed") await fixture.cursors.close();
 
     expect(await fixture.more(id, { transactionEnd: transaction.signal })).toBe("CursorNotFound");
-    expect([idleMs, fixture.held, fixture.timers.size]).toEqual([600_000, 0, 0]);
+    expect([fixture.held, fixture.timers.size, fixture.memory.usedBytes]).toEqual([0, 0, 0]);
   },
 );
 
@@ -219,14 +276,20 @@ test("a cursor serves one command at a time, and fails if that one's connection 
   expect([second, await reading, fixture.held]).toEqual(["CursorInUse", "CursorKilled", 0]);
 });
 
-test("an owner with 1000 cursors gets whole answers, and no further cursor", async () => {
-  const fixture = new Fixture();
-  for (let count = 0; count < 1000; count++) await fixture.start(documents(1), { batchSize: 0 });
+test("20,000 cursors stay open, and the next one takes the place of the longest idle", async () => {
+  const fixture = new Fixture(1 << 30);
+  const start = async (): Promise<bigint> =>
+    (await fixture.start(documents(3), { batchSize: 0 })).id;
+  const ids: bigint[] = [];
+  for (let count = 0; count < 20_000; count++) ids.push(await start());
+  const body = command({ getMore: ids[0]!, collection: "c", batchSize: 1 }).body;
+  await fixture.advance(5000);
+  await fixture.more(ids[0]!, { body });
 
-  const refused = await fixture.start(documents(1), { batchSize: 0 }).catch(nameOf);
-  const whole = await fixture.start(documents(1));
-  const other = await fixture.start(documents(1), { batchSize: 0, owner: "bob" });
+  ids.push(await start());
 
-  expect([refused, whole.id, other.id > 0n]).toEqual(["TemporarilyUnavailable", 0n, true]);
-  expect(fixture.cursors.count).toBe(1001);
+  const outcomes = [];
+  for (const id of [...ids.slice(0, 3), ids.at(-1)!]) outcomes.push(await fixture.more(id));
+  expect(outcomes).toMatchObject([{ id: 0n }, "CursorNotFound", { id: 0n }, { id: 0n }]);
+  expect(fixture.cursors.timedOutCount).toBe(1);
 });

@@ -12,8 +12,15 @@ const PORT = 27_017;
 /** Header, flags, and the kind of the section. */
 const HEAD_BYTES = 21;
 
+interface ClusterOptions {
+  readonly seed?: number;
+  readonly names?: readonly string[];
+  /** The virtual time that the body may take. */
+  readonly untilMs?: number;
+}
+
 export async function withCluster(
-  { seed = 1, names = NODES }: { readonly seed?: number; readonly names?: readonly string[] },
+  { seed = 1, names = NODES, untilMs = 600_000 }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
@@ -41,8 +48,8 @@ export async function withCluster(
       isDone = true;
     },
   });
-  await simulation.run({ until: () => isDone, untilMs: 600_000 });
-  if (!isDone) throw new Error("the body did not end within ten virtual minutes");
+  await simulation.run({ until: () => isDone, untilMs });
+  if (!isDone) throw new Error("the body did not end in time");
 }
 
 export class Cluster {

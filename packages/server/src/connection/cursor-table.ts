@@ -2,12 +2,20 @@ import { type Clock, FreshMap, assert } from "@kvs/env";
 import { type Batch, type Batches, type ItemWriter, protocolError } from "@kvs/protocol";
 import { type ClientTransaction } from "./client-transaction.ts";
 
+/**
+ * A cursor that is idle for this long may have been abandoned. It is closed if its connection needs its place, so that
+ * abandoned cursors do not lock the connection out for their whole lifetime.
+ */
+const ABANDONED_MS = 60_000;
+
 /** What a cursor walks over, and how its items are written. */
 export interface CursorSource {
   readonly batches: Batches<never>;
   readonly format: ItemWriter;
   /** The transaction in whose queue its steps wait. */
   readonly transaction?: ClientTransaction | undefined;
+  /** Whether the store keeps its whole log while the cursor is open, as for a copy. It then expires after `ABANDONED_MS`. */
+  readonly holdsLog?: boolean;
 }
 
 export interface CursorStep extends Batch<never> {
@@ -53,13 +61,17 @@ export class CursorTable {
   }
 
   /**
-   * Checks that there is room for one more. Call it before the source is made.
+   * Makes room for one more, if need be by closing the one that was abandoned first. Call it before the source is made.
    *
    * @throws {KvsError} `TOO_MANY_CURSORS`.
    */
-  checkCapacity(): void {
+  makeRoom(nowMs: number): void {
     const { cursorsMax } = this.#options;
     if (this.#cursors.size < cursorsMax) return;
+    const [oldest] = [...this.#cursors]
+      .filter(([, { isBusy, lastUsedMs }]) => !isBusy && nowMs - lastUsedMs >= ABANDONED_MS)
+      .toSorted(([, left], [, right]) => left.lastUsedMs - right.lastUsedMs);
+    if (oldest !== undefined) return this.close(oldest[0]);
     throw protocolError(
       "TOO_MANY_CURSORS",
       `${cursorsMax} cursors of this connection are open, as many as it may have; ` +
@@ -120,7 +132,11 @@ export class CursorTable {
   expire(nowMs: number): number {
     let count = 0;
     for (const [id, cursor] of this.#cursors) {
-      if (cursor.isBusy || nowMs - cursor.lastUsedMs < this.#options.idleMs) continue;
+      const idleMs = Math.min(
+        this.#options.idleMs,
+        cursor.source.holdsLog ? ABANDONED_MS : Infinity,
+      );
+      if (cursor.isBusy || nowMs - cursor.lastUsedMs < idleMs) continue;
       this.close(id);
       count++;
     }

@@ -133,9 +133,13 @@ interface CursorRequest {
 /** Opens a cursor and answers with its first step. */
 function openCursor(handled: HandledRequest, { request, format, itemsMax }: CursorRequest): void {
   const { cursors, target, context, nowMs, transaction } = handled;
-  cursors.checkCapacity();
+  cursors.makeRoom(nowMs);
   const batches = target.execute(request, context) as Batches<never> | Promise<Batches<never>>;
-  const id = cursors.open({ batches: new OpenBatches(batches), format, transaction }, nowMs);
+  const holdsLog = request.type === "copy";
+  const id = cursors.open(
+    { batches: new OpenBatches(batches), format, transaction, holdsLog },
+    nowMs,
+  );
   handled.later(stepOf(handled, id, itemsMax), STEP, () => cursors.close(id));
 }
 
