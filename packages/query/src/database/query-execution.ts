@@ -19,7 +19,7 @@ import { isChangedByPlain } from "../filter/filter-node.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { NO_COLLECTION } from "../plan/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plan/document-search.ts";
-import { type Taker } from "../plan/plan-reader.ts";
+import { type Step, type Taker } from "../plan/plan-reader.ts";
 import { QueryMeter } from "../plan/query-meter.ts";
 import { ExternalSorter } from "../sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../sort/sort-key.ts";
@@ -94,10 +94,24 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#search?.heldBytes ?? 0;
   }
 
+  get meter(): Readonly<QueryMeter> {
+    return this.#meter;
+  }
+
+  /** Whether the plan that was chosen reads the documents from the first on. */
+  get isScan(): boolean {
+    return this.#search?.isScan === true;
+  }
+
   /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
   offerTo(taker: Taker): void {
     const { text, sort, skip, limit } = this.plan;
-    if (!text && sort.length === 0 && skip === 0 && limit === Infinity) this.#taker = taker;
+    if (text || sort.length > 0 || skip > 0 || limit < Infinity) return;
+    this.#taker = (bytes, at) => {
+      const isTaken = taker(bytes, at);
+      if (isTaken) this.#meter.documentsReturned++;
+      return isTaken;
+    };
   }
 
   /** Nobody waits for it any more. */
@@ -128,7 +142,9 @@ export class QueryExecution extends ManyFields implements Turns {
       const search = await this.#begin(need);
       if (search === undefined) return;
       if (!search.isSorted) {
-        for await (const documents of this.#sorted(search)) {
+        const next = async (): Promise<Step | undefined> =>
+          (await search.next()) ?? void (await search.close());
+        for await (const documents of this.#sorted(next, this.plan.skip, this.plan.limit)) {
           yield this.#givenOut(documents, need);
           meter.start();
         }
@@ -138,6 +154,10 @@ export class QueryExecution extends ManyFields implements Turns {
         const stepping = search.next();
         const step = stepping instanceof Promise ? await stepping : stepping;
         if (step === undefined) return;
+        if (step.run !== undefined) {
+          yield* this.#sortedRun(search, step, need);
+          continue;
+        }
         const matches = step.isDecided
           ? step.documents
           : (await this.#test(step.documents)).map(documentOf);
@@ -173,8 +193,18 @@ export class QueryExecution extends ManyFields implements Turns {
 
   /** Runs the query, and tells how. */
   async explain(): Promise<Explanation> {
-    this.#explains = true;
+    this.prepareExplanation();
     for await (const _ of this.found("projected")) await this.wait();
+    return this.explanation;
+  }
+
+  /** Before the query begins: has it keep what `explanation` tells of its plans. */
+  prepareExplanation(): void {
+    this.#explains = true;
+  }
+
+  /** How the query has run so far. */
+  get explanation(): Explanation {
     const { keysExamined, documentsExamined, documentsReturned, timeMs } = this.#meter;
     const {
       plan = NO_COLLECTION,
@@ -264,14 +294,31 @@ export class QueryExecution extends ManyFields implements Turns {
   /** The reader's time does not count, unless the reader is part of the query. */
   #givenOut(documents: readonly StoredDocument[], need: Need): readonly StoredDocument[] {
     this.#meter.documentsReturned += documents.length;
-    if (typeof need === "string") this.#meter.stop();
+    if (typeof need === "string" || !("distinct" in need)) this.#meter.stop();
     return documents;
   }
 
-  async *#sorted(
+  /** What the query gives of the run that begins with this step. */
+  async *#sortedRun(
     search: DocumentSearch,
+    first: Step,
+    need: Need,
   ): AsyncGenerator<readonly StoredDocument[], void, undefined> {
-    const { sort, skip, limit } = this.plan;
+    const { skip, limit } = this.plan;
+    for await (const documents of this.#sorted(search.stepsOfRun(first), 0, skip + limit)) {
+      const kept = this.#cut(documents, search);
+      if (kept.length > 0) yield this.#givenOut(kept, need);
+      this.#meter.start();
+    }
+  }
+
+  /** The matches among the documents of some steps, in the order of the query. */
+  async *#sorted(
+    next: () => Promise<Step | undefined>,
+    skip: number,
+    limit: number,
+  ): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+    const { sort } = this.plan;
     const space = this.#source.sortSpace;
     this.#isSorting = true;
     const sorter = new ExternalSorter({
@@ -286,14 +333,13 @@ export class QueryExecution extends ManyFields implements Turns {
     const owner = { sorter };
     space.whenLost?.(owner, () => void sorter.close().catch(() => undefined));
     try {
-      for (let step = await search.next(); step !== undefined; step = await search.next()) {
+      for (let step = await next(); step !== undefined; step = await next()) {
         for (const match of await this.#test(step.documents)) {
           const key = withScores(match.key ?? this.#keyOf(match), sort, match.document);
           const spilled = sorter.add(documentOf(match), key);
           if (spilled !== undefined) await spilled;
         }
       }
-      await search.close();
       yield* sorter.sorted();
     } finally {
       await owner.sorter.close();

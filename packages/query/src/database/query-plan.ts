@@ -59,18 +59,15 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     FIND_QUERY.read(query);
   const collation = parseCollation(options.collation);
   const variables = variablesOf(options.let, collation);
-  const { filter: parsed, text } = known ?? parseConditions(filter, variables);
+  const { filter: parsed, text } = known ?? parseConditions([filter], variables?.names);
   const order = parseSort(sort ?? {}, collation, true);
   const scope = { nowMs: Number.NaN };
-  const names = new Set(order.map(({ path }) => path.names[0]!));
-  const nested = new Set(order.flatMap(({ path }) => path.names.slice(1)));
-  addNames(parsed, names, nested);
   const isExact = needsExactValues(parsed);
   const { matches, lists } = compileUnindexed(parsed, collation, scope);
   const plan: QueryPlan = {
     matches,
     lists,
-    names: new MemberNames(names, nested),
+    names: namesOf(parsed, order),
     decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
     filter: parsed,
     text,
@@ -103,12 +100,46 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
   return plan;
 }
 
-type Conditions = Pick<QueryPlan, "filter" | "text">;
+export type Conditions = Pick<QueryPlan, "filter" | "text">;
 
-function parseConditions(given: unknown, variables: Variables | undefined): Conditions {
+/** Parses filters that all have to hold. The limits of a filter apply to each by itself. */
+export function parseConditions(
+  given: readonly unknown[],
+  variables: readonly string[] | undefined,
+): Conditions {
   const texts: TextCondition[] = [];
-  const filter = parseFilterDeferring(given ?? {}, variables?.names, texts);
-  return { filter, text: texts.length === 0 ? undefined : new TextQuery(texts[0]!) };
+  const filters = given.map((each) => parseFilterDeferring(each ?? {}, variables, texts));
+  return {
+    filter: filters.length === 1 ? filters[0]! : { type: "and", filters },
+    text: texts.length === 0 ? undefined : new TextQuery(texts[0]!),
+  };
+}
+
+/**
+ * A plan that also has the filter of another, which it tests first. Nothing is compiled again.
+ *
+ * @param further It has the same collation, and no `$text`, `$expr` or `$jsonSchema`.
+ */
+export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
+  const filter: FilterNode = { type: "and", filters: [further.filter, plan.filter] };
+  return {
+    ...plan,
+    filter,
+    matches: (document) => further.matches(document) && plan.matches(document),
+    lists: [...further.lists, ...plan.lists],
+    names: namesOf(filter, plan.sort),
+    decoding: plan.decoding === "plain" ? further.decoding : plan.decoding,
+    testCost: further.testCost + plan.testCost,
+    id: plan.text === undefined ? (further.id ?? plan.id) : undefined,
+    under: undefined,
+  };
+}
+
+function namesOf(filter: FilterNode, sort: SortSpec): MemberNames {
+  const names = new Set(sort.map(({ path }) => path.names[0]!));
+  const nested = new Set(sort.flatMap(({ path }) => path.names.slice(1)));
+  addNames(filter, names, nested);
+  return new MemberNames(names, nested);
 }
 
 /** @param given The sort and the projection, as they were written. */

@@ -12,7 +12,7 @@ const SLICE_VALUES = 1024;
 
 /**
  * `$in`: equality with one of many values, or a text that one of the expressions finds. null among the values also
- * means missing. Call `index` or `indexInTurns` once, before `has`.
+ * means missing. Call `index` once or `indexInTurns`, before `has`.
  *
  * Cost: one look-up for null, booleans, numbers and texts; a binary search for all else, and for decimals.
  */
@@ -24,6 +24,8 @@ export class Membership {
   readonly #collation: Collation | undefined;
   #others: DocumentValue[] = [];
   #hasDecimals = false;
+  /** The plan of a sub-pipeline is executed again for each document. */
+  #isIndexed = false;
 
   constructor(test: InTest, collation?: Collation) {
     this.#test = test;
@@ -49,6 +51,7 @@ export class Membership {
 
   /** As `index`, over as many turns as it takes: 100,000 texts take 20 ms, and objects several times as long. */
   async indexInTurns(turns: Turns): Promise<void> {
+    if (this.#isIndexed) return;
     const { values, expressions } = this.#test;
     for (let from = 0; from < values.length; from += SLICE_VALUES) {
       await turns.wait();
@@ -59,6 +62,7 @@ export class Membership {
       await turns.wait();
       this.expressions.push(new CompiledRegex(expression));
     }
+    this.#isIndexed = true;
   }
 
   #add(values: readonly DocumentValue[]): void {

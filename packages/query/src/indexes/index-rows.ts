@@ -8,7 +8,7 @@ import {
   writeValueKey,
 } from "@kvs/codec";
 import { collate } from "../collation/collation.ts";
-import { rowKey, rowKeyOfTail } from "../database/rows.ts";
+import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../database/rows.ts";
 import { type Index } from "./index-definition.ts";
 
 /**
@@ -40,6 +40,7 @@ export interface IndexEntry {
 /** With the space, an id and two digests, a key stays within the 1056 bytes of the store. */
 export const FIELDS_BYTES_MAX = 768;
 export const ID_BYTES_MAX = 240;
+const DIGEST_BYTES = 16;
 const HASH_BYTES = 8;
 
 const FLAG_COVERS = 1;
@@ -135,6 +136,20 @@ export function idKeyOfEntry({ key, value }: IndexEntry): Uint8Array {
 export function rowKeyOfEntry(space: number, { key, value }: IndexEntry): Uint8Array {
   if ((value[0]! & FLAG_ID_IN_VALUE) !== 0) return rowKeyOfTail(space, value, 1);
   return rowKeyOfTail(space, key, key.length - readVarint(value, 1));
+}
+
+/**
+ * The part of an entry's key that is in order, by rule 3. The entries that begin with it are in no order among each other.
+ *
+ * @returns `undefined` if the whole key is known to be in order.
+ */
+export function orderedPrefixOf(
+  { isUnique }: Pick<Index, "isUnique">,
+  { key, value }: IndexEntry,
+): Uint8Array | undefined {
+  const hasCutId = !isUnique && (value[0]! & FLAG_ID_IN_VALUE) !== 0;
+  const end = Math.min(SPACE_BYTES + FIELDS_BYTES_MAX, key.length - (hasCutId ? DIGEST_BYTES : 0));
+  return end < key.length ? key.subarray(0, end) : undefined;
 }
 
 /** Rule 4. */

@@ -6,6 +6,8 @@ import { type Projection, type ProjectionTree } from "../projection/parse-projec
 import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
+import { withComparisons } from "./expression-bounds.ts";
+import { isScan } from "./index-plan.ts";
 import { PlanReader, type Step, type Taker } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, Planner } from "./planner.ts";
@@ -13,8 +15,16 @@ import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
 import { type TextQuery, noTextIndex } from "../text/text-query.ts";
 
-/** What the caller of a query reads of each document: all, what the projection leaves, nothing, or the values at a path. */
-export type Need = "whole" | "projected" | "count" | { readonly distinct: string };
+/**
+ * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
+ * path, or some paths. With `groups` it does not need all documents either.
+ */
+export type Need =
+  | "whole"
+  | "projected"
+  | "count"
+  | { readonly distinct: string }
+  | Partial<Pick<PlannedQuery, "paths" | "groups">>;
 
 export interface DocumentSearchParts {
   readonly source: DocumentSource;
@@ -42,6 +52,8 @@ export class DocumentSearch {
   #only: StoredDocument | undefined;
   #onlyBytes = 0;
   #steps = 0;
+  /** The step that ended a run, until it is given out. */
+  #held: Step | undefined;
 
   constructor(query: QueryPlan, need: Need, parts: DocumentSearchParts) {
     this.#query = query;
@@ -57,6 +69,11 @@ export class DocumentSearch {
   /** As `PlanReader.heldBytes`. */
   get heldBytes(): number {
     return this.#reader?.heldBytes ?? this.#onlyBytes;
+  }
+
+  get isScan(): boolean {
+    const plans = this.#choice?.plans ?? [];
+    return plans.length === 1 && isScan(plans[0]!);
   }
 
   get #isById(): boolean {
@@ -121,6 +138,7 @@ export class DocumentSearch {
   /** Lets others have their turns between two steps. @returns `undefined` at the end. */
   next(): Step | undefined | Promise<Step | undefined> {
     const reader = this.#reader;
+    if (this.#held !== undefined) return this.#takeHeld();
     if (reader !== undefined) {
       if (reader.isAtEnd) return undefined;
       const { text } = this.#query;
@@ -133,6 +151,21 @@ export class DocumentSearch {
     const only = this.#only;
     this.#only = undefined;
     return only && { documents: [only], isDecided: false };
+  }
+
+  #takeHeld(): Step | undefined {
+    const step = this.#held;
+    this.#held = undefined;
+    return step;
+  }
+
+  /** In place of `next`, gives this step and the others of its `run`. */
+  stepsOfRun(first: Step): () => Promise<Step | undefined> {
+    this.#held = first;
+    return async () => {
+      this.#held = await this.next();
+      return this.#held?.run === first.run ? this.#takeHeld() : undefined;
+    };
   }
 
   async #searched(
@@ -177,9 +210,11 @@ export class DocumentSearch {
 }
 
 function plannedQuery(
-  { filter, sort, collation, skip, limit, projection }: QueryPlan,
+  { filter: parsed, decoding, scope, sort, collation, skip, limit, projection }: QueryPlan,
   need: Need,
 ): PlannedQuery {
+  // A filter that takes plain values has no `$expr`.
+  const filter = decoding === "plain" ? parsed : withComparisons(parsed, collation, scope);
   const wanted = skip + limit;
   if (need === "count")
     return {
@@ -192,12 +227,29 @@ function plannedQuery(
       isDistinct: false,
       isCount: true,
     };
-  let paths: string[] | undefined;
-  if (need === "projected") paths = projection && pathsOf(projection);
-  else if (need !== "whole") paths = [need.distinct];
-  const isDistinct =
-    typeof need === "object" && skip === 0 && wanted === Infinity && sort.length === 0;
-  return { filter, sort, collation, skip, wanted, paths, isDistinct, isCount: false };
+  const all = {
+    filter,
+    sort,
+    collation,
+    skip,
+    wanted,
+    paths: undefined,
+    isDistinct: false,
+    isCount: false,
+  };
+  if (need === "whole") return all;
+  if (need === "projected") return { ...all, paths: projection && pathsOf(projection) };
+  return { ...all, ...partNeeded(all, need) };
+}
+
+function partNeeded(
+  { sort, skip, wanted }: PlannedQuery,
+  need: Need & object,
+): Partial<PlannedQuery> {
+  const isUncut = skip === 0 && wanted === Infinity;
+  if ("distinct" in need)
+    return { paths: [need.distinct], isDistinct: isUncut && sort.length === 0 };
+  return { paths: need.paths, groups: isUncut ? need.groups : undefined };
 }
 
 /** The paths of a projection that does nothing but keep some. */

@@ -13,8 +13,14 @@ export interface Equality {
 const PLAIN_KEYS: FieldKeys = { collation: undefined, isHashed: false, hasArrays: false };
 
 /** The condition of a query that is an equality and nothing else. */
-export function equalityOf({ filter, sort, collation, paths }: PlannedQuery): Equality | undefined {
-  if (sort.length > 0 || collation !== undefined || paths !== undefined) return undefined;
+export function equalityOf({
+  filter,
+  sort,
+  collation,
+  paths,
+  groups,
+}: PlannedQuery): Equality | undefined {
+  if (sort.length > 0 || (collation ?? paths ?? groups) !== undefined) return undefined;
   const [node, other] = conditionsOf(filter);
   if (other !== undefined || node?.type !== "field" || node.test.type !== "compare")
     return undefined;

@@ -1,6 +1,7 @@
 import { type DocumentValue, compareValues } from "@kvs/codec";
 import { type Collation } from "../collation/collation.ts";
 import { type FilterNode, type ValueTest } from "../filter/filter-node.ts";
+import { type FieldComparison, comparisonOf } from "./expression-bounds.ts";
 import { ALL, complement, holds, intersection, union } from "./intervals.ts";
 import { Alternatives, type Bounds, type FieldKeys, MISSING, ValueBounds } from "./value-bounds.ts";
 
@@ -47,9 +48,19 @@ export class FieldSearch {
     if (node.type === "field") return this.#ofField(above + node.path, node.test, above !== "");
     if (node.type === "and") return this.#all(node.filters, above, []);
     if (node.type === "or") return this.#any(node.filters, above);
+    if (node.type === "expr") return this.#ofExpression(comparisonOf(node));
     if (above !== "" || this.#field.hasArrays || this.#field.isHashed) return undefined;
     if (node.type === "nor") return this.#negated(this.#any(node.filters, above));
     return node.type === "not" ? this.#not(node.filter) : undefined;
+  }
+
+  #ofExpression(comparison: FieldComparison | undefined): Bounds | undefined {
+    const field = this.#field;
+    if (comparison?.path !== field.path) return undefined;
+    // A dotted path makes a new array of what it finds in one, which no entry tells of.
+    const values = comparison.operator === "$in" ? comparison.values : [comparison.value];
+    const mayBeMade = field.hasArrays && field.path.includes(".") && values.some(Array.isArray);
+    return mayBeMade ? undefined : this.#values.ofExpression(comparison, field);
   }
 
   #ofField(path: string, test: ValueTest, isWithin: boolean): FieldBounds | undefined {

@@ -25,6 +25,8 @@ export interface IndexPlan {
   readonly isReverse: boolean;
   /** Whether documents come in the order of the query's sort, if it has one. */
   readonly isSorted: boolean;
+  /** Whether entries with long keys may break that order among each other: see `Step.run`. */
+  readonly hasUnorderedRuns: boolean;
   /** For that order, the points of so many fields are read side by side, and merged. */
   readonly mergedFields: number;
   /** Whether the document of each entry within the bounds matches. */
@@ -35,7 +37,7 @@ export interface IndexPlan {
   readonly isCovered: boolean;
   /** Whether such a query needs the `_id`, too. */
   readonly needsId: boolean;
-  /** For `distinct`: one entry is enough for each value of this field. */
+  /** For `distinct` and for groups: the first entry, or that and the last, is enough for each value of this field. */
   readonly skippedField: number | undefined;
 }
 

@@ -1,8 +1,8 @@
-import { valueKeyEnd } from "@kvs/codec";
+import { ManyFields } from "@kvs/env";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import { type CollectionView } from "../database/collection-view.ts";
-import { SPACE_BYTES, documentStart, keyOfRow, storedDocument } from "../database/rows.ts";
-import { idKeyOfEntry, rowKeyOfEntry } from "../indexes/index-rows.ts";
+import { documentStart, keyOfRow, storedDocument } from "../database/rows.ts";
+import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { queryError } from "../query-error.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -10,17 +10,29 @@ import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.
 import { coveredDocument } from "./covered-document.ts";
 import { IdSieve } from "./id-sieve.ts";
 import { type IndexPlan, type Plans, idIndex, isIdIndex } from "./index-plan.ts";
-import { ALL, holds, stringOf } from "./intervals.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, scanOf } from "./planner.ts";
-import { type InPage, type RowReader, type Rows, readerOf } from "./range-reader.ts";
+import {
+  type InPage,
+  type RowReader,
+  type Rows,
+  hasPrefix,
+  isWithin,
+  readerOf,
+} from "./range-reader.ts";
 import { SeenIds } from "./seen-ids.ts";
+import { SkippingReader } from "./skipping-reader.ts";
 
 /** Some of the documents that may match, perhaps none. */
 export interface Step {
   readonly documents: StoredDocument[];
   /** Whether all of them are known to match. */
   isDecided: boolean;
+  /**
+   * Set where the index has cut their keys, and does not tell their order. The documents of all consecutive steps with this
+   * same object have to be sorted. They come after those of earlier steps, and before those of later ones.
+   */
+  run?: Uint8Array | undefined;
 }
 
 /** What a query has looked at. */
@@ -61,7 +73,7 @@ const RETURN_TAKEN_ROWS = 32_768;
 const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
 
 /** Reads the documents that plans lead to, each once, and drops those whose bytes show that they do not match. */
-export class PlanReader {
+export class PlanReader extends ManyFields {
   /** Matches that were counted and not given out. Of a query that skips, they are its first. */
   counted = 0;
   readonly #parts: PlanReaderParts;
@@ -69,6 +81,11 @@ export class PlanReader {
   #plan!: IndexPlan;
   #reader!: RowReader;
   #test: ByteTest | undefined;
+  /** The same for all plans that need one: a union may have thousands. */
+  #filterTest: { readonly test: ByteTest | undefined } | undefined;
+  /** The `run` of the latest step, and whether any step has had one. */
+  #run: Uint8Array | undefined;
+  #hasMetRun = false;
   /** Entries whose documents are still to be read. */
   #entries: readonly Entry[] = [];
   #at = 0;
@@ -82,6 +99,7 @@ export class PlanReader {
   #rowsUnderWay = 0;
 
   constructor({ plans, entries, sieve }: Choice, parts: PlanReaderParts) {
+    super();
     this.#parts = parts;
     this.#left = plans;
     this.#seen =
@@ -112,7 +130,7 @@ export class PlanReader {
 
   /** @returns `undefined` at the end. @throws {KvsError} `QUERY_TOO_LARGE`. */
   next(): Step | undefined | Promise<Step | undefined> {
-    const step: Step = { documents: [], isDecided: true };
+    const step: Step = { documents: [], isDecided: true, run: this.#run };
     this.#stepBytes = 0;
     if (this.#at < this.#entries.length) return this.#gather(step);
     const reading = this.#read();
@@ -138,11 +156,30 @@ export class PlanReader {
   /** Adds the documents of entries, within this turn unless one has to be waited for. */
   #gather(step: Step): Step | Promise<Step> {
     while (this.#at < this.#entries.length && this.#stepBytes < STEP_BYTES) {
+      if (this.#plan.hasUnorderedRuns && !this.#admitsNext(step)) break;
       const found = this.#documentOf(this.#entries[this.#at++]!);
       if (!(found instanceof Promise)) this.#add(step, found);
       else return found.then((late) => this.#add(step, late)).then(() => this.#gather(step));
     }
     return step;
+  }
+
+  /** Whether the next entry is of the step's run. A step that is still empty takes the run of that entry. */
+  #admitsNext(step: Step): boolean {
+    const run = this.#runOfNext();
+    if (run !== step.run && step.documents.length > 0) return false;
+    step.run = run;
+    this.#run = run;
+    this.#hasMetRun ||= run !== undefined;
+    return true;
+  }
+
+  #runOfNext(): Uint8Array | undefined {
+    const [entry, following] = [this.#entries[this.#at]!, this.#entries[this.#at + 1]];
+    if (this.#run !== undefined && hasPrefix(entry.key, this.#run)) return this.#run;
+    const prefix = orderedPrefixOf(this.#plan.index, entry);
+    if (prefix === undefined || following === undefined) return prefix;
+    return hasPrefix(following.key, prefix) ? prefix : undefined;
   }
 
   #read(): Rows | Promise<Rows> {
@@ -162,16 +199,25 @@ export class PlanReader {
   #beginNext(reader?: RowReader): boolean {
     const plan = this.#left[0];
     if (plan === undefined) return false;
-    const { view, query } = this.#parts;
     this.#left = this.#left.slice(1);
     this.#plan = plan;
-    this.#test = plan.isExact
-      ? undefined
-      : compileByteFilter(query.filter, query.collation !== undefined);
+    this.#test = plan.isExact ? undefined : this.#testOfFilter();
+    this.#reader = reader ?? this.#readerOf(plan);
+    return true;
+  }
+
+  #testOfFilter(): ByteTest | undefined {
+    const { filter, collation } = this.#parts.query;
+    return (this.#filterTest ??= { test: compileByteFilter(filter, collation !== undefined) }).test;
+  }
+
+  #readerOf(plan: IndexPlan): RowReader {
+    const { view, query, examined } = this.#parts;
+    if (plan.skippedField !== undefined)
+      return new SkippingReader(view.rows, plan, query, examined);
     const isLimited = plan.isSorted && query.wanted < Infinity;
     const firstRows = isLimited ? Math.min(query.wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
-    this.#reader = reader ?? readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
-    return true;
+    return readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
   }
 
   /** The documents that were not seen are found without remembering more. A sort would lose its order by that. */
@@ -276,7 +322,8 @@ export class PlanReader {
   #counts(): boolean {
     const { isCount, skip } = this.#parts.query;
     const { isExact, isSorted } = this.#plan;
-    const counts = isExact && (isCount || (isSorted && this.#isAlone && this.counted < skip));
+    const isInOrder = isSorted && this.#isAlone && !this.#hasMetRun;
+    const counts = isExact && (isCount || (isInOrder && this.counted < skip));
     if (counts) this.counted++;
     return counts;
   }
@@ -292,17 +339,4 @@ export class PlanReader {
     step.isDecided &&= answer === YES;
     step.documents.push(document);
   }
-}
-
-/** Whether the fields behind those of the ranges are within their bounds. */
-function isWithin(key: Uint8Array, { index, bounds, rangeFields }: IndexPlan): boolean {
-  for (let field = 0, at = SPACE_BYTES; field < bounds.length; field++) {
-    const descends = index.fields[field]!.order === -1;
-    const end = valueKeyEnd(key, at, descends);
-    const isTested = field >= rangeFields && bounds[field] !== ALL;
-    if (isTested && !holds(bounds[field]!, stringOf(key, at, end, descends ? 0xff : 0)))
-      return false;
-    at = end;
-  }
-  return true;
 }

@@ -1,3 +1,4 @@
+import { type Turns } from "@kvs/codec";
 import { type Collation } from "../collation/collation.ts";
 import { type FilterNode } from "../filter/filter-node.ts";
 import { FIELDS_BYTES_MAX } from "../indexes/index-rows.ts";
@@ -27,14 +28,27 @@ export interface PlannedQuery {
   /** Whether the caller only wants the different values at its one path. */
   readonly isDistinct: boolean;
   readonly isCount: boolean;
+  readonly groups?: Groups | undefined;
+}
+
+/** A caller that groups all documents by the value at a path, and reads at most the first and the last of each group. */
+export interface Groups {
+  readonly path: string;
+  /** False if any one document of a group will do. */
+  readonly wantsFirst: boolean;
+  readonly wantsLast: boolean;
 }
 
 /** Several lists multiply. Beyond this many ranges, the later fields are tested in the keys. */
 const RANGES_MAX = 4096;
 /** Ranges that are merged for a sort. Each holds a batch of entries. */
 const MERGED_RANGES_MAX = 200;
-/** Branches of an `$or` for which indexes are sought. */
-const BRANCHES_MAX = 64;
+/** Branches of an `$or` for which indexes are sought within one turn. */
+const BRANCHES_AT_ONCE_MAX = 64;
+/** What each branch of a longer `$or` may take, in the steps of `ValueBounds`. A filter has at most 5,000 branches. */
+const BRANCH_STEPS_MAX = 2048;
+/** Paths of a filter that an index may cover. */
+const COVERED_PATHS_MAX = 64;
 
 /** Finds the plans that give a query's documents. It reads nothing: its caller adds markers, and asks again. */
 export class PlanSearch {
@@ -65,22 +79,45 @@ export class PlanSearch {
     return plans;
   }
 
-  /** For the first `$or` each of whose branches has a plan: the plans of each branch. */
+  /** For the first short `$or` each of whose branches has a plan: the plans of each branch. */
   branches(indexes: readonly PlannedIndex[]): IndexPlan[][] | undefined {
     for (const node of this.#conditions) {
-      if (node.type !== "or" || node.filters.length < 2 || node.filters.length > BRANCHES_MAX)
-        continue;
+      if (node.type !== "or" || node.filters.length < 2 || isLongOr(node)) continue;
       if (!this.values.spend(this.#conditions.length * node.filters.length)) break;
-      const others = this.#conditions.filter((other) => other !== node);
-      const branches = node.filters.map((branch) => {
-        const conditions = [...conditionsOf(branch), ...others];
-        return indexes
-          .flatMap((index) => this.#usefulPlan(index, conditions) ?? [])
-          .filter(isBounded);
-      });
+      const branches = node.filters.map((branch) => this.#plansOfBranch(indexes, node, branch));
       if (branches.every((plans) => plans.length > 0)) return branches;
     }
     return undefined;
+  }
+
+  get hasLongOr(): boolean {
+    return this.#conditions.some(isLongOr);
+  }
+
+  /** As `branches`, for the first long `$or`. */
+  async branchesInTurns(
+    indexes: readonly PlannedIndex[],
+    turns: Turns,
+  ): Promise<IndexPlan[][] | undefined> {
+    const node = this.#conditions.find(isLongOr) as FilterNode & { type: "or" };
+    if (this.#conditions.length > BRANCHES_AT_ONCE_MAX) return undefined;
+    const branches: IndexPlan[][] = [];
+    for (const branch of node.filters) {
+      this.values.allow(BRANCH_STEPS_MAX);
+      branches.push(this.#plansOfBranch(indexes, node, branch));
+      if (branches.at(-1)!.length === 0 && !this.values.lacksLists) return undefined;
+      await turns.wait();
+    }
+    return branches;
+  }
+
+  #plansOfBranch(
+    indexes: readonly PlannedIndex[],
+    or: FilterNode,
+    branch: FilterNode,
+  ): IndexPlan[] {
+    const conditions = [...conditionsOf(branch), ...this.#conditions.filter((node) => node !== or)];
+    return indexes.flatMap((index) => this.#usefulPlan(index, conditions) ?? []).filter(isBounded);
   }
 
   #usefulPlan(index: PlannedIndex, conditions: readonly FilterNode[]): IndexPlan | undefined {
@@ -101,11 +138,12 @@ export class PlanSearch {
     const hasAll = found.boundAll(conditions);
     const { bounds, rangeFields, testsKeys, isExact } = found;
     const isWhole = conditions === this.#conditions;
-    const skippedField = isWhole ? this.#skippedField(found) : undefined;
-    if (!isForced && mayLack(found, hasAll, skippedField)) return undefined;
-    const order = this.#query.sort.length === 0 ? ANY_ORDER : this.#order(found, isWhole);
-    const isSorted = order !== NO_ORDER;
-    const needed = isIdIndex(index) ? undefined : this.#neededPaths(isExact && isSorted);
+    const distinctField = isWhole ? this.#distinctField(found) : undefined;
+    if (!isForced && mayLack(found, hasAll, distinctField)) return undefined;
+    const order = this.#orderFor(found, isWhole);
+    const { isSorted, groupedField } = order;
+    const hasUnorderedRuns = isSorted && markers.hasCutKeys && this.#query.sort.length > 0;
+    const needed = this.#neededPaths(index, isExact && isSorted && !hasUnorderedRuns);
     return {
       index,
       bounds,
@@ -115,45 +153,68 @@ export class PlanSearch {
       isLookup: found.isLookup,
       isReverse: order.direction === -1,
       isSorted,
+      hasUnorderedRuns,
       mergedFields: order.mergedFields,
       isExact,
       hasRepeats: markers.hasArrays.some((is, field) => is && !isOneValue(bounds[field]!)),
       isCovered: needed?.every((path) => path === "_id" || found.keepsValuesOf(path)) === true,
       needsId: needed?.includes("_id") === true,
-      skippedField,
+      skippedField: distinctField ?? groupedField,
     };
   }
 
   /** Whether an index may be of use although the filter leaves its first field open. */
   #mayServe({ fields, isSparse, partial }: PlannedIndex): boolean {
-    const { sort, isDistinct, paths } = this.#query;
+    const { sort, isDistinct, paths, groups } = this.#query;
     const first = fields[0]!.path.text;
+    if (groups?.path === first) return true;
     if (isSparse || partial !== undefined || (isDistinct && paths![0] === first)) return true;
     return sort.some(({ path }) => path.text === first);
   }
 
+  /** @param isWhole Whether the bounds are those of the whole filter, and not of a branch. */
+  #orderFor(found: IndexBounds, isWhole: boolean): Order {
+    const isOpen = this.#query.sort.length === 0;
+    if (!isWhole || found.index.collation?.id !== this.#query.collation?.id)
+      return isOpen ? ANY_ORDER : NO_ORDER;
+    const order = isOpen ? ANY_ORDER : this.#order(found);
+    const groupedField = this.#groupedField(found);
+    if (groupedField === undefined) return order;
+    if (order.isSorted && productOf(found.bounds, order.mergedFields) <= 1)
+      return { ...order, groupedField };
+    // It is enough that the index orders the documents within each group. The few that are read are sorted afterwards.
+    const fixed = found.index.fields.slice(0, groupedField + 1).map(({ path }) => path.text);
+    const within = this.#query.sort.filter(({ path }) => !fixed.includes(path.text));
+    const direction = this.#direction(found, within, groupedField + 1, 1);
+    return direction === undefined ? order : { ...NO_ORDER, direction, groupedField };
+  }
+
   /** The fewest fields to merge, so that those behind them give the order of the sort. */
-  #order(found: IndexBounds, isWhole: boolean): Order {
-    if (!isWhole || found.markers.hasCutKeys) return NO_ORDER;
-    const { index, bounds, rangeFields } = found;
-    if (index.collation?.id !== this.#query.collation?.id) return NO_ORDER;
+  #order(found: IndexBounds): Order {
+    const { bounds, rangeFields, markers } = found;
     for (let mergedFields = 0; mergedFields <= rangeFields; mergedFields++) {
       const streams = productOf(bounds, mergedFields);
-      if (streams > MERGED_RANGES_MAX) break;
-      const direction = this.#direction(found, mergedFields, streams);
-      if (direction !== undefined) return { direction, mergedFields };
+      // Long keys are cut at another place of their later fields in each stream.
+      if (streams > (markers.hasCutKeys ? 1 : MERGED_RANGES_MAX)) break;
+      const direction = this.#direction(found, this.#query.sort, mergedFields, streams);
+      if (direction !== undefined) return { isSorted: true, direction, mergedFields };
       if (!arePoints(bounds[mergedFields] ?? ALL)) break;
     }
     return NO_ORDER;
   }
 
-  /** In which direction the fields from `first` on give the order of the sort, if they do. */
-  #direction(found: IndexBounds, first: number, streams: number): number | undefined {
+  /** In which direction the fields from `first` on give the order of a sort, if they do. */
+  #direction(
+    found: IndexBounds,
+    sort: SortSpec,
+    first: number,
+    streams: number,
+  ): number | undefined {
     const { index, bounds } = found;
     const { fields } = index;
     let direction = 0;
     let next = first;
-    for (const wanted of this.#query.sort) {
+    for (const wanted of sort) {
       if (found.isConstant(wanted.path.text)) continue;
       while (next < fields.length && isOneValue(bounds[next]!)) next++;
       if (next === fields.length && index.isUnique) return streams > 1 ? undefined : direction;
@@ -166,37 +227,56 @@ export class PlanSearch {
   }
 
   /** @param isDecided Whether the plan leaves nothing to filter or sort. */
-  #neededPaths(isDecided: boolean): readonly string[] | undefined {
+  #neededPaths(index: PlannedIndex, isDecided: boolean): readonly string[] | undefined {
+    if (isIdIndex(index)) return undefined;
     const { paths, sort, filter } = this.#query;
     if (paths === undefined || isDecided) return paths;
     const all = [...paths, ...sort.map(({ path }) => path.text)];
     return addPaths(filter, all) ? all : undefined;
   }
 
-  #skippedField(found: IndexBounds): number | undefined {
+  /** The field whose values are the groups of the query, if a seek can lead from one to the next. */
+  #groupedField(found: IndexBounds): number | undefined {
+    const { groups, sort } = this.#query;
+    const { index, markers } = found;
+    if (groups === undefined || !found.isExact || markers.hasArrays.includes(true))
+      return undefined;
+    const field = found.reachedPlaceOf(groups.path);
+    if (field === undefined || (groups.wantsLast && markers.hasCutKeys)) return undefined;
+    if (field === index.fields.length - 1) return index.isUnique ? undefined : field;
+    // Without a sort, the first document is that of the least id, and a later field would put another first.
+    return groups.wantsFirst && sort.length === 0 ? undefined : field;
+  }
+
+  #distinctField(found: IndexBounds): number | undefined {
     const { isDistinct, paths, collation } = this.#query;
     if (!isDistinct || collation !== undefined || found.testsKeys || found.index.isUnique)
       return undefined;
     if (!found.isExact) return undefined;
-    const field = found.index.fields.findIndex(({ path }) => path.text === paths![0]);
-    const isReached = field >= 0 && found.bounds.slice(0, field).every(arePoints);
-    return isReached && found.keepsValuesOf(paths![0]!) ? field : undefined;
+    return found.keepsValuesOf(paths![0]!) ? found.reachedPlaceOf(paths![0]!) : undefined;
   }
 }
 
+function isLongOr(node: FilterNode): boolean {
+  return node.type === "or" && node.filters.length > BRANCHES_AT_ONCE_MAX;
+}
+
 /** Whether a partial or sparse index may lack a document that the query needs. */
-function mayLack(found: IndexBounds, hasAll: boolean, skippedField: number | undefined): boolean {
-  return !hasAll || (found.index.isSparse && !found.isPresent && skippedField === undefined);
+function mayLack(found: IndexBounds, hasAll: boolean, distinctField: number | undefined): boolean {
+  return !hasAll || (found.index.isSparse && !found.isPresent && distinctField === undefined);
 }
 
 interface Order {
+  readonly isSorted: boolean;
   /** -1 for the reverse of the index; 0 if both serve. */
   readonly direction: number;
   readonly mergedFields: number;
+  /** Set if the first and the last entry of each value of this field are those of a group. */
+  readonly groupedField?: number;
 }
 
-const ANY_ORDER: Order = { direction: 0, mergedFields: 0 };
-const NO_ORDER: Order = { ...ANY_ORDER };
+const ANY_ORDER: Order = { isSorted: true, direction: 0, mergedFields: 0 };
+const NO_ORDER: Order = { ...ANY_ORDER, isSorted: false };
 
 /** The bounds that a filter gives to all fields of one index. */
 class IndexBounds {
@@ -257,11 +337,18 @@ class IndexBounds {
       : order;
   }
 
-  /** Whether entries have the values at this path themselves, one for each document. */
+  /** Whether entries have the values at this path themselves, one for each document. An entry that was cut says that it has not. */
   keepsValuesOf(path: string): boolean {
     const field = this.#placeOf(path);
-    if (field < 0 || this.markers.hasCutKeys || this.index.collation !== undefined) return false;
+    if (field < 0 || this.index.collation !== undefined) return false;
     return this.orderOf(field, path) !== 0;
+  }
+
+  /** The field of a path, if the fields before it have single values, and its entries are sorted by it. */
+  reachedPlaceOf(path: string): number | undefined {
+    const field = this.#placeOf(path);
+    const isReached = field >= 0 && this.bounds.slice(0, field).every(arePoints);
+    return isReached && this.orderOf(field, path) !== 0 ? field : undefined;
   }
 
   #placeOf(wanted: string): number {
@@ -336,7 +423,7 @@ function isOneValue(intervals: Intervals): boolean {
 
 /** Adds the paths that a filter reads. @returns Whether they are known, and few. */
 function addPaths(node: FilterNode, paths: string[]): boolean {
-  if (node.type === "field") return paths.push(node.path) <= BRANCHES_MAX;
+  if (node.type === "field") return paths.push(node.path) <= COVERED_PATHS_MAX;
   if (node.type === "not") return addPaths(node.filter, paths);
   return "filters" in node && node.filters.every((each) => addPaths(each, paths));
 }

@@ -105,6 +105,7 @@ export class Planner {
     if (hint !== undefined) return { plans: [await this.#hinted(hint)], isCached: false };
     const searching = this.#findLikeLast();
     if (searching !== undefined) await searching;
+    if (this.#branches === undefined && this.#search.hasLongOr) await this.#findManyBranches();
     const plans = this.#plans;
     const evident = this.#evident();
     if (evident !== undefined) return { plans: [evident], isCached: false };
@@ -135,6 +136,16 @@ export class Planner {
       this.#cache.equalities.note(equality, plan);
     else this.#cache.equalities.delete(equality);
     return undefined;
+  }
+
+  async #findManyBranches(): Promise<void> {
+    if (this.#plans.some((plan) => isOneKey(plan) || (plan.isExact && isBounded(plan)))) return;
+    for (;;) {
+      this.#branches = await this.#search.branchesInTurns(this.#indexes, this.#turns);
+      const learning = this.#learn(this.#branches?.flat() ?? []);
+      if (learning === undefined) return;
+      await learning;
+    }
   }
 
   /** The only plan, unless a scan is better. Reading a short range costs as little as estimating it. */
@@ -227,16 +238,14 @@ export class Planner {
     const plans = this.#plans;
     if (plans.length === 0 && this.#branches === undefined) return this.#natural(1);
     if (this.#indexes.length === 1) return plans[0];
-    const only = plans.find(
-      ({ rangeCount, isLookup }) => rangeCount === 0 || (isLookup && rangeCount === 1),
-    );
+    const only = plans.find(isOneKey);
     if (only !== undefined) return only;
     const tight = plans.filter((plan) => this.#isTight(plan));
     return tight.find(({ isCovered }) => isCovered) ?? tight[0];
   }
 
   #isTight({ skippedField, isExact, isSorted, testsKeys, rangeCount }: IndexPlan): boolean {
-    if (skippedField !== undefined) return true;
+    if (skippedField !== undefined) return !testsKeys;
     return isExact && isSorted && !testsKeys && this.#query.wanted * rangeCount <= FEW_ROWS;
   }
 
@@ -289,6 +298,7 @@ export class Planner {
       const own: Estimate[] = [];
       for (const plan of plans) own.push(await this.estimate([plan]));
       chosen.push(least(own, ({ plans: [plan], rows }) => readingCost(plan!, rows)));
+      await this.#turns.wait();
     }
     const rows = chosen.reduce((sum, each) => sum + each.rows, 0);
     return [...all, { plans: chosen.flatMap(({ plans }) => plans), rows }];
@@ -307,6 +317,7 @@ export class Planner {
       (sum, plan) => sum + readingCost(plan, rows / plans.length, sieve?.share),
       0,
     );
+    if (plans[0]!.skippedField !== undefined) return reading;
     if (!plans[0]!.isSorted) return filling + reading + matches * Cost.SORTED;
     // What matches may lie at the end, so a limit does not speak for a scan.
     const endsEarly = sort.length > 0 || !isScan(plans[0]!);
@@ -348,6 +359,7 @@ export function scanOf(index: PlannedIndex): IndexPlan {
     isLookup: false,
     isReverse: false,
     isSorted: false,
+    hasUnorderedRuns: false,
     mergedFields: 0,
     isExact: false,
     hasRepeats: false,
@@ -355,6 +367,11 @@ export function scanOf(index: PlannedIndex): IndexPlan {
     needsId: false,
     skippedField: undefined,
   };
+}
+
+/** Whether a plan reads at most one entry. */
+function isOneKey({ rangeCount, isLookup }: IndexPlan): boolean {
+  return rangeCount === 0 || (isLookup && rangeCount === 1);
 }
 
 function readsDocuments({ plans }: Estimate): boolean {
@@ -374,6 +391,7 @@ function canSieve(first: Estimate, second: Estimate): boolean {
 function readingCost(plan: IndexPlan, rows: number, share = 1): number {
   const seeks = plan.rangeCount * Cost.SEEK;
   if (isIdIndex(plan.index)) return seeks + rows * Cost.SCANNED;
+  if (plan.skippedField !== undefined) return seeks + rows * Cost.KEY;
   const covered = plan.isExact ? 0 : Cost.COVERED;
   const documents = plan.testsKeys ? share * GUESSED_SHARE : share;
   return seeks + rows * (Cost.KEY + documents * (plan.isCovered ? covered : Cost.FETCH));

@@ -1,5 +1,6 @@
 import { type FilterNode, type ValueTest } from "../filter/filter-node.ts";
 import { type SortSpec } from "../sort/sort-spec.ts";
+import { comparisonOf } from "./expression-bounds.ts";
 
 /** A longer shape is cut. */
 const SHAPE_CHARACTERS_MAX = 500;
@@ -20,6 +21,8 @@ function textOf(part: FilterNode | ValueTest): string {
   if (part.type === "compare") return part.operator;
   if (part.type === "not" || part.type === "elemMatch")
     return `$${part.type}(${textOf(part.filter)})`;
+  const comparison = part.type === "expr" ? comparisonOf(part) : undefined;
+  if (comparison !== undefined) return `$expr(${comparison.path} ${comparison.operator})`;
   if (!("filters" in part)) return `$${part.type}`;
   let parts = "";
   for (const filter of part.filters) {

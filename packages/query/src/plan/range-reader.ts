@@ -2,8 +2,8 @@ import { compareBytes, valueKeyEnd } from "@kvs/codec";
 import { type Entry, type EntryBatch, type KeyInterval, type ScanRange } from "@kvs/txn";
 import { type RowView } from "../database/row-access.ts";
 import { SPACE_BYTES } from "../database/rows.ts";
-import { isCovering } from "../indexes/index-rows.ts";
 import { type IndexPlan, isIdIndex, productOf, rangeAt } from "./index-plan.ts";
+import { ALL, holds, stringOf } from "./intervals.ts";
 
 /** Some rows, perhaps none; `undefined` at the end. */
 export type Rows = readonly Entry[] | undefined;
@@ -35,7 +35,6 @@ const REVERSE_ROWS_MAX = 8;
 const BATCHES_MAX = 3;
 
 export function readerOf(rows: RowView, plan: IndexPlan, options: ReaderOptions): RowReader {
-  if (plan.skippedField !== undefined) return new SkippingReader(rows, plan);
   const streams = productOf(plan.bounds, plan.mergedFields);
   if (streams <= 1) return new RangeReader(rows, plan, options, [0, plan.rangeCount]);
   const each = plan.rangeCount / streams;
@@ -224,59 +223,29 @@ class MergingReader implements RowReader {
 /** Streams that read in one step. */
 const STREAMS_AT_ONCE = 16;
 
-/** Reads the first entry for each value of a field, and seeks past the others. */
-class SkippingReader implements RowReader {
-  readonly #rows: RowView;
-  readonly #plan: IndexPlan;
-  #next = 0;
-  #rest: KeyInterval | undefined;
-
-  constructor(rows: RowView, plan: IndexPlan) {
-    this.#rows = rows;
-    this.#plan = plan;
-  }
-
-  async next(): Promise<Rows> {
-    const found: Entry[] = [];
-    for (let seeks = 0; seeks < FIRST_ROWS_MAX; seeks++) {
-      if (this.#rest === undefined && this.#next === this.#plan.rangeCount)
-        return seeks === 0 ? undefined : found;
-      const range = this.#rest ?? rangeAt(this.#plan, this.#next++);
-      const [entry] = this.#rows.readFirst(range, 1) ?? (await this.#scanFirst(range));
-      this.#rest = entry && this.#behind(entry, range);
-      if (entry !== undefined) found.push(entry);
-    }
-    return found;
-  }
-
-  close(): undefined {}
-
-  async #scanFirst(range: KeyInterval): Promise<readonly Entry[]> {
-    for await (const batch of this.#rows.scan({ ...range, limit: 1 })) return entriesOf(batch);
-    return [];
-  }
-
-  /** A missing field has the key of null, and is no value. So those entries are read until one shows a null. */
-  #behind({ key, value }: Entry, { lt }: KeyInterval): KeyInterval | undefined {
-    const field = this.#plan.skippedField!;
-    const from = fieldsEnd(key, this.#plan, field);
-    const isNull =
-      key[from] === (this.#plan.index.fields[field]!.order === -1 ? NULL_TAG ^ 0xff : NULL_TAG);
-    const end = fieldsEnd(key, this.#plan, field + 1);
-    const gte =
-      isNull && !isCovering(value) ? behindKey(key) : behindKey(key.subarray(0, end), 0xff);
-    return compareBytes(gte, lt) < 0 ? { gte, lt } : undefined;
-  }
-}
-
-const NULL_TAG = 0x10;
-
 /** Where the first fields of an entry's key end. */
-function fieldsEnd(key: Uint8Array, { index }: IndexPlan, count: number): number {
+export function fieldsEnd(key: Uint8Array, { index }: IndexPlan, count: number): number {
   let at = SPACE_BYTES;
   for (let field = 0; field < count; field++)
     at = valueKeyEnd(key, at, index.fields[field]!.order === -1);
   return at;
+}
+
+/** Whether the fields behind those of the ranges are within their bounds. */
+export function isWithin(key: Uint8Array, { index, bounds, rangeFields }: IndexPlan): boolean {
+  for (let field = 0, at = SPACE_BYTES; field < bounds.length; field++) {
+    const descends = index.fields[field]!.order === -1;
+    const end = valueKeyEnd(key, at, descends);
+    const isTested = field >= rangeFields && bounds[field] !== ALL;
+    if (isTested && !holds(bounds[field]!, stringOf(key, at, end, descends ? 0xff : 0)))
+      return false;
+    at = end;
+  }
+  return true;
+}
+
+export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
+  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
 }
 
 /** The next key. With ff: a key behind all whose fields begin with these, since no value key begins with ff. */
@@ -294,7 +263,7 @@ function isFew(entries: readonly Entry[], count: number): boolean {
   );
 }
 
-function entriesOf(batch: EntryBatch): Entry[] {
+export function entriesOf(batch: EntryBatch): Entry[] {
   const entries: Entry[] = [];
   for (let at = 0; at < batch.count; at++)
     entries.push({ key: batch.key(at), value: batch.value(at), version: 0 });

@@ -15,12 +15,14 @@ import {
 } from "../filter/filter-node.ts";
 import { FIELDS_BYTES_MAX, hashOf } from "../indexes/index-rows.ts";
 import { sortInTurns } from "../sort/sort-in-turns.ts";
+import { type FieldComparison } from "./expression-bounds.ts";
 import {
   ALL,
   type Interval,
   type Intervals,
   between,
   compareIntervals,
+  holds,
   merged,
   point,
   stringOf,
@@ -93,6 +95,11 @@ export class ValueBounds {
     return true;
   }
 
+  /** Begins another search, which may take so many steps. */
+  allow(steps: number): void {
+    this.#stepsLeft = steps;
+  }
+
   of(test: ValueTest, field: FieldKeys): Bounds | undefined {
     if (test.type === "compare") return this.#compared(test, field);
     if (test.type === "in") return this.#listed(test, field);
@@ -100,6 +107,35 @@ export class ValueBounds {
     if (field.isHashed) return undefined;
     if (test.type === "regex") return found(test, field);
     return test.type === "type" ? typed(test.names) : undefined;
+  }
+
+  /** The bounds of a comparison in `$expr`. They are never exact: a missing value has the key of null, and is less. */
+  ofExpression(comparison: FieldComparison, field: FieldKeys): Bounds | undefined {
+    if (comparison.operator === "$in") return this.#equalAny(comparison.values, field);
+    const { operator, value = null } = comparison;
+    return operator === "$eq"
+      ? this.#equalAny([value], field)
+      : this.#acrossTypes(operator, value, field);
+  }
+
+  #equalAny(values: readonly DocumentValue[], field: FieldKeys): Bounds | undefined {
+    const parts = new Alternatives();
+    for (const value of values)
+      if (!this.spend(1) || !parts.add(this.#equal(value, field))) return undefined;
+    return { ...parts.bounds(union(parts.intervals))!, isExact: false };
+  }
+
+  #acrossTypes(operator: string, value: DocumentValue, field: FieldKeys): Bounds | undefined {
+    // An array is greater than any number, whatever its elements are.
+    if (field.hasArrays || field.isHashed) return undefined;
+    const key = this.#keyOf(value, field);
+    if (key === undefined) return undefined;
+    const isIncluded = operator.endsWith("e") || key === NULL_KEY || key.length >= FIELDS_BYTES_MAX;
+    const { from, to } = ALL[0]!;
+    const intervals = operator.startsWith("$g")
+      ? between(isIncluded ? key : successor(key), to)
+      : between(from, isIncluded ? successor(key) : key);
+    return { intervals, isExact: false, isPresent: !holds(intervals, NULL_KEY) };
   }
 
   /** Whether a long list gave no bounds because `prepareLists` has not seen it. */

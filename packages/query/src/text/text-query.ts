@@ -108,6 +108,7 @@ async function planOn(
     collation: undefined,
     paths: undefined,
     isDistinct: false,
+    groups: undefined,
   });
   search.markers.set(index, { hasArrays: [], hasCutKeys: true });
   let [plan] = search.plans([index]);
