@@ -30,6 +30,9 @@ export interface StageExplanation {
   readonly documentsReturned: number;
   /** Of a join, `index`, `hash` or `scan`; of a `$group` or `$count` that the query answered, `count`. */
   readonly method?: "index" | "hash" | "scan" | "count";
+  /** Of a stage that reads another collection: what all queries within it have examined. */
+  readonly keysExamined?: number;
+  readonly documentsExamined?: number;
   /** Whether its groups did not fit in memory, and were sorted. */
   readonly hasSpilled?: true;
 }

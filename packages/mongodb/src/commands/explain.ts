@@ -81,9 +81,11 @@ async function explainRequest(
   const { query, stages } = objectOf(found!) as unknown as PipelineExplanation;
   const $cursor = query && describe(query, `${command.database}.${request.collection}`, hasFigures);
   if (stages.length === 0) return { explainVersion: "1", ...$cursor };
-  const rest = stages.map(({ name, documentsReturned, method, hasSpilled }) => ({
+  const rest = stages.map(({ name, documentsReturned, method, hasSpilled, ...examined }) => ({
     [name]: { method },
     nReturned: hasFigures ? documentsReturned : undefined,
+    totalKeysExamined: hasFigures ? examined.keysExamined : undefined,
+    totalDocsExamined: hasFigures ? examined.documentsExamined : undefined,
     usedDisk: hasFigures ? hasSpilled : undefined,
   }));
   return { explainVersion: "1", stages: $cursor === undefined ? rest : [{ $cursor }, ...rest] };

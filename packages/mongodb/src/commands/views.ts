@@ -27,7 +27,6 @@ import {
 } from "@kvs/protocol";
 import type { Scope } from "../command.ts";
 import { mongoError, unsupported } from "./errors.ts";
-import { numberIn } from "./members.ts";
 
 /** As in MongoDB. */
 const DEPTH_MAX = 20;
@@ -211,14 +210,11 @@ class Expansion {
   }
 }
 
-/** A join by `foreignField` comes before its pipeline, so the view's stages must not care about that. */
+/** The database tests `foreignField` before the pipeline, unless the stage `$_join` says where: after the view's stages. */
 function prepend(join: Map<string, DocumentValue>, stages: Stages): void {
   const [field, own = []] = [join.get("foreignField"), join.get("pipeline")];
-  if (typeof field === "string" && !stages.every((stage) => keeps(stage, topOf(field)))) {
-    const what = "foreignField in a view that groups or limits documents, or changes that field";
-    throw unsupported(what, "join with let and pipeline");
-  }
-  if (Array.isArray(own)) join.set("pipeline", [...stages, ...own]);
+  const test = typeof field === "string" && field !== "" ? [{ $_join: field }] : [];
+  if (Array.isArray(own)) join.set("pipeline", [...stages, ...test, ...own]);
 }
 
 function restrictGraph(join: Map<string, DocumentValue>, stages: Stages): void {
@@ -227,32 +223,6 @@ function restrictGraph(join: Map<string, DocumentValue>, stages: Stages): void {
     throw unsupported("$graphLookup in a view with other stages than $match");
   const own = join.get("restrictSearchWithMatch") ?? {};
   join.set("restrictSearchWithMatch", { $and: [...(filters as DocumentValue[]), own] });
-}
-
-/** Whether a stage treats each document by itself, and leaves this top-level member as it is. */
-function keeps(stage: DocumentValue, member: string): boolean {
-  const [name, operand] = entriesIn(stage)[0] ?? [];
-  const isOther = (path: DocumentValue | undefined): boolean =>
-    typeof path === "string" && topOf(path) !== member;
-  if (name === "$match" || name === "$sort") return true;
-  if (name === "$unset") return [operand].flat().every(isOther);
-  if (name === "$lookup") return isOther(memberOf(operand as AnyDocument, "as"));
-  const fields = entriesIn(operand);
-  if (name === "$set" || name === "$addFields") return fields.every(([path]) => isOther(path));
-  return name === "$project" && projects(fields, member);
-}
-
-function projects(fields: readonly [string, DocumentValue][], member: string): boolean {
-  const own = fields.filter(([path]) => topOf(path) === member);
-  if (own.length > 0)
-    return own.every(([path, value]) => path === member && flagOf(value) === true);
-  return member === "_id" || fields.every(([, value]) => flagOf(value) === false);
-}
-
-/** `undefined` for an expression. */
-function flagOf(value: DocumentValue): boolean | undefined {
-  const number = typeof value === "boolean" ? Number(value) : numberIn(value);
-  return number === undefined ? undefined : number !== 0;
 }
 
 export function isSameCollation(left: object, right: object = SIMPLE): boolean {
@@ -266,8 +236,4 @@ function settingsOf(collation: object): DocumentValue[] {
 
 function nameOf(stage: DocumentValue): string {
   return entriesIn(stage)[0]?.[0] ?? "";
-}
-
-function topOf(path: string): string {
-  return path.split(".", 1)[0]!;
 }

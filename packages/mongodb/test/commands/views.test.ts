@@ -77,8 +77,10 @@ test("joins see only what a view shows", async () => {
 
   expect(joined).toEqual([{ known: ["Bob"] }, { known: ["Ada"] }, { known: [] }]);
   expect(reached.map(({ known }) => known.length)).toEqual([1, 2, 0]);
-  const hidden = run(db, "people", { $lookup: { from: "names", ...join, foreignField: "age" } });
-  await expect(hidden).rejects.toMatchObject({ codeName: "CommandNotSupported" });
+  const byHidden = { from: "names", localField: "age", foreignField: "age", as: "known" };
+  expect(await run(db, "people", { $lookup: byHidden }, last)).toEqual(
+    joined.map(() => ({ known: [] })),
+  );
 });
 
 test.each<[BSON.Document, number]>([

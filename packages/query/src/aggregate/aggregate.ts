@@ -92,11 +92,13 @@ async function explain(
   { stage, query, reports }: Pipeline,
   run: PipelineRun,
 ): Promise<PipelineExplanation> {
+  const explanation = query?.explaining();
   let documentsReturned = 0;
   for await (const documents of stage(NO_INPUT)) documentsReturned += documents.length;
   const { timeMs } = run.meter;
+  const ofQuery = explanation?.();
   return {
-    ...(query && { query: await query().explain() }),
+    ...(ofQuery && { query: ofQuery }),
     stages: reports,
     documentsReturned,
     timeMs,

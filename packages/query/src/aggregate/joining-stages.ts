@@ -13,21 +13,23 @@ import { quote } from "@kvs/env";
 import { idOf } from "../database/document-id.ts";
 import { elementsAt } from "../database/queries.ts";
 import { wholeBytes } from "../database/write-operation.ts";
-import { Evaluation, type Value, isArray } from "../expression/evaluation.ts";
+import { type Evaluation, type Value, isArray } from "../expression/evaluation.ts";
 import { readExpression } from "../expression/expression-compiler.ts";
+import { isUnsteady } from "../plan/expression-bounds.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { EncodedList, EncodedPath } from "./encoded-parts.ts";
-import { Join } from "./join.ts";
 import { type Reservation } from "./pipeline-memory.ts";
+import { PipelineQuery, joinFilter, joinPathOf } from "./pipeline-query.ts";
 import {
   type GivenStage,
+  JOIN_STAGE,
+  type Join,
   NO_INPUT,
   Output,
   type Stage,
-  StageCall,
+  type StageCall,
   type Stages,
   type Stream,
-  type Surroundings,
   givenStages,
   keyBytes,
   keyOf,
@@ -35,7 +37,7 @@ import {
   visitAll,
   heapBytes,
 } from "./stage.ts";
-import { filterOf, matching, unwindOptions } from "./stream-stages.ts";
+import { filterOf, matching, planWithoutText, unwindOptions } from "./stream-stages.ts";
 import { scoreOf, withScore } from "../text/text-score.ts";
 
 export const JOINING_STAGES: Stages = {
@@ -43,6 +45,7 @@ export const JOINING_STAGES: Stages = {
   $graphLookup: graphLookup,
   $unionWith: unionWith,
   $facet: facet,
+  [JOIN_STAGE]: joinFiltering,
 };
 
 type Members = ReadonlyMap<string, DocumentValue>;
@@ -107,43 +110,39 @@ async function lookup(call: StageCall): Promise<Stage> {
   const variables = call
     .variables(members.get("let"))
     .map(([name, given]) => [name, call.compile(given, name)] as const);
-  const inner = call.inner(variables.map(([name]) => name));
-  const key = keyOfLookup(call, members, stages, inner);
-  const join =
-    from === undefined || key === undefined ? undefined : new Join(call, from, key.foreignPath);
-  const documents = from === undefined && key !== undefined ? stages.splice(0, 1) : [];
-  const [given, pipeline] = [
-    await inner.compile(documents, inner),
-    await inner.compile(stages, inner, join ? undefined : from),
-  ];
-  const candidates = (values: readonly DocumentValue[] | undefined): Stream => {
-    if (key === undefined) return NO_INPUT;
-    if (join !== undefined) return values === undefined ? join.query({}) : join.matching(values);
-    if (values === undefined) return given(NO_INPUT);
-    const $or = values.map(($eq) => new Map([[key.foreignPath.join("."), { $eq }]]));
-    return matching(call, { $or })(given(NO_INPUT));
-  };
+  const localPath = members.has("localField")
+    ? call.path(members.get("localField"), "localField")
+    : undefined;
+  const join: Join = { call, values: localPath && [] };
+  const inner = { ...call.inner(variables.map(([name]) => name)), join };
+  if (localPath !== undefined) {
+    const foreignPath = call.outputPath(members.get("foreignField"), "foreignField");
+    const test = { name: JOIN_STAGE, operand: foreignPath.join("."), at: call.at };
+    if (stages.every(({ name }) => name !== JOIN_STAGE))
+      stages.splice(Number(stages[0]?.name === "$documents"), 0, test);
+  }
+  const pipeline = await inner.compile(stages, inner, from);
   // The variables keep their values until the next document.
   const memory = call.run.memory.reserve(call.at);
   async function* find(document: StoredDocument): Stream {
     memory.release();
-    const values = await call.read(document, (evaluation) => {
+    join.values = await call.read(document, (evaluation) => {
       const bound = variables.map(
         ([name, evaluate]) => [name, evaluation.weigh(evaluate(evaluation))] as const,
       );
       call.enter(inner, bound);
-      const wanted = key?.valuesOf(evaluation);
+      const wanted = localPath && localValues(evaluation, localPath);
       memory.add(bound.reduce((bytes, [, value]) => bytes + heapBytes(value), heapBytes(wanted)));
       return wanted;
     });
-    yield* pipeline(candidates(values));
+    yield* pipeline(NO_INPUT);
   }
   const isSameForAll =
-    key === undefined && variables.length === 0 && call.within.parents.length === 0;
+    localPath === undefined && variables.length === 0 && call.within.parents.length === 0;
   return joining(
     call,
     members.get("as"),
-    isSameForAll && !isRandom(call.operand) ? remembering(call, find) : find,
+    isSameForAll && !isUnsteady(call.operand) ? remembering(call, find) : find,
   );
 }
 
@@ -182,70 +181,15 @@ function sourceOf(
     : call.collection(given);
 }
 
-/** A field of the other collection, and the values of which it must have one; `undefined` if it may have any. */
-interface LookupKey {
-  readonly foreignPath: readonly string[];
-  valuesOf(evaluation: Evaluation): readonly DocumentValue[] | undefined;
+function localValues(evaluation: Evaluation, path: readonly string[]): readonly DocumentValue[] {
+  const values = evaluation.weigh(elementsAt(evaluation.root, path, 0));
+  return values.length === 0 ? [null] : values;
 }
 
-function keyOfLookup(
-  call: StageCall,
-  members: Members,
-  [first]: readonly GivenStage[],
-  inner: Surroundings,
-): LookupKey | undefined {
-  if (members.has("localField")) {
-    const localPath = call.path(members.get("localField"), "localField");
-    return {
-      foreignPath: call.outputPath(members.get("foreignField"), "foreignField"),
-      valuesOf(evaluation) {
-        const values = evaluation.weigh(elementsAt(evaluation.root, localPath, 0));
-        return values.length === 0 ? [null] : values;
-      },
-    };
-  }
-  const [field, variable] = (first?.name === "$match" && equalityIn(first.operand)) || [];
-  if (field === undefined) return undefined;
-  // The filter `$eq` finds all that the expression `$eq` does, unless the value is an array. The `$match` still decides.
-  const other = new StageCall(first!, inner);
-  const evaluate = other.compile(variable!, "$expr");
-  return {
-    foreignPath: other.outputPath(field.slice(1), "the field"),
-    valuesOf() {
-      const value = evaluate(new Evaluation({}, inner.scope)) ?? null;
-      return isArray(value) ? undefined : [value];
-    },
-  };
-}
-
-/** The first `{ $eq: ["$field", "$$variable"] }` that a filter demands in its `$expr`. */
-function equalityIn(
-  part: DocumentValue,
-  isExpression = false,
-): [field: string, variable: string] | undefined {
-  if (!isDocument(part)) return undefined;
-  const [$and, $expr, $eq] = ["$and", "$expr", "$eq"].map((name) => memberOf(part, name));
-  if (isExpression && isArray($eq) && $eq.length === 2) {
-    const texts = $eq.filter((side) => typeof side === "string");
-    const [field, variable] = [/^\$[^$]/u, /^\$\$[a-z]/u].map((form) =>
-      texts.find((side) => form.test(side)),
-    );
-    return field === undefined || variable === undefined ? undefined : [field, variable];
-  }
-  const found = $expr === undefined ? undefined : equalityIn($expr, true);
-  return (
-    found ?? (isArray($and) ? $and : []).map((each) => equalityIn(each, isExpression)).find(Boolean)
-  );
-}
-
-function isRandom(value: DocumentValue): boolean {
-  if (isArray(value)) return value.some(isRandom);
-  return (
-    isDocument(value) &&
-    entriesOf(value).some(
-      ([name, member]) => /^\$(?:rand|sample|create)/u.test(name) || isRandom(member),
-    )
-  );
+/** `JOIN_STAGE` where it has not become a part of the query. */
+function joinFiltering(call: StageCall): Stage {
+  const path = joinPathOf(call);
+  return (input) => matching(call, joinFilter({ path, values: call.within.join!.values! }))(input);
 }
 
 /** Runs a sub-pipeline that is the same for every document only once, if its results have room. */
@@ -286,7 +230,8 @@ function graphLookup(call: StageCall): Stage {
   );
   const pathOf = (name: string): readonly string[] =>
     call.outputPath(members.get(name), name, 40_103);
-  const join = new Join(call, call.collection(members.get("from")), pathOf("connectToField"));
+  const source = run.source(call.collection(members.get("from")));
+  const toPath = pathOf("connectToField").join(".");
   const startWith = call.compile(readExpression(members.get("startWith"), call.at), "startWith");
   const fromPath = pathOf("connectFromField");
   const fromNames = new MemberNames(new Set(fromPath.slice(0, 1)));
@@ -295,10 +240,11 @@ function graphLookup(call: StageCall): Stage {
     : Infinity;
   const depthField = members.has("depthField") ? new EncodedPath(pathOf("depthField")) : undefined;
   // Here `null` does not find a missing field.
-  const isPresent = new Map([[pathOf("connectToField").join("."), { $exists: true }]]);
-  const allowed = matching(call, {
-    $and: [filterOf(call, members.get("restrictSearchWithMatch") ?? {}), isPresent],
-  });
+  const isPresent = new Map([[toPath, { $exists: true }]]);
+  const restriction = filterOf(call, members.get("restrictSearchWithMatch") ?? {});
+  const join: Join = { call, values: [] };
+  const plan = planWithoutText(call, { $and: [restriction, isPresent] });
+  const query = new PipelineQuery({ ...call.inner(), join }, source, plan, toPath);
   return joining(call, members.get("as"), async function* (document, memory) {
     const [ids, asked] = [new Set<string | number>(), new Set<string | number>()];
     const isNew = (seen: Set<string | number>, key: string | number): boolean => {
@@ -324,8 +270,10 @@ function graphLookup(call: StageCall): Stage {
         const data = depthField?.setterFor(wholeBytes(found))(encodeDocument(BigInt(depth)));
         return data === undefined ? found : { id: undefined, data };
       };
-      while (frontier.length > 0)
-        yield* mapped(allowed(join.matching(frontier.splice(-FRONTIER_VALUES))), run, visit);
+      while (frontier.length > 0) {
+        join.values = frontier.splice(-FRONTIER_VALUES);
+        yield* mapped(query.found(), run, visit);
+      }
     }
   });
 }

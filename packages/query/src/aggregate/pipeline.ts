@@ -1,27 +1,28 @@
-/** Compiles a list of stages. Those at its start that a query can answer go to the planner. */
+/** Compiles a list of stages. It is rewritten first, and then those at its start that a query can answer go to the planner. */
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
-import { type FindQuery, type SortDirection, type StageExplanation } from "@kvs/protocol";
-import { QueryExecution } from "../database/query-execution.ts";
+import { type StageExplanation } from "@kvs/protocol";
 import { readExpression } from "../expression/expression-compiler.ts";
 import { errorAt } from "../expression/operator.ts";
 import { queryError } from "../query-error.ts";
 import { BUCKET_STAGES } from "./buckets.ts";
 import { GAP_STAGES } from "./gap-stages.ts";
 import { GROUP_STAGES, countName } from "./group.ts";
+import { needOf } from "./input-needs.ts";
 import { JOINING_STAGES } from "./joining-stages.ts";
+import { type PipelineQuery, type PipelineSource, takeQuery } from "./pipeline-query.ts";
+import { rewriteStages } from "./rewrite-stages.ts";
 import {
   type GivenStage,
+  JOIN_STAGE,
   type Stage,
   StageCall,
   type Stages,
   type Stream,
   type Surroundings,
-  planWithin,
 } from "./stage.ts";
-import { RESHAPES, STREAM_STAGES, countOf, filterOf } from "./stream-stages.ts";
+import { STREAM_STAGES } from "./stream-stages.ts";
 import { WINDOW_STAGES } from "./windows.ts";
-import { type SortField, isByScore } from "../sort/sort-spec.ts";
 import { bytesOfAll } from "../sort/sorted-runs.ts";
 
 /** As in MongoDB, but those of sub-pipelines count. */
@@ -65,15 +66,10 @@ const HOLDS_QUERIES: ReadonlySet<string> = new Set(["$match", ...Object.keys(JOI
 
 export interface Pipeline {
   readonly stage: Stage;
-  /** Begins the query that the leading stages became. Absent if the pipeline reads no collection. */
-  readonly query: (() => QueryExecution) | undefined;
+  /** The query that the leading stages became. Absent if the pipeline reads no collection. */
+  readonly query: PipelineQuery | undefined;
   /** Of the stages after the query. They are filled in while it runs. */
   readonly reports: readonly StageExplanation[];
-}
-
-/** The collection that a pipeline begins with. */
-export interface PipelineSource extends Pick<FindQuery, "hint" | "comment"> {
-  readonly collection: string;
 }
 
 /**
@@ -88,7 +84,7 @@ export async function compilePipeline(
   source?: PipelineSource,
 ): Promise<Pipeline> {
   checkPlaces(given, within);
-  const left = withEarlyCuts(given);
+  const left = rewriteStages(given);
   const query =
     source === undefined || left[0]?.name === "$documents"
       ? undefined
@@ -101,21 +97,15 @@ export async function compilePipeline(
     calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
     stages.push(await STAGES.get(name)!(calls.at(-1)!));
   }
+  if (query !== undefined) query.need = needOf(calls[0]);
   const counted = query && calls[0] && counting(calls[0], query);
   if (counted !== undefined) stages[0] = counted;
   const stage: Stage = (input) =>
     stages.reduce(
       (stream, each, position) => accounted(each(stream), calls[position]!),
-      query === undefined || counted !== undefined ? input : streamOf(within.run.counting(query())),
+      query === undefined || counted !== undefined ? input : query.found(),
     );
   return { stage, query, reports: calls.map(({ report }) => report) };
-}
-
-function streamOf(query: QueryExecution): Stream {
-  return {
-    [Symbol.asyncIterator]: () => query.found(),
-    offerTo: (taker) => query.offerTo(taker),
-  };
 }
 
 /** MongoDB's numbers for `$out` and `$merge` within these stages. */
@@ -126,7 +116,7 @@ const WRITER_CODES: Readonly<Record<string, number>> = {
 };
 
 function checkPlaces(given: readonly GivenStage[], { run, parents }: Surroundings): void {
-  run.stageCount += given.length;
+  run.stageCount += given.filter(({ name }) => name !== JOIN_STAGE).length;
   if (run.stageCount > STAGES_MAX)
     throw queryError(
       "QUERY_TOO_LARGE",
@@ -180,61 +170,14 @@ function unknownStage(name: string, at: string): Error {
   return errorAt("QUERY_UNKNOWN_OPERATOR", at, `${quote(name)} is no stage; ${advice}`, 40_324);
 }
 
-/** Moves `$skip` and `$limit` before the stages that make one document of each, so that they reach a sort or the query. */
-function withEarlyCuts(given: readonly GivenStage[]): GivenStage[] {
-  const stages: GivenStage[] = [];
-  for (const stage of given) {
-    const isCut = stage.name === "$skip" || stage.name === "$limit";
-    const place = isCut
-      ? stages.findLastIndex(({ name }) => !RESHAPES.includes(name)) + 1
-      : stages.length;
-    stages.splice(place, 0, stage);
-  }
-  return stages;
-}
-
-/** Takes the leading stages out of the list: filters and one sort in any order, then skips and limits. */
-function takeQuery(
-  stages: GivenStage[],
-  within: Surroundings,
-  { collection, ...options }: PipelineSource,
-): () => QueryExecution {
-  const isNext = (name: string): boolean => stages[0]?.name === name;
-  const take = (): StageCall => new StageCall(stages.shift()!, within);
-  const filters: object[] = [];
-  let sort: ReturnType<typeof pairOf>[] = [];
-  while (isNext("$match") || (isNext("$sort") && sort.length === 0)) {
-    const call = take();
-    if (call.name === "$match") filters.push(filterOf(call));
-    else sort = call.order(call.operand).map(pairOf);
-  }
-  let [skip, end] = [0, Number.MAX_SAFE_INTEGER];
-  while (isNext("$skip") || isNext("$limit")) {
-    const call = take();
-    const position = Math.min(end, skip + countOf(call));
-    if (call.name === "$skip") skip = position;
-    else end = position;
-  }
-  const filter = filters.length > 1 ? { $and: filters } : (filters[0] ?? {});
-  const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
-  const plan = { ...planWithin(within, { ...options, filter, sort, skip }), limit };
-  plan.text?.scoreFor(stages.map(({ operand }) => operand));
-  const source = within.run.source(collection);
-  return () => new QueryExecution(plan, source, false);
-}
-
-function pairOf(field: SortField): readonly [string, SortDirection] {
-  return isByScore(field) ? ["score", { $meta: "textScore" }] : [field.path.text, field.direction];
-}
-
 /** The query's own count, in place of a checked `$count`, or of a `$group` that only counts all documents. */
-function counting(call: StageCall, query: () => QueryExecution): Stage | undefined {
+function counting(call: StageCall, query: PipelineQuery): Stage | undefined {
   const members =
     call.name === "$count" ? [[countName(call), { $sum: 1 }] as const] : countedBy(call);
   if (members === undefined) return undefined;
   call.report.method = "count";
   return async function* () {
-    const count = await query().count();
+    const count = await query.count();
     if (count === 0) return;
     const result = members.map(([name, given]) => [name, name === "_id" ? given : count] as const);
     yield [await call.run.encode(documentOf(result), call.at)];

@@ -16,7 +16,7 @@ import {
 import { quote } from "@kvs/env";
 import { type FindQuery, type StageExplanation } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
-import { type QueryPlan, planOf } from "../database/query-plan.ts";
+import { type Conditions, type QueryPlan, planOf } from "../database/query-plan.ts";
 import {
   type NumberValue,
   exactLong,
@@ -63,6 +63,21 @@ export interface GivenStage {
   readonly at: string;
 }
 
+/**
+ * The stage that tests the `foreignField` of a `$lookup`, which is its operand, for the values of the current document.
+ * A `$lookup` puts it before its pipeline. The gateway writes it itself, after the stages of a view.
+ */
+export const JOIN_STAGE = "$_join";
+
+type Report = { -readonly [Name in keyof StageExplanation]: StageExplanation[Name] };
+
+/** A stage that runs a sub-pipeline for each of its documents. */
+export interface Join {
+  readonly call: StageCall;
+  /** What `JOIN_STAGE` looks for now; `undefined` in a join without a `foreignField`. */
+  values: readonly DocumentValue[] | undefined;
+}
+
 /** Where a pipeline stands. */
 export interface Surroundings {
   readonly run: PipelineRun;
@@ -71,6 +86,10 @@ export interface Surroundings {
   readonly scope: ExpressionScope & { readonly variables: Map<string, DocumentValue> };
   /** The stages whose sub-pipeline this is, the outermost first. */
   readonly parents: readonly string[];
+  /** The innermost join among those stages. */
+  readonly join?: Join | undefined;
+  /** The report of the outermost among those stages. It counts what the queries within it examine. */
+  readonly outermost?: Report | undefined;
   /** Compiles a sub-pipeline: of a collection, or else of the input of its stage. */
   readonly compile: (
     stages: readonly GivenStage[],
@@ -85,7 +104,7 @@ export class StageCall extends Call {
   readonly run: PipelineRun;
   /** The stages after it. */
   readonly following: readonly GivenStage[];
-  readonly report: { -readonly [Name in keyof StageExplanation]: StageExplanation[Name] };
+  readonly report: Report;
   readonly #compiler: ExpressionCompiler;
   #names: MemberNames | "all" | undefined;
   /** All constants of a stage share one limit of work. */
@@ -101,9 +120,14 @@ export class StageCall extends Call {
     this.report = { name: given.name, documentsReturned: 0 };
   }
 
+  /** The top-level members that the expressions of this stage read. */
+  get fields(): ReadonlySet<string> | "all" {
+    return this.#compiler.fields;
+  }
+
   /** Calls `use` with the members that the expressions of this stage read. As `PipelineRun.read`. */
   read<T>(document: StoredDocument, use: (evaluation: Evaluation) => Soon<T>): Soon<T> {
-    const { fields } = this.#compiler;
+    const { fields } = this;
     const names = (this.#names ??= fields === "all" ? fields : new MemberNames(fields));
     return this.run.read(document, names === "all" ? undefined : names, (root) =>
       use(new Evaluation(root, this.within.scope)),
@@ -201,7 +225,8 @@ export class StageCall extends Call {
     const all = new Map(within.scope.variables);
     for (const name of variables) all.set(name, null);
     const scope = { ...within.scope, variables: all };
-    return { ...within, scope, parents: [...within.parents, this.name] };
+    const outermost = within.outermost ?? this.report;
+    return { ...within, scope, outermost, parents: [...within.parents, this.name] };
   }
 
   enter(inner: Surroundings, variables: Iterable<readonly [string, Value]> = []): void {
@@ -256,14 +281,21 @@ export function givenStages(pipeline: Value, at: string, noStageCode = 14): Give
   });
 }
 
-/** The plan of a query that has the collation and the variables of a pipeline. */
-export function planWithin({ collation, scope }: Surroundings, query: FindQuery): QueryPlan {
+/** The plan of a query that has the collation and the variables of a pipeline. @param known As in `planOf`. */
+export function planWithin(
+  { collation, scope }: Surroundings,
+  query: FindQuery,
+  known?: Conditions,
+): QueryPlan {
   const names = [...scope.variables.keys()];
-  const plan = planOf({
-    ...query,
-    ...(collation && { collation: collation.options as never }),
-    ...(names.length > 0 && { let: Object.fromEntries(names.map((name) => [name, null])) }),
-  });
+  const plan = planOf(
+    {
+      ...query,
+      ...(collation && { collation: collation.options as never }),
+      ...(names.length > 0 && { let: Object.fromEntries(names.map((name) => [name, null])) }),
+    },
+    known,
+  );
   Object.assign(plan.scope, scope);
   return plan;
 }

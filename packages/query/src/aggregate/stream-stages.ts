@@ -10,6 +10,7 @@ import {
   isEncodedArray,
 } from "@kvs/codec";
 import { QueryExecution } from "../database/query-execution.ts";
+import { type QueryPlan } from "../database/query-plan.ts";
 import { wholeBytes } from "../database/write-operation.ts";
 import { parsePath } from "../document-path.ts";
 import { exactLong, isNumber } from "../expression/arithmetic.ts";
@@ -38,7 +39,7 @@ import {
 import { scoreOf, withScore } from "../text/text-score.ts";
 
 /** The stages that make one document of each. */
-export const RESHAPES: readonly string[] = [
+const RESHAPES: readonly string[] = [
   "$set",
   "$addFields",
   "$unset",
@@ -74,10 +75,19 @@ export function countOf(call: StageCall): number {
 }
 
 export function matching(call: StageCall, filter: AnyDocument): Stage {
+  return filtering(call.run, planWithoutText(call, filter));
+}
+
+export function planWithoutText(call: StageCall, filter: AnyDocument): QueryPlan {
   const plan = planWithin(call.within, { filter });
   if (plan.text !== undefined)
     throw call.malformed("$text stands only in a $match that is the first stage; move it", 17_313);
-  const execution = new QueryExecution(plan, call.run.noSource, false);
+  return plan;
+}
+
+/** Keeps the documents that the filter of a plan matches. */
+export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
+  const execution = new QueryExecution(plan, run.noSource, false);
   return async function* (input) {
     for await (const some of input) {
       const found = await execution.matching(some);
@@ -95,7 +105,7 @@ function reshape(call: StageCall): Stage {
   return (input) => mapped(input, run, (document) => run.read(document, undefined, change));
 }
 
-function cutting(skip: number, limit: number): Stage {
+export function cutting(skip: number, limit: number): Stage {
   return async function* (input) {
     let seen = 0;
     for await (const some of input) {
@@ -158,15 +168,19 @@ function wantedBy(stages: readonly GivenStage[]): number {
 
 function sample(call: StageCall): Stage {
   const { run } = call;
-  const size = call.members(["size"]).get("size");
-  const limit = isNumber(size) ? wholeOf(size) : 0;
-  if (!(limit > 0))
-    throw call.malformed(
-      `the size is ${describe(size)}; give 1 or more`,
-      isNumber(size) ? 28_747 : 28_746,
-    );
+  const limit = sampleSize(call);
   const keyOf = (): SortKey => [run.scope.random.nextFloat()];
   return (input) => sorted(input, run, { sort: [BY_KEY], keyOf, limit });
+}
+
+function sampleSize(call: StageCall): number {
+  const size = call.members(["size"]).get("size");
+  const count = isNumber(size) ? wholeOf(size) : 0;
+  if (count > 0) return count;
+  throw call.malformed(
+    `the size is ${describe(size)}; give 1 or more`,
+    isNumber(size) ? 28_747 : 28_746,
+  );
 }
 
 /** The operand of `$unwind` in its long form. */

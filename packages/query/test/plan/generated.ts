@@ -124,6 +124,39 @@ export class Generated {
     };
   }
 
+  /** A filter on these paths, which may be an `$expr`. @param constants Further operands of its comparisons. */
+  filter(paths: readonly string[], constants: readonly unknown[] = []): object {
+    this.#paths = paths;
+    const $expr = this.#expression(2, constants);
+    return pick(this.#random, [
+      this.#filter(1),
+      this.#filter(0),
+      { $expr },
+      { $expr, ...this.#filter(0) },
+    ]);
+  }
+
+  #expression(depth: number, constants: readonly unknown[]): object {
+    const random = this.#random;
+    if (depth > 0 && random.chance(0.3))
+      return {
+        [pick(random, ["$and", "$and", "$or"])]: this.#some(3, () =>
+          this.#expression(depth - 1, constants),
+        ),
+      };
+    const literal = (): object => ({
+      $literal: random.chance(0.8) ? this.#scalar() : this.#value(true, 1),
+    });
+    const field = `$${this.#path()}`;
+    if (random.chance(0.15)) return { $in: [field, this.#some(3, literal)] };
+    const others = [{ $ifNull: [literal(), 1] }, "$$REMOVE", `$${this.#path()}`];
+    const constant = random.chance(0.15)
+      ? pick(random, others)
+      : pick(random, [literal(), ...constants]);
+    const operator = pick(random, ["$eq", "$eq", "$eq", "$gt", "$gte", "$lt", "$lte", "$ne"]);
+    return { [operator]: random.chance(0.7) ? [field, constant] : [constant, field] };
+  }
+
   #path(): string {
     return pick(this.#random, this.#paths);
   }

@@ -43,7 +43,13 @@ export const AGGREGATE_CASES: readonly ConformanceCase[] = [
       const long = [{ $project: { n: { $toLong: 5 } } }];
       assert.deepEqual(await orders.aggregate(long, { exact: true }).first(), { _id: 1, n: 5n });
       assert.equal(query?.plan.reads[0]?.index, "who_1");
-      assert.deepEqual(stages[0], { name: "$lookup", documentsReturned: 2, method: "index" });
+      assert.deepEqual(stages[0], {
+        name: "$lookup",
+        documentsReturned: 2,
+        method: "index",
+        keysExamined: 0,
+        documentsExamined: 2,
+      });
     },
   },
   {
