@@ -376,6 +376,8 @@ export type Mutation =
       readonly tree?: number;
       readonly key: Uint8Array;
       readonly value: Uint8Array;
+      /** For `BatchWriter.history`. It is no part of the batch. */
+      readonly note?: string | undefined;
     }
   | { readonly type: "delete"; readonly tree?: number; readonly key: Uint8Array };
 

@@ -58,6 +58,22 @@ export interface BatchWriter {
   onPlaced(): void;
   /** For a pipe that tells no places, because it applies a batch only once that is durable. */
   readonly link?: BatchLink | undefined;
+  /** The writes that have led to the batch, in their order. They stay valid until `propose` settles. */
+  history?(): Iterable<PastWrite>;
+}
+
+/** One write of a key. A batch holds only the last one of each key. */
+export interface PastWrite {
+  readonly tree?: number | undefined;
+  readonly key: Uint8Array;
+  /** Absent for a delete. */
+  readonly value?: Uint8Array | undefined;
+  /** See `Transaction.annotate`. */
+  readonly note?: string | undefined;
+  /** The write of the same key that this one overwrites, if there is one. */
+  readonly earlier?: { readonly value: Uint8Array | undefined } | undefined;
+  /** True if a later write overwrites this one. */
+  readonly isOverwritten?: boolean;
 }
 
 /**

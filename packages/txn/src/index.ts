@@ -18,6 +18,8 @@ export {
   type BatchWriter,
   type BlindWriter,
   type CommitPipe,
+  type PastWrite,
+  pipeVia,
 } from "./commit-pipe.ts";
 export { type CompactionReport } from "./compactor.ts";
 export { recordKindName } from "./engine-record.ts";

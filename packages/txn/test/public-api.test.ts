@@ -24,6 +24,7 @@ test("exported names change only on purpose", () => {
       "listKeys",
       "makeDirectory",
       "onePut",
+      "pipeVia",
       "recordKindName",
       "replaceFile",
       "restoreCopy",

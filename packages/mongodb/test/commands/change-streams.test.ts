@@ -3,6 +3,7 @@ import { type ChangeStream, type Document, type MongoClient, Timestamp } from "m
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { NODES, withCluster } from "../sessions/cluster.ts";
 import { type GatewayWorld, startGateway } from "../world.ts";
+import { BEFORE, UPDATES } from "./recorded-updates.ts";
 
 let world: GatewayWorld;
 let client: MongoClient;
@@ -32,6 +33,11 @@ async function take(stream: { next(): Promise<Document> }, count: number): Promi
 
 const SOON = { maxAwaitTimeMS: 1 };
 const typesOf = (events: Document[]): string[] => events.map((event) => event["operationType"]);
+const brief = ({ operationType, documentKey, updateDescription }: Document): unknown[] => [
+  operationType,
+  documentKey._id,
+  ...(updateDescription ? [updateDescription.updatedFields] : []),
+];
 const bare = ({
   _id,
   clusterTime: _time,
@@ -62,25 +68,92 @@ test("writes become events", async () => {
   ]);
 });
 
-test.for<[update: Document, updatedFields: Document, removedFields?: string[]]>([
-  [{ $push: { list: "c" } }, { "list.2": "c" }],
-  [{ $push: { empty: 1 } }, { empty: [1] }],
-  [{ $pull: { list: "a" } }, { list: ["b"] }],
-  [{ $set: { "list.0": "z" } }, { "list.0": "z" }],
-  [{ $inc: { "inner.x": 1 } }, { "inner.x": 2 }],
-  [{ $set: { inner: { z: 1 } } }, { inner: { z: 1 } }],
-  [{ $set: { "made.x": 1 } }, { made: { x: 1 } }],
-  [{ $unset: { "inner.y": 1, list: 1 } }, {}, ["list", "inner.y"]],
-  [{ $rename: { list: "other" } }, { other: ["a", "b"] }, ["list"]],
-])("%j is described by its paths", async ([update, updatedFields, removedFields = []]) => {
+test("each update is described as MongoDB has described it, in the same order", async () => {
   const { things } = await newThings();
-  await things.insertOne({ _id: 1, list: ["a", "b"], empty: [], inner: { x: 1, y: 1 } });
+  await things.insertMany(UPDATES.map((_, _id) => ({ _id, ...BEFORE })));
   const stream = await opened(things.watch([], SOON));
 
-  await things.updateOne({ _id: 1 }, update);
+  for (const [_id, [update, , { filter, ...options } = {}]] of UPDATES.entries())
+    await things.updateOne({ _id, ...filter }, update, options);
 
-  const { updateDescription }: Document = await stream.next();
-  expect(updateDescription).toEqual({ updatedFields, removedFields, truncatedArrays: [] });
+  const events = await take(stream, UPDATES.length);
+  const lineOf = (update: unknown, answer: unknown): string => JSON.stringify([update, answer]);
+  const seen = events.map(({ operationType, updateDescription: description }, at) =>
+    lineOf(UPDATES[at]![0], description ? Object.values(description) : operationType),
+  );
+  expect(seen).toEqual(
+    UPDATES.map(([update, answer]) =>
+      lineOf(update, answer === "replace" ? answer : [answer[0], answer[1] ?? [], answer[2] ?? []]),
+    ),
+  );
+});
+
+test("a list of writes gives an event for each, in its order", async () => {
+  const { things } = await newThings();
+  const stream = await opened(things.watch([], SOON));
+
+  await things.insertMany([3, 1, 2].map((_id) => ({ _id })));
+  await things.bulkWrite([
+    { updateOne: { filter: { _id: 2 }, update: { $set: { a: { b: 1 } } } } },
+    { replaceOne: { filter: { _id: 1 }, replacement: { c: 1 } } },
+    { updateOne: { filter: { _id: 2 }, update: { $set: { a: { b: 2 } } } } },
+    { updateOne: { filter: { _id: 1 }, update: { $inc: { c: 1 } } } },
+  ]);
+
+  const events = await take(stream, 7);
+  expect(events.map(brief)).toEqual([
+    ["insert", 3],
+    ["insert", 1],
+    ["insert", 2],
+    ["update", 2, { a: { b: 1 } }],
+    ["replace", 1],
+    ["update", 2, { a: { b: 2 } }],
+    ["update", 1, { c: 2 }],
+  ]);
+  expect(events.filter((event) => "lsid" in event)).toEqual([]);
+});
+
+test("each step of a transaction is an event with its documents, and a stream resumes after each", async () => {
+  const [{ db, things }, elsewhere] = [await newThings(), await newThings()];
+  const outbox = db.collection<Document & { _id: number }>("outbox");
+  await things.insertOne({ _id: 1, n: 0 });
+  const options = { ...SOON, fullDocument: "required", fullDocumentBeforeChange: "whenAvailable" };
+  const stream = await opened(client.watch([], options));
+  const feed = (await world.databases.open(db.databaseName)).watch();
+  await feed.token();
+
+  await using session = client.startSession();
+  await session.withTransaction(async () => {
+    await things.updateOne({ _id: 1 }, { $inc: { n: 1 } }, { session });
+    await outbox.insertOne({ _id: 7, n: 7 }, { session });
+    await elsewhere.things.insertOne({ _id: 8, n: 8 }, { session });
+    await things.updateOne({ _id: 1 }, { $inc: { n: 1 } }, { session });
+    await outbox.deleteOne({ _id: 7 }, { session });
+    await things.deleteOne({ _id: 1 }, { session });
+    await things.insertOne({ _id: 1, n: 9 }, { session });
+  });
+
+  const events = await take(stream, 7);
+  const images = (event: Document): unknown[] =>
+    ["fullDocumentBeforeChange", "fullDocument"].map((name) => event[name]?.n);
+  expect(events.map((event) => [...brief(event), images(event)])).toEqual([
+    ["update", 1, { n: 1 }, [0, 1]],
+    ["insert", 7, [undefined, 7]],
+    ["insert", 8, [undefined, 8]],
+    ["update", 1, { n: 2 }, [1, 2]],
+    ["delete", 7, [7, undefined]],
+    ["delete", 1, [2, undefined]],
+    ["insert", 1, [undefined, 9]],
+  ]);
+  const { txnNumber } = events[0]!;
+  expect(txnNumber).toBeGreaterThan(0);
+  expect(events).toMatchObject(events.map(() => ({ lsid: session.id, txnNumber })));
+  for (const [at, event] of events.slice(0, -1).entries()) {
+    await using resumed = client.watch([], { ...options, resumeAfter: event["_id"] });
+    expect(await take(resumed, 6 - at)).toEqual(events.slice(at + 1));
+  }
+  const { value: commit } = await feed[Symbol.asyncIterator]().next();
+  expect(commit.changes).toMatchObject([{ type: "replace", previous: { n: 0 }, value: { n: 9 } }]);
 });
 
 test("an update has the document as it is now, as it was left, or as it was before", async () => {

@@ -1,11 +1,13 @@
-/** Tells from the mutations of a batch what it changes. */
+/** Finds what a batch changes, from its mutations and from the writes that have led to them. */
 import { decodeKey, decodeUtf8 } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import {
   BatchReader,
+  type BatchWriter,
   MAIN_TREE,
   MUTATION_DELETE,
   type Mutation,
+  type PastWrite,
   type Transactions,
 } from "@kvs/txn";
 import { type RowSource } from "../database/row-store.ts";
@@ -13,12 +15,15 @@ import {
   SPACE_BYTES,
   SPACE_CHANGES,
   SPACE_LIST,
+  SPACE_SESSIONS,
   decodeDocumentRow,
   keyOfRow,
   rowRange,
   spaceOfRow,
 } from "../database/rows.ts";
+import { type SessionTransaction, committedBy } from "../database/session-rows.ts";
 import { MOVED_NOW, readListed } from "../database/space-list.ts";
+import { REPLACEMENT_NOTE } from "../update/update-trace.ts";
 import { type LoggedChange, Tag } from "./log-rows.ts";
 
 /** Mutations between two looks at the clock. */
@@ -36,36 +41,61 @@ interface Name {
 }
 
 export interface ReadBatch {
-  /** All but the marks, in their order. */
-  readonly mutations: readonly Mutation[];
-  readonly bytes: number;
+  readonly bytes: Uint8Array;
+  /** How many mutations it has besides the marks. */
+  readonly count: number;
+  readonly hasPuts: boolean;
   readonly names: readonly Name[];
   /** The keys of the rows that are marked as replaced, and the databases that are marked as dropped. */
   readonly replaced: ReadonlySet<string>;
   readonly dropped: readonly string[];
+  readonly transaction: SessionTransaction | undefined;
 }
 
-export async function readBatch(batch: Uint8Array, turns: TurnBudget): Promise<ReadBatch> {
-  const mutations: Mutation[] = [];
+export async function readBatch(bytes: Uint8Array, turns: TurnBudget): Promise<ReadBatch> {
   const names: Name[] = [];
   const replaced = new Set<string>();
   const dropped: string[] = [];
+  let [seen, count, hasPuts] = [0, 0, false];
+  let transaction: SessionTransaction | undefined;
+  for (const mutation of mutationsAndMarks(bytes)) {
+    if (++seen % SLICE_MUTATIONS === 0) await turns.wait();
+    const { key } = mutation;
+    const mark = markOf(mutation);
+    if (mark === Tag.REPLACED) replaced.add(key.subarray(SPACE_BYTES + 1).join());
+    else if (mark === Tag.DROPPED) dropped.push(decodeUtf8(key.subarray(SPACE_BYTES + 1)));
+    else count++;
+    if (mutation.type !== "put") continue;
+    hasPuts = true;
+    const space = spaceOf(mutation);
+    if (space === SPACE_LIST) names.push(...namesIn(key, mutation.value));
+    if (space === SPACE_SESSIONS) transaction ??= committedBy(key, mutation.value);
+  }
+  return { bytes, count, hasPuts, names, replaced, dropped, transaction };
+}
+
+/** All but the marks, in their order. They are not kept: objects for many short ones take ten times their bytes. */
+export function* mutationsIn({ bytes }: ReadBatch): Iterable<Mutation> {
+  for (const mutation of mutationsAndMarks(bytes))
+    if (markOf(mutation) === undefined) yield mutation;
+}
+
+function* mutationsAndMarks(batch: Uint8Array): Iterable<Mutation> {
   for (const reader = new BatchReader().reset(batch); reader.next();) {
-    if (reader.remaining % SLICE_MUTATIONS === 1) await turns.wait();
     const { tree } = reader;
     const key = batch.subarray(reader.keyFrom, reader.keyTo);
-    const value = batch.subarray(reader.valueFrom, reader.valueTo);
-    const space = tree === MAIN_TREE ? spaceOfRow(key) : undefined;
-    const tag = space === SPACE_CHANGES ? key[SPACE_BYTES] : undefined;
-    if (tag === Tag.REPLACED) replaced.add(key.subarray(SPACE_BYTES + 1).join());
-    else if (tag === Tag.DROPPED) dropped.push(decodeUtf8(key.subarray(SPACE_BYTES + 1)));
-    else if (reader.type === MUTATION_DELETE) mutations.push({ type: "delete", tree, key });
-    else {
-      mutations.push({ type: "put", tree, key, value });
-      if (space === SPACE_LIST) names.push(...namesIn(key, value));
-    }
+    if (reader.type === MUTATION_DELETE) yield { type: "delete", tree, key };
+    else yield { type: "put", tree, key, value: batch.subarray(reader.valueFrom, reader.valueTo) };
   }
-  return { mutations, bytes: batch.length, names, replaced, dropped };
+}
+
+function spaceOf({ tree = MAIN_TREE, key }: PastWrite): number | undefined {
+  return tree === MAIN_TREE ? spaceOfRow(key) : undefined;
+}
+
+function markOf(mutation: Mutation): number | undefined {
+  const tag = spaceOf(mutation) === SPACE_CHANGES ? mutation.key[SPACE_BYTES] : undefined;
+  return tag === Tag.REPLACED || tag === Tag.DROPPED ? tag : undefined;
 }
 
 /** None in the row of the counter. */
@@ -121,19 +151,26 @@ export class BatchChanges {
     }
   }
 
-  /** The writer of the batch holds the locks of its rows, so their newest values are those that it replaces. */
-  async *changesIn(batch: ReadBatch): AsyncGenerator<LoggedChange, void, undefined> {
-    for (const mutation of batch.mutations) {
-      const { tree, key } = mutation;
-      const name = tree === MAIN_TREE ? this.#bySpace.get(spaceOfRow(key)) : undefined;
-      if (name === undefined) continue;
-      await this.#turns.wait();
-      const previous = (await this.#readNewest(key))?.value;
-      const value = mutation.type === "put" ? mutation.value : undefined;
-      if ((value ?? previous) === undefined) continue;
-      const { database, collection } = name;
-      const change = { database, collection, key, value, previous };
-      yield { type: typeOf(change, batch.replaced), ...change };
+  /**
+   * The writer of the batch holds the locks of its rows, so their newest values are those that it replaces.
+   *
+   * @param history Gives the order of the documents, and each write of them. Without it there are only net effects.
+   * @param stepBytesMax If the writes that are overwritten would take more, they are left out.
+   */
+  async *changesIn(
+    batch: ReadBatch,
+    history: BatchWriter["history"],
+    stepBytesMax: number,
+  ): AsyncGenerator<LoggedChange, void, undefined> {
+    for await (const [write, name] of this.#named(mutationsIn(batch))) {
+      if (history === undefined || name.collection === "")
+        yield* await this.#net(batch, write, name);
+    }
+    if (history !== undefined) {
+      const hasSteps = (await this.#stepBytes(history())) <= stepBytesMax;
+      for await (const [write, name] of this.#named(history())) {
+        if (name.collection !== "") yield* await this.#ofDocument(batch, write, name, hasSteps);
+      }
     }
     yield* this.#dropsAndRenames(batch.names);
     yield* this.#replacements(batch.names);
@@ -147,6 +184,55 @@ export class BatchChanges {
       if (!this.#bySpace.has(space))
         yield { type: "rename", database, collection: `tmp.agg_out.${space}`, to };
     }
+  }
+
+  /** The writes of keys and documents, each with the name of its space. */
+  async *#named(writes: Iterable<PastWrite>): AsyncGenerator<readonly [PastWrite, Name]> {
+    let seen = 0;
+    for (const write of writes) {
+      const name = this.#bySpace.get(spaceOf(write) ?? -1);
+      if (name !== undefined || ++seen % SLICE_MUTATIONS === 0) await this.#turns.wait();
+      if (name !== undefined) yield [write, name];
+    }
+  }
+
+  /** About what the log takes for the single writes of the documents that are written several times. */
+  async #stepBytes(history: Iterable<PastWrite>): Promise<number> {
+    let bytes = 0;
+    for await (const [write, { collection }] of this.#named(history)) {
+      if (collection === "" || !isOneOfSeveral(write)) continue;
+      const { key, value, earlier = write, note = "" } = write;
+      bytes += key.length + note.length + (value?.length ?? 0) + (earlier.value?.length ?? 0);
+    }
+    return bytes;
+  }
+
+  /** The net effect of a key's last write: none if the key was absent, and is. */
+  async #net(batch: ReadBatch, write: PastWrite, name: Name): Promise<LoggedChange[]> {
+    const previous = (await this.#readNewest(write.key))?.value;
+    const isReplaced = batch.replaced.size > 0 && batch.replaced.has(write.key.join());
+    const transaction = batch.transaction;
+    return changeOf(name, write, previous, isReplaced).map((each) => ({ ...each, transaction }));
+  }
+
+  async #ofDocument(
+    batch: ReadBatch,
+    write: PastWrite,
+    name: Name,
+    hasSteps: boolean,
+  ): Promise<LoggedChange[]> {
+    const { key, earlier, isOverwritten = false } = write;
+    const isReplaced = write.note === REPLACEMENT_NOTE;
+    const note = isReplaced ? undefined : write.note;
+    const net = isOverwritten ? [] : await this.#net(batch, write, name);
+    if (!isOneOfSeveral(write)) return net.map((each) => ({ ...each, note }));
+    if (!hasSteps) return net;
+    const previous = (earlier ?? (await this.#readNewest(key)))?.value;
+    const step = { onlyFor: "streams", note, transaction: batch.transaction } as const;
+    return [
+      ...changeOf(name, write, previous, isReplaced).map((each) => ({ ...each, ...step })),
+      ...net.map((each) => ({ ...each, onlyFor: "feeds" as const })),
+    ];
   }
 
   *#dropsAndRenames(names: readonly Name[]): Iterable<LoggedChange> {
@@ -165,14 +251,21 @@ function labelOf({ database, collection }: Name): string {
   return `${database}/${collection}`;
 }
 
-function typeOf(
-  { collection, key, value, previous }: Omit<LoggedChange, "type">,
-  replaced: ReadonlySet<string>,
-): LoggedChange["type"] {
-  if (value === undefined) return "delete";
-  if (collection === "") return "put";
-  if (previous === undefined) return "insert";
+function isOneOfSeveral({ earlier, isOverwritten }: PastWrite): boolean {
+  return earlier !== undefined || isOverwritten === true;
+}
+
+function changeOf(
+  { database, collection }: Name,
+  { key, value }: PastWrite,
+  previous: Uint8Array | undefined,
+  isReplaced: boolean,
+): LoggedChange[] {
+  const change = { database, collection, key, value, previous };
+  if (value === undefined) return previous === undefined ? [] : [{ type: "delete", ...change }];
+  if (collection === "") return [{ type: "put", ...change }];
+  if (previous === undefined) return [{ type: "insert", ...change }];
   // A transaction that deletes and inserts begins to count again.
   const isNew = decodeDocumentRow(value).version <= decodeDocumentRow(previous).version;
-  return isNew || (replaced.size > 0 && replaced.has(key!.join())) ? "replace" : "update";
+  return [{ type: isNew || isReplaced ? "replace" : "update", ...change }];
 }

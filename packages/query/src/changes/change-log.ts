@@ -11,9 +11,19 @@
  * 3. While the state row exists, every batch with changes has a head. One that cannot have one deletes that row: a
  *    delete on a full disk, and a commit that is longer than the whole log may be.
  * 4. `isOn` is true whenever the state row may exist.
+ * 5. The log's copies count against the memory for requests, so that further requests wait. The log itself never waits
+ *    for memory: those who have it may be in its queue.
  */
-import { ByteWriter, encodeDocument } from "@kvs/codec";
-import { type Clock, KvsError, Mutex, TurnBudget, isKvsError, withoutCode } from "@kvs/env";
+import { encodeDocument } from "@kvs/codec";
+import {
+  type Clock,
+  KvsError,
+  type MemoryBudget,
+  Mutex,
+  TurnBudget,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env";
 import {
   BATCH_BYTES_MAX,
   type BatchWriter,
@@ -23,8 +33,8 @@ import {
   encodeDistinctInTurns,
 } from "@kvs/txn";
 import { type EnginePipe, type RowSource } from "../database/row-store.ts";
-import { answerParts } from "../database/rows.ts";
-import { BatchChanges, type ReadBatch, readBatch } from "./batch-changes.ts";
+import { BatchChanges, type ReadBatch, mutationsIn, readBatch } from "./batch-changes.ts";
+import { CHUNK_BYTES, CommitWriter } from "./commit-writer.ts";
 import {
   type Rows,
   STATE_KEY,
@@ -33,15 +43,17 @@ import {
   headRow,
   headsFrom,
   logKey,
-  offsetKey,
   offsetOf,
   readHead,
   readState,
-  writeChange,
 } from "./log-rows.ts";
 
-/** Changes up to this length lie in their head. */
-const CHUNK_BYTES: number = 1 << 20;
+/** Of the log's length: what the overwritten writes of one commit may take. More would cost all readers their history. */
+const STEPS_SHARE = 1 / 4;
+/** A row of the log on its way to the disk: as a row, in a batch, and in the record of a log. */
+const ROW_COPIES = 3;
+/** Shorter copies are bounded by the number of requests. */
+const UNCHARGED_BYTES: number = 64 << 10;
 /** About what a row takes beside its changes. */
 const ROW_BYTES = 40;
 /** Of the batches in the queue, as in that of the store. */
@@ -62,6 +74,8 @@ export interface ChangeLogParts {
   readonly readNewest: Transactions["readNewest"];
   readonly pipe: EnginePipe;
   readonly unloggedDatabase: string | undefined;
+  /** For requests; `undefined` in a process without a limit. */
+  readonly memory: MemoryBudget | undefined;
 }
 
 export class ChangeLog {
@@ -70,7 +84,7 @@ export class ChangeLog {
   isOn = false;
   /** The offset of the next head. */
   end = 0;
-  /** Of one commit. */
+  /** The most bytes that one commit may add to the log. */
   maxBytes: number = Infinity;
   /** Called when the log has grown, or has turned itself off. */
   onChange: (() => void) | undefined;
@@ -179,15 +193,15 @@ export class ChangeLog {
     const batch = await readBatch(bytes, this.#turns);
     let head: Mutation | "none" | "too-long" | undefined;
     try {
-      head = await this.#record(batch).catch(notProposed);
+      head = await this.#record(batch, writer).catch(notProposed);
       if (head === "none" && batch.names.length === 0) return { decided: send(bytes, writer) };
       if (head !== "too-long")
         return await this.#send(send, batch, head === "none" ? [] : [head], writer);
     } catch (error) {
       const isFull = isKvsError(error, "DISK_FULL", "WAL_DISK_FULL") && error.outcome === "none";
-      if (!isFull || !onlyDeletes(batch)) throw error;
+      if (!isFull || batch.hasPuts) throw error;
     }
-    const decided = send(await this.#encode([...batch.mutations, TURN_OFF]), writer);
+    const { decided } = await this.#sendWith(send, batch, [TURN_OFF], writer);
     await decided;
     this.#noteOff();
     return { decided };
@@ -206,10 +220,7 @@ export class ChangeLog {
       placed.resolve();
       writer?.onPlaced();
     };
-    const decided = send(await this.#encode([...batch.mutations, ...rows]), {
-      onPlaced,
-      link: writer?.link,
-    });
+    const { decided } = await this.#sendWith(send, batch, rows, { onPlaced, link: writer?.link });
     this.onChange?.();
     if (batch.names.length > 0) {
       const changes = this.#changes!;
@@ -217,33 +228,32 @@ export class ChangeLog {
       await decided;
       changes.follow(batch.names);
       this.#changes = changes;
-    } else if (onlyDeletes(batch) && (pipe.tellsPlaces === true || pipe.waitsForSpace === true))
+    } else if (!batch.hasPuts && (pipe.tellsPlaces === true || pipe.waitsForSpace === true))
       await Promise.race([placed.promise, decided]); // a second try keeps its place
     return { decided };
   }
 
   /** Stores the parts of a batch, if it needs any, and gives its head. */
-  async #record(batch: ReadBatch): Promise<Mutation | "none" | "too-long"> {
+  async #record(
+    batch: ReadBatch,
+    writer: BatchWriter | undefined,
+  ): Promise<Mutation | "none" | "too-long"> {
     const changes = (this.#changes ??= await this.#loadNames());
-    const writer = new ByteWriter({ initialBytes: 256 });
     const offset = this.end;
-    let [count, staged] = [0, 0];
-    const stage = async (): Promise<void> => {
-      this.end += writer.position;
-      staged = count;
-      // One by one: each exists three times on its way into the log.
-      for (const [at, value] of answerParts(writer.take()).entries())
-        await this.#write([{ type: "put", key: offsetKey(offset, count, at), value }]);
-    };
-    for await (const change of changes.changesIn(batch)) {
-      await writeChange(writer, ++count, change, this.#turns);
-      if (this.end - offset + writer.position + ROW_BYTES > this.maxBytes) return "too-long";
-      if (writer.position > CHUNK_BYTES) await stage();
+    const commit = new CommitWriter(offset, this.#turns, (piece) => {
+      this.end += piece.value.length;
+      return this.#write([piece]);
+    });
+    const history = writer?.history?.bind(writer);
+    for await (const change of changes.changesIn(batch, history, this.maxBytes * STEPS_SHARE)) {
+      const adding = commit.add(change, this.maxBytes - ROW_BYTES);
+      if (!(await this.#charged(change.previous?.length ?? 0, adding))) return "too-long";
     }
-    if (count === 0) return "none";
-    if (staged < count && batch.bytes + 2 * CHUNK_BYTES > BATCH_BYTES_MAX) await stage();
-    this.end += writer.position + ROW_BYTES;
-    return headRow({ offset, count, staged, bytes: this.end - offset, tail: writer.view() });
+    if (commit.count === 0) return "none";
+    if (batch.bytes.length + 2 * CHUNK_BYTES > BATCH_BYTES_MAX) await commit.endPart();
+    const { count, staged, tail } = commit;
+    this.end += tail.length + ROW_BYTES;
+    return headRow({ offset, count, staged, bytes: this.end - offset, tail });
   }
 
   async #loadNames(): Promise<BatchChanges> {
@@ -253,19 +263,40 @@ export class ChangeLog {
   }
 
   async #write(mutations: readonly Mutation[]): Promise<void> {
-    await this.#parts.pipe.propose(await this.#encode(mutations));
+    const bytes = await this.#encode(mutations);
+    await this.#charged(ROW_COPIES * bytes.length, this.#parts.pipe.propose(bytes));
   }
 
-  #encode(mutations: readonly Mutation[]): Promise<Uint8Array> {
-    let bytes = 0;
-    for (const each of mutations)
-      bytes += each.key.length + 8 + (each.type === "put" ? each.value.length : 0);
-    return encodeDistinctInTurns(mutations, { count: mutations.length, bytes }, this.#turns);
+  /** Rule 5. */
+  #charged<T>(bytes: number, work: Promise<T>): Promise<T> {
+    const { memory } = this.#parts;
+    if (memory === undefined || bytes <= UNCHARGED_BYTES) return work;
+    memory.charge(bytes);
+    return work.finally(() => memory.give(bytes));
+  }
+
+  /** Sends a copy of the batch, without its marks and with further rows. */
+  async #sendWith(
+    send: Send,
+    batch: ReadBatch,
+    rows: readonly Mutation[],
+    writer: BatchWriter | undefined,
+  ): Promise<Sent> {
+    const copy = await this.#charged(batch.bytes.length, this.#encode(rows, batch));
+    return { decided: this.#charged(copy.length, send(copy, writer)) };
+  }
+
+  #encode(rows: readonly Mutation[], batch?: ReadBatch): Promise<Uint8Array> {
+    const size = { count: rows.length + (batch?.count ?? 0), bytes: batch?.bytes.length ?? 0 };
+    for (const each of rows)
+      size.bytes += each.key.length + 8 + (each.type === "put" ? each.value.length : 0);
+    return encodeDistinctInTurns(batch ? withRows(batch, rows) : rows, size, this.#turns);
   }
 }
 
-function onlyDeletes({ mutations }: ReadBatch): boolean {
-  return mutations.every(({ type }) => type === "delete");
+function* withRows(batch: ReadBatch, rows: readonly Mutation[]): Iterable<Mutation> {
+  yield* mutationsIn(batch);
+  yield* rows;
 }
 
 /** Whatever has become of its parts, the batch itself was not proposed. */

@@ -41,10 +41,15 @@ export async function locate(
     if (from.ordinal <= count) return { ...from, count };
     throw historyLost(await headFrom(rows, state.start));
   }
-  const last = await headFrom(rows, state.start, true);
+  return placeBefore(rows, state.start, fromVersion);
+}
+
+async function placeBefore(rows: Rows, start: number, fromVersion: Timestamp): Promise<Place> {
+  const last = await headFrom(rows, start, true);
   if (last.version < fromVersion) return endOf(last);
-  let before = await headFrom(rows, state.start);
-  if (before.version >= fromVersion) throw historyLost(before);
+  let before = await headFrom(rows, start);
+  if (before.version > fromVersion) throw historyLost(before);
+  if (before.version === fromVersion) return { ...endOf(before), ordinal: 0 };
   for (let high = last.offset; high - before.offset > 1;) {
     const middle = before.offset + Math.floor((high - before.offset) / 2);
     const head = await headFrom(rows, middle);

@@ -9,12 +9,12 @@
  *
  * An offset counts the bytes that were logged before. The version of a head is that of its commit.
  */
-import { ByteReader, ByteWriter, decodeDocument, encodeUtf8, varintLength } from "@kvs/codec";
-import { type TurnBudget } from "@kvs/env";
+import { ByteReader, ByteWriter, decodeDocument, encodeUtf8 } from "@kvs/codec";
 import { type ChangeRetention, checkedRetention, protocolError } from "@kvs/protocol";
 import { type Entry, type Mutation, type ScanRange, type Timestamp } from "@kvs/txn";
 import { type RowView } from "../database/row-access.ts";
 import { SPACE_BYTES, SPACE_CHANGES, rowKey } from "../database/rows.ts";
+import type { SessionTransaction } from "../database/session-rows.ts";
 
 export const Tag = { STATE: 0, RETENTION: 1, HEAD: 2, PART: 3, REPLACED: 4, DROPPED: 5 } as const;
 export const STATE_KEY: Uint8Array = logKey(Tag.STATE);
@@ -41,6 +41,15 @@ export interface LoggedChange {
   readonly key?: Uint8Array | undefined;
   readonly value?: Uint8Array | undefined;
   readonly previous?: Uint8Array | undefined;
+  /**
+   * Set where a commit has written a document several times. MongoDB's change streams get each of these writes, and
+   * feeds get their net effect.
+   */
+  readonly onlyFor?: "streams" | "feeds" | undefined;
+  /** How an update has changed the document: see `UpdateTrace.note`. */
+  readonly note?: string | undefined;
+  /** The transaction of a driver's session that has made the change. */
+  readonly transaction?: SessionTransaction | undefined;
 }
 
 export interface LogState {
@@ -150,26 +159,38 @@ export async function readRetention(rows: Rows): Promise<Required<ChangeRetentio
 }
 
 const NOTHING = new Uint8Array(0);
-/** A longer value is copied over several turns. */
-const SHORT_BYTES: number = 256 << 10;
+/** No name of a collection has this character. */
+const DETAILS_START = "$";
 
-export async function writeChange(
-  writer: ByteWriter,
-  ordinal: number,
-  change: LoggedChange,
-  turns: TurnBudget,
-): Promise<void> {
-  const { type, database, collection, to = "", key, value, previous } = change;
+/** What the field for the new name holds in the change of a document, as JSON before a line break and the note. */
+interface Details extends Pick<LoggedChange, "onlyFor" | "transaction"> {
+  readonly database?: string;
+  readonly collection?: string;
+}
+
+/**
+ * The three texts that a change is stored with. Programs of commit fabda1a8 read the same log: they ignore the third
+ * text of a document's change, and skip a change without a database. So they see the net effects, as they expect.
+ */
+function textsOf(change: LoggedChange): readonly string[] {
+  const { database, collection, to = "", onlyFor, transaction, note } = change;
+  if ((onlyFor ?? transaction ?? note) === undefined) return [database, collection, to];
+  const isHidden = onlyFor === "streams";
+  const details: Details = { onlyFor, transaction, ...(isHidden && { database, collection }) };
+  const text = `${DETAILS_START}${JSON.stringify(details)}\n${note ?? ""}`;
+  return isHidden ? ["", "", text] : [database, collection, text];
+}
+
+/** Writes all of a change that precedes `fieldsOf`. */
+export function writeChangeHead(writer: ByteWriter, ordinal: number, change: LoggedChange): void {
   writer.varint(ordinal);
-  writer.u8(TYPES.indexOf(type));
-  for (const name of [database, collection, to]) writer.varString(name);
-  const fields = [key ?? NOTHING, value ?? NOTHING, previous ?? NOTHING];
-  writer.reserve(fields.reduce((sum, { length }) => sum + varintLength(length) + length, 0));
-  for (const bytes of fields) {
-    writer.varint(bytes.length);
-    if (bytes.length <= SHORT_BYTES) writer.bytes(bytes);
-    else await writer.bytesInTurns(bytes, turns);
-  }
+  writer.u8(TYPES.indexOf(change.type));
+  for (const text of textsOf(change)) writer.varString(text);
+}
+
+/** Each is stored after its length. */
+export function fieldsOf({ key, value, previous }: LoggedChange): readonly Uint8Array[] {
+  return [key ?? NOTHING, value ?? NOTHING, previous ?? NOTHING];
 }
 
 export function* readChangesIn(chunk: Uint8Array): Iterable<readonly [number, LoggedChange]> {
@@ -181,12 +202,16 @@ export function* readChangesIn(chunk: Uint8Array): Iterable<readonly [number, Lo
   while (reader.remaining > 0) {
     const [ordinal, type] = [reader.varint(), TYPES[reader.u8()]!];
     const [database, collection] = [reader.varString(), reader.varString()];
-    const to = reader.varString() || undefined;
-    yield [
-      ordinal,
-      { type, database, collection, to, key: bytes(), value: bytes(), previous: bytes() },
-    ];
+    const more = readThirdText(reader.varString());
+    const [key, value, previous] = [bytes(), bytes(), bytes()];
+    yield [ordinal, { type, database, collection, key, value, previous, ...more }];
   }
+}
+
+function readThirdText(text: string): Details & Pick<LoggedChange, "to" | "note"> {
+  if (!text.startsWith(DETAILS_START)) return { to: text || undefined };
+  const end = text.indexOf("\n");
+  return { ...(JSON.parse(text.slice(1, end)) as Details), note: text.slice(end + 1) || undefined };
 }
 
 /** Form 1, group 0. */

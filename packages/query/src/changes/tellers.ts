@@ -4,6 +4,7 @@ import {
   MemberNames,
   MemberWalk,
   Timestamp,
+  UUID,
   compareBytes,
   decodeExact,
   encodeDocument,
@@ -95,6 +96,7 @@ interface Scope {
 /** Tells changes as `ChangeFeed` delivers them. */
 export class Teller {
   readonly fromVersion: number | undefined;
+  protected readonly reader: LoggedChange["onlyFor"] = "feeds";
   protected readonly scope: Scope;
   protected readonly pass: Pass;
 
@@ -109,9 +111,9 @@ export class Teller {
     return { ...from, phase: 0 };
   }
 
-  wants({ type, database, collection, to }: LoggedChange, { version }: Place): boolean {
+  wants({ type, database, collection, to, onlyFor }: LoggedChange, { version }: Place): boolean {
     const { scope } = this;
-    if (version < (this.fromVersion ?? 0)) return false;
+    if (version < (this.fromVersion ?? 0) || (onlyFor ?? this.reader) !== this.reader) return false;
     if (
       scope.database === undefined ? INTERNAL_DATABASES.has(database) : database !== scope.database
     )
@@ -152,6 +154,7 @@ export class Teller {
 }
 
 class EventTeller extends Teller {
+  protected override readonly reader = "streams";
   readonly #options: StreamOptions;
   readonly #documentsOf: (database: string) => DocumentRows;
 
@@ -194,23 +197,31 @@ class EventTeller extends Teller {
       });
     const rows = [change.value, change.previous];
     const [after, before] = rows.map((row) => row && wholeBytes(storedDocument(key, row)));
-    const id = firstValue((after ?? before)!);
-    const isUpdate = type === "update";
-    const { fullDocument, fullDocumentBeforeChange } = this.#options;
-    let full = isUpdate && fullDocument === "default" ? undefined : after;
-    if (isUpdate && fullDocument === "updateLookup") {
-      const found = await this.#documentsOf(db).fetch(collection, decodeExact(id));
-      full =
-        found === undefined ? encodeDocument(null) : wholeBytes({ id: found.id, data: found.data });
-    }
     const { budget } = this.#documentsOf(db).rows;
-    return this.#event(type, place, {
-      fullDocument: full,
+    const updateDescription =
+      type === "update" ? await describeUpdate(before!, after!, change.note, budget) : undefined;
+    const isUpdate = updateDescription !== undefined;
+    const { fullDocumentBeforeChange } = this.#options;
+    return this.#event(type === "update" && !isUpdate ? "replace" : type, place, {
+      ...transactionMembers(change),
+      fullDocument: isUpdate ? await this.#updatedDocument(change, after!) : after,
       ns,
-      documentKey: joinMembers([["_id", id]]),
-      updateDescription: isUpdate ? await describeUpdate(before!, after!, budget) : undefined,
+      documentKey: joinMembers([["_id", firstValue((after ?? before)!)]]),
+      updateDescription,
       fullDocumentBeforeChange: fullDocumentBeforeChange === "off" ? undefined : before,
     });
+  }
+
+  /** The `fullDocument` of an update. */
+  async #updatedDocument(
+    { database, collection }: LoggedChange,
+    after: Uint8Array,
+  ): Promise<Uint8Array | undefined> {
+    const { fullDocument } = this.#options;
+    if (fullDocument !== "updateLookup") return fullDocument === "default" ? undefined : after;
+    const id = decodeExact(firstValue(after));
+    const found = await this.#documentsOf(database).fetch(collection, id);
+    return found ? wholeBytes({ id: found.id, data: found.data }) : encodeDocument(null);
   }
 
   /** @param members Encoded. */
@@ -241,6 +252,19 @@ class EventTeller extends Teller {
       "the pipeline has changed the _id of an event, which is its resume token; keep it";
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 280 } });
   }
+}
+
+/** MongoDB's `uid` is the SHA-256 of the user's name. This is that of no name; the `id` alone tells sessions apart. */
+const NO_USER = Uint8Array.from(
+  "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".match(/../gu)!,
+  (digits) => Number.parseInt(digits, 16),
+);
+
+function transactionMembers({ transaction }: LoggedChange): Record<string, Uint8Array> {
+  if (transaction === undefined) return {};
+  const [session, number] = transaction;
+  const lsid = { id: new UUID(session), uid: NO_USER };
+  return { txnNumber: encodeDocument(BigInt(number)), lsid: encodeDocument(lsid) };
 }
 
 function firstValue(document: Uint8Array): Uint8Array {

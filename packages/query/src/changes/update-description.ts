@@ -1,90 +1,86 @@
-/**
- * MongoDB's `updateDescription`, from the difference of two encoded documents. The log does not know the operators of an
- * update, so this names the paths that the usual ones would: members and elements one by one, and a list that was empty
- * or has become shorter as a whole.
- */
-import {
-  DOCUMENT_MAX_BYTES,
-  MemberWalk,
-  type Turns,
-  compareBytes,
-  encodeDocument,
-  isEncodedArray,
-  isEncodedObject,
-  joinMembers,
-} from "@kvs/codec";
+/** MongoDB's `updateDescription`, from the documents before and after an update, and the note that the log has of it. */
+import { MemberWalk, type Turns, encodeDocument, isEncodedArray, joinMembers } from "@kvs/codec";
+import { Edit, type Edited, type EditedMembers, PIPELINE_NOTE } from "../update/update-trace.ts";
+import { EDITS_MAX, compareDocuments } from "./compare-documents.ts";
 
-/** A value with more differences is told whole. */
-const PATHS_MAX = 1000;
-
-/** A path with its new value, or without one if it was removed. */
-type Difference = readonly [path: string, value?: Uint8Array | undefined];
-
+/** @returns `undefined` where MongoDB reports a replacement: for a pipeline that changes most of the document. */
 export async function describeUpdate(
   before: Uint8Array,
   after: Uint8Array,
+  note: string | undefined,
   turns: Turns,
-): Promise<Uint8Array> {
-  const found = await differences(before, after, turns, Infinity);
-  const removed = found.filter(([, value]) => value === undefined).map(([path]) => path);
-  const updated = new Set(found.filter(([, value]) => value).map(([path]) => path));
-  return joinMembers([
-    ["updatedFields", joinMembers(found)],
-    ["removedFields", encodeDocument(removed.filter((path) => !updated.has(path)))],
-    ["truncatedArrays", encodeDocument([])],
-  ]);
+): Promise<Uint8Array | undefined> {
+  const edits =
+    note === undefined || note === PIPELINE_NOTE
+      ? await compareDocuments(before, after, { turns, mayReplace: note !== undefined })
+      : (JSON.parse(note) as EditedMembers);
+  if (edits === undefined) return undefined;
+  const description = new Description(turns);
+  await description.add("", after, edits);
+  return description.encode();
 }
 
-/** Members keep their order and new ones come last. One that has moved is found as removed, and as new. */
-async function differences(
-  before: Uint8Array,
-  after: Uint8Array,
-  turns: Turns,
-  pathsMax: number,
-): Promise<Difference[]> {
-  const [old, now] = [membersOf(before, turns), membersOf(after, turns)];
-  const found: Difference[] = [];
-  let [was, is] = [await old(), await now()];
-  while ((was ?? is) !== undefined && found.length <= pathsMax) {
-    await turns.wait();
-    if (was === undefined) found.push(is!);
-    else if (was[0] !== is?.[0]) {
-      found.push([was[0]]);
-      was = await old();
-      continue;
-    } else if (compareBytes(was[1], is[1]) !== 0)
-      found.push(...(await within(...was, is[1], turns)));
-    [was, is] = [await old(), await now()];
+class Description {
+  readonly #turns: Turns;
+  readonly #updated: (readonly [path: string, value: Uint8Array])[] = [];
+  readonly #removed: string[] = [];
+  readonly #truncated: { readonly field: string; readonly newSize: number }[] = [];
+
+  constructor(turns: Turns) {
+    this.#turns = turns;
   }
-  return found;
-}
 
-/** Each call gives the name and the value of the next member or element. */
-function membersOf(
-  bytes: Uint8Array,
-  turns: Turns,
-): () => Promise<[string, Uint8Array] | undefined> {
-  const walk = new MemberWalk(bytes);
-  let at = 0;
-  return async () => {
-    if (!(await walk.findInTurns(turns))) return undefined;
-    return [isEncodedArray(bytes) ? String(at++) : walk.name(), bytes.subarray(walk.from, walk.to)];
-  };
-}
+  /** @param prefix The path of the object or array and a dot; empty for the document. */
+  async add(prefix: string, container: Uint8Array, edits: EditedMembers): Promise<void> {
+    const wanted = edits.filter(([, edited]) => edited !== Edit.REMOVED);
+    const values = await this.#members(container, new Set(wanted.map(([name]) => name)));
+    for (const [name, edited] of edits) {
+      await this.#turns.wait();
+      await this.#addMember(`${prefix}${name}`, values.get(name)!, edited);
+    }
+  }
 
-async function within(
-  name: string,
-  was: Uint8Array,
-  is: Uint8Array,
-  turns: Turns,
-): Promise<Difference[]> {
-  const whole: Difference[] = [[name, is]];
-  const count = isEncodedArray(was) && isEncodedArray(is) ? new MemberWalk(was).count : 0;
-  const isLonger = count > 0 && count <= new MemberWalk(is).count;
-  if (!isLonger && !(isEncodedObject(was) && isEncodedObject(is))) return whole;
-  const found = await differences(was, is, turns, PATHS_MAX);
-  const removals = found.filter(([, value]) => value === undefined).length;
-  const isRewritten = removals > 0 && removals < found.length;
-  const isLong = found.length > PATHS_MAX || found.length * name.length > DOCUMENT_MAX_BYTES;
-  return isRewritten || isLong ? whole : found.map(([path, value]) => [`${name}.${path}`, value]);
+  encode(): Uint8Array {
+    return joinMembers([
+      ["updatedFields", joinMembers(this.#updated)],
+      ["removedFields", encodeDocument(this.#removed)],
+      ["truncatedArrays", encodeDocument(this.#truncated)],
+    ]);
+  }
+
+  async #addMember(path: string, value: Uint8Array, edited: Edited): Promise<void> {
+    if (edited === Edit.REMOVED) this.#removed.push(path);
+    else if (typeof edited === "number") this.#updated.push([path, value]);
+    else if ("from" in edited) await this.#addElements(path, value, edited.from);
+    else if ("truncated" in edited) {
+      this.#truncated.push({ field: path, newSize: new MemberWalk(value).count });
+      await this.add(`${path}.`, value, edited.truncated);
+    } else await this.add(`${path}.`, value, edited);
+  }
+
+  async #addElements(path: string, array: Uint8Array, from: number): Promise<void> {
+    const walk = new MemberWalk(array);
+    if (walk.count - from > EDITS_MAX) return void this.#updated.push([path, array]);
+    for (let at = 0; await this.#advance(walk); at++) {
+      if (at >= from) this.#updated.push([`${path}.${at}`, array.subarray(walk.from, walk.to)]);
+    }
+  }
+
+  async #members(
+    container: Uint8Array,
+    names: ReadonlySet<string | number>,
+  ): Promise<Map<string | number, Uint8Array>> {
+    const values = new Map<string | number, Uint8Array>();
+    const walk = new MemberWalk(container);
+    for (let at = 0; values.size < names.size && (await this.#advance(walk)); at++) {
+      const name = isEncodedArray(container) ? at : walk.name();
+      if (names.has(name)) values.set(name, container.subarray(walk.from, walk.to));
+    }
+    return values;
+  }
+
+  async #advance(walk: MemberWalk): Promise<boolean> {
+    await this.#turns.wait();
+    return walk.findInTurns(this.#turns);
+  }
 }

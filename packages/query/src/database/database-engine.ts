@@ -117,6 +117,7 @@ export class DatabaseEngine implements DatabaseProvider {
       readNewest,
       pipe,
       unloggedDatabase,
+      memory: environment.memory,
     });
     const prepared = preparedTree === undefined ? {} : { preparedTree };
     let engine: DatabaseEngine | undefined = undefined;

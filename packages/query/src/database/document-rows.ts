@@ -30,6 +30,8 @@ import { type DocumentChange } from "../indexes/index-changes.ts";
 import { describeIndexes } from "../indexes/index-service.ts";
 import { showValue } from "../show-value.ts";
 import { limitedSpace } from "../sort/external-sorter.ts";
+import { type CompiledUpdate } from "../update/compile-update.ts";
+import { traced } from "../update/update-trace.ts";
 import { CollectionView, type DocumentSource } from "./collection-view.ts";
 import {
   duplicateId,
@@ -130,6 +132,11 @@ export class DocumentRows {
     const bypassesValidation = this.#bypassesValidation;
     const marksReplaced = replaces && this.#spaces.isLogging;
     return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced, part };
+  }
+
+  /** An update for one document, which notes for the change log what it changes, if the log is on. */
+  traced(update: CompiledUpdate): CompiledUpdate {
+    return this.#spaces.isLogging ? traced(update) : update;
   }
 
   /** The collation of the collection, for the space that `space` gave. */

@@ -492,7 +492,8 @@ export class ModifyDocuments {
     key: Uint8Array,
     before: Uint8Array,
   ): Soon<DocumentChange | undefined> {
-    return andThen(operation.update(), (update): Soon<DocumentChange | undefined> => {
+    return andThen(operation.update(), (compiled): Soon<DocumentChange | undefined> => {
+      const update = compiled && this.#documents.traced(compiled);
       const row = decodeDocumentRow(before);
       const { ifVersion = row.version } = operation.given;
       if (ifVersion !== row.version)
@@ -503,7 +504,7 @@ export class ModifyDocuments {
       const isInPlace = update.ignoresId && row.data.length <= SHORT_DOCUMENT_BYTES;
       return andThen(
         isInPlace ? this.#updatedInPlace(update, row, whole) : whole(),
-        (value) => value && { type: "put", key, value, before },
+        (value) => value && { type: "put", key, value, before, note: update.note },
       );
     });
   }

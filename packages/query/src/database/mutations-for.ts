@@ -3,6 +3,7 @@ import { type Evaluated, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../changes/log-rows.ts";
 import { type Catalog, type Catalogs } from "../indexes/catalog.ts";
 import { type DocumentChange, IndexChanges } from "../indexes/index-changes.ts";
+import { REPLACEMENT_NOTE } from "../update/update-trace.ts";
 import { type RowAccess } from "./row-access.ts";
 import { decodeDocumentRow } from "./rows.ts";
 import { type PartSize } from "./write-parts.ts";
@@ -96,7 +97,8 @@ async function withIndexes(
 function marked(target: CollectionRows, changes: readonly DocumentChange[]): readonly Mutation[] {
   if (target.marksReplaced !== true) return changes;
   const replaced = changes.filter(({ type, before }) => type === "put" && before !== undefined);
-  return [...changes, ...replaced.map(({ key }) => replacedMark(key))];
+  const noted = changes.map((change) => ({ ...change, note: REPLACEMENT_NOTE }));
+  return [...noted, ...replaced.map(({ key }) => replacedMark(key))];
 }
 
 /** Turns `NEW_VALUES` on if a document needs it. */

@@ -23,8 +23,10 @@ import {
   type Transactions,
   type VersionedValue,
   type WriteCall,
+  pipeVia,
   timestampToMs,
 } from "@kvs/txn";
+import { NotedWrite } from "../changes/noted-write.ts";
 import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
@@ -211,13 +213,16 @@ export class RowStore extends ManyFields implements RowAccess {
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {
+    const via = this.viaOf(number);
+    const noted = this.isLogging ? new NotedWrite(evaluate, pipeVia(this.#pipe, via)) : undefined;
+    const run = noted?.evaluate ?? evaluate;
     return this.transactions.write(
       keys.map((key) => ({ key })),
       () => {
         const hasTime = this.budget.begin();
-        return hasTime === undefined ? evaluate() : hasTime.then(evaluate);
+        return hasTime === undefined ? run() : hasTime.then(run);
       },
-      this.viaOf(number),
+      noted ?? via,
       call,
     );
   }

@@ -12,7 +12,14 @@
  * 4. Errors are given again only to a write of the same collection: its rights decide how much of them is shown.
  * 5. An owner that may not write stores nothing. Its rights keep a late copy from taking effect.
  */
-import { ByteReader, ByteWriter, RETRYABLE_WRITES, concatBytes, decodeExactAt } from "@kvs/codec";
+import {
+  ByteReader,
+  ByteWriter,
+  RETRYABLE_WRITES,
+  UUID,
+  concatBytes,
+  decodeExactAt,
+} from "@kvs/codec";
 import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type ModifyAnswer,
@@ -32,13 +39,15 @@ import {
 import { Chore } from "./chore.ts";
 import { type RowAccess } from "./row-access.ts";
 import { type RowStore } from "./row-store.ts";
-import { SPACE_SESSIONS, answerParts, rowKey, rowRange } from "./rows.ts";
+import { SPACE_SESSIONS, answerParts, keyOfRow, rowKey, rowRange } from "./rows.ts";
 
 /** MongoDB's `logicalSessionTimeoutMinutes`. */
 const KEPT_MS = 1_800_000;
 const SWEEP_MS = 300_000;
 /** The longest names of a database and a collection, and a dot. A longer one has not been checked yet. */
 const PLACE_CHARACTERS_MAX = 320;
+/** The gateway's name for a session begins with its UUID. */
+const UUID_BYTES = 16;
 const WHOLE_SPACE = rowRange(SPACE_SESSIONS, undefined, undefined);
 
 /** What became of a number: of a write, or of a transaction. */
@@ -237,6 +246,19 @@ export class SessionRow {
     const number = row === undefined ? -1 : new ByteReader(row.value).varint();
     if (number >= this.#number) throw superseded(this.#number, number);
   }
+}
+
+/** A transaction of a session: the session's UUID as text, and the `txnNumber`. */
+export type SessionTransaction = readonly [session: string, number: number];
+
+/** The transaction whose commit writes this row of the space of sessions; `undefined` for any other row of it. */
+export function committedBy(key: Uint8Array, value: Uint8Array): SessionTransaction | undefined {
+  const session = keyOfRow(key).subarray(0, -1);
+  if (key.at(-1) !== 0 || session.length < UUID_BYTES) return undefined;
+  const reader = new ByteReader(value);
+  const number = reader.varint();
+  if (reader.u8() !== State.COMMITTED) return undefined;
+  return [new UUID(session.slice(0, UUID_BYTES)).toString(), number];
 }
 
 function withPart(key: Uint8Array, part: number): Uint8Array {

@@ -141,6 +141,7 @@ export class TransactionRows implements RowAccess {
     const only = mutations[0];
     const writing = only && transaction.write(only.key, valueOf(only), only.tree);
     if (writing !== undefined) await writing;
+    if (only !== undefined) this.#annotate(only);
     this.#writeCount++;
     return only === undefined ? undefined : 0;
   }
@@ -212,12 +213,18 @@ export class TransactionRows implements RowAccess {
         bytes += value?.length ?? 0;
         const waiting = transaction.write(mutation.key, value, mutation.tree);
         if (waiting !== undefined) await waiting;
+        this.#annotate(mutation);
       }
     } catch (error) {
       if (transaction.isOpen) transaction.rollbackTo(before);
       throw error;
     }
     return this.#noteWrite();
+  }
+
+  #annotate(written: Mutation): void {
+    if (written.type === "put" && written.note !== undefined)
+      this.#transaction.annotate(written.key, written.note);
   }
 
   async atomically<T>(

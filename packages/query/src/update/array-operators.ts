@@ -128,6 +128,9 @@ export function parsePush(operand: Operand): Operation {
     const at = position < 0 ? Math.max(0, count + position) : Math.min(count, position);
     const sections = [{ array, from: 0, to: at }, added, { array, from: at, to: count }];
     if (added.to > 0) rewrite.isModified = true;
+    const keepsAll = count + added.to <= Math.abs(slice ?? Infinity);
+    if (count > 0 && position > count && keepsAll && order === undefined)
+      rewrite.appendedFrom = count;
     if (order === undefined) return writeSections(rewrite, sections, slice);
     // MongoDB counts a sort as a change even if no element moves.
     if (count > 0) rewrite.isModified = true;
@@ -375,6 +378,7 @@ function* addToSet(rewrite: Rewrite, array: Uint8Array, list: ValueList): Steps 
   yield* rewrite.copy(array);
   if (count === 0) return;
   rewrite.isModified = true;
+  rewrite.appendedFrom = walk.count;
   rewrite.recount(header, walk.count + count);
   yield* copyElements(
     rewrite,

@@ -18,6 +18,8 @@ export { type UpdateContext } from "./effort.ts";
 export interface CompiledUpdate {
   /** Whether `apply` takes a document without its `_id` as well, and then gives one. */
   readonly ignoresId: boolean;
+  /** What the last `apply` has changed, if the update was made by `traced`. */
+  readonly note?: string | undefined;
   /**
    * The updated document, or `undefined` if the update counts as no modification.
    *

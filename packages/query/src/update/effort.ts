@@ -13,6 +13,7 @@ import type { DecodingMemory } from "../decoding-memory.ts";
 import { PAUSE_WORK } from "../element-stack.ts";
 import { type ExpressionScope } from "../expression/compile-expression.ts";
 import { Mongo, updateError } from "./update-error.ts";
+import type { UpdateTrace } from "./update-trace.ts";
 
 /** What an update may read besides its document. */
 export interface UpdateContext extends ExpressionScope {
@@ -20,6 +21,8 @@ export interface UpdateContext extends ExpressionScope {
   readonly random: Random;
   /** Absent in a process without a limit of memory. */
   readonly decoding?: DecodingMemory | undefined;
+  /** Takes the paths that are changed. Absent while the change log is off. */
+  readonly trace?: UpdateTrace | undefined;
 }
 
 /**

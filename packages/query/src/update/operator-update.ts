@@ -212,7 +212,11 @@ export class OperatorUpdate {
       this.#positionalPaths.length === 0 || isInsert
         ? undefined
         : yield* this.#findPositions(rewrite, document);
-    const walk = new TreeWalk(rewrite, { arrayFilters: this.#arrayFilters, positions });
+    const walk = new TreeWalk(
+      rewrite,
+      { arrayFilters: this.#arrayFilters, positions },
+      context.trace,
+    );
     yield* walk.write(this.#tree, document);
     if (!rewrite.isModified) return rewrite.discard();
     const result = rewrite.take();

@@ -65,6 +65,7 @@ export class PipelineUpdate {
   /** What the stages make of a document. It may lack `_id`, or have another. */
   *apply(document: Uint8Array, context: UpdateContext): Steps<Uint8Array> {
     const rewrite = new Rewrite(context, document.length);
+    if (context.trace !== undefined) context.trace.isPipeline = true;
     const runs = new Map<string, Run>();
     let value: DocumentValue = documentOf(yield* this.#read(rewrite, document, runs));
     for (const [position, stage] of this.#stages.entries()) {

@@ -28,6 +28,8 @@ const results = new ByteSlabs();
 export class Rewrite extends Effort {
   /** Whether an operator has changed something, by MongoDB's rules. The bytes may be the same nevertheless. */
   isModified = false;
+  /** Set by an operator that has only appended to an array: the position of the first new element. */
+  appendedFrom: number | undefined;
   /** Whether the document is the one that an upsert inserts. */
   isInsert = false;
   /** The values that `$rename` moves, by their old paths. */

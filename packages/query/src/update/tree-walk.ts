@@ -4,6 +4,7 @@ import { STEP_WORK, type Steps } from "./effort.ts";
 import { type Operation, type Place, describeEncoded, pathOf } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, updateError } from "./update-error.ts";
+import { Edit, ElementsTrace, type UpdateTrace } from "./update-trace.ts";
 import {
   type ElementsNode,
   type MembersNode,
@@ -38,8 +39,10 @@ export interface Selectors {
 export class TreeWalk {
   readonly #rewrite: Rewrite;
   readonly #selectors: Selectors;
+  readonly #trace: UpdateTrace | undefined;
 
-  constructor(rewrite: Rewrite, selectors: Selectors = {}) {
+  constructor(rewrite: Rewrite, selectors: Selectors = {}, trace?: UpdateTrace) {
+    this.#trace = trace;
     this.#rewrite = rewrite;
     this.#selectors = selectors;
   }
@@ -48,9 +51,10 @@ export class TreeWalk {
   write(node: UpdateNode, value: Uint8Array, place?: Place): Steps {
     if (node.type === "leaf") {
       const { operation } = node;
-      return this.#applies(operation)
+      if (!this.#applies(operation)) return this.#rewrite.copy(value);
+      return this.#trace === undefined
         ? operation.write(this.#rewrite, value, place!)
-        : this.#rewrite.copy(value);
+        : this.#writeTraced(operation, value, place!);
     }
     if (node.type === "elements") return this.#eachElement(node, value, place!);
     const children = this.#childrenOf(node);
@@ -58,6 +62,16 @@ export class TreeWalk {
     if (isEncodedArray(value)) return this.#array(children, value, place!);
     for (const child of children.values()) this.#refuseBlocked(child, value, place!);
     return this.#rewrite.copy(value);
+  }
+
+  *#writeTraced(operation: Operation, value: Uint8Array, place: Place): Steps {
+    const rewrite = this.#rewrite;
+    const wasModified = rewrite.isModified;
+    Object.assign(rewrite, { isModified: false, appendedFrom: undefined });
+    yield* operation.write(rewrite, value, place);
+    const { isModified, appendedFrom: from } = rewrite;
+    if (isModified) this.#trace!.add(place, from === undefined ? Edit.CHANGED : { from });
+    rewrite.isModified ||= wasModified;
   }
 
   #applies({ applies }: Operation): boolean {
@@ -82,6 +96,7 @@ export class TreeWalk {
       if (child.type === "leaf" && child.operation.effect === "remove") {
         yield* rewrite.copy(object, copied, walk.memberFrom);
         rewrite.isModified = true;
+        this.#trace?.add({ parent: place, name }, Edit.REMOVED);
         count--;
       } else {
         yield* rewrite.copy(object, copied, walk.from);
@@ -113,7 +128,9 @@ export class TreeWalk {
       const place = { parent, name };
       if (!this.#creates(child, place)) continue;
       yield* rewrite.encode(name);
+      const since = this.#trace?.length;
       yield* this.#create(child, place);
+      this.#trace?.add(place, Edit.ADDED, since);
       count++;
     }
     return count;
@@ -160,7 +177,9 @@ export class TreeWalk {
         yield* rewrite.copy(array, copied);
         copied = array.length;
         rewrite.fill(NULL, position - count);
+        const since = this.#trace?.length;
         yield* this.#create(child, place);
+        this.#trace?.add(place, Edit.ADDED, since);
         count = position + 1;
       }
     }
@@ -183,6 +202,7 @@ export class TreeWalk {
     if (!isEncodedArray(array)) throw notArray(node, parent, describeEncoded(array));
     const rewrite = this.#rewrite;
     const walk = new MemberWalk(array);
+    const trace = ElementsTrace.within(this.#trace, parent);
     let copied = 0;
     for (let name = 0; rewrite.advance(walk) ?? (yield* rewrite.advanceInTurns(walk)); name++) {
       const element = array.subarray(walk.from, walk.to);
@@ -197,6 +217,7 @@ export class TreeWalk {
       if (selected === undefined) continue;
       yield* rewrite.copy(array, copied, walk.from);
       yield* this.write(selected, element, { parent, name });
+      trace?.noteWritten(name);
       copied = walk.to;
     }
     yield* rewrite.copy(array, copied);

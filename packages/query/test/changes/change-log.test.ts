@@ -160,7 +160,7 @@ test("expiry, $out, renames and drops are told, and the removal of dropped rows 
       "insert a, insert b",
       "delete k",
       "delete a",
-      "replace b, delete z",
+      "delete z, replace b",
       "rename things copy",
       "insert c",
       "insert d",
@@ -206,6 +206,41 @@ test("a commit of many parts and answers comes whole", () =>
       ...many,
     ]);
     expect(second!.changes).toMatchObject([{ previous: long, value: { ...long, n: 1 } }]);
+  }));
+
+test("a document of many pieces comes whole, and so do its neighbours in the commit", () =>
+  withStore(async (database) => {
+    const things = database.collection<Thing>("things");
+    const texts = ["a", "b".repeat(2_500_000), "c"];
+    await things.insertMany(texts.map((text) => ({ _id: text[0]!, text })));
+    const feed = await started(things.watch());
+
+    await things.updateMany({}, { $set: { n: 1 } });
+
+    const [commit] = await take(feed, 1);
+    const areWhole = commit!.changes.map(
+      (change, at) =>
+        change.type === "update" &&
+        [change.value, change.previous].every(({ text }) => text === texts[at]),
+    );
+    expect(areWhole).toEqual([true, true, true]);
+  }));
+
+test("many writes of one document in a transaction do not cost a feed its history", () =>
+  withStore(async (database) => {
+    const things = database.collection<Thing>("things");
+    await database.setChangeRetention({ maxBytes: 64 << 10 });
+    await things.insert({ _id: "a", n: 0, text: "x".repeat(2000) });
+    const feed = await started(things.watch());
+
+    const transaction = await database.begin();
+    for (let step = 0; step < 40; step++)
+      await transaction.collection("things").updateOne({ _id: "a" }, { $inc: { n: 1 } });
+    await transaction.commit();
+
+    expect(await take(feed, 1)).toMatchObject([
+      { changes: [{ type: "update", previous: { n: 0 }, value: { n: 40 } }] },
+    ]);
   }));
 
 test("a token outlives a crash, and one that a restored copy never had is refused", async () => {

@@ -1,7 +1,7 @@
 import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
 import { type KvsError, ManyFields, type TurnBudget } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
-import { type BatchWriter, type CommitPipe } from "../commit-pipe.ts";
+import { type BatchWriter, type CommitPipe, type PastWrite } from "../commit-pipe.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
@@ -286,6 +286,16 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   relyOn(basis: WriteBasis): void {
     (this.#bases ??= new Set()).add(basis);
     this.checkBases();
+  }
+
+  /** Attaches a text to its latest write of a key of the main tree. The pipe finds it in `history`. */
+  annotate(key: Uint8Array, note: string): void {
+    this.#writes.annotate(keyName(MAIN_TREE, key), note);
+  }
+
+  /** See `BatchWriter`. */
+  history(): Iterable<PastWrite> {
+    return this.#writes.history();
   }
 
   /** @throws {KvsError} as `relyOn`, for all that it was given. */

@@ -1,6 +1,7 @@
 import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
 import { type Clock, type MemoryBudget, type TurnBudget, assert } from "@kvs/env";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
+import { type PastWrite } from "../commit-pipe.ts";
 import {
   type NameRange,
   type NameSet,
@@ -51,6 +52,8 @@ export class WriteSet {
   /** Names in order, made when a range is asked for. New ones are appended: sorting again takes linear time then. */
   #sorted: string[] | undefined;
   #hasNewNames = false;
+  /** By place. */
+  #notes: Map<number, string> | undefined;
 
   /** @param copies Where the first two chunks come from. Default: memory of its own. */
   constructor(copies?: ByteSlabs) {
@@ -107,6 +110,31 @@ export class WriteSet {
 
   delete(name: string): void {
     this.#add(name, DELETED);
+  }
+
+  /** Attaches a text to the latest write of a key. It counts towards `sizeBytes`. */
+  annotate(name: string, note: string): void {
+    (this.#notes ??= new Map()).set(this.#places.get(name)!, note);
+    this.#valueBytes += note.length;
+  }
+
+  /** Every write in its order, also those that were overwritten. Nothing is written or taken back meanwhile. */
+  *history(): Generator<PastWrite, void, undefined> {
+    const firsts = this.#places.keys(); // a map keeps the order in which its keys were first set
+    const names: string[] = [];
+    for (let place = 0; place < this.#count; place++) {
+      const before = this.#number(place, BEFORE);
+      const name = before < 0 ? firsts.next().value! : names[before]!;
+      names.push(name);
+      yield {
+        tree: treeOfName(name),
+        key: keyOfName(name),
+        value: this.#valueAt(place),
+        note: this.#notes?.get(place),
+        earlier: before < 0 ? undefined : { value: this.#valueAt(before) },
+        isOverwritten: this.#places.get(name) !== place,
+      };
+    }
   }
 
   /** A moment to go back to. */
@@ -181,6 +209,8 @@ export class WriteSet {
 
   /** The memory of the latest value is free again. */
   #takeBack(place: number): void {
+    this.#valueBytes -= this.#notes?.get(place)?.length ?? 0;
+    this.#notes?.delete(place);
     const length = this.#number(place, LENGTH);
     if (length === DELETED) return;
     const address = this.#number(place, ADDRESS);

@@ -59,3 +59,30 @@ test("what was taken back takes no room any more", () => {
   expect(writes.sizeBytes).toBe(bytes);
   expect(writes.size).toBe(1);
 });
+
+test("its history has each write with its note, in their order, but none that was taken back", () => {
+  const writes = new WriteSet();
+  const [a, b, c] = [1, 2, 3].map((key) => keyName(1, Uint8Array.of(key)));
+  writes.put(b!, Uint8Array.of(10));
+  const [mark, sizeBytes] = [writes.mark(), writes.sizeBytes];
+  writes.put(c!, Uint8Array.of(99));
+  writes.annotate(c!, "undone");
+  writes.rollbackTo(mark);
+  expect(writes.sizeBytes).toBe(sizeBytes);
+
+  writes.put(a!, Uint8Array.of(11));
+  writes.put(b!, Uint8Array.of(12));
+  writes.annotate(b!, "kept");
+  writes.delete(a!);
+
+  const history = Array.from(writes.history(), (write) => {
+    const { key, value, earlier, note, isOverwritten } = write;
+    return [key[0], earlier?.value?.[0], value?.[0], note, isOverwritten];
+  });
+  expect(history).toEqual([
+    [2, undefined, 10, undefined, true],
+    [1, undefined, 11, undefined, true],
+    [2, 10, 12, "kept", false],
+    [1, 11, undefined, undefined, false],
+  ]);
+});
