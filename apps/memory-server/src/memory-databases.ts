@@ -58,6 +58,10 @@ export class MemoryDatabases implements DatabaseProvider {
     return Promise.resolve(database);
   }
 
+  get replica(): DatabaseEngine["replica"] {
+    return this.#opened.engine.replica;
+  }
+
   /** After it, a copy of the disk opens without replaying or searching a long log. */
   async checkpoint(): Promise<void> {
     const opened = this.#opened;

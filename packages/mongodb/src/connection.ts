@@ -81,6 +81,8 @@ export class Connection {
   readonly #login: Login;
   readonly #reader = new MessageReader();
   #hasSpoken = false;
+  /** Whether all that it has sent belongs to a handshake. */
+  #isNew = true;
   #appName: unknown;
 
   constructor(parts: GatewayParts, client: GatewayClient) {
@@ -91,11 +93,14 @@ export class Connection {
 
   /** Resolves when the connection is over. It rejects only for a bug. */
   async serve(): Promise<void> {
+    this.#parts.handlers.starts.noteNew(this.#client.id);
     try {
       while (await this.#serveOne()) this.#hasSpoken = true;
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       this.#client.end(toKvsError(error, "none"));
+    } finally {
+      this.#settle();
     }
   }
 
@@ -146,6 +151,7 @@ export class Connection {
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
     const reply = await this.#execute(request, name, isOwn);
     if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
+    if (this.#isNew) this.#parts.handlers.starts.noteNew(client.id);
     const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
   }
@@ -158,13 +164,21 @@ export class Connection {
       const { failPoints, handlers, sessions } = this.#parts;
       handlers.status.countCommand(name, request.body);
       const command = this.#commandOf(request, name);
+      if (!isOwn || (this.#hasSpoken && HELLOS.has(name))) this.#settle();
       const run = (): Reply | Promise<Reply> =>
-        isOwn ? this.#answer(request, name) : sessions.run(command);
+        isOwn
+          ? this.#answer(request, name)
+          : handlers.starts.run(command, () => sessions.run(command));
       return await (failPoints?.run(command, this.#sender(command), async () => run()) ?? run());
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       return this.#refusal(error, name, request.body);
     }
+  }
+
+  #settle(): void {
+    if (this.#isNew) this.#parts.handlers.starts.noteSettled(this.#client.id);
+    this.#isNew = false;
   }
 
   #commandOf({ database, body, wantsAnswer }: Request, name: string): Command {
@@ -237,12 +251,16 @@ export class Connection {
   async #hello(request: Request, name: string): Promise<Reply> {
     const { signal, id: connectionId } = this.#client;
     const awaited = this.#parts.topology().awaitedBy(request.body);
-    const more = { connectionId, ...(await this.#shakeHands(request.body)) };
-    if (awaited === undefined) return { ...this.#parts.topology().answer(name), ...more };
+    const { starts, times } = this.#parts.handlers;
+    const maxMessageSizeBytes = Math.min(MESSAGE_MAX_BYTES, this.#client.messageBytesMax);
+    const more = { maxMessageSizeBytes, connectionId, ...(await this.#shakeHands(request.body)) };
+    if (request.body.names.includes("lsid") && !this.#client.isStranger) await starts.beforeHello();
+    if (awaited === undefined)
+      return { ...this.#parts.topology().answer(name), ...times.ofHello(), ...more };
     for (let { counter } = awaited; ;) {
       await this.#parts.topology().untilChanged(counter, awaited.waitMs, signal);
       const topology = this.#parts.topology();
-      const reply = { ...topology.answer(name), ...more };
+      const reply = { ...topology.answer(name), ...times.ofHello(), ...more };
       if (!request.allowsExhaust || !request.wantsAnswer || signal.aborted) return reply;
       counter = topology.counter;
       await this.#send(request, reply, true);

@@ -51,6 +51,7 @@ export class Gateway implements AsyncDisposable {
     const handlers = new Handlers(environment, {
       topology: () => topology(),
       connections: () => port?.connections(),
+      port: () => port,
       otherNames,
     });
     const known = new Topology(environment, options);

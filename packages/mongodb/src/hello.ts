@@ -15,7 +15,6 @@ import type { CancelSignal, Environment } from "@kvs/env";
 import type { GatewayCluster, MemberRole } from "@kvs/protocol";
 import type { CommandBody, Reply } from "./command.ts";
 import { mongoError } from "./commands/errors.ts";
-import { MESSAGE_MAX_BYTES } from "./wire/bson-element.ts";
 
 const DEFAULT_SET_NAME = "kvs";
 /** That of MongoDB 8.0. */
@@ -116,7 +115,6 @@ export class Topology {
       ...(isRouter ? { msg: "isdbgrid" } : replicaSet(this.#cluster, setName ?? DEFAULT_SET_NAME)),
       topologyVersion: this.version,
       maxBsonObjectSize: 16 << 20,
-      maxMessageSizeBytes: MESSAGE_MAX_BYTES,
       maxWriteBatchSize: 100_000,
       localTime: toDate(Math.floor(this.#environment.clock.wallMs())),
       logicalSessionTimeoutMinutes: 30,

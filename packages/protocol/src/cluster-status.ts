@@ -39,6 +39,8 @@ export interface ClusterStatus {
   readonly founding?: FoundingRecord;
   /** Host and port of this node's gateways, by their protocol. Only `GET /cluster` has it. */
   readonly gateways?: Readonly<Record<string, string>>;
+  /** Whether change streams read from this follower. Only `GET /cluster` has it. */
+  readonly isWatched?: boolean;
 }
 
 /** What a founder knows of the others: the cluster begins once all of them are known to hold no data. */
@@ -125,6 +127,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     members: z.array(MEMBER),
     founding: z.optional(FOUNDING),
     gateways: z.optional(z.record(z.string(), z.string())),
+    isWatched: z.optional(z.boolean()),
   },
 );
 

@@ -10,6 +10,7 @@
 import type { CancelSignal, KvsError } from "@kvs/env";
 import type { MemberRole } from "./cluster-status.ts";
 import type { DatabaseExecutor } from "./executor.ts";
+import type { LocalReplica } from "./hosted-database.ts";
 import type { Principal } from "./principal.ts";
 
 export interface GatewayDoor {
@@ -42,6 +43,14 @@ export interface GatewayPort {
   readonly port: number;
   cluster(): GatewayCluster;
   connections(): GatewayConnections;
+  readonly replica: LocalReplica | undefined;
+  /**
+   * A caller who may watch reads the change log on this node, which does not lead. The leader learns of it, and keeps the
+   * log on.
+   *
+   * @param isLogOff Whether the caller waits for the log to be turned on.
+   */
+  noteStream(isLogOff: boolean): void;
   /** Refuses new commands, waits for those under way as `Server.close` does, and ends the connections. */
   close(): Promise<void>;
 }
@@ -105,6 +114,8 @@ export interface GatewayClient {
   readonly mayReadStats: boolean;
   /** Stands for the account, on every node. It stays when the password changes, and not when the name is used anew. */
   readonly owner: string;
+  /** The longest message that the server has the memory to execute; `Infinity` if it has no limit. */
+  readonly messageBytesMax: number;
 
   /**
    * Waits for `count` unread bytes, a few at most, and shows at least those. What a client sent before it hung up can

@@ -172,4 +172,30 @@ export interface DatabaseProvider {
   open(name: string): Promise<HostedDatabase>;
   /** Statistics of the transactions of all its databases, if available. */
   transactionFigures?(): TransactionFigures;
+  /** Without it, the times of a gateway are those of the wall clock. */
+  readonly replica?: LocalReplica | undefined;
+}
+
+/** A node's copy of all databases, as far as a gateway may know it without any right. */
+export interface LocalReplica {
+  /** Of the newest commit that reads see here. */
+  readonly version: number;
+  /** The last time of the wall clock at which it is known to have had all acknowledged writes. */
+  readonly currentAtMs: number;
+  /**
+   * Waits until it has all writes that were acknowledged before the call. Absent: it always has.
+   *
+   * @throws {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN`.
+   */
+  confirm?(): Promise<void>;
+  /** Whether the collection is known to exist, without a read. */
+  knowsCollection(database: string, collection: string): boolean;
+  /**
+   * On the leader, has the change log on for a while, if its mode is `auto`: a reader may come.
+   *
+   * @throws {KvsError} `CLUSTER_VERSION`, `NOT_LEADER`; errors of the disk.
+   */
+  expectWatch(): Promise<void>;
+  /** On the leader, counts as a reader of the change log, and turns it on. @throws {KvsError} as `expectWatch`; `CHANGES_OFF`. */
+  noteWatch(): Promise<void>;
 }

@@ -179,6 +179,7 @@ export { PassedTransaction } from "./passed-transaction.ts";
 export {
   type DatabaseProvider,
   type HostedDatabase,
+  type LocalReplica,
   type HostedReplica,
   type HostedTransaction,
   type RawAccess,

@@ -173,6 +173,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     return new Gateways({
       ...this.#host,
       access: this.#access,
+      provider: databases,
       accounts: accountsOf(databases, clusterControl, peers),
       listensOn: this.#settings.host,
       gate: this.#gate,
@@ -338,7 +339,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
       health: () => this.health(),
-      cluster: () => ({ ...this.#host.cluster.status(), ...this.#gateways.addresses }),
+      cluster: () => ({ ...this.#host.cluster.status(), ...this.#gateways.status(request.query) }),
       notReady: () => this.#notReady(),
       metrics: () => this.metrics(),
     });

@@ -1,15 +1,19 @@
 /**
  * `$changeStream`. The database makes the events and runs the pipeline; a cursor here is little more than a token.
  *
+ * A stream that was opened on a follower stays open while no node leads, and gives empty batches. Any other fails then,
+ * so that its driver resumes on the next leader.
+ *
  * Source: change-streams.md of mongodb/specifications.
  */
 import { Timestamp, type Turns, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { CancelSource, type Clock, TurnBudget, quote } from "@kvs/env";
+import { CancelSource, type Clock, TurnBudget, isKvsError, quote, sleep } from "@kvs/env";
 import {
   type Batch,
   CHANGES_WAIT_MS,
   CURSOR_BATCH_DEFAULT,
   type FoundDocument,
+  type RawChanges,
   type StreamOptions,
   type WatchRequest,
   encodeWatch,
@@ -17,7 +21,7 @@ import {
   readChanges,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
-import { versionOf } from "../sessions/concerns.ts";
+import { LEADER_LOOK_MS, versionOf } from "../sessions/cluster-times.ts";
 import type { Cursors, Stream } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
@@ -25,7 +29,9 @@ import { aggregationOf, batchSizeOf } from "./reads.ts";
 
 /** As in MongoDB. */
 const AWAIT_MS = 1000;
-const STARTS = ["resumeAfter", "startAfter", "startAtOperationTime"];
+/** After so long without a leader a stream fails, and its driver resumes it: this node may be the one that is cut off. */
+const LEADERLESS_MS_MAX = 10_000;
+export const STARTS: readonly string[] = ["resumeAfter", "startAfter", "startAtOperationTime"];
 const MEMBERS: ReadonlySet<string> = new Set([
   ...STARTS,
   "fullDocument",
@@ -34,13 +40,21 @@ const MEMBERS: ReadonlySet<string> = new Set([
   "showExpandedEvents",
 ]);
 
+interface StreamParts {
+  readonly cursors: Cursors;
+  readonly clock: Clock;
+  /** As `GatewayPort.noteStream`. */
+  readonly noteStream: (isLogOff: boolean) => void;
+}
+
 /** @param stage The first of the pipeline, encoded. */
 export async function changeStream(
   command: Command,
   scope: Scope,
   stage: Uint8Array,
-  { cursors, clock }: { readonly cursors: Cursors; readonly clock: Clock },
+  parts: StreamParts,
 ): Promise<Reply> {
+  const { cursors, clock } = parts;
   if (scope.isInTransaction) {
     const message = "$changeStream cannot be used in a transaction";
     throw mongoError("OperationNotSupportedInTransaction", message);
@@ -51,7 +65,7 @@ export async function changeStream(
   options.refuse("showExpandedEvents");
   const request = await requestOf(command, options, TurnBudget.of(clock));
   const collection = request.type === "watch" ? request.collection : undefined;
-  const stream = new ChangeStream(clock, scope, request);
+  const stream = new ChangeStream(parts, scope, request);
   const namespace = `${command.database}.${collection ?? "$cmd.aggregate"}`;
   const batchSize = batchSizeOf(membersOf(command));
   return cursors.start(command, scope, { namespace, batchSize, stream }, () => stream);
@@ -108,16 +122,31 @@ function tokenIn(options: Members, name: string): string {
   throw mongoError("BadValue", `${name} is no resume token; give the _id of an event`);
 }
 
+interface Step extends Pick<RawChanges, "changes" | "isEnd"> {
+  readonly token: string | undefined;
+}
+
+function logStaysOff(): Error {
+  const message =
+    "the change log is off, and the primary has not turned it on for this secondary; " +
+    'an administrator can call setChangeRetention with the mode "on"';
+  return protocolError("CHANGES_OFF", message);
+}
+
 class ChangeStream implements Stream {
   readonly #clock: Clock;
+  readonly #noteStream: StreamParts["noteStream"];
   readonly #scope: Scope;
   readonly #request: WatchRequest;
   readonly #closing = new CancelSource();
   #token: string | undefined;
   /** The first batch does not wait. */
   #waitMs = 0;
+  /** Since when its steps have found no leader. */
+  #leaderlessSinceMs: number | undefined;
 
-  constructor(clock: Clock, scope: Scope, request: WatchRequest) {
+  constructor({ clock, noteStream }: StreamParts, scope: Scope, request: WatchRequest) {
+    this.#noteStream = noteStream;
     this.#clock = clock;
     this.#scope = scope;
     this.#request = request;
@@ -133,7 +162,7 @@ class ChangeStream implements Stream {
   }
 
   async next(count: number): Promise<Batch<FoundDocument>> {
-    const { executor, isClosing } = this.#scope;
+    const { isClosing } = this.#scope;
     const { signal } = this.#closing;
     const endMs = this.#clock.monotonicMs() + this.#waitMs;
     const itemsMax = Math.min(count, CURSOR_BATCH_DEFAULT);
@@ -143,12 +172,48 @@ class ChangeStream implements Stream {
         throw protocolError("SHUTTING_DOWN", "the server is shutting down");
       const [from, waitMs] = [this.#token, Math.ceil(Math.min(leftMs, CHANGES_WAIT_MS))];
       const request = { ...this.#request, from, waitMs, itemsMax };
-      const { changes, token, isEnd } = await readChanges(executor, request, signal);
+      const { changes, token, isEnd } = await this.#step(request);
       this.#token = token;
-      leftMs = endMs - this.#clock.monotonicMs();
-      if (changes.length > 0 || isEnd || leftMs <= 0 || signal.aborted)
+      leftMs = Math.max(0, endMs - this.#clock.monotonicMs());
+      const isOver = leftMs === 0 && token !== undefined; // without a token the stream has not begun
+      if (changes.length > 0 || isEnd || isOver || signal.aborted)
         return { items: changes.map(({ value }) => ({ data: value! })), isEnd };
     }
+  }
+
+  async #step(request: WatchRequest): Promise<Step> {
+    const { executor, context } = this.#scope;
+    const { signal } = this.#closing;
+    if (context.consistency === undefined) return readChanges(executor, request, signal);
+    try {
+      const step = await readChanges(executor, request, signal);
+      this.#leaderlessSinceMs = undefined;
+      this.#noteStream(false);
+      return step;
+    } catch (error) {
+      if (!isKvsError(error, "NOT_LEADER")) throw error;
+      return this.#stepWithoutLeader(request, error);
+    }
+  }
+
+  /** No node leads, or the log is off, and only the leader can turn it on. This node's own data tell which. */
+  async #stepWithoutLeader(request: WatchRequest, refusal: Error): Promise<Step> {
+    const { executor, context } = this.#scope;
+    const nowMs = this.#clock.monotonicMs();
+    const isLate = nowMs - (this.#leaderlessSinceMs ??= nowMs) > LEADERLESS_MS_MAX;
+    const start = { ...request, from: undefined, waitMs: 0 };
+    let token = request.from;
+    try {
+      const here = await executor.execute(start, { consistency: context.consistency });
+      if (isLate) throw refusal;
+      token ??= here.token;
+    } catch (error) {
+      if (!isKvsError(error, "CHANGES_OFF")) throw error;
+      if (isLate) throw logStaysOff();
+      this.#noteStream(true);
+    }
+    await sleep(this.#clock, LEADER_LOOK_MS);
+    return { changes: [], token, isEnd: false };
   }
 
   async close(): Promise<void> {

@@ -1,10 +1,12 @@
 import { type Environment, TurnBudget } from "@kvs/env";
-import type { GatewayConnections } from "@kvs/protocol";
+import type { GatewayConnections, GatewayPort } from "@kvs/protocol";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
 import { bulkWrite } from "./bulk-write.ts";
 import * as catalog from "./catalog.ts";
+import { ClusterTimes } from "../sessions/cluster-times.ts";
 import { changeStream } from "./change-streams.ts";
+import { StreamStarts } from "./stream-starts.ts";
 import { Cursors } from "./cursors.ts";
 import { explain, explainPipeline } from "./explain.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
@@ -85,6 +87,7 @@ const ALSO_LOWER: ReadonlySet<string> = new Set(
 export interface HandlerOptions {
   readonly topology?: () => Topology;
   readonly connections?: () => GatewayConnections | undefined;
+  readonly port?: () => Pick<GatewayPort, "replica" | "noteStream"> | undefined;
   /** The commands that the gateway answers without a handler. */
   readonly otherNames?: readonly string[];
 }
@@ -93,6 +96,8 @@ export interface HandlerOptions {
 export class Handlers {
   readonly cursors: Cursors;
   readonly status: ServerStatus;
+  readonly times: ClusterTimes;
+  readonly starts: StreamStarts;
   readonly #entries = new Map<string, HandlerEntry>();
   readonly #operations: Operations;
 
@@ -104,6 +109,10 @@ export class Handlers {
     const writes = new Writes(environment);
     const turns = TurnBudget.of(clock);
     this.status = new ServerStatus(environment);
+    const replica = (): GatewayPort["replica"] => options.port?.()?.replica;
+    const noteStream = (isLogOff: boolean): void => options.port?.()?.noteStream(isLogOff);
+    this.times = new ClusterTimes({ clock, replica, cluster: () => topology().cluster });
+    this.starts = new StreamStarts(clock, replica);
     this.#add(WRITE, {
       insert: (command, scope) => writes.insert(command, scope),
       update: (command, scope) => writes.update(command, scope),
@@ -119,7 +128,7 @@ export class Handlers {
           return explainPipeline(command, scope, turns);
         const stage = firstStage(command, "$changeStream");
         if (stage === undefined) return aggregate(command, scope, { cursors, turns, operations });
-        return changeStream(command, watchingNoView(scope), stage, { cursors, clock });
+        return changeStream(command, watchingNoView(scope), stage, { cursors, clock, noteStream });
       },
       getMore: (command, scope) => cursors.getMore(command, scope),
       killCursors: (command) => cursors.kill(command),

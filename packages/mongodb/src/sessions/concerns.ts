@@ -3,21 +3,14 @@
  *
  * 1. Every write is durable on a majority before it is answered, and no read sees one that is not.
  * 2. Reads on the leader are linearizable.
- * 3. So are reads elsewhere that name an `afterClusterTime`. They see all that the session has written or read, whatever
- *    the time is, so cluster times need not be exact, and a forged one can do no harm.
+ * 3. Reads elsewhere see that node's data. Those with an `afterClusterTime` first wait for it: see `ClusterTimes`.
  */
 import { type DocumentValue, Timestamp, isDocument } from "@kvs/codec";
-import { type Clock, quote } from "@kvs/env";
-import {
-  type GatewayCluster,
-  type ReadConsistency,
-  VERSIONS_PER_MS,
-  clusterTimeOf,
-} from "@kvs/protocol";
+import { quote } from "@kvs/env";
+import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";
 import { errorReply, mongoError, unsupported } from "../commands/errors.ts";
 import { Members, membersOf, numberIn } from "../commands/members.ts";
-import { BsonDocument, BsonWriter } from "../wire/bson-writer.ts";
 import type { Numbering } from "./numbering.ts";
 
 const MODES = "primary primaryPreferred secondary secondaryPreferred nearest".split(" ");
@@ -42,13 +35,12 @@ const PROVENANCES =
   );
 /** As in MongoDB. */
 const W_MAX = 50;
-/** Versions count from 2025 on: docs/formats/changes.md. */
-const FIRST_VERSION_SECONDS = 1_735_689_600;
 const LOCAL: ReadConsistency = { consistency: "local" };
 
 export interface ReadConcern {
   readonly level: string;
-  readonly isCausal: boolean;
+  /** Its `afterClusterTime`. */
+  readonly after: Timestamp | undefined;
   /** Its `atClusterTime`. */
   readonly at: Timestamp | undefined;
 }
@@ -73,7 +65,7 @@ export function readConcernOf(
     );
   if (at !== undefined && isInTransaction) throw unsupported("atClusterTime in a transaction");
   checkLevel(level, isInTransaction, isCausal);
-  return { level, isCausal, at };
+  return { level, after, at };
 }
 
 function timeIn(concern: Members, name: string): Timestamp | undefined {
@@ -113,7 +105,7 @@ export function consistencyOf(
     throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another one");
   if (concern?.level === "linearizable")
     throw mongoError("NotWritablePrimary", "not primary, and the read concern is linearizable");
-  return concern?.isCausal === true ? undefined : LOCAL;
+  return LOCAL;
 }
 
 /**
@@ -150,35 +142,6 @@ function wOf(concern: Members): DocumentValue | undefined {
   const count = Math.trunc(numberIn(w) ?? -1);
   if (count >= 0 && count <= W_MAX) return count + 0;
   throw mongoError("FailedToParse", `w is "majority", or a number from 0 to ${W_MAX}`);
-}
-
-/** The times in the answers to sessions: this node's wall clock, except that they never go back. */
-export class ClusterTimes {
-  readonly #clock: Clock;
-  readonly #signature = { hash: new Uint8Array(20), keyId: 0n };
-  readonly #writer = new BsonWriter(128);
-  #latestMs = -1;
-  /** Those of that millisecond. Writing them anew was most of the work for a short answer. */
-  #times: Reply = {};
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  now(): Reply {
-    const ms = Math.max(this.#clock.wallMs(), 0);
-    if (ms <= this.#latestMs) return this.#times;
-    const time = clusterTimeOf((this.#latestMs = ms));
-    this.#writer.members(Object.entries({ clusterTime: time, signature: this.#signature }));
-    const $clusterTime = new BsonDocument(this.#writer.output.take());
-    return (this.#times = { $clusterTime, operationTime: time });
-  }
-}
-
-/** The version of a commit at a time, as `ClusterTimes` and the events of change streams give it. */
-export function versionOf({ t, i }: Timestamp): number {
-  const ticks = Math.min(Math.max(i - 1, 0), 1000 * VERSIONS_PER_MS);
-  return Math.max(0, (t - FIRST_VERSION_SECONDS) * 1000 * VERSIONS_PER_MS + ticks);
 }
 
 function hasData({ role }: GatewayCluster["members"][number]): boolean {

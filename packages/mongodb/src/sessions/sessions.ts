@@ -19,13 +19,7 @@ import { SESSION_IDLE_MINUTES } from "../commands/cursor-lifetimes.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";
 import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
 import { membersOf } from "../commands/members.ts";
-import {
-  ClusterTimes,
-  type ReadConcern,
-  consistencyOf,
-  readConcernOf,
-  writeConcernError,
-} from "./concerns.ts";
+import { type ReadConcern, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
 import { Snapshots } from "./snapshots.ts";
 import { type Isolation, Transactions } from "./transactions.ts";
@@ -49,7 +43,6 @@ export class Sessions {
   readonly #cluster: () => GatewayCluster;
   readonly #transactions: Transactions;
   readonly #snapshots: Snapshots;
-  readonly #times: ClusterTimes;
   readonly #isClosing = (): boolean => this.#cluster().isClosing;
 
   /** @param cluster Is asked for each command. It is at least as new as the last answer to `hello`. */
@@ -64,7 +57,6 @@ export class Sessions {
     this.#cluster = cluster;
     this.#transactions = new Transactions(environment.clock, isolation);
     this.#snapshots = new Snapshots(environment);
-    this.#times = new ClusterTimes(environment.clock);
   }
 
   /** The whole answer, with `ok`. It rejects only for a bug. */
@@ -78,7 +70,8 @@ export class Sessions {
       if (!isKvsError(error)) throw error;
       reply = failure(command, error);
     }
-    return command.body.names.includes("lsid") ? Object.assign(reply, this.#times.now()) : reply;
+    const { times } = this.#handlers;
+    return command.body.names.includes("lsid") ? Object.assign(reply, times.now()) : reply;
   }
 
   /** Aborts the open transactions, and waits for commits under way. */
@@ -121,6 +114,7 @@ export class Sessions {
     }
     const isRead = access === "read" && !OF_CURSORS.has(command.name);
     const consistency = isRead ? consistencyOf(command, concern, this.#cluster()) : undefined;
+    if (consistency !== undefined) await this.#handlers.times.untilAfter(concern, command.signal);
     if (retryable !== undefined) this.#transactions.noteWrite(retryable);
     const opening = command.open(access === "none" ? "admin" : command.database);
     const use = opening instanceof Promise ? await opening : opening;

@@ -83,7 +83,7 @@ export class Cluster {
   async ask(node: string, command: Document, timeoutMs = 100_000): Promise<Document | undefined> {
     const idle = this.#idle.get(node) ?? [];
     this.#idle.set(node, idle);
-    const line = idle.pop() ?? (await this.#connect(node));
+    const line = idle.pop() ?? (await this.connect(node));
     if (line === undefined) return undefined;
     const isOfAdmin = /(?:Transaction|Sessions?)$/u.test(Object.keys(command)[0]!);
     const answer = line.ask({ ...command, $db: command["$db"] ?? (isOfAdmin ? "admin" : "app") });
@@ -97,7 +97,7 @@ export class Cluster {
     return new Session(this.environment.random.fill(new Uint8Array(16)));
   }
 
-  async #connect(host: string): Promise<Line | undefined> {
+  async connect(host: string): Promise<Line | undefined> {
     try {
       return new Line(
         await this.environment.network.connectStream!({ host, port: PORT, timeoutMs: 50 }),

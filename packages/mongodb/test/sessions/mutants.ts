@@ -34,9 +34,9 @@ export const mutants = [
   {
     id: "gateway-sessions.stale-causal-read",
     breaks: "a secondary ignores afterClusterTime",
-    file: "packages/mongodb/src/sessions/concerns.ts",
-    find: "return concern?.isCausal === true ? undefined : LOCAL;",
-    replace: "return LOCAL;",
+    file: "packages/mongodb/src/sessions/cluster-times.ts",
+    find: "replica.version >= versionOf(time)",
+    replace: "true",
     tests: {
       "packages/mongodb/test/sessions/sessions.test.ts":
         "a secondary serves the reads that allow it",

@@ -41,6 +41,9 @@ const SLICE_BYTES: number = 4 << 20;
 const PAUSE_MS_MAX = 60_000;
 /** In the mode `auto` the log turns off after twice its age without a reader, and no sooner than this. */
 const UNUSED_MS_MIN = 600_000;
+/** For a reader that is only expected, the log stays on for so long, and for so many bytes. */
+const EXPECTED_MS = 600_000;
+const EXPECTED_BYTES: number = 32 << 20;
 
 export class LogKeeper {
   readonly #rows: RowStore;
@@ -48,6 +51,8 @@ export class LogKeeper {
   readonly #chore: Chore;
   readonly #switching = new Mutex();
   #usedMs = 0;
+  /** The time, and the end of the log, up to which a reader is expected. */
+  #expected = { untilMs: 0, end: 0 };
   /** The end of the log at the last step. */
   #seenEnd = 0;
   /** No head lies before it. Starting at 0 each time would pass all that was removed. */
@@ -58,7 +63,8 @@ export class LogKeeper {
     this.#log = log;
     this.#chore = new Chore(rows.clock, () => this.#step());
     log.onChange = () => {
-      if (!log.isOn || log.end - this.#seenEnd > log.maxBytes / 16) this.#chore.wake();
+      const grownMax = Math.min(log.maxBytes / 16, EXPECTED_BYTES / 2);
+      if (!log.isOn || log.end - this.#seenEnd > grownMax) this.#chore.wake();
     };
   }
 
@@ -91,6 +97,21 @@ export class LogKeeper {
     this.noteUse();
     await this.#switch(true);
     this.#chore.wake();
+  }
+
+  /** As `LocalReplica.expectWatch`. */
+  async expectReader(): Promise<void> {
+    const [rows, log] = [this.#rows, this.#log];
+    if ((await readRetention(rows)).mode !== "auto") return;
+    await rows.enable(CHANGES);
+    this.#expected = { untilMs: rows.nowMs() + EXPECTED_MS, end: log.end + EXPECTED_BYTES };
+    if ((await readState(rows)) !== undefined) return;
+    await this.#switch(true);
+    this.#chore.wake();
+  }
+
+  get #expectsReader(): boolean {
+    return this.#rows.nowMs() < this.#expected.untilMs && this.#log.end < this.#expected.end;
   }
 
   async set(given: ChangeRetention, number: NumberedWrite | undefined): Promise<boolean> {
@@ -127,7 +148,7 @@ export class LogKeeper {
       const state = await readState(rows);
       const usedMs = Math.max(state?.usedMs ?? 0, this.#usedMs);
       const isUsed = rows.nowMs() - usedMs < Math.max(2 * maxAgeMs, UNUSED_MS_MIN);
-      const isWanted = isAsked || (state !== undefined && isUsed);
+      const isWanted = isAsked || (state !== undefined && (isUsed || this.#expectsReader));
       log.maxBytes = maxBytes;
       if (mode === "off" || (mode === "auto" && !isWanted)) {
         if (log.isOn) await log.turnOff();

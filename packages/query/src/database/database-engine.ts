@@ -3,6 +3,7 @@ import { type Environment, type KvsError, MemoryBudget } from "@kvs/env";
 import {
   type DatabaseProvider,
   type HostedDatabase,
+  type LocalReplica,
   type TransactionFigures,
   checkDatabaseName,
   protocolError,
@@ -55,6 +56,7 @@ export interface EngineParts {
  * not own the store: close this first, then the store.
  */
 export class DatabaseEngine implements DatabaseProvider {
+  readonly replica: LocalReplica;
   readonly #environment: Environment;
   readonly #parts: EngineParts;
   readonly #transactions: Transactions;
@@ -105,6 +107,17 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#log = log;
     this.#keeper = new LogKeeper(this.#rows, log);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
+    this.replica = {
+      get version() {
+        return rows.publishedTs;
+      },
+      get currentAtMs() {
+        return clock.wallMs();
+      },
+      knowsCollection: (database, collection) => this.#spaces.knows(database, collection),
+      expectWatch: () => this.#keeper.expectReader(),
+      noteWatch: () => this.#keeper.turnOn(),
+    };
   }
 
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */

@@ -104,6 +104,12 @@ export class SpaceList {
     return this.#rows.isLogging;
   }
 
+  /** Whether a collection is known to exist, without a read. */
+  knows(database: string, name: string): boolean {
+    const known = this.#known.get(lockKey(database, "collection", name));
+    return known !== undefined && known.listed.isDropped !== true;
+  }
+
   /** From now on who asks in vain is told this, rather than what became of the store. */
   close(reason: KvsError | undefined): void {
     this.#closedFor = reason;

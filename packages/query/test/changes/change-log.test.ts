@@ -315,6 +315,25 @@ test("old changes go, a reader that keeps up stays, and a log that nobody reads 
     expect(await logRows(store)).toBe(1); // the retention
   }));
 
+test("for a reader that is only expected, the log is on for ten minutes, unless its mode is off", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn", limitMs: 86_400_000 }).run(
+    async (environment) => {
+      const { engine } = await openEngine(environment, OPTIONS);
+      const database = engine.database("default");
+      const isOnAfter = async (minutes: number, then?: () => unknown): Promise<boolean> => {
+        await engine.replica.expectWatch();
+        await then?.();
+        await sleep(environment.clock, minutes * 60_000);
+        return (await database.changeRetention()).isOn;
+      };
+
+      expect([await isOnAfter(9), await isOnAfter(12)]).toEqual([true, false]);
+      expect(await isOnAfter(12, () => database.watch().token())).toBe(true);
+      await database.setChangeRetention({ mode: "off" });
+      expect(await isOnAfter(0)).toBe(false);
+    },
+  ));
+
 test("a token does not lead over a time in which the log was off", () =>
   withStore(async (database) => {
     const feed = await started(database.watch());

@@ -12,9 +12,14 @@ export function reservedBytesFor(frameBytes: number, { limitBytes }: MemoryBudge
   return Math.min(COPIES * frameBytes, limitBytes);
 }
 
+/** The longest request that can be executed. */
+export function longestRequest({ limitBytes }: MemoryBudget): number {
+  return Math.floor(limitBytes / COPIES);
+}
+
 /** `MEMORY_LIMIT`: what is asked for takes more memory than all requests together may hold. */
-export function tooLong(requestBytes: number, { limitBytes }: MemoryBudget): KvsError {
-  const requestBytesMax = Math.floor(limitBytes / COPIES);
+export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
+  const [{ limitBytes }, requestBytesMax] = [memory, longestRequest(memory)];
   const message =
     `a request of ${requestBytes} bytes takes more memory than the server has for requests; ` +
     `the longest it can execute has ${requestBytesMax}: split it, or raise --request-memory`;

@@ -19,6 +19,7 @@ import {
 } from "@kvs/protocol";
 import { loggedOut } from "../access/refusals.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
+import { longestRequest } from "../connection/frame-reservation.ts";
 import { plainAddress } from "../limits/networks.ts";
 import { NOBODY, type Origin } from "../login/login-log.ts";
 import { type DatabaseLease } from "../open-databases.ts";
@@ -102,6 +103,11 @@ export class GatewayConnection implements GatewayClient {
     const { principal } = this;
     const rights = principal && this.#host.access.rightsOf(principal, undefined);
     return rights?.hasStatsAnywhere === true;
+  }
+
+  get messageBytesMax(): number {
+    const { memory } = this.#host.environment;
+    return memory === undefined ? Infinity : longestRequest(memory);
   }
 
   get owner(): string {

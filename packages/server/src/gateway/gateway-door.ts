@@ -1,17 +1,25 @@
 import { type Environment } from "@kvs/env";
-import { type GatewayDoor, type GatewayPort, type GatewayPortOptions } from "@kvs/protocol";
+import {
+  type ClusterStatus,
+  type DatabaseProvider,
+  type GatewayDoor,
+  type GatewayPort,
+  type GatewayPortOptions,
+} from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../access/account-view.ts";
 import { type ConnectionHost } from "../connection/client-connection.ts";
 import { shuttingDown } from "../connection/exchange.ts";
 import { type AddressGate } from "../limits/address-gate.ts";
 import { type TlsDoor } from "../tls/tls-door.ts";
+import { ASK_BACK } from "./gateway-finder.ts";
 import { GatewayMetrics } from "./gateway-metrics.ts";
 import { OpenPort } from "./gateway-port.ts";
 
 /** What the ports of gateways share with the server's own. */
 export interface GatewayHost extends ConnectionHost {
   readonly access: Access;
+  readonly provider: Pick<DatabaseProvider, "replica">;
   readonly accounts: Accounts | undefined;
   /** The address that the server listens on. What was decided for it about encryption and login holds for all ports. */
   readonly listensOn: string;
@@ -49,12 +57,17 @@ export class Gateways implements GatewayDoor {
     throw shuttingDown();
   }
 
-  /** As `ClusterStatus.gateways`, if there are any. */
-  get addresses(): { readonly gateways?: Record<string, string> } {
-    const pairs = [...this.#ports].flatMap(({ name, address }) =>
+  /** What `GET /cluster` says of the gateways. @param query That of the request. */
+  status(query: string): Pick<ClusterStatus, "gateways" | "isWatched"> {
+    const ports = [...this.#ports];
+    if (query === ASK_BACK) for (const port of ports) port.askMembersSoon();
+    const pairs = ports.flatMap(({ name, address }) =>
       address === undefined ? [] : [[name, address] as const],
     );
-    return pairs.length === 0 ? {} : { gateways: Object.fromEntries(pairs) };
+    return {
+      ...(pairs.length > 0 && { gateways: Object.fromEntries(pairs) }),
+      ...(ports.some((port) => port.isWatched) && { isWatched: true }),
+    };
   }
 
   get hasLongMessage(): boolean {

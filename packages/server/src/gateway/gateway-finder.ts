@@ -6,6 +6,12 @@ import { askNode } from "../replication/ask-node.ts";
 const PAUSE_MS_MIN = 200;
 /** Each question is a connection, and over TLS a login in the audit log. */
 const PAUSE_MS_MAX = 60_000;
+/** A node counts as watched for so long after a step of a stream: long enough for the leader to have asked it. */
+const WATCHED_MS: number = 3 * PAUSE_MS_MAX;
+/** The shortest pause between two calls on the leader. */
+const CALL_PAUSE_MS = 1000;
+/** The query of a `GET /cluster` that has the node ask the members soon. Older releases ignore it. */
+export const ASK_BACK = "ask-back";
 
 interface Entry {
   address: string | undefined;
@@ -21,16 +27,24 @@ interface Entry {
  * first release neither gives nor reads them. So nothing is stored, and no format changes.
  *
  * A silent member keeps its address: drivers would otherwise forget it, and not find it when it leads.
+ *
+ * The same answers tell the leader that change streams read from a follower, so that it keeps the change log on. A
+ * follower that cannot wait for the next question calls on the leader to ask. The call itself is not believed.
  */
 export class GatewayFinder {
   readonly #environment: Environment;
   readonly #name: string;
-  readonly #changed: () => void;
+  readonly #changed: (isWatched: boolean) => void;
+  #watchedMs = -Infinity;
+  #calledMs = -Infinity;
   /** By the id of the member. */
   readonly #entries = new Map<number, Entry>();
 
-  /** @param environment In which this node dials others. */
-  constructor(environment: Environment, name: string, changed: () => void) {
+  /**
+   * @param environment In which this node dials others.
+   * @param changed Is called after each question, with whether streams read from that member.
+   */
+  constructor(environment: Environment, name: string, changed: (isWatched: boolean) => void) {
     this.#environment = environment;
     this.#name = name;
     this.#changed = changed;
@@ -38,6 +52,28 @@ export class GatewayFinder {
 
   addressOf(id: number): string | undefined {
     return this.#entries.get(id)?.address;
+  }
+
+  /** Whether streams have lately read from this node while it did not lead. */
+  get isWatched(): boolean {
+    return this.#environment.clock.monotonicMs() - this.#watchedMs < WATCHED_MS;
+  }
+
+  /** As `GatewayPort.noteStream`. */
+  noteStream(isLogOff: boolean, status: () => ClusterStatus): void {
+    const nowMs = this.#environment.clock.monotonicMs();
+    const isNews = isLogOff || !this.isWatched;
+    this.#watchedMs = nowMs;
+    if (!isNews || nowMs - this.#calledMs < CALL_PAUSE_MS) return;
+    const leader = status().members.find(({ isLeader }) => isLeader);
+    if (leader === undefined) return; // a new one asks every member
+    this.#calledMs = nowMs;
+    void askNode(this.#environment, leader.address, ASK_BACK);
+  }
+
+  /** Makes all members due. */
+  askSoon(): void {
+    for (const entry of this.#entries.values()) entry.dueMs = 0;
   }
 
   /** Asks the members that are due. Called a few times a second. */
@@ -74,6 +110,6 @@ export class GatewayFinder {
     const pauseMs = address === undefined ? entry.pauseMs : PAUSE_MS_MAX;
     entry.dueMs = this.#environment.clock.monotonicMs() + pauseMs;
     entry.pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
-    this.#changed();
+    this.#changed(isMember && status.isWatched === true);
   }
 }

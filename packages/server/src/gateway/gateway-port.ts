@@ -1,4 +1,4 @@
-import { type ByteStream, type Listener, sleep } from "@kvs/env";
+import { type ByteStream, type Listener, isKvsError, sleep } from "@kvs/env";
 import {
   type GatewayCluster,
   type GatewayConnections,
@@ -33,7 +33,10 @@ export class OpenPort implements GatewayPort {
     this.name = name;
     this.#host = host;
     this.#options = options;
-    this.#finder = new GatewayFinder(host.amongNodes, name, () => this.#tell());
+    this.#finder = new GatewayFinder(host.amongNodes, name, (isWatched) => {
+      if (isWatched && this.#closing === undefined) this.#keepChanges();
+      this.#tell();
+    });
     this.#parts = {
       host,
       name,
@@ -86,6 +89,29 @@ export class OpenPort implements GatewayPort {
 
   get hasLongMessage(): boolean {
     return [...this.#connections].some(({ stream }) => stream.hasLongMessage);
+  }
+
+  get replica(): GatewayPort["replica"] {
+    return this.#host.provider.replica;
+  }
+
+  get isWatched(): boolean {
+    return this.#finder.isWatched;
+  }
+
+  noteStream(isLogOff: boolean): void {
+    this.#finder.noteStream(isLogOff, () => this.#host.cluster.status());
+  }
+
+  askMembersSoon(): void {
+    this.#finder.askSoon();
+  }
+
+  /** If it fails, the follower's stream says that the log is off. */
+  #keepChanges(): void {
+    this.replica?.noteWatch().catch((error: unknown) => {
+      if (!isKvsError(error)) this.#host.crash(error);
+    });
   }
 
   cluster(): GatewayCluster {

@@ -13,10 +13,12 @@ const BODY_MAX_BYTES: number = 256 << 10;
 export async function askNode(
   { network }: Environment,
   address: string,
+  query = "",
 ): Promise<ClusterStatus | undefined> {
   try {
     const options = { timeoutMs: TIMEOUT_MS, maxBodyBytes: BODY_MAX_BYTES };
-    const { status, body, identity } = await network.request(`http://${address}/cluster`, options);
+    const url = `http://${address}/cluster${query && `?${query}`}`;
+    const { status, body, identity } = await network.request(url, options);
     if (status !== 200 || body === undefined) return undefined;
     const answer = parseClusterStatus(JSON.parse(decodeUtf8(body)) as DocumentValue);
     return identity === undefined || nodeNameOf(identity) === answer.nodeName ? answer : undefined;

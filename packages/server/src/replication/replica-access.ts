@@ -1,8 +1,14 @@
 import { type Environment, type Timer, TurnBudget, isKvsError } from "@kvs/env";
 import { DatabaseEngine, type EngineParts, enginePartsOf } from "@kvs/query/engine";
-import { type Freshness, type NumberedWrite, type RawEntry, notLeader } from "@kvs/protocol";
+import {
+  type Freshness,
+  type LocalReplica,
+  type NumberedWrite,
+  type RawEntry,
+  notLeader,
+} from "@kvs/protocol";
 import { type RaftNode, readByLease } from "@kvs/raft";
-import { type Timestamp } from "@kvs/txn";
+import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
@@ -41,7 +47,7 @@ export interface ReplicaAccessParts {
  * Gives databases access to this node's replica: an engine for reads on every node, an engine for writes on the leader,
  * and proof that what they read is fresh enough.
  */
-export class ReplicaAccess {
+export class ReplicaAccess implements LocalReplica {
   readonly leadership: Leadership;
   /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
   enable: EngineParts["enable"];
@@ -111,6 +117,24 @@ export class ReplicaAccess {
   /** Whether this node has had all acknowledged writes at some moment since it started. */
   get hasCaughtUp(): boolean {
     return this.#confirmed.monotonicMs > -Infinity;
+  }
+
+  /** A node that has not been in contact since it started knows only the time of its newest commit. */
+  get currentAtMs(): number {
+    if (this.#isAlone) return this.#parts.environment.clock.wallMs();
+    return this.hasCaughtUp ? this.#confirmed.wallMs : timestampToMs(this.version);
+  }
+
+  knowsCollection(database: string, collection: string): boolean {
+    return this.engine.replica.knowsCollection(database, collection);
+  }
+
+  async expectWatch(): Promise<void> {
+    await this.leadership.engine?.replica.expectWatch();
+  }
+
+  async noteWatch(): Promise<void> {
+    await this.leadership.engine?.replica.noteWatch();
   }
 
   /**

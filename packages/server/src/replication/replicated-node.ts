@@ -13,6 +13,7 @@ import {
   type Invitation,
   type JoinRequest,
   type JoinToken,
+  type LocalReplica,
   type TransactionFigures,
   checkDatabaseName,
   notLeader,
@@ -203,6 +204,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     }
     if (isWitness) return Promise.reject(notLeader(roster.hint(node.leader)));
     return Promise.resolve(new ReplicatedDatabase(name, { clock, random, replica }));
+  }
+
+  get replica(): LocalReplica {
+    return this.#parts.replica;
   }
 
   transactionFigures(): TransactionFigures {

@@ -49,6 +49,8 @@ export class EngineDatabases implements DatabaseProvider {
   readonly storage: EngineStorage;
   /** Names of the databases that are open. */
   readonly openNames: Set<string> = new Set();
+  /** Absent until the engine is open. */
+  replica: DatabaseProvider["replica"];
   #engine: Promise<DatabaseEngine> | undefined;
 
   constructor(environment: Environment, options: EngineDatabasesOptions = {}) {
@@ -74,7 +76,9 @@ export class EngineDatabases implements DatabaseProvider {
     const environment = { ...this.#environment, disk: await this.storage.takeDisk() };
     const store = await Store.open(environment, STORE);
     const parts = await enginePartsOf(environment, store, PATH);
-    return DatabaseEngine.open(environment, { ...parts, pipe: this.#pipeOf(store) });
+    const engine = await DatabaseEngine.open(environment, { ...parts, pipe: this.#pipeOf(store) });
+    this.replica = engine.replica;
+    return engine;
   }
 
   #pipeOf(store: Store): CommitPipe {
