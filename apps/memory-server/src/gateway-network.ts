@@ -15,17 +15,16 @@ const POLL_MS = 2;
 
 /** A network in which only the gateway gets a port: nobody has asked for one that speaks the protocol of KVS. */
 export class GatewayNetwork implements Network {
+  /** For the next port. If false, a port that is taken is replaced by a free one. */
+  isPortFixed = false;
   readonly #real: Environment;
   readonly #host: string;
-  readonly #isPortFixed: boolean;
   #socketCount = 0;
   #lastSocketMs = 0;
 
-  /** @param isPortFixed If false, a port that is taken is replaced by a free one. */
-  constructor(real: Environment, host: string, isPortFixed: boolean) {
+  constructor(real: Environment, host: string) {
     this.#real = real;
     this.#host = host;
-    this.#isPortFixed = isPortFixed;
   }
 
   listen(): Promise<Listener> {
@@ -51,7 +50,7 @@ export class GatewayNetwork implements Network {
     try {
       return await network.listenStreams!(options);
     } catch (error) {
-      if (this.#isPortFixed || !isKvsError(error, "NET_ADDRESS_IN_USE")) throw error;
+      if (this.isPortFixed || !isKvsError(error, "NET_ADDRESS_IN_USE")) throw error;
       return network.listenStreams!({ ...options, port: 0 });
     }
   }

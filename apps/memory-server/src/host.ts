@@ -2,7 +2,8 @@ import { KvsError } from "@kvs/env";
 import { type EventEmitter, once } from "node:events";
 import { extname, join } from "node:path";
 import { Worker } from "node:worker_threads";
-import type { Answer, Call } from "./worker.ts";
+import { warn } from "./settings.ts";
+import type { Answer, Call, Warning } from "./worker.ts";
 
 /**
  * The thread or process in which a server and its forks run. In the caller's own thread, fake timers and `execSync` would
@@ -22,7 +23,8 @@ export class Host {
   constructor(isProcess: boolean) {
     const file = join(import.meta.dirname, `worker${extname(import.meta.filename)}`);
     this.#worker = isProcess ? startProcess(file) : startThread(file);
-    this.#worker.events.on("message", (answer: Answer) => {
+    this.#worker.events.on("message", (answer: Answer | Warning) => {
+      if ("warning" in answer) return warn(answer.warning);
       const call = this.#waiting.shift();
       if ("port" in answer) call?.resolve(answer.port);
       else call?.reject(new KvsError(answer.code, answer.problem, { outcome: "none" }));

@@ -1,8 +1,9 @@
-import { MemoryDisk } from "@kvs/env";
-import { Gateway } from "@kvs/mongodb";
+import { type Environment, MemoryDisk, isKvsError, noTestHooks, withoutCode } from "@kvs/env";
+import { type GatewayOptions, ServerParameters } from "@kvs/mongodb";
 import { createNodeEnvironment } from "@kvs/node";
 import { type ReplicatedNode, Server } from "@kvs/server";
 import { GatewayNetwork } from "./gateway-network.ts";
+import { Members } from "./members.ts";
 import { MemoryDatabases } from "./memory-databases.ts";
 import { type SeededValues } from "./seeded-values.ts";
 import { type Settings, badOption } from "./settings.ts";
@@ -15,17 +16,28 @@ interface Running {
   readonly databases: MemoryDatabases | ReplicatedNode;
   readonly network: GatewayNetwork;
   readonly server: Server;
+  readonly environment: Environment;
+  readonly parameters: ServerParameters;
+}
+
+export interface MemberStart {
+  readonly key: number;
+  readonly settings: Settings;
   readonly port: number;
+  /** If false, a port that is taken is replaced by a free one. */
+  readonly isPortFixed: boolean;
+  readonly onDifference: GatewayOptions["onDifference"];
 }
 
 /**
- * One server with its gateway. Users and a folder need a cluster of one, whose folder `kvs-server` can open, too. All
+ * One server with a gateway for each of its members. Users and a folder need a cluster of one, whose folder `kvs-server` can open, too. All
  * others get a bare engine, which opens quickly enough for forks.
  */
 export class Instance {
   /** The data that it began with. Never written. */
   readonly #origin: MemoryDisk;
   readonly #values: SeededValues | undefined;
+  readonly #members = new Members();
   #disk: MemoryDisk;
   #running: Running | undefined;
 
@@ -35,46 +47,67 @@ export class Instance {
     this.#disk = origin.fork();
   }
 
-  get port(): number | undefined {
-    return this.#running?.port;
+  portOf(key: number): number | undefined {
+    return this.#members.portOf(key);
   }
 
-  /** @throws {KvsError} as `ReplicatedNode.open` and `Gateway.start`. Nothing is left open. */
-  async start(settings: Settings, port: number, isPortFixed: boolean): Promise<void> {
-    const { folder, users, setName, hasTestCommands: testCommands } = settings;
-    const real = createNodeEnvironment();
-    const network = new GatewayNetwork(real, settings.host, isPortFixed);
+  /**
+   * Starts a member. The first one to run opens the data, with its settings.
+   *
+   * @throws {KvsError} `BAD_OPTION`; as `ReplicatedNode.open` and `Gateway.start`. Nothing of this member is left open.
+   */
+  async start({ key, settings, port, isPortFixed, onDifference }: MemberStart): Promise<void> {
+    const { environment, network, server, parameters } = (this.#running ??=
+      await this.#open(settings));
+    const { setName, hasTestCommands: testCommands } = settings;
+    const ofTests = { testCommands, parameters, onDifference, isolation: "snapshot" } as const;
+    network.isPortFixed = isPortFixed;
+    try {
+      await this.#members.start(key, environment, { door: server.door, port, setName, ...ofTests });
+    } finally {
+      await this.#closeIfUnused();
+    }
+  }
+
+  async stop(key: number): Promise<void> {
+    await this.#running?.network.untilWatched();
+    await this.#members.stop(key);
+    await this.#closeIfUnused();
+  }
+
+  async #open(settings: Settings): Promise<Running> {
+    const { folder, users } = settings;
+    const parameters = parametersOf(settings);
+    const real = createNodeEnvironment({
+      hooks: { ...noTestHooks, expiryPauseMs: () => expiryPauseMsOf(parameters) },
+    });
+    const network = new GatewayNetwork(real, settings.host);
     const disk = folder === undefined ? this.#disk : real.disk;
     const environment = { ...real, network, disk, valueSource: this.#values };
     const isBare = folder === undefined && users.length === 0;
     const node = isBare ? undefined : await openNode(environment, folder);
     const databases = node ?? (await MemoryDatabases.open(environment));
-    let server: Server | undefined;
     try {
       for (const user of users) await addUser(environment, node!, user);
-      server = await Server.start(environment, {
+      const server = await Server.start(environment, {
         databases,
         limits: LIMITS,
         login: { mode: users.length > 0 ? "required" : "optional" },
         ...(node && { clusterControl: node, nodeId: node.name }),
       });
-      const { door } = server;
-      const options = { door, port, setName, testCommands, isolation: "snapshot" } as const;
-      const gateway = await Gateway.start(environment, options);
-      this.#running = { databases, network, server, port: gateway.port };
+      return { databases, network, server, environment, parameters };
     } catch (error) {
-      await server?.close();
       await databases.close();
       throw error;
     }
   }
 
-  async stop(): Promise<void> {
+  async #closeIfUnused(): Promise<void> {
     const running = this.#running;
+    if (running === undefined || this.#members.runningCount > 0) return;
     this.#running = undefined;
-    await running?.network.untilWatched();
-    await running?.server.close();
-    await running?.databases.close();
+    await running.server.close();
+    await running.databases.close();
   }
 
   /** One that does not run yet, with all writes that were answered. */
@@ -96,4 +129,21 @@ export class Instance {
     if (databases instanceof MemoryDatabases) return databases;
     throw badOption(`${call} needs a running server without dbPath and without auth`);
   }
+}
+
+/** Those that KVS does not know have no effect, as the other flags of `mongod` have none. @throws {KvsError} `BAD_OPTION`. */
+function parametersOf({ parameters: given }: Settings): ServerParameters {
+  const parameters = new ServerParameters();
+  const known = new Map(given.filter(([name]) => parameters.has(name)));
+  try {
+    if (known.size > 0) parameters.set(known);
+  } catch (error) {
+    throw isKvsError(error) ? badOption(`in instance.args, ${withoutCode(error)}`) : error;
+  }
+  return parameters;
+}
+
+/** The engine looks once a second by itself, so that second is no part of the pause. */
+function expiryPauseMsOf({ values }: ServerParameters): number {
+  return values.ttlMonitorEnabled ? 1000 * (values.ttlMonitorSleepSecs - 1) : Infinity;
 }

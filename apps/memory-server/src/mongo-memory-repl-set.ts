@@ -1,5 +1,5 @@
 import { EventEmitter, once } from "node:events";
-import { MongoMemoryServer } from "./mongo-memory-server.ts";
+import { MongoMemoryServer, START_MEMBER } from "./mongo-memory-server.ts";
 import type {
   Cleanup,
   InstanceOpts,
@@ -11,7 +11,7 @@ import { badOption, requireState } from "./settings.ts";
 
 export type ReplSetState = "stopped" | "init" | "running";
 
-/** A replica set of one `MongoMemoryServer`, whatever count is asked for. Each change of state is emitted as `stateChange`. */
+/** A replica set whose members share one copy of the data. Each change of state is emitted as `stateChange`. */
 export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetState] }> {
   /** Empty before the first start, and after `cleanup`. */
   servers: MongoMemoryServer[] = [];
@@ -44,12 +44,15 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   /** @throws as `MongoMemoryServer.start`. */
   async start(): Promise<void> {
     requireState("start", this.#state, "stopped");
-    const isRestart = this.servers[0]?.instanceInfo !== undefined;
-    if (!isRestart) this.servers = [this.#makeServer()];
+    const kept = this.servers.filter(({ instanceInfo }) => instanceInfo !== undefined);
+    const isRestart = kept.length > 0;
+    this.servers = isRestart ? kept : [this.#makeServer()];
     this.#enter("init");
     try {
-      await this.servers[0]!.start(isRestart);
+      for (const server of this.servers) await server.start(isRestart);
+      await this.#addMembers(this.instanceOpts);
     } catch (error) {
+      await this.#stopAll({ doCleanup: !isRestart });
       this.#enter("stopped");
       throw error;
     }
@@ -65,9 +68,9 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   /** @throws `MEMORY_SERVER_STATE` unless it runs. */
   getUri(otherDb?: string, otherIp?: string): string {
     requireState("getUri", this.#state, "running");
-    const server = this.servers[0]!;
-    const { port, replSet } = server.instanceInfo!;
-    return `mongodb://${otherIp || "127.0.0.1"}:${port}/${otherDb ?? ""}?replicaSet=${replSet}`;
+    const members = this.servers.flatMap(({ instanceInfo }) => instanceInfo ?? []);
+    const hosts = members.map(({ port }) => `${otherIp || "127.0.0.1"}:${port}`).join(",");
+    return `mongodb://${hosts}/${otherDb ?? ""}?replicaSet=${members[0]!.replSet}`;
   }
 
   /** As `MongoMemoryServer.fork`. */
@@ -75,7 +78,8 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     requireState("fork", this.#state, "running");
     const { replSetOpts: replSet, instanceOpts } = this;
     const fork = new MongoMemoryReplSet({ ...this.#own, replSet, instanceOpts });
-    fork.servers = [await this.servers[0]!.fork()];
+    fork.servers = [await this.#runningServer().fork()];
+    await fork.#addMembers([]);
     fork.#enter("running");
     return fork;
   }
@@ -83,14 +87,13 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   /** As `MongoMemoryServer.reset`. */
   async reset(): Promise<void> {
     requireState("reset", this.#state, "running");
-    await this.servers[0]!.reset();
+    await this.#runningServer().reset();
   }
 
   /** @returns false if there was nothing to stop. */
   async stop(cleanup?: Cleanup): Promise<boolean> {
     if (this.#state === "init") await once(this, "stateChange");
-    const hasStopped = (await this.servers[0]?.stop(cleanup)) ?? false;
-    if (this.servers[0]?.state === "new") this.servers = [];
+    const hasStopped = await this.#stopAll(cleanup);
     if (this.#state !== "stopped") this.#enter("stopped");
     return hasStopped;
   }
@@ -103,6 +106,27 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   async [Symbol.asyncDispose](): Promise<void> {
     const { dispose } = this.replSetOpts;
     if (dispose?.enabled !== false) await this.stop(dispose?.cleanup);
+  }
+
+  /** As in `mongodb-memory-server`, each of `instanceOpts` makes a member, and `count` is the least number of them. */
+  async #addMembers(options: readonly InstanceOpts[]): Promise<void> {
+    const count = Math.max(this.replSetOpts.count ?? 1, this.instanceOpts.length);
+    while (this.servers.length < count)
+      this.servers.push(await this.servers[0]![START_MEMBER](options[this.servers.length]));
+  }
+
+  /** All members stop before any cleans up, because that may remove the folder that they share. */
+  async #stopAll(cleanup: Cleanup | undefined): Promise<boolean> {
+    const stopped: boolean[] = [];
+    for (const server of this.servers) stopped.push(await server.stop({ doCleanup: false }));
+    for (const server of this.servers) await server.stop(cleanup);
+    if (this.servers.every(({ state }) => state === "new")) this.servers = [];
+    return stopped.includes(true);
+  }
+
+  /** A test may have stopped some members. If it has stopped all, the first one refuses the call. */
+  #runningServer(): MongoMemoryServer {
+    return this.servers.find(({ state }) => state === "running") ?? this.servers[0]!;
   }
 
   #makeServer(): MongoMemoryServer {

@@ -7,8 +7,9 @@
 import { EventEmitter } from "node:events";
 import { rmSync } from "node:fs";
 import { Host } from "./host.ts";
-import type { AutomaticAuth, Cleanup, MongoMemoryServerOpts } from "./options.ts";
+import type { AutomaticAuth, Cleanup, InstanceOpts, MongoMemoryServerOpts } from "./options.ts";
 import { requireState, settingsOf } from "./settings.ts";
+import type { Origin } from "./worker.ts";
 
 export type ServerState = "new" | "starting" | "running" | "stopped";
 
@@ -30,6 +31,9 @@ const DEFAULT_AUTH: Required<AutomaticAuth> = {
   extraUsers: [],
   keyfileContent: "",
 };
+
+/** The key of a method that only `MongoMemoryReplSet` calls. */
+export const START_MEMBER: unique symbol = Symbol("start a member");
 
 /** A server for MongoDB's drivers, in a thread of this process or in a process of its own. */
 export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState] }> {
@@ -96,14 +100,21 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
    */
   async fork(): Promise<MongoMemoryServer> {
     requireState("fork", this.#state, "running");
+    return this.#startAnother("fork", { ...this.opts.instance, port: 0 });
+  }
+
+  /** Another member of this server's replica set, on a port of its own and with the same data. */
+  [START_MEMBER](own: InstanceOpts = {}): Promise<MongoMemoryServer> {
+    const { port = 0, portGeneration } = own;
+    return this.#startAnother("member", { ...this.opts.instance, port, portGeneration });
+  }
+
+  async #startAnother(type: Origin["type"], instance: InstanceOpts): Promise<MongoMemoryServer> {
     const { host, key } = this.#place!;
-    const fork = new MongoMemoryServer({
-      ...this.opts,
-      instance: { ...this.opts.instance, port: 0 },
-    });
-    fork.#place = { host, key: host.add() };
-    await fork.#start(false, key);
-    return fork;
+    const another = new MongoMemoryServer({ ...this.opts, instance });
+    another.#place = { host, key: host.add() };
+    await another.#start(instance.portGeneration === false, { type, key });
+    return another;
   }
 
   /**
@@ -149,14 +160,14 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     if (this.opts.dispose?.enabled !== false) await this.stop(this.opts.dispose?.cleanup);
   }
 
-  async #start(isPortFixed: boolean, forkOf: number | undefined): Promise<void> {
+  async #start(isPortFixed: boolean, origin: Origin | undefined): Promise<void> {
     this.#enter("starting");
     try {
       const settings = settingsOf(this.opts, this.auth);
       const { instance = {} } = this.opts;
       const { host, key } = (this.#place ??= newPlace(this.opts));
       const wanted = { port: this.#info?.port ?? instance.port ?? 0, isPortFixed };
-      const port = await host.call({ type: "start", key, settings, forkOf, ...wanted });
+      const port = await host.call({ type: "start", key, settings, origin, ...wanted });
       const { host: ip, folder, setName: replSet } = settings;
       const { dbName = "", storageEngine = "wiredTiger" } = instance;
       this.#info = { port, ip, dbName, dbPath: folder ?? ":memory:", storageEngine, replSet };

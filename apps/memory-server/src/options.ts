@@ -33,7 +33,7 @@ export interface InstanceOpts {
   dbPath?: string | undefined;
   /** Makes it answer as a replica set of this name. */
   replSet?: string | undefined;
-  /** Flags of `mongod`. Those that change how clients connect are refused. Of the others, only `enableTestCommands` has an effect. */
+  /** Flags of `mongod`. Those that change how clients connect are refused. Of the others, only some of `--setParameter` have an effect. */
   args?: string[] | undefined;
   /** These four have no effect. */
   storageEngine?: string | undefined;
@@ -44,7 +44,7 @@ export interface InstanceOpts {
 
 export interface MongoMemoryReplSetOpts extends OwnOpts {
   replSet?: ReplSetOpts | undefined;
-  /** The first is that of the set's one member. */
+  /** One for each member. Of all but the first, only `port` and `portGeneration` count. */
   instanceOpts?: InstanceOpts[] | undefined;
   binary?: object | undefined;
 }
@@ -55,7 +55,7 @@ export interface ReplSetOpts
     Pick<MongoMemoryServerOpts, "auth" | "dispose" | "spawn"> {
   /** Default: `testset`. */
   name?: string | undefined;
-  /** At least 1. The set has one member in any case. */
+  /** The number of members, at least 1. They share one copy of the data. */
   count?: number | undefined;
   configSettings?: object | undefined;
 }

@@ -12,6 +12,8 @@ export interface Settings {
   readonly seed: number | undefined;
   /** Whether `configureFailPoint` is answered. */
   readonly hasTestCommands: boolean;
+  /** Of `--setParameter`, as they were written. */
+  readonly parameters: readonly (readonly [name: string, value: string])[];
   /** The administrator first. Without any, nobody needs to log in. */
   readonly users: readonly User[];
 }
@@ -27,7 +29,7 @@ export interface User {
 const REFUSED_FLAG =
   /^(?:-f$|--(?:auth|keyFile|tls|ssl|replSet|port|dbpath|bind_ip|config|shardsvr|notablescan))/u;
 
-const TEST_COMMANDS = /--setParameter[ =]enableTestCommands=(?:1|true)\b/u;
+const PARAMETER = /--setParameter[ =](\w+)=(\S*)/gu;
 
 /** The nearest role of KVS for each of MongoDB's. One that ends in `@` is held in one database. */
 const ROLES: ReadonlyMap<string, string> = new Map([
@@ -62,8 +64,12 @@ export function settingsOf(
   const given = root ? [{ ...root, roles: ["admin"] }, ...auth.extraUsers.map(userOf)] : [];
   const users = oneForEachName(given);
   const host = hostOf(instance.ip ?? "127.0.0.1");
-  const hasTestCommands = TEST_COMMANDS.test(args.join(" "));
-  return { host, folder, setName: instance.replSet, seed, hasTestCommands, users };
+  const flags = args.join(" ").matchAll(PARAMETER);
+  const parameters = Array.from(flags, ([, name, value]) => [name!, value!] as const);
+  const hasTestCommands = ["1", "true"].includes(
+    new Map(parameters).get("enableTestCommands") ?? "",
+  );
+  return { host, folder, setName: instance.replSet, seed, hasTestCommands, parameters, users };
 }
 
 function checkSeed(seed: number, folder: string | undefined): void {

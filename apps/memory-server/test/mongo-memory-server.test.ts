@@ -202,7 +202,7 @@ test("a set with a folder and users keeps both, and avoids a port that is taken"
   await set.start();
   const asAda = await peopleAs("ada", "x");
 
-  expect(set.getUri()).toMatch(/^mongodb:\/\/127\.0\.0\.1:\d+\/\?replicaSet=rs0$/);
+  expect(set.getUri()).toMatch(/^mongodb:\/\/(?:127\.0\.0\.1:\d+,?){3}\/\?replicaSet=rs0$/);
   expect(await namesOf(asAda)).toEqual(["Ada"]);
   await expect(asAda.insertOne({})).rejects.toMatchObject({ code: 13 });
   await expect(namesOf(await peopleAt(set))).rejects.toMatchObject({ code: 13 });

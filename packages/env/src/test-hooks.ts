@@ -25,6 +25,11 @@ export interface TestHooks {
    * cluster comes to a feature that only they know. Default: 0.
    */
   readonly furtherFormats?: number;
+  /**
+   * The least time between two searches for the expired documents of a collection; `Infinity` keeps them all. A server for
+   * the tests of applications sets it, and may change its answer at any time. Default: 0.
+   */
+  readonly expiryPauseMs?: () => number;
 }
 
 /** No rare branches, no probes, no deliberate bugs: production. */

@@ -1,9 +1,11 @@
 import type { Environment } from "@kvs/env";
 import type { GatewayDoor, GatewayPort } from "@kvs/protocol";
+import type { DifferenceListener } from "./commands/differences.ts";
 import { Handlers } from "./commands/handlers.ts";
 import { Connection, type GatewayParts, OWN } from "./connection.ts";
 import { FailPoints } from "./fail-points.ts";
 import { Topology } from "./hello.ts";
+import type { ServerParameters } from "./parameters.ts";
 import { SESSION_COMMANDS, Sessions } from "./sessions/sessions.ts";
 
 export interface GatewayOptions {
@@ -25,6 +27,10 @@ export interface GatewayOptions {
   readonly isolation?: "snapshot" | "serializable" | undefined;
   /** Whether administrators may make commands fail, by `configureFailPoint`. For tests only. Default: false. */
   readonly testCommands?: boolean | undefined;
+  /** For tests only: with them, administrators may use `setParameter`. Default: the gateway has no such command. */
+  readonly parameters?: ServerParameters | undefined;
+  /** For tests only: is told of each command that KVS accepts and MongoDB is known to refuse. */
+  readonly onDifference?: DifferenceListener | undefined;
 }
 
 /**
@@ -52,6 +58,8 @@ export class Gateway implements AsyncDisposable {
       topology: () => topology(),
       connections: () => port?.connections(),
       port: () => port,
+      parameters: options.parameters,
+      onDifference: options.onDifference,
       otherNames,
     });
     const known = new Topology(environment, options);

@@ -13,7 +13,6 @@ import type { Command } from "../command.ts";
 import { sessionOf } from "../sessions/numbering.ts";
 
 export const SESSION_IDLE_MINUTES = 30;
-export const CURSOR_IDLE_MS = 600_000;
 
 export interface OpenCursor {
   readonly owner: string;

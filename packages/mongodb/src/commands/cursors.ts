@@ -20,9 +20,10 @@ import {
   type RequestContext,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { ServerParameters } from "../parameters.ts";
 import { type BsonDocument, SLICE_BYTES } from "../wire/bson-writer.ts";
 import { foundInTurns } from "../wire/bson.ts";
-import { CURSOR_IDLE_MS, CursorLifetimes } from "./cursor-lifetimes.ts";
+import { CursorLifetimes } from "./cursor-lifetimes.ts";
 import { type BoundedCursor, CursorLimits } from "./cursor-limits.ts";
 import { mongoError } from "./errors.ts";
 import { membersOf } from "./members.ts";
@@ -60,10 +61,12 @@ export class Cursors {
   readonly #open = new FreshMap<bigint, Cursor>();
   #isClosed = false;
 
-  /** @param idleMs How long a cursor without a session may be idle. */
-  constructor(environment: Environment, idleMs: () => number = () => CURSOR_IDLE_MS) {
+  constructor(environment: Environment, parameters: ServerParameters = new ServerParameters()) {
     this.#environment = environment;
-    this.lifetimes = new CursorLifetimes(environment.clock, idleMs);
+    this.lifetimes = new CursorLifetimes(
+      environment.clock,
+      () => parameters.values.cursorTimeoutMillis,
+    );
     this.#limits = new CursorLimits(environment);
   }
 

@@ -2,19 +2,21 @@ import { type Environment, TurnBudget } from "@kvs/env";
 import type { GatewayConnections, GatewayPort } from "@kvs/protocol";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
+import { ServerParameters } from "../parameters.ts";
 import { bulkWrite } from "./bulk-write.ts";
 import * as catalog from "./catalog.ts";
 import { ClusterTimes } from "../sessions/cluster-times.ts";
 import { changeStream } from "./change-streams.ts";
 import { StreamStarts } from "./stream-starts.ts";
 import { Cursors } from "./cursors.ts";
+import { type DifferenceListener, reportDifferences } from "./differences.ts";
 import { explain, explainPipeline } from "./explain.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
 import { firstStage, membersOf } from "./members.ts";
 import { Operations } from "./operations.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
-import { buildInfo, getLog, getParameter, listCommands } from "./server-facts.ts";
+import { buildInfo, getLog, getParameter, listCommands, setParameter } from "./server-facts.ts";
 import { ServerStatus } from "./server-status.ts";
 import { collStats, dbStats } from "./statistics.ts";
 import { watchingNoView } from "./views.ts";
@@ -88,6 +90,9 @@ export interface HandlerOptions {
   readonly topology?: () => Topology;
   readonly connections?: () => GatewayConnections | undefined;
   readonly port?: () => Pick<GatewayPort, "replica" | "noteStream"> | undefined;
+  /** As in `GatewayOptions`. */
+  readonly parameters?: ServerParameters | undefined;
+  readonly onDifference?: DifferenceListener | undefined;
   /** The commands that the gateway answers without a handler. */
   readonly otherNames?: readonly string[];
 }
@@ -98,14 +103,18 @@ export class Handlers {
   readonly status: ServerStatus;
   readonly times: ClusterTimes;
   readonly starts: StreamStarts;
+  readonly parameters: ServerParameters;
+  readonly #onDifference: DifferenceListener | undefined;
   readonly #entries = new Map<string, HandlerEntry>();
   readonly #operations: Operations;
 
   constructor(environment: Environment, options: HandlerOptions = {}) {
-    const { topology = () => new Topology(environment, {}), otherNames = [] } = options;
+    const { topology = () => new Topology(environment, {}) } = options;
     const { clock } = environment;
     const operations = (this.#operations = new Operations(clock));
-    const cursors = (this.cursors = new Cursors(environment));
+    this.parameters = options.parameters ?? new ServerParameters();
+    this.#onDifference = options.onDifference;
+    const cursors = (this.cursors = new Cursors(environment, this.parameters));
     const writes = new Writes(environment);
     const turns = TurnBudget.of(clock);
     this.status = new ServerStatus(environment);
@@ -147,13 +156,22 @@ export class Handlers {
       cursors.dropping(command.database, () => catalog.dropDatabase(command, scope));
     this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
     this.#add(ADMIN, { createIndexes, dropIndexes });
+    this.#addFacts(topology, options);
+  }
+
+  #addFacts(topology: () => Topology, options: HandlerOptions): void {
+    const { cursors, parameters } = this;
+    const { otherNames = [] } = options;
+    const general = GENERAL.split(" ");
+    if (options.parameters !== undefined)
+      this.#add(FACT, { setParameter: (command) => setParameter(command, parameters, general) });
     this.#add(FACT, {
       ping: () => ({}),
       buildInfo,
-      getParameter,
+      getParameter: (command) => getParameter(command, parameters),
       getLog,
       listCommands: () => listCommands([...this.names, ...otherNames]),
-      currentOp: (command, scope) => operations.currentOp(command, scope, GENERAL.split(" ")),
+      currentOp: (command, scope) => this.#operations.currentOp(command, scope, general),
       replSetGetStatus: (command, scope) => replSetGetStatus(command, scope, topology()),
       replSetGetConfig: (command, scope) => replSetGetConfig(command, scope, topology()),
       serverStatus: (command) =>
@@ -193,7 +211,10 @@ export class Handlers {
       const known = new Set([...spellings, ...`${GENERAL} ${own}`.trim().split(" ")]);
       const checked = (command: Command, scope: Scope): Reply | Promise<Reply> => {
         membersOf(command).only(known);
-        return this.#operations.track(command, run(command, scope));
+        const reporting =
+          this.#onDifference && reportDifferences(command, scope, this.#onDifference);
+        const answer = reporting?.then(() => run(command, scope)) ?? run(command, scope);
+        return this.#operations.track(command, answer);
       };
       const entry = { ...kind, handler: own === undefined ? run : checked };
       for (const spelling of spellings) this.#entries.set(spelling, entry);

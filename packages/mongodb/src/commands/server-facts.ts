@@ -2,6 +2,8 @@
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import type { Command, Reply } from "../command.ts";
+import { memberOf } from "../hello.ts";
+import type { ServerParameters } from "../parameters.ts";
 import { requireAdmin } from "./catalog.ts";
 import { mongoError } from "./errors.ts";
 import { membersOf } from "./members.ts";
@@ -20,12 +22,31 @@ export function buildInfo(): Reply {
   };
 }
 
-export function getParameter(command: Command): Reply {
+export function getParameter(command: Command, parameters: ServerParameters): Reply {
   requireAdmin(command);
   const members = membersOf(command);
-  if (members.value(command.name) !== "*" && !members.names.includes("featureCompatibilityVersion"))
-    throw mongoError("InvalidOptions", "no option found to get");
-  return { featureCompatibilityVersion: { version: RELEASE.slice(0, 2).join(".") } };
+  const selector = members.value(command.name);
+  const isAll = selector === "*" || memberOf(selector, "allParameters") === true;
+  const featureCompatibilityVersion = { version: RELEASE.slice(0, 2).join(".") };
+  const found = Object.entries({ featureCompatibilityVersion, ...parameters.values }).filter(
+    ([name]) => isAll || members.names.includes(name),
+  );
+  if (found.length === 0) throw mongoError("InvalidOptions", "no option found to get");
+  return Object.fromEntries(found);
+}
+
+/** @param general The members that any command may have. All others are parameters. */
+export function setParameter(
+  command: Command,
+  parameters: ServerParameters,
+  general: readonly string[],
+): Reply {
+  requireAdmin(command);
+  if (!command.caller.isAdministrator)
+    throw mongoError("Unauthorized", "setParameter needs the role admin for all databases");
+  const members = membersOf(command);
+  const names = members.names.slice(1).filter((name) => !general.includes(name));
+  return { was: parameters.set(new Map(names.map((name) => [name, members.value(name) ?? null]))) };
 }
 
 /** The shell asks for warnings at its start. The server's log is not read through the gateway. */

@@ -55,7 +55,7 @@ export class Sessions {
     this.#environment = environment;
     this.#handlers = handlers;
     this.#cluster = cluster;
-    this.#transactions = new Transactions(environment.clock, isolation);
+    this.#transactions = new Transactions(environment.clock, handlers.parameters, isolation);
     this.#snapshots = new Snapshots(environment);
   }
 

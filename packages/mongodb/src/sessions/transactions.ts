@@ -26,11 +26,10 @@ import {
 import type { BeginOptions, Executor, RetryableWrite, TransactionExecutor } from "@kvs/protocol";
 import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
+import type { ServerParameters } from "../parameters.ts";
 import type { Numbering } from "./numbering.ts";
 import { TransactionParts } from "./transaction-parts.ts";
 
-/** MongoDB's `transactionLifetimeLimitSeconds`. */
-const LIFETIME_MS = 60_000;
 /** Half of what a store allows: its own clients need some, too. One owner cannot take all. */
 const OPEN_MAX = 5000;
 const OWNER_OPEN_MAX = 1000;
@@ -55,12 +54,14 @@ type Execute = (scope: Omit<Scope, "context">) => Promise<Reply>;
 export class Transactions {
   readonly #clock: Clock;
   readonly #options: BeginOptions;
+  readonly #parameters: ServerParameters;
   /** By session, the oldest first. */
   readonly #latest = new Map<string, Transaction>();
   /** Those that have not released their database. */
   readonly #open = new FreshSet<Transaction>();
 
-  constructor(clock: Clock, isolation: Isolation = "serializable") {
+  constructor(clock: Clock, parameters: ServerParameters, isolation: Isolation = "serializable") {
+    this.#parameters = parameters;
     this.#clock = clock;
     this.#options = { ...LOCK_WAIT, isolation };
   }
@@ -129,10 +130,13 @@ export class Transactions {
     const name = encodeBase64(numbering.session);
     // A driver does not say that it retries, but it does so in the same session.
     const retryOf = this.#latest.get(name)?.abortedId;
+    const lifetimeMs = this.#parameters.transactionLifetimeMs;
+    const options = { ...this.#options, timeoutMs: lifetimeMs };
     const transaction = new Transaction(this.#clock, {
+      lifetimeMs,
       owner: command.owner,
       retryable: numbering,
-      options: retryOf === undefined ? this.#options : { ...this.#options, retryOf },
+      options: retryOf === undefined ? options : { ...options, retryOf },
       released: () => this.#open.delete(transaction),
     });
     this.#latest.delete(name);
@@ -180,6 +184,7 @@ function withIsolationAdvice(error: unknown): unknown {
 }
 
 interface TransactionStart {
+  readonly lifetimeMs: number;
   readonly owner: string;
   readonly retryable: RetryableWrite;
   readonly options: BeginOptions;
@@ -200,14 +205,14 @@ class Transaction {
   #reason = "its commit has failed";
   #hasAnswered = false;
 
-  constructor(clock: Clock, { owner, retryable, options, released }: TransactionStart) {
+  constructor(clock: Clock, { lifetimeMs, owner, retryable, options, released }: TransactionStart) {
     this.owner = owner;
     this.#parts = new TransactionParts(options);
     this.number = retryable.number;
     this.#retryable = retryable;
     this.#released = released;
-    this.#lifetime = scheduleUpkeep(clock, LIFETIME_MS, () => {
-      this.abort(`it was open for more than ${LIFETIME_MS / 1000} s`);
+    this.#lifetime = scheduleUpkeep(clock, lifetimeMs, () => {
+      this.abort(`it was open for more than ${lifetimeMs / 1000} s`);
     });
   }
 

@@ -54,6 +54,9 @@ export class CollectionUpkeep {
   readonly #catalogs: Catalogs;
   readonly #space: number;
   readonly #sliceRows: number;
+  readonly #expiryPauseMs: TestHooks["expiryPauseMs"];
+  /** When the last search for expired documents came to its end. */
+  #expiredMs: number;
   /** Slices of builds that are to be locked before the next try without locks. */
   #lockedSlices = 0;
   /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
@@ -63,6 +66,8 @@ export class CollectionUpkeep {
 
   constructor(rows: RowStore, catalogs: Catalogs, space: number, hooks: TestHooks) {
     this.#sliceRows = hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
+    this.#expiryPauseMs = hooks.expiryPauseMs;
+    this.#expiredMs = rows.clock.monotonicMs();
     this.#rows = rows;
     this.#catalogs = catalogs;
     this.#space = space;
@@ -91,12 +96,16 @@ export class CollectionUpkeep {
     const expiring = indexes.filter(
       ({ definition }) => definition.expireAfterSeconds !== undefined,
     );
+    if (expiring.length === 0) return undefined;
+    const { clock } = this.#rows;
+    if (clock.monotonicMs() - this.#expiredMs < (this.#expiryPauseMs?.() ?? 0)) return EXPIRY_MS;
     let isBehind = false;
     for (const index of expiring) {
       if (await this.#fitting((count) => this.#expire(index, count))) isBehind = true;
     }
     if (isBehind) return 0;
-    return expiring.length > 0 ? EXPIRY_MS : undefined;
+    this.#expiredMs = clock.monotonicMs();
+    return EXPIRY_MS;
   }
 
   /** Few bytes of documents can have more entries than a commit holds: then it takes fewer of them. */
