@@ -23,8 +23,8 @@ const HOSTS_MAX = 100;
 
 /**
  * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database]`, or the same with `kvss://` for TLS. The port
- * is 5000 and the database `default` unless given; an IPv6 address is written in brackets. User and password are
- * percent-encoded.
+ * is 5000 and the database `default` unless given; an IPv6 address is written in brackets. User, password and database
+ * are percent-encoded.
  *
  * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`.
  */
@@ -38,10 +38,18 @@ export function parseConnectionUrl(given: string): ConnectionTarget {
   const names = authority.split(",");
   if (names.length > HOSTS_MAX) throw badUrl(url, `more than ${HOSTS_MAX} hosts`);
   const hosts = names.map((name) => parseHost(name, url));
-  const database = path === "" ? DEFAULT_DATABASE : path;
+  const database = path === "" ? DEFAULT_DATABASE : parseDatabase(path, url);
   checkDatabaseName(database);
   const credentials = login === undefined ? {} : parseLogin(login, url);
   return { hosts, database, isEncrypted: scheme === "kvss", ...credentials };
+}
+
+function parseDatabase(path: string, url: string): string {
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    throw badUrl(url, "a % in the name of a database is written %25");
+  }
 }
 
 function parseLogin(text: string, url: string): Pick<ConnectionTarget, "user" | "password"> {

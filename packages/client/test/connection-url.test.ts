@@ -78,6 +78,12 @@ test("messages about a URL have no password", () => {
 
 test("a bad name of a database is refused as such", () => {
   expect(() => parseConnectionUrl("kvs://a/b.c")).toThrow("BAD_DATABASE_NAME");
+  expect(() => parseConnectionUrl("kvs://a/b%2Fc")).toThrow("BAD_DATABASE_NAME");
+  expect(() => parseConnectionUrl("kvs://a/100%")).toThrow("%25");
+});
+
+test.each(["zürich", "z%C3%BCrich"])("the database may be written %s", (path) => {
+  expect(parseConnectionUrl(`kvs://a/${path}`).database).toBe("zürich");
 });
 
 test("hosts are written as URLs and as people do", () => {

@@ -37,6 +37,10 @@ export const USERS: Feature = { name: "users", format: 2 };
 export const RETRYABLE_WRITES: Feature = { name: "sessions of the MongoDB gateway", format: 2 };
 /** An older program would write without it, and its readers would miss that. */
 export const CHANGES: Feature = { name: "change feeds", format: 2 };
+/** An older program would list such a database, and refuse to open it. */
+export const DATABASE_NAMES: Feature = { name: "wider names of databases", format: 3 };
+/** An older program would list the UUID among the collection's options, and lose it when they change. */
+export const COLLECTION_UUIDS: Feature = { name: "UUIDs of collections", format: 4 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -47,6 +51,8 @@ const FEATURES: readonly Feature[] = [
   USERS,
   RETRYABLE_WRITES,
   CHANGES,
+  DATABASE_NAMES,
+  COLLECTION_UUIDS,
 ];
 
 /** The newest format that this program knows. */

@@ -12,6 +12,8 @@ export { crc32, crc32Range } from "./crc32.ts";
 export {
   CHANGES,
   COLLECTIONS,
+  COLLECTION_UUIDS,
+  DATABASE_NAMES,
   FIRST_FORMAT,
   type Feature,
   INDEXES,

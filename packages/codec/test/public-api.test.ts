@@ -10,6 +10,8 @@ test("the package exports these names", () => {
       "ByteWriter",
       "CHANGES",
       "COLLECTIONS",
+      "COLLECTION_UUIDS",
+      "DATABASE_NAMES",
       "DATE_MAX_MS",
       "DOCUMENT_DEPTH_MAX",
       "DOCUMENT_MAX_BYTES",

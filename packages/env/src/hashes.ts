@@ -13,6 +13,8 @@ export interface Hashes {
    * disk keeps its threads. Callers bound how many calls wait.
    */
   pbkdf2Sha256(password: Uint8Array, salt: Uint8Array, iterations: number): Promise<Uint8Array>;
+  /** MD5 (RFC 1321), for protocols that take it as a checksum. It protects nothing against an attacker. */
+  createMd5?(): { update(bytes: Uint8Array): void; hexDigest(): string };
 }
 
 /**

@@ -145,8 +145,8 @@ test("the first account ends the connections that needed none", async () => {
   expect(await client.next()).toEqual({ closed: true });
 });
 
-/** `nothing` needs no login, `login` no role. The others are the least role in the database `shop`. */
-type Need = "nothing" | "login" | "read" | "write" | "admin";
+/** `nothing` needs no login, `login` no role. `root` administers the server. The others are the least role in the database `shop`. */
+type Need = "nothing" | "login" | "read" | "write" | "admin" | "root";
 
 const SHOP = { $db: "shop" };
 const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
@@ -189,6 +189,7 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   dbstats: ["read", SHOP],
   collStats: ["read", { collStats: "orders", ...SHOP }],
   collstats: ["read", { collstats: "orders", ...SHOP }],
+  filemd5: ["read", SHOP],
   insert: ["write", { insert: "orders", documents: [{}], ...SHOP }],
   update: ["write", { update: "orders", updates: [{ q: {}, u: { n: 2 } }], ...SHOP }],
   findAndModify: ["write", { findAndModify: "orders", update: { n: 3 }, ...SHOP }],
@@ -196,6 +197,7 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   delete: ["write", { delete: "orders", deletes: [{ q: {}, limit: 1 }], ...SHOP }],
   bulkWrite: ["write", { ops: [{ insert: 0, document: {} }], nsInfo: [{ ns: "shop.orders" }] }],
   create: ["write", { create: "made", ...SHOP }],
+  applyOps: ["write", { applyOps: [{ op: "c", ns: "shop.$cmd", o: { create: "restored" } }] }],
   collMod: ["admin", { collMod: "orders", validator: { n: 1 }, ...SHOP }],
   createIndexes: [
     "admin",
@@ -205,6 +207,7 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   renameCollection: ["admin", { renameCollection: "shop.made", to: "shop.renamed" }],
   drop: ["admin", { drop: "orders", ...SHOP }],
   dropDatabase: ["admin", SHOP],
+  usersInfo: ["root", {}],
   logout: ["nothing", {}],
 };
 
@@ -223,6 +226,7 @@ test("every command is refused without a login, with an ended one and with too f
     await world.addUser(user, [role]);
     clients.set(user, await RawClient.at(world, user));
   }
+  clients.set("root", await RawClient.at(world, "root"));
   await world.addUser("gone", ["admin"]);
   const ended = await Promise.all(Object.keys(ROWS).map(() => RawClient.at(world, "gone")));
   await world.change({ action: "changeUser", name: "gone", isDisabled: true });

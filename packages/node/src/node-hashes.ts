@@ -20,6 +20,10 @@ export function createNodeHashes(): Hashes {
       for (const part of parts) hmac.update(part);
       return new Uint8Array(hmac.digest());
     },
+    createMd5() {
+      const hash = createHash("md5");
+      return { update: (bytes) => void hash.update(bytes), hexDigest: () => hash.digest("hex") };
+    },
     areEqual: (left, right) => left.length === right.length && timingSafeEqual(left, right),
     pbkdf2Sha256: (password, salt, iterations) =>
       deriving.run(async () => {

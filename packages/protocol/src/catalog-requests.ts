@@ -41,6 +41,8 @@ export interface ViewOptions {
 export interface GatewayCollectionOptions extends ViewOptions {
   /** The name under which it lists the index of `_id` as clustered. Every collection is stored in the order of its ids. */
   readonly clusteredName?: string;
+  /** The UUID that the collection had in the MongoDB from which it was restored, as 32 hexadecimal digits. */
+  readonly uuid?: string;
 }
 
 /** What is left out stays as it is. */
@@ -148,6 +150,7 @@ export const CATALOG_OPTIONS: {
     ...VIEW,
     collation: true,
     clusteredName: true,
+    uuid: true,
   }),
   change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, index: true }),
 };

@@ -55,7 +55,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *
  * Of every `Database`:
  *
- * - `BAD_DATABASE_NAME`: the name of a database must have 1 to 64 letters, digits, `_`, `-`.
+ * - `BAD_DATABASE_NAME`: the name of a database must have 1 to 64 bytes, without spaces, control characters and any of `/\."$`.
  * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
  * - `COLLECTION_IS_VIEW`: the name is that of a view, which only MongoDB's drivers read, and nobody writes; use its collection.
  * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.

@@ -2,8 +2,10 @@ import { expect, test } from "vitest";
 import { checkCollectionName, checkDatabaseName } from "../src/names.ts";
 
 test("names of databases", () => {
-  for (const name of ["a", "default", "A-1_b", "x".repeat(64)]) checkDatabaseName(name);
-  for (const name of ["", "a.b", "a/b", "..", "é", "a b", "x".repeat(65), "a\n"]) {
+  for (const name of ["a", "A-1_b", "x".repeat(64), "zürich", "ü".repeat(32), "a@b:c*"])
+    checkDatabaseName(name);
+  const characters = ["a.b", "a/b", "a\\b", "a b", 'a"b', "a$b", "a\n", "a\u202E", "\ud800"];
+  for (const name of ["", "..", "*", "x".repeat(65), "ü".repeat(33), ...characters]) {
     expect(() => checkDatabaseName(name), name).toThrow("BAD_DATABASE_NAME");
   }
 });

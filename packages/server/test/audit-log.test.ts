@@ -34,6 +34,8 @@ test("rules narrow by database, collection and user", () => {
   expect(asks("read", 'Doe, "J"', "any", "pay")).toBe(true);
   expect(asks("read", "Doe", "any", "pay")).toBe(false);
   expect(asks("read", "bob", "any")).toBe(true);
+  const databases = parseAuditRules('read@zürich,write@"a,b"/pay').map(({ database }) => database);
+  expect(databases).toEqual(["zürich", "a,b"]);
   for (const wrong of ["", "writes", "read@", "read/x", "read by", "read write", "read,,write"]) {
     expect(() => parseAuditRules(wrong), wrong).toThrow(/no rule of the audit log/);
   }

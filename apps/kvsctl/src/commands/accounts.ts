@@ -174,7 +174,7 @@ async function oldPassword({ options }: Invocation): Promise<string> {
 /** `write@shop/orders:insert,update`, or `read@shop/"log:2026"`. The database checks the names. */
 function parseGrant(text: string): Grant {
   const [, access, database, collection, operations] =
-    /^(read|write|admin)(?:@([^/:]+)(?:\/("(?:[^"\\]|\\["\\])+"|[^:"]+))?)?(?::(.+))?$/.exec(
+    /^(read|write|admin)(?:@("[^"]+"|[^/:"]+)(?:\/("(?:[^"\\]|\\["\\])+"|[^:"]+))?)?(?::(.+))?$/.exec(
       text,
     ) ?? [];
   if (access === undefined) {
@@ -183,7 +183,7 @@ function parseGrant(text: string): Grant {
   }
   return {
     access: access as Grant["access"],
-    database: database === "*" ? undefined : database,
+    database: database === "*" ? undefined : database?.replaceAll('"', ""),
     collection:
       collection?.startsWith('"') === true
         ? collection.slice(1, -1).replaceAll(/\\(.)/g, "$1")
@@ -194,7 +194,8 @@ function parseGrant(text: string): Grant {
 
 function showGrant({ access, database, collection, operations }: Grant): string {
   const name = /[:"]/.test(collection ?? "") ? JSON.stringify(collection) : collection;
-  const place = name === undefined ? database : `${database ?? "*"}/${name}`;
+  const within = database?.includes(":") === true ? `"${database}"` : database;
+  const place = name === undefined ? within : `${within ?? "*"}/${name}`;
   return `${access}${place === undefined ? "" : `@${place}`}${operations === undefined ? "" : `:${operations.join()}`}`;
 }
 

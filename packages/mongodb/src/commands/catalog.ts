@@ -3,6 +3,7 @@ import {
   type DocumentObject,
   type DocumentValue,
   SHORT_DOCUMENT_BYTES,
+  UUID,
   compareValues,
   decodeExact,
   encodeDocument,
@@ -33,7 +34,8 @@ const INDEX_MEMBERS: ReadonlySet<string> = new Set(
 );
 const IMAGES_MEMBERS: ReadonlySet<string> = new Set(["enabled"]);
 
-export async function create(command: Command, scope: Scope): Promise<Reply> {
+/** @param uuid Is given by `applyOps`. */
+export async function create(command: Command, scope: Scope, uuid?: string): Promise<Reply> {
   const { executor, context } = scope;
   const members = membersOf(command);
   const collection = collectionOf(command);
@@ -41,7 +43,7 @@ export async function create(command: Command, scope: Scope): Promise<Reply> {
   const exists = (): KvsError =>
     mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
   const collation = members.filled("collation") && members.value("collation");
-  const own = present({ collation, clusteredName: clusteredNameOf(members) });
+  const own = present({ collation, clusteredName: clusteredNameOf(members), uuid });
   const given = { ...validatorOf(members), ...viewOf(members), ...own };
   checkAdvice(members);
   try {
@@ -227,7 +229,7 @@ export async function renameCollection(command: Command, { context }: Scope): Pr
   }
 }
 
-function splitNamespace(namespace: string): [database: string, collection: string] {
+export function splitNamespace(namespace: string): [database: string, collection: string] {
   const dot = namespace.indexOf(".");
   if (dot > 0) return [namespace.slice(0, dot), namespace.slice(dot + 1)];
   throw mongoError("InvalidNamespace", `${quote(namespace)} is not database.collection`);
@@ -261,7 +263,8 @@ export async function listCollections(
 }
 
 function describeCollection({ name, options: all }: CollectionDescription): DocumentObject {
-  const { clusteredName, ...options } = all;
+  const { clusteredName, uuid, ...options } = all;
+  const info = { readOnly: false, ...(uuid !== undefined && { uuid: new UUID(uuid) }) };
   const collation = options.collation && { collation: withDefaults(options.collation) };
   const shown = { ...options, ...collation } as DocumentObject;
   if (options.viewOn !== undefined)
@@ -272,14 +275,14 @@ function describeCollection({ name, options: all }: CollectionDescription): Docu
       name,
       type: "collection",
       options: { ...shown, clusteredIndex },
-      info: { readOnly: false },
+      info,
     };
   }
   return {
     name,
     type: "collection",
     options: shown,
-    info: { readOnly: false },
+    info,
     idIndex: { v: 2, key: { _id: 1 }, name: "_id_", ...collation },
   };
 }

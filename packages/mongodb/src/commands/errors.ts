@@ -33,6 +33,11 @@ export function unsupported(what: string, advice?: string): KvsError {
   return mongoError("CommandNotSupported", message);
 }
 
+/** The advice to a tool that reads or replays MongoDB's oplog. */
+export const NO_OPLOG =
+  "there is no oplog. For a consistent backup of a running server use kvsctl backup (docs/operating/backup.md), " +
+  "and to follow changes a change stream";
+
 class MongoError extends KvsError<GatewayErrorCode> {
   readonly more: Reply;
 

@@ -3,6 +3,7 @@ import type { GatewayConnections, GatewayPort } from "@kvs/protocol";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
 import { ServerParameters } from "../parameters.ts";
+import { applyOps } from "./apply-ops.ts";
 import { bulkWrite } from "./bulk-write.ts";
 import * as catalog from "./catalog.ts";
 import { ClusterTimes } from "../sessions/cluster-times.ts";
@@ -11,6 +12,7 @@ import { StreamStarts } from "./stream-starts.ts";
 import { Cursors } from "./cursors.ts";
 import { type DifferenceListener, reportDifferences } from "./differences.ts";
 import { explain, explainPipeline } from "./explain.ts";
+import { fileMd5 } from "./file-md5.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
 import { firstStage, membersOf } from "./members.ts";
 import { Operations } from "./operations.ts";
@@ -19,6 +21,7 @@ import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
 import { buildInfo, getLog, getParameter, listCommands, setParameter } from "./server-facts.ts";
 import { ServerStatus } from "./server-status.ts";
 import { collStats, dbStats } from "./statistics.ts";
+import { usersInfo } from "./users-info.ts";
 import { watchingNoView } from "./views.ts";
 import { Writes } from "./writes.ts";
 
@@ -76,6 +79,9 @@ const MEMBERS: Readonly<Record<string, string>> = {
   createIndexes: "indexes commitQuorum ignoreUnknownIndexOptions",
   listIndexes: "cursor",
   dropIndexes: "index",
+  applyOps: "bypassDocumentValidation allowAtomic",
+  filemd5: "root",
+  usersInfo: "showCredentials showCustomData showPrivileges showAuthenticationRestrictions filter",
   dbStats: "scale freeStorage",
   collStats: "scale verbose",
 };
@@ -148,6 +154,7 @@ export class Handlers {
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
       listDatabases: (command, scope) => catalog.listDatabases(command, scope),
       listIndexes: (command, scope) => listIndexes(command, scope, cursors),
+      filemd5: (command, scope) => fileMd5(command, scope, { hashes: environment.hashes, turns }),
       dbStats: (command, scope) => dbStats(command, scope, turns),
       collStats: (command, scope) => collStats(command, scope, turns),
     });
@@ -156,6 +163,8 @@ export class Handlers {
       cursors.dropping(command.database, () => catalog.dropDatabase(command, scope));
     this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
     this.#add(ADMIN, { createIndexes, dropIndexes });
+    const ofCreate = new Set(["create", ...MEMBERS["create"]!.split(" ")]);
+    this.#add(ADMIN, { applyOps: (command, scope) => applyOps(command, scope, ofCreate) });
     this.#addFacts(topology, options);
   }
 
@@ -170,6 +179,7 @@ export class Handlers {
       buildInfo,
       getParameter: (command) => getParameter(command, parameters),
       getLog,
+      usersInfo,
       listCommands: () => listCommands([...this.names, ...otherNames]),
       currentOp: (command, scope) => this.#operations.currentOp(command, scope, general),
       replSetGetStatus: (command, scope) => replSetGetStatus(command, scope, topology()),

@@ -23,7 +23,7 @@ const SPECIFIED: ReadonlySet<string> = new Set([
   ..."hidden prepareUnique storageEngine background v ns".split(" "),
 ]);
 
-/** The version of MongoDB's rules for words that text indexes follow. */
+/** The version of MongoDB's rules for words that text indexes follow, also those that a dump has with an earlier one. */
 const TEXT_INDEX_VERSION = 3;
 
 const OF_CLUSTERED: ReadonlySet<string> = new Set(["key", "unique", "name", "v"]);
@@ -116,8 +116,8 @@ function refuseUnsupported(key: readonly [string, DocumentValue][], members: Mem
       throw unsupported(`${quote(order)} indexes`);
   }
   members.refuse("prepareUnique");
-  const version = members.integer("textIndexVersion") ?? TEXT_INDEX_VERSION;
-  if (version !== TEXT_INDEX_VERSION) throw unsupported(`textIndexVersion ${version}`);
+  const version = members.integer("textIndexVersion", 1) ?? TEXT_INDEX_VERSION;
+  if (version > TEXT_INDEX_VERSION) throw unsupported(`textIndexVersion ${version}`);
 }
 
 /** Of a number, only the sign counts. */

@@ -14,7 +14,7 @@ import {
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
-import { inNamespace, mongoError } from "./errors.ts";
+import { NO_OPLOG, inNamespace, mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, documentFrom, firstStage, membersOf, numberIn } from "./members.ts";
 import type { Operations } from "./operations.ts";
 import { type QueryParts, pipelineOf, queryOf, withinBounds } from "./query.ts";
@@ -39,6 +39,7 @@ export function find(command: Command, scope: Scope, cursors: Cursors): Promise<
     isSingleBatch: members.flag("singleBatch"),
     isLongLived: members.flag("noCursorTimeout"),
   };
+  if (options.namespace === "local.oplog.rs") throw unsupported("reading local.oplog.rs", NO_OPLOG);
   const parts = findParts(members);
   const start = (request: RequestOf<"find" | "aggregate">): Promise<Reply> =>
     cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));

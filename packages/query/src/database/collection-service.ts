@@ -1,5 +1,6 @@
 import {
   COLLECTIONS,
+  COLLECTION_UUIDS,
   type DocumentObject,
   type DocumentValue,
   compareValues,
@@ -118,12 +119,15 @@ export class CollectionService {
     const { collation } = options;
     const view = options.viewOn !== undefined && { isView: true };
     const hasOptions = Object.keys(options).length > 0;
-    const compare = (own: CreateCollectionOptions | undefined): "same" | "different" =>
-      compareValues(comparable(own), comparable(options)) === 0 ? "same" : "different";
+    const compare = (own: Options | undefined): "same" | "different" => {
+      // An application that creates its collections at each start does not know their UUIDs.
+      const wanted = { ...(own?.uuid !== undefined && { uuid: own.uuid }), ...options };
+      return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
+    };
     if (hasOptions) {
       const there = await this.#describe(collection);
       if (there !== undefined) return compare(there.options as CreateCollectionOptions);
-      await this.#rows.enable(COLLECTIONS);
+      await this.#rows.enable(options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS);
     }
     const indexes = collation === undefined || view ? [] : [await this.#idIndex(collation)];
     let answer: Answers["createCollection"] = "created";
@@ -479,7 +483,13 @@ function storedOptions(options: Options): Options {
     ...(validationAction !== undefined && { validationAction }),
     ...(collation !== undefined && { collation }),
     ...(typeof options.clusteredName === "string" && { clusteredName: options.clusteredName }),
+    ...(options.uuid !== undefined && { uuid: checkedUuid(options.uuid) }),
   };
+}
+
+function checkedUuid(uuid: unknown): string {
+  if (typeof uuid === "string" && /^[\da-f]{32}$/u.test(uuid)) return uuid;
+  throw protocolError("BAD_OPTION", "uuid is a text of 32 hexadecimal digits in lower case");
 }
 
 function storedView(viewOn: string, { pipeline = [], collation, validator }: Options): Options {

@@ -1,5 +1,6 @@
 import {
   COLLECTIONS,
+  DATABASE_NAMES,
   type DocumentObject,
   type Key,
   decodeDocument,
@@ -34,6 +35,8 @@ const COUNTER_ROW: Uint8Array = rowKey(SPACE_LIST, encodeKey(null));
 
 /** The names of collections that commit 30e44e9 can reach. */
 const FIRST_NAMES = /^[\w.-]{0,128}$/;
+/** The names of databases that programs of the formats 1 and 2 open. */
+const FIRST_DATABASE_NAMES = /^[\w-]+$/;
 
 /** What the list has under a name. */
 export interface Listed {
@@ -441,6 +444,7 @@ export class SpaceList {
 
   async #make(place: Place, isHidden: boolean): Promise<number> {
     const key = listKey(place.database, place.kind, place.name);
+    if (!FIRST_DATABASE_NAMES.test(place.database)) await this.#rows.enable(DATABASE_NAMES);
     if (!FIRST_NAMES.test(place.name)) await this.#rows.enable(COLLECTIONS);
     const evaluate = async (): Promise<readonly Mutation[]> => {
       const listed = readListed(await this.#rows.readForWrite(key));

@@ -42,8 +42,21 @@ export const FIELD_OPERATORS: readonly string[] = [
   "$type",
 ];
 
+/** MongoDB's operators that KVS lacks, with the reason. Their names are no spelling mistakes. */
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
+  ..."$near $nearSphere $geoNear $geoWithin $within $geoIntersects $minDistance $maxDistance"
+    .split(" ")
+    .map((name) => [name, "KVS has no geographic queries"] as const),
+  ["$where", "the server runs no JavaScript; use $expr"],
+]);
+
 /** The error for a name that begins with `$` and is none of `known`, with the nearest of them. */
 export function unknownOperator(name: string, at: string, known: readonly string[]): Error {
+  const lacking = UNSUPPORTED.get(name);
+  if (lacking !== undefined) {
+    const message = `at ${at}: ${name} is not supported: ${lacking}`;
+    return queryError("QUERY_UNKNOWN_OPERATOR", message, { mongoCode: 2 });
+  }
   const elsewhere = known === FIELD_OPERATORS ? TOP_OPERATORS : FIELD_OPERATORS;
   const nearest = closestName(name, known);
   let advice = `known here are ${known.join(", ")}`;

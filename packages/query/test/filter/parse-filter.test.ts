@@ -29,8 +29,15 @@ test("an operator that is misspelt is named, with what was meant", () => {
   expect(errorOf({ a: { $elemmatch: {} } })).toContain("did you mean $elemMatch?");
   expect(errorOf({ a: { $ni: [] } })).toContain("did you mean $in?");
   expect(errorOf({ $ro: [] })).toContain("did you mean $or?");
-  expect(errorOf({ $where: "1" })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.$where: "$where" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate, $text"`,
+  expect(errorOf({ $where: "1" })).toContain(
+    "$where is not supported: the server runs no JavaScript",
+  );
+  for (const name of ["$near", "$nearSphere", "$geoWithin", "$within", "$geoIntersects"])
+    expect(errorOf({ at: { [name]: [1, 2] } })).toContain(
+      `${name} is not supported: KVS has no geographic`,
+    );
+  expect(errorOf({ $script: "1" })).toMatchInlineSnapshot(
+    `"QUERY_UNKNOWN_OPERATOR: at filter.$script: "$script" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate, $text"`,
   );
   expect(errorOf({ $gt: 1 })).toMatchInlineSnapshot(
     `"QUERY_UNKNOWN_OPERATOR: at filter.$gt: "$gt" is no operator here; it stands beside a field: {field: {$gt: …}}"`,

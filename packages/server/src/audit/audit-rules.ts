@@ -26,7 +26,7 @@ export interface AuditTarget {
 export const RULES_CHARACTERS_MAX = 4096;
 
 const RULE =
-  /^\s*([a-z]+)(?:@([\w-]{1,64}|\*)(?:\/("(?:[^"\\]|\\["\\])+"|[^\s",$*]{1,255}))?)?(?:\s+by\s+("(?:[^"\\]|\\["\\])+"|[^\s",]+))?\s*(?:,|$)/;
+  /^\s*([a-z]+)(?:@("[^"]{1,64}"|[^\s/",.$\\]{1,64})(?:\/("(?:[^"\\]|\\["\\])+"|[^\s",$*]{1,255}))?)?(?:\s+by\s+("(?:[^"\\]|\\["\\])+"|[^\s",]+))?\s*(?:,|$)/;
 
 /**
  * Reads rules with commas between them: `CATEGORY[@DATABASE[/COLLECTION]][ by USER]`.
@@ -44,7 +44,7 @@ export function parseAuditRules(text: string): AuditRule[] {
     const categories = AUDIT_CATEGORIES.filter((each) => word === each || word === "all");
     if (categories.length === 0) throw badRule(rest);
     const target = {
-      database: database === "*" ? undefined : database,
+      database: database === "*" ? undefined : unquoted(database),
       collection: unquoted(collection),
       user: unquoted(user),
     };

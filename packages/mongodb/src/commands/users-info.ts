@@ -1,0 +1,51 @@
+/** `usersInfo`, which the shell's `getUsers()` and `getUser()` send. */
+import { type DocumentValue, isDocument } from "@kvs/codec";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, splitHeldRole } from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { memberOf } from "../hello.ts";
+import { mongoError } from "./errors.ts";
+import { membersOf, numberIn } from "./members.ts";
+
+/**
+ * Users belong to the whole server and log in through any database, so each database lists all of them, as users of
+ * `admin`. A role that is held everywhere is shown as one of `admin`, too. It needs the right to list the accounts.
+ */
+export async function usersInfo(command: Command, { executor, context }: Scope): Promise<Reply> {
+  const members = membersOf(command);
+  members.refuse("showCredentials", "showPrivileges", "showAuthenticationRestrictions", "filter");
+  const wanted = namesIn(members.value(command.name) ?? members.missing(command.name));
+  const listed = await executor.execute({ type: "accounts", of: "users" }, context);
+  const users: Reply[] = [];
+  try {
+    for (let isEnd = false; !isEnd;) {
+      const step = await listed.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      for (const account of step.items) {
+        if (!("hasPassword" in account) || wanted?.has(account.name) === false) continue;
+        const roles = account.roles
+          .map(splitHeldRole)
+          .map(({ role, database }) => ({ role, db: database ?? "admin" }));
+        const mechanisms = account.hasPassword ? ["SCRAM-SHA-256"] : ["external"];
+        users.push({
+          _id: `admin.${account.name}`,
+          user: account.name,
+          db: "admin",
+          roles,
+          mechanisms,
+        });
+      }
+      ({ isEnd } = step);
+    }
+    return { users };
+  } finally {
+    await listed.close();
+  }
+}
+
+/** `undefined` stands for all. */
+function namesIn(selector: DocumentValue): ReadonlySet<string> | undefined {
+  if (numberIn(selector) !== undefined || memberOf(selector, "forAllDBs") === true)
+    return undefined;
+  const names = [selector].flat().map((each) => (isDocument(each) ? memberOf(each, "user") : each));
+  if (names.every((name) => typeof name === "string")) return new Set(names);
+  throw mongoError("BadValue", "usersInfo takes 1, a name, {user, db}, or a list of those");
+}
