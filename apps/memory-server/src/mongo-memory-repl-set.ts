@@ -1,5 +1,5 @@
 import { EventEmitter, once } from "node:events";
-import { MongoMemoryServer, START_MEMBER } from "./mongo-memory-server.ts";
+import { MongoMemoryServer } from "./mongo-memory-server.ts";
 import type {
   Cleanup,
   InstanceOpts,
@@ -112,7 +112,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   async #addMembers(options: readonly InstanceOpts[]): Promise<void> {
     const count = Math.max(this.replSetOpts.count ?? 1, this.instanceOpts.length);
     while (this.servers.length < count)
-      this.servers.push(await this.servers[0]![START_MEMBER](options[this.servers.length]));
+      this.servers.push(await this.servers[0]!.startMember(options[this.servers.length]));
   }
 
   /** All members stop before any cleans up, because that may remove the folder that they share. */

@@ -32,9 +32,6 @@ const DEFAULT_AUTH: Required<AutomaticAuth> = {
   keyfileContent: "",
 };
 
-/** The key of a method that only `MongoMemoryReplSet` calls. */
-export const START_MEMBER: unique symbol = Symbol("start a member");
-
 /** A server for MongoDB's drivers, in a thread of this process or in a process of its own. */
 export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState] }> {
   opts: MongoMemoryServerOpts;
@@ -103,8 +100,8 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     return this.#startAnother("fork", { ...this.opts.instance, port: 0 });
   }
 
-  /** Another member of this server's replica set, on a port of its own and with the same data. */
-  [START_MEMBER](own: InstanceOpts = {}): Promise<MongoMemoryServer> {
+  /** For `MongoMemoryReplSet`: another member of this running server's set, on a port of its own and with the same data. */
+  startMember(own: InstanceOpts = {}): Promise<MongoMemoryServer> {
     const { port = 0, portGeneration } = own;
     return this.#startAnother("member", { ...this.opts.instance, port, portGeneration });
   }
