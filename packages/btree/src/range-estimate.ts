@@ -58,12 +58,10 @@ export class RangeEstimator {
     const parting = low.findIndex(({ slot }, at) => high[at]?.slot !== slot);
     const ways = [low, high];
     if (parting >= 0 && parting < low.length - 1) {
-      for (const probe of await this.#between(from, low, high, parting)) {
-        ways.push(await this.#wayTo(probe));
-      }
+      for (const span of spansBetween([from, to], low, high, parting))
+        for (const probe of await this.#spreadOver(span)) ways.push(await this.#wayTo(probe));
     }
-    const sizes = subtreeRows(ways);
-    const rows = Math.max(0, Math.round(rowsBefore(high, sizes) - rowsBefore(low, sizes)));
+    const rows = Math.max(0, Math.round(rowsBetween(low, high, parting, subtreeRows(ways))));
     const leaves = ways.map((way) => way.at(-1)!);
     const bytes = rows * (sum(leaves, "bytes") / Math.max(1, sum(leaves, "count")));
     const isExact = parting < 0 || parting === low.length - 1;
@@ -91,21 +89,17 @@ export class RangeEstimator {
     return pageLevel(this.#root);
   }
 
-  /** Positions spread over the children between two ways, in the page where these part. */
-  // oxlint-disable-next-line eslint/max-params -- two ways and where they part
-  #between(from: Probe, low: Way, high: Way, parting: number): Promise<Probe[]> {
-    const level = low.length - 1 - parting;
-    const first = low[parting]!.slot;
-    const count = high[parting]!.slot - first;
+  /** Positions spread over some children of a page. */
+  #spreadOver({ within, level, first, count, samples }: Span): Promise<Probe[]> {
     const descent = new Descent(this.#tree, this.#pages);
-    descent.probe.copyFrom(from);
+    descent.probe.copyFrom(within);
     return this.#attempt(() => {
       if (this.#rootLevel() < level) return [];
       descent.reach(level);
       const { view } = descent;
       const probes: Probe[] = [];
-      for (let sample = 1; sample <= SAMPLES; sample++) {
-        const slot = first + Math.floor((count * sample) / (SAMPLES + 1)) - 1;
+      for (let sample = 1; sample <= samples; sample++) {
+        const slot = first + Math.floor((count * sample) / (samples + 1)) - 1;
         if (slot < first || slot >= entryCount(view)) continue;
         const key = new Uint8Array(TREE_KEY_BYTES_MAX);
         const length = copyKey(view, slot, key);
@@ -125,6 +119,35 @@ interface Step {
 
 type Way = readonly Step[];
 
+/** The `count` children from `first` on, in the page of a level that a position belongs to. */
+interface Span {
+  readonly within: Probe;
+  readonly level: number;
+  readonly first: number;
+  readonly count: number;
+  readonly samples: number;
+}
+
+/** Where the rows between two ways lie: in the page where these part, or in the two below it if they are neighbours. */
+function spansBetween(
+  [from, to]: readonly [Probe, Probe],
+  low: Way,
+  high: Way,
+  parting: number,
+): Span[] {
+  const level = low.length - 1 - parting;
+  const first = low[parting]!.slot;
+  const count = (high[parting]?.slot ?? first) - first;
+  const [left, right] = [low[parting + 1]!, high[parting + 1]];
+  if (count !== 1 || level === 1 || right === undefined)
+    return [{ within: from, level, first, count, samples: SAMPLES }];
+  const below = { level: level - 1, samples: SAMPLES / 2 };
+  return [
+    { ...below, within: from, first: left.slot, count: left.count - left.slot },
+    { ...below, within: to, first: 0, count: right.slot },
+  ];
+}
+
 function stepOf(page: PageView, probe: Probe): Step {
   const entries = entryCount(page);
   const bytes = usedBytes(page);
@@ -143,9 +166,18 @@ function subtreeRows(ways: readonly Way[]): number[] {
   return sizes;
 }
 
-function rowsBefore(way: Way, sizes: readonly number[]): number {
+/**
+ * Counts only what lies between the ways. The difference of the rows before each would give the pages on the ways the average
+ * number of children, although theirs is known: for a short range across two interior pages, that error exceeds the range.
+ */
+function rowsBetween(low: Way, high: Way, parting: number, sizes: readonly number[]): number {
   let rows = 0;
-  for (const [at, { slot }] of way.entries()) rows += slot * (sizes[way.length - 2 - at] ?? 1);
+  for (let at = parting; at >= 0 && at < low.length; at++) {
+    const [left, right] = [low[at]!, high[at]?.slot ?? 0];
+    const beside = (at === parting ? right : left.count + right) - left.slot;
+    // The child that the lower way takes is counted on the levels below.
+    rows += at === low.length - 1 ? beside : (beside - 1) * (sizes[low.length - 2 - at] ?? 1);
+  }
   return rows;
 }
 

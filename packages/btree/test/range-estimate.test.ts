@@ -43,6 +43,18 @@ test("an estimate is near the truth, for ranges of every size, with few frames t
   }
 });
 
+test("a range that crosses from one interior page into the next is estimated like any other", async () => {
+  const tree = new TestTree(new MemoryPages({ frames: 4000, hasTwins: false }));
+  const [rows, width] = [5000, 200];
+  for (let number = 0; number < rows; number++) tree.insert(key(number), 1, new Uint8Array(400));
+
+  const found = [];
+  for (let from = 0; from + width <= rows; from += width / 4)
+    found.push((await estimate(tree, from, from + width)).rows);
+
+  expect(found.filter((count) => Math.abs(count - width) > width / 4)).toEqual([]);
+});
+
 test("inside one leaf it is exact, and nothing lies in an empty range", async () => {
   const tree = new TestTree(new MemoryPages());
   expect(await estimate(tree, 0, 100)).toEqual({ rows: 0, bytes: 0, isExact: true });
