@@ -37,9 +37,22 @@ export interface Accumulator {
   add(value: Value): number;
   /** It may share parts with the state, so it is encoded before the next `add`. */
   result(): DocumentValue;
-  /** The state, for the disk. A new accumulator gets it by `load`, or without that by `add` of each value. */
+  /** The state, for the disk and for the parts of windows. Another accumulator takes it by `resume`. */
   save(): readonly DocumentValue[];
+  /** Absent if `add` of each saved value does the same. */
   load?(saved: readonly DocumentValue[]): number | void;
+}
+
+/**
+ * Has an accumulator continue as if it were given the inputs of the one that saved this state.
+ *
+ * @returns By how many bytes its memory has grown.
+ */
+export function resume(accumulator: Accumulator, saved: readonly DocumentValue[]): number {
+  if (accumulator.load !== undefined) return accumulator.load(saved) ?? 0;
+  let bytes = 0;
+  for (const value of saved) bytes += accumulator.add(value);
+  return bytes;
 }
 
 /** @throws {KvsError} `QUERY_UNKNOWN_OPERATOR`, `QUERY_UNSUPPORTED`; what expressions throw. */

@@ -11,7 +11,12 @@ import { type Evaluation, type Evaluator, type Value, isArray } from "../express
 import { Call, describe } from "../expression/operator.ts";
 import { type ExternalSorter } from "../sort/external-sorter.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { type Accumulator, type WeighedAccumulation, compileAccumulation } from "./accumulators.ts";
+import {
+  type Accumulator,
+  type WeighedAccumulation,
+  compileAccumulation,
+  resume,
+} from "./accumulators.ts";
 import { compilePageValues } from "./page-values.ts";
 import { type Reservation } from "./pipeline-memory.ts";
 import { type Soon } from "./pipeline-run.ts";
@@ -297,9 +302,7 @@ function restore({ accumulators }: Group, { isState, lists }: Spilled): number {
   let bytes = 0;
   for (const [at, accumulator] of accumulators.entries()) {
     const values = lists[at]!;
-    if (!isState) bytes += accumulator.add(values[0]);
-    else if (accumulator.load !== undefined) bytes += accumulator.load(values) ?? 0;
-    else for (const value of values) bytes += accumulator.add(value);
+    bytes += isState ? resume(accumulator, values) : accumulator.add(values[0]);
   }
   return bytes;
 }

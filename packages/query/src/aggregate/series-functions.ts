@@ -22,15 +22,14 @@ import {
 } from "../expression/evaluation.ts";
 import { type Call } from "../expression/operator.ts";
 import { Sum } from "../expression/statistic-operators.ts";
+import { type Fold, folding } from "./sliding-fold.ts";
 import {
   type Context,
-  type Fold,
   type Partition,
   type WindowFunction,
   type WindowFunctions,
   boundsOf,
   checkPositional,
-  folding,
 } from "./window-function.ts";
 
 export const SERIES_FUNCTIONS: WindowFunctions = {
@@ -88,10 +87,27 @@ class Covariance implements Fold<DocumentValue> {
     this.#count++;
   }
 
+  append(later: Covariance): void {
+    const [own, other] = [this.#count, later.#count];
+    if (later.#special !== undefined) this.#special = plus(this.#special ?? 0, later.#special);
+    if (own > 0 && other > 0) {
+      const product = times(meanShift(this.#xs, later.#xs), meanShift(this.#ys, later.#ys));
+      this.#products.add(quotient(times(times(product, own), other), own + other));
+    }
+    this.#xs.load(later.#xs.save());
+    this.#ys.load(later.#ys.save());
+    this.#products.load(later.#products.save());
+    this.#count += other;
+  }
+
   result(): DocumentValue {
     if (this.#count <= 1) return this.#count > this.#lostDegrees ? asDouble(0) : null;
     return this.#special ?? quotient(this.#products.total(), this.#count - this.#lostDegrees);
   }
+}
+
+function meanShift(from: Sum, to: Sum): NumberValue {
+  return minus(to.average() as NumberValue, from.average() as NumberValue);
 }
 
 function isFiniteNumber(value: NumberValue): boolean {
@@ -165,32 +181,56 @@ function derivative(call: Call, context: Context): WindowFunction {
 function integral(call: Call, context: Context): WindowFunction {
   const { input, unitMs } = curveOf(call, context);
   const bounds = boundsOf(context);
-  const start = (partition: Partition): Fold<DocumentValue> => {
-    const area = new Sum();
-    let before: readonly [x: NumberValue, y: NumberValue] | undefined;
-    return {
-      add(position) {
-        const [time, y] = [partition.rows[position]!.key[1], partition.inputAt(position)];
-        if (!isNumber(y)) throw call.needs("a number", y, 5_423_900);
-        const x = timeOf(call, time, unitMs, [
-          numeric(time) === undefined ? 5_423_900 : 5_423_901,
-          5_423_902,
-          5_423_900,
-        ]);
-        if (before !== undefined)
-          area.add(quotient(times(plus(before[1], y), minus(x, before[0])), 2));
-        before = [x, y];
-      },
-      result() {
-        if (before === undefined) return null;
-        return unitMs === undefined ? area.total() : quotient(area.total(), unitMs);
-      },
+  const over = (partition: Partition): ((position: number) => Promise<Value>) => {
+    const pointAt = (position: number): Point => {
+      const [time, y] = [partition.rows[position]!.key[1], partition.inputAt(position)];
+      if (!isNumber(y)) throw call.needs("a number", y, 5_423_900);
+      const codes = [numeric(time) === undefined ? 5_423_900 : 5_423_901, 5_423_902, 5_423_900];
+      return [timeOf(call, time, unitMs, codes), y];
     };
+    return folding(partition, bounds, context.stage, () => new Area(pointAt, unitMs));
   };
-  return {
-    input,
-    over: (partition) => folding(partition, bounds, context.stage, () => start(partition)),
-  };
+  return { input, over };
+}
+
+type Point = readonly [x: NumberValue, y: NumberValue];
+
+class Area implements Fold<DocumentValue> {
+  readonly #pointAt: (position: number) => Point;
+  readonly #unitMs: number | undefined;
+  readonly #sum = new Sum();
+  #first: Point | undefined;
+  #last: Point | undefined;
+
+  constructor(pointAt: (position: number) => Point, unitMs: number | undefined) {
+    this.#pointAt = pointAt;
+    this.#unitMs = unitMs;
+  }
+
+  add(position: number): void {
+    this.#lineTo(this.#pointAt(position));
+  }
+
+  append(later: Area): void {
+    if (later.#first === undefined) return;
+    this.#lineTo(later.#first);
+    this.#sum.load(later.#sum.save());
+    this.#last = later.#last;
+  }
+
+  result(): DocumentValue {
+    if (this.#last === undefined) return null;
+    const total = this.#sum.total();
+    return this.#unitMs === undefined ? total : quotient(total, this.#unitMs);
+  }
+
+  #lineTo(point: Point): void {
+    const [[x, y], before] = [point, this.#last];
+    if (before !== undefined)
+      this.#sum.add(quotient(times(plus(before[1], y), minus(x, before[0])), 2));
+    this.#first ??= point;
+    this.#last = point;
+  }
 }
 
 /** It is computed in decimals, as in MongoDB. */
@@ -279,7 +319,7 @@ function scaler(call: Call, context: Context): WindowFunction {
       if (!isNumber(value)) throw call.needs("a number", value, 10_487_001);
       return value;
     };
-    const extremesAt = folding(partition, bounds, stage, () => extremes(numberAt));
+    const extremesAt = folding(partition, bounds, stage, () => new Extremes(numberAt));
     return async (position) => {
       const [least, greatest] = await extremesAt(position);
       if (compareValues(least, greatest) === 0) return min;
@@ -290,16 +330,31 @@ function scaler(call: Call, context: Context): WindowFunction {
   return { input: weighed(call.compile(members.get("input")!, "input")), over };
 }
 
-function extremes(
-  numberAt: (position: number) => NumberValue,
-): Fold<readonly [NumberValue, NumberValue]> {
-  let [least, greatest]: (NumberValue | undefined)[] = [];
-  return {
-    add(position) {
-      const value = numberAt(position);
-      if (least === undefined || compareValues(value, least) < 0) least = value;
-      if (greatest === undefined || compareValues(value, greatest) > 0) greatest = value;
-    },
-    result: () => [least ?? 0, greatest ?? 0],
-  };
+class Extremes implements Fold<readonly [NumberValue, NumberValue]> {
+  readonly #numberAt: (position: number) => NumberValue;
+  #least: NumberValue | undefined;
+  #greatest: NumberValue | undefined;
+
+  constructor(numberAt: (position: number) => NumberValue) {
+    this.#numberAt = numberAt;
+  }
+
+  add(position: number): void {
+    this.#offer(this.#numberAt(position));
+  }
+
+  append(later: Extremes): void {
+    for (const value of [later.#least, later.#greatest])
+      if (value !== undefined) this.#offer(value);
+  }
+
+  result(): readonly [NumberValue, NumberValue] {
+    return [this.#least ?? 0, this.#greatest ?? 0];
+  }
+
+  #offer(value: NumberValue): void {
+    if (this.#least === undefined || compareValues(value, this.#least) < 0) this.#least = value;
+    if (this.#greatest === undefined || compareValues(value, this.#greatest) > 0)
+      this.#greatest = value;
+  }
 }

@@ -9,6 +9,7 @@ import { type SortKey } from "../sort/sort-key.ts";
 import { type SortSpec } from "../sort/sort-spec.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { firstIndex } from "./accumulators.ts";
+import { type Reservation } from "./pipeline-memory.ts";
 import { type Soon } from "./pipeline-run.ts";
 import { type StageCall } from "./stage.ts";
 
@@ -31,6 +32,8 @@ export interface WindowFunction {
 /** What one function sees of the rows. */
 export interface Partition {
   readonly rows: readonly Row[];
+  /** It is given back with the rows. */
+  readonly memory: Reservation;
   inputAt(position: number): Value;
 }
 
@@ -52,33 +55,6 @@ export function checkPositional(call: Call, { window, sortBy }: Context, needsOr
   if (window !== undefined) throw call.malformed(`${call.name} takes no window; leave it out`, 9);
   if (needsOrder && sortBy.length === 0)
     throw call.malformed(`${call.name} needs an order; give sortBy`, 9);
-}
-
-/** A computation that takes the rows of a window one by one. */
-export interface Fold<T> {
-  add(position: number): unknown;
-  result(): T;
-}
-
-/** The result for each window. One that has only grown at its end continues the one before; any other is folded anew. */
-export function folding<T>(
-  { rows }: Partition,
-  bounds: Bounds,
-  { run }: StageCall,
-  start: () => Fold<T>,
-): (position: number) => Promise<T> {
-  let [fold, first, next] = [start(), 0, 0];
-  let result: T | undefined;
-  return async (position) => {
-    const [from, to] = bounds(rows, position);
-    if (from !== first || to < next) [fold, first, next, result] = [start(), from, from, undefined];
-    for (; next < to; next++) {
-      fold.add(next);
-      result = undefined;
-      if (next % 64 === 63) await run.wait();
-    }
-    return (result ??= fold.result());
-  };
 }
 
 /** The window of the row at a position: the first position in it, and the one after its last. */

@@ -4,6 +4,7 @@ import {
   type DocumentValue,
   compareValues,
   documentOf,
+  entriesIn,
   entriesOf,
   isDocument,
   memberOf,
@@ -17,9 +18,11 @@ import { compileReshape } from "../expression/reshape.ts";
 import { type SortKey, compareSortKeys, sortKeyOf } from "../sort/sort-key.ts";
 import { type SortSpec } from "../sort/sort-spec.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
-import { compileAccumulation } from "./accumulators.ts";
+import { type Accumulator, compileAccumulation, resume } from "./accumulators.ts";
+import { type Reservation } from "./pipeline-memory.ts";
 import { type Soon } from "./pipeline-run.ts";
 import { SERIES_FUNCTIONS } from "./series-functions.ts";
+import { type Fold, folding } from "./sliding-fold.ts";
 import {
   type Stage,
   type StageCall,
@@ -37,8 +40,8 @@ import {
   type WindowFunctions,
   boundsOf,
   checkPositional,
-  folding,
 } from "./window-function.ts";
+import { windowPercentiles } from "./window-percentiles.ts";
 
 export const WINDOW_STAGES: Stages = { $setWindowFields: setWindowFields };
 
@@ -72,7 +75,7 @@ function setWindowFields(stage: StageCall): Stage {
             inputs: functions.map((each) => each.input(evaluation)),
           }));
           if (rows.length > 0 && compareValues(row.key[0], rows[0]!.key[0]) !== 0) {
-            yield* withFields(rows);
+            yield* withFields(rows, memory);
             rows = [];
             memory.release();
           }
@@ -86,7 +89,7 @@ function setWindowFields(stage: StageCall): Stage {
           await run.wait();
         }
       }
-      yield* withFields(rows);
+      yield* withFields(rows, memory);
     } finally {
       memory.release();
     }
@@ -98,13 +101,13 @@ function withFieldsOf(
   { run, at, within }: StageCall,
   output: readonly [string, DocumentValue][],
   functions: readonly WindowFunction[],
-): (rows: readonly Row[]) => Stream {
+): (rows: readonly Row[], memory: Reservation) => Stream {
   const names = output.map((_, field) => `field${field}`);
   const $set = documentOf(output.map(([path], field) => [path, `$$${names[field]}`]));
   const set = compileReshape({ $set }, at, { variables: names });
-  return (rows) => {
+  return (rows, memory) => {
     const computers = functions.map((each, field) =>
-      each.over({ rows, inputAt: (position) => rows[position]!.inputs[field] }),
+      each.over({ rows, memory, inputAt: (position) => rows[position]!.inputs[field] }),
     );
     return mapped([rows.entries()], run, async ([position, { document }]) => {
       const variables = new Map<string, DocumentValue>();
@@ -143,6 +146,8 @@ const FUNCTIONS: ReadonlyMap<string, WindowFunctions[string]> = new Map(
     $documentNumber: rank,
     $shift: shift,
     $locf: lastObservation,
+    $median: windowPercentiles,
+    $percentile: windowPercentiles,
     ...SERIES_FUNCTIONS,
   }),
 );
@@ -212,12 +217,45 @@ function accumulating(call: Call, context: Context): WindowFunction {
   return {
     input: accumulation.input,
     over: (partition) =>
-      folding(partition, bounds, stage, () => {
-        const accumulator = accumulation.start(null);
-        return {
-          add: (position) => accumulator.add(partition.inputAt(position)),
-          result: () => adjusted(accumulator.result()),
-        };
-      }),
+      folding(
+        partition,
+        bounds,
+        stage,
+        () => new Accumulated(partition, accumulation.start(null), adjusted),
+      ),
   };
+}
+
+class Accumulated implements Fold<DocumentValue> {
+  readonly #partition: Partition;
+  readonly #accumulator: Accumulator;
+  readonly #adjusted: (result: DocumentValue) => DocumentValue;
+
+  constructor(
+    partition: Partition,
+    accumulator: Accumulator,
+    adjusted: (result: DocumentValue) => DocumentValue,
+  ) {
+    this.#partition = partition;
+    this.#accumulator = accumulator;
+    this.#adjusted = adjusted;
+  }
+
+  /** `$mergeObjects` holds its values in one object. */
+  get size(): number {
+    const saved = this.#accumulator.save();
+    return saved.length + entriesIn(saved[0]).length;
+  }
+
+  add(position: number): void {
+    this.#accumulator.add(this.#partition.inputAt(position));
+  }
+
+  append(later: Accumulated): void {
+    resume(this.#accumulator, later.#accumulator.save());
+  }
+
+  result(): DocumentValue {
+    return this.#adjusted(this.#accumulator.result());
+  }
 }

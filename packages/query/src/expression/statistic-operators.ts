@@ -99,18 +99,24 @@ export class Sum {
     return [this.#count, this.#type, this.#high, this.#low, this.#special, this.#decimals ?? null];
   }
 
-  /** Continues from what `save` gave. */
+  /** Adds the terms of the sum whose `save` gave this. */
   load(saved: readonly DocumentValue[]): void {
     const [count, type, high, low, special, decimals] = saved as [
       number,
-      "int",
+      "int" | "long" | "double",
       number,
       number,
       number,
       Decimal128 | null,
     ];
-    [this.#count, this.#type, this.#decimals] = [count, type, decimals ?? undefined];
-    [this.#high, this.#low, this.#special] = [high, low, special];
+    if (this.#count === 0) [this.#high, this.#low] = [high, low];
+    else for (const term of [high, low]) this.#addDouble(term);
+    this.#count += count;
+    this.#special += special;
+    if (this.#type === "int" || type === "double") this.#type = type;
+    if (decimals !== null)
+      this.#decimals =
+        this.#decimals === undefined ? decimals : addDecimals(this.#decimals, decimals);
   }
 
   total(): NumberValue {
@@ -184,9 +190,16 @@ export class Deviation {
     return [this.#count, this.#mean, this.#squares];
   }
 
-  /** Continues from what `save` gave. */
+  /** Adds the values of the deviation whose `save` gave this. Source: Chan, Golub and LeVeque, "Updating Formulae and a Pairwise Algorithm for Computing Sample Variances" (1979). */
   load(saved: readonly DocumentValue[]): void {
-    [this.#count, this.#mean, this.#squares] = saved as [number, number, number];
+    const [count, mean, squares] = saved as [number, number, number];
+    if (this.#count === 0) [this.#count, this.#mean, this.#squares] = [count, mean, squares];
+    else if (count > 0) {
+      const [delta, share] = [mean - this.#mean, count / (this.#count + count)];
+      this.#squares += squares + delta * delta * this.#count * share;
+      this.#mean += delta * share;
+      this.#count += count;
+    }
   }
 }
 
@@ -236,11 +249,14 @@ function fractionsOf(written: Value, call: Call): number[] {
   throw call.malformed(problem, written.every(isNumber) ? 7_750_303 : 7_750_302);
 }
 
-export function percentilesOf(sorted: Float64Array, fractions: readonly number[]): DocumentValue[] {
+export function percentilesOf(
+  sorted: Pick<Float64Array, "length" | "at">,
+  fractions: readonly number[],
+): DocumentValue[] {
   return fractions.map((fraction) =>
     sorted.length === 0
       ? null
-      : asDouble(sorted[Math.max(0, Math.ceil(sorted.length * fraction) - 1)]!),
+      : asDouble(sorted.at(Math.max(0, Math.ceil(sorted.length * fraction) - 1))!),
   );
 }
 
