@@ -167,11 +167,11 @@ class Merge implements Writer {
     let stored: StoredDocument | undefined;
     if (filter !== undefined) {
       // Ids are unique under their collection's collation, whatever that of the pipeline is.
-      const within =
+      // Other fields are compared as the pipeline does: a query that names no collation would take the target's.
+      const plan =
         filter.size === 1 && filter.has("_id")
-          ? { ...call.within, collation: undefined }
-          : call.within;
-      const plan = planWithin(within, { filter, limit: 1 });
+          ? planWithin({ ...call.within, collation: undefined }, { filter, limit: 1 })
+          : planWithin(call.within, { filter, limit: 1, collation: { locale: "simple" } });
       for await (const found of new QueryExecution(plan, target.source, false).found())
         [stored] = found;
     }
