@@ -2,6 +2,7 @@
 import {
   type AnyDocument,
   type DocumentValue,
+  bsonTypeOf,
   documentOf,
   entriesIn,
   entriesOf,
@@ -12,14 +13,23 @@ import { isArray } from "../expression/evaluation.ts";
 /** One member of a filter: a path or an operator, and its operand. */
 export type Condition = readonly [name: string, operand: DocumentValue];
 
+/**
+ * What reads a path. A `comparison` is a filter that answers alike for values that are equal, and for null and a missing
+ * value: `$type` and `$exists` are none.
+ */
+export type Reader = "comparison" | "filter" | "sort";
+
 /** Gives the path to read in place of a path; `undefined` if there is none. */
-export type PathMap = (path: string) => string | undefined;
+export type PathMap = (path: string, reader: Reader) => string | undefined;
 
 /** A filter of more conditions stays whole: its parts would exceed the `$expr`s that one filter may have. */
 const CONDITIONS_MAX = 64;
 
 /** Operators of expressions that give the same answer each time, and no error for any value. */
 const HARMLESS = new Set("$eq $ne $gt $gte $lt $lte $cmp $and $or $not $ifNull".split(" "));
+const COMPARISONS = new Set("$eq $gt $gte $lt $lte".split(" "));
+/** A filter may take these for patterns or operators, or compare them with values of every type. */
+const SPECIAL_TYPES = new Set("regex object array minKey maxKey".split(" "));
 /** The variables that do not hold the document. */
 const VARIABLE = /^\$\$(?!ROOT\b|CURRENT\b)/u;
 
@@ -54,7 +64,7 @@ export function filterOfAll(conditions: readonly Condition[]): AnyDocument {
 export function withPaths([name, operand]: Condition, map: PathMap): Condition | undefined {
   if (name === "$comment") return [name, operand];
   if (!name.startsWith("$")) {
-    const path = map(name);
+    const path = map(name, isComparison(operand) ? "comparison" : "filter");
     return path === undefined ? undefined : [path, operand];
   }
   let mapped: DocumentValue | undefined;
@@ -62,6 +72,19 @@ export function withPaths([name, operand]: Condition, map: PathMap): Condition |
   else if (/^\$(?:and|or|nor)$/u.test(name) && isFilterList(operand))
     mapped = mapAll(operand, (filter) => filterWith(filter, map));
   return mapped === undefined ? undefined : [name, mapped];
+}
+
+function isComparison(operand: DocumentValue): boolean {
+  if (!isDocument(operand)) return isPlainValue(operand);
+  return entriesOf(operand).every(([name, given]) =>
+    name === "$in" && isArray(given)
+      ? given.every(isPlainValue)
+      : COMPARISONS.has(name) && isPlainValue(given),
+  );
+}
+
+function isPlainValue(value: DocumentValue): boolean {
+  return !SPECIAL_TYPES.has(bsonTypeOf(value));
 }
 
 function filterWith(filter: AnyDocument, map: PathMap): AnyDocument | undefined {
@@ -74,7 +97,7 @@ function expressionWith(expression: DocumentValue, map: PathMap): DocumentValue 
   if (isDocument(expression)) return callWith(expression, map);
   if (typeof expression !== "string" || !expression.startsWith("$")) return expression;
   if (expression.startsWith("$$")) return VARIABLE.test(expression) ? expression : undefined;
-  const path = map(expression.slice(1));
+  const path = map(expression.slice(1), "filter");
   return path === undefined ? undefined : `$${path}`;
 }
 

@@ -2,7 +2,9 @@
  * Moves filters, sorts and limits towards the start of a pipeline, where they become a query that an index can serve.
  *
  * 1. A condition moves before each stage that treats documents one by one and leaves its paths alone, and before a sort.
- *    It follows a field that was only renamed. Before a `$unionWith`, it also joins the end of that stage's pipeline.
+ *    It follows a field that was only renamed. It passes a `$unionWith`, and joins the end of that stage's pipeline too.
+ *    A comparison of the key of a `$group` passes that, since it keeps or drops whole groups. A condition on the unwound
+ *    results of a `$lookup` moves to the end of that stage's pipeline.
  * 2. A condition that can fail or is random stays where it is. Elsewhere it would see other documents.
  * 3. `$skip`, `$limit` and `$sample` move before the stages that make one document of each.
  * 4. A `$sort` moves only if a `$limit` follows it. Without one, all documents are read anyway, and a projection before
@@ -22,13 +24,13 @@ import {
   mapAll,
   withPaths,
 } from "./match-conditions.ts";
-import { type Effect, effectOf } from "./stage-effects.ts";
+import { type Effect, effectOf, groupKeysOf, unwoundJoinOf } from "./stage-effects.ts";
 import { type GivenStage, JOIN_STAGE } from "./stage.ts";
 
 /** Paths that are followed through a stage, for one list of stages: some milliseconds. Beyond that nothing more moves. */
 const STEPS_MAX = 16_384;
-/** Each `$unionWith` may get a stage from every later filter, and these count towards the limit of stages. */
-const UNION_STAGES_MAX = 32;
+/** Stages that are added to sub-pipelines. Each could get one from every later filter, and they count towards the limit of stages. */
+const ADDED_STAGES_MAX = 32;
 
 /** A stage, with what is known of it. */
 interface Place {
@@ -55,11 +57,16 @@ function placeOf(stage: GivenStage): Place {
   return { stage, effect: effectOf(stage), filters: [] };
 }
 
+/** Conditions as they were written, and as they read at the place that they have reached. */
+type Moving = ReadonlyMap<Condition, Condition>;
+
+const NONE: Moving = new Map();
+
 /** Rules 1 and 2. */
 class FilterMoves {
   readonly places: Place[] = [];
   #stepsLeft = STEPS_MAX;
-  #unionStagesLeft = UNION_STAGES_MAX;
+  #addedStagesLeft = ADDED_STAGES_MAX;
 
   add(stage: GivenStage): void {
     const { name, operand } = stage;
@@ -81,52 +88,78 @@ class FilterMoves {
       operand: operandOf(some),
     });
     const staying = new Set(conditions);
-    // Each condition as it was written, and as it reads before the earliest stage that it has passed.
-    let moving = new Map(conditions.map((condition) => [condition, condition]));
+    let moving: Moving = new Map(conditions.map((condition) => [condition, condition]));
     let passed: Place | undefined;
     for (let at = this.places.length - 1; moving.size > 0; at--) {
       const place = this.places[at];
       if (isFilter(place)) continue;
-      const [onward, stopped] = this.#pass(moving, place);
-      if (stopped.length > 0) passed?.filters.push(stageOf(stopped));
-      if (onward.size > 0 && place!.stage.name === "$unionWith")
-        this.#addToUnion(place!, stageOf([...onward.values()]));
-      for (const written of onward.keys()) staying.delete(written);
+      const onward = this.#mapped(moving, place && this.#pathsBefore(place));
+      const joined = stage.name === "$match" ? this.#intoJoin(moving, at) : NONE;
+      const stopped = [...moving].filter(
+        ([written]) => !onward.has(written) && !joined.has(written),
+      );
+      if (stopped.length > 0)
+        passed?.filters.push(stageOf(stopped.map(([, condition]) => condition)));
+      if (place?.stage.name === "$unionWith") this.#addToPipeline(place, onward, stageOf);
+      this.#addToPipeline(this.places[at - 1]!, joined, stageOf);
+      for (const written of [...onward.keys(), ...joined.keys()]) staying.delete(written);
       [moving, passed] = [onward, place];
     }
     if (staying.size === conditions.length) this.places.push(placeOf(stage));
     else if (staying.size > 0) this.places.push(placeOf(stageOf([...staying])));
   }
 
-  /** Parts conditions into those that may stand before a stage, as they read there, and the others. */
-  #pass(
-    moving: ReadonlyMap<Condition, Condition>,
-    place: Place | undefined,
-  ): [onward: Map<Condition, Condition>, stopped: Condition[]] {
-    const [onward, stopped] = [new Map<Condition, Condition>(), [] as Condition[]];
-    const map = place && this.#stepsLeft-- > 0 ? this.#pathsBefore(place) : undefined;
-    const counted: PathMap = (path) => (this.#stepsLeft-- > 0 ? map!(path) : undefined);
+  /** The conditions all of whose paths have a counterpart. */
+  #mapped(moving: Moving, map: PathMap | undefined): Moving {
+    if (map === undefined || this.#stepsLeft-- <= 0) return NONE;
+    const counted: PathMap = (path, reader) =>
+      this.#stepsLeft-- > 0 ? map(path, reader) : undefined;
+    const mapped = new Map<Condition, Condition>();
     for (const [written, condition] of moving) {
-      const before = map && withPaths(condition, counted);
-      if (before === undefined) stopped.push(condition);
-      else onward.set(written, before);
+      const counterpart = withPaths(condition, counted);
+      if (counterpart !== undefined) mapped.set(written, counterpart);
     }
-    return [onward, stopped];
+    return mapped;
   }
 
-  #pathsBefore({ stage: { name, operand }, effect }: Place): PathMap | undefined {
-    if (effect !== undefined) return (path) => effect.sourceOf(path, "filter");
-    const isOpenUnion =
-      name === "$unionWith" && this.#unionStagesLeft > 0 && unionMembers(operand) !== undefined;
-    return name === "$sort" || isOpenUnion ? (path) => path : undefined;
+  #pathsBefore({ stage, effect }: Place): PathMap | undefined {
+    if (effect !== undefined) return effect.sourceOf;
+    if (stage.name === "$group") return groupKeysOf(stage);
+    const passesAll =
+      stage.name === "$sort" || (stage.name === "$unionWith" && this.#takesStages(stage));
+    return passesAll ? (path) => path : undefined;
   }
 
-  #addToUnion(place: Place, { name, operand }: GivenStage): void {
-    const members = unionMembers(place.stage.operand)!;
+  /** The conditions on the results of a `$lookup` whose `$unwind` is at this position, as they read in its pipeline. */
+  #intoJoin(moving: Moving, at: number): Moving {
+    const lookup = this.places[at - 1]?.stage;
+    const as = lookup && unwoundJoinOf(lookup, this.places[at]!.stage);
+    if (as === undefined || !this.#takesStages(lookup!)) return NONE;
+    // An operator may hold an `$expr`, whose variables the `let` of the join would hide.
+    const onFields = new Map([...moving].filter(([, [name]]) => !name.startsWith("$")));
+    return this.#mapped(onFields, (path) =>
+      path.startsWith(`${as}.`) && path[as.length + 1] !== "$"
+        ? path.slice(as.length + 1)
+        : undefined,
+    );
+  }
+
+  #takesStages(stage: GivenStage): boolean {
+    return this.#addedStagesLeft > 0 && membersWithPipeline(stage) !== undefined;
+  }
+
+  #addToPipeline(
+    place: Place,
+    conditions: Moving,
+    stageOf: (some: readonly Condition[]) => GivenStage,
+  ): void {
+    if (conditions.size === 0) return;
+    const { name, operand } = stageOf([...conditions.values()]);
+    const members = membersWithPipeline(place.stage)!;
     const stages = members.get("pipeline") as readonly DocumentValue[];
     members.set("pipeline", [...stages, documentOf([[name, operand]])]);
     place.stage = { ...place.stage, operand: documentOf(members) };
-    this.#unionStagesLeft--;
+    this.#addedStagesLeft--;
   }
 }
 
@@ -134,11 +167,16 @@ function isFilter(place: Place | undefined): boolean {
   return place?.stage.name === "$match" || place?.stage.name === JOIN_STAGE;
 }
 
-/** The members of `$unionWith` in its long form; `undefined` if it is malformed. */
-function unionMembers(operand: DocumentValue): Map<string, DocumentValue> | undefined {
-  if (typeof operand === "string") return unionMembers({ coll: operand });
-  const members = new Map<string, DocumentValue>([["pipeline", []], ...entriesIn(operand)]);
-  return isDocument(operand) && isArray(members.get("pipeline")) ? members : undefined;
+/** The members of a `$unionWith` or `$lookup`, a pipeline among them; `undefined` if one would hide that the stage is malformed. */
+function membersWithPipeline({
+  name,
+  operand,
+}: GivenStage): Map<string, DocumentValue> | undefined {
+  const members = new Map(entriesIn(typeof operand === "string" ? { coll: operand } : operand));
+  const mayLackPipeline =
+    name === "$unionWith" ? members.has("coll") : members.has("localField") && !members.has("let");
+  if (mayLackPipeline && !members.has("pipeline")) members.set("pipeline", []);
+  return isArray(members.get("pipeline")) ? members : undefined;
 }
 
 /** Appends a stage, by rule 3. */

@@ -2,6 +2,7 @@
 import { type DocumentValue, entriesIn, isDocument, memberOf } from "@kvs/codec";
 import { isNumber } from "../expression/arithmetic.ts";
 import { type Value, isTruthy } from "../expression/evaluation.ts";
+import { type PathMap } from "./match-conditions.ts";
 import { type GivenStage } from "./stage.ts";
 import { unwindOptions } from "./stream-stages.ts";
 
@@ -14,7 +15,7 @@ export interface Effect {
    *
    * @returns `undefined` if the stage may change what is there.
    */
-  sourceOf(path: string, reader: "filter" | "sort"): string | undefined;
+  readonly sourceOf: PathMap;
 }
 
 /**
@@ -24,6 +25,28 @@ export interface Effect {
  */
 export function effectOf({ name, operand }: GivenStage): Effect | undefined {
   return EFFECTS.get(name)?.(operand);
+}
+
+/** For a `$group`: the field that all documents of a group have equal values in, where `_id` or a member of it is a copy of one. */
+export function groupKeysOf({ operand }: GivenStage): PathMap {
+  const id = isDocument(operand) ? memberOf(operand, "_id") : undefined;
+  const keys = new Map(leavesOf({ _id: id ?? null }));
+  return (path, reader) => {
+    const key = keys.get(path);
+    const isCopy = typeof key === "string" && PLAIN_FIELD.test(key);
+    return isCopy && reader === "comparison" && !POSITION.test(path) ? key.slice(1) : undefined;
+  };
+}
+
+/** Where an `$unwind` makes a document for each result of the `$lookup` before it, and no other: the path of that result. */
+export function unwoundJoinOf(lookup: GivenStage, unwind: GivenStage): string | undefined {
+  if (lookup.name !== "$lookup" || unwind.name !== "$unwind") return undefined;
+  const as = new Map(entriesIn(lookup.operand)).get("as");
+  const options = entriesIn(unwindOptions(unwind.operand));
+  const isPlain = options.every(([name, value]) =>
+    name === "path" ? typeof as === "string" && value === `$${as}` : value === false,
+  );
+  return typeof as === "string" && isPlain ? as : undefined;
 }
 
 const EFFECTS: ReadonlyMap<string, (operand: DocumentValue) => Effect> = new Map([
@@ -80,14 +103,14 @@ function projecting(operand: DocumentValue): Effect {
   if (deciding === undefined || flagOf(deciding[1]) === false)
     return excluding(all.filter(([, value]) => flagOf(value) !== true).map(([path]) => path));
   const leaves = byTopName(all);
-  const sourceOf: Effect["sourceOf"] = (path, reader) => {
+  const sourceOf: PathMap = (path, reader) => {
     const named = leaves.get(topOf(path));
     if (named === undefined) return topOf(path) === "_id" ? path : undefined;
     if (!named.every(([, value]) => flagOf(value) === true)) return renamed(path, named);
     const [included] = named.find(([own]) => isWithin(path, own)) ?? [];
     if (included === undefined) return undefined;
     // Including `a.b` drops the elements of `a` that are no objects. A sort takes those for null, and positions shift.
-    const isSame = !included.includes(".") || (reader === "filter" && !POSITION.test(included));
+    const isSame = !included.includes(".") || (reader !== "sort" && !POSITION.test(included));
     return isSame ? path : undefined;
   };
   return { makes: "one", sourceOf };
@@ -130,7 +153,7 @@ function renamed(path: string, [leaf]: readonly Leaf[]): string | undefined {
 }
 
 /** Whether `$project` includes or excludes a field; `undefined` if it computes it. */
-function flagOf(value: DocumentValue): boolean | undefined {
+export function flagOf(value: DocumentValue): boolean | undefined {
   return typeof value === "boolean" || isNumber(value) ? isTruthy(value) : undefined;
 }
 

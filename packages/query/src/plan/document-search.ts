@@ -7,6 +7,7 @@ import { showValue } from "../show-value.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
 import { withComparisons } from "./expression-bounds.ts";
+import { FallbackReader } from "./fallback-reader.ts";
 import { isScan } from "./index-plan.ts";
 import { PlanReader, type Step, type Taker } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
@@ -47,7 +48,7 @@ export class DocumentSearch {
   readonly #parts: DocumentSearchParts;
   #view: CollectionView | undefined;
   #choice: Choice | undefined;
-  #reader: PlanReader | undefined;
+  #reader: PlanReader | FallbackReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
   #onlyBytes = 0;
@@ -115,7 +116,8 @@ export class DocumentSearch {
     const { plans, isCached } = choice;
     this.#choice = choice;
     this.isSorted = plans[0]!.isSorted;
-    this.#reader = new PlanReader(choice, {
+    const Reader = choice.fallback === undefined ? PlanReader : FallbackReader;
+    this.#reader = new Reader(choice, {
       view,
       query,
       examined: meter,

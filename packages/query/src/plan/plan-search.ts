@@ -34,6 +34,8 @@ export interface PlannedQuery {
 /** A caller that groups all documents by the value at a path, and reads at most the first and the last of each group. */
 export interface Groups {
   readonly path: string;
+  /** What decides the first and the last, if that is not the sort of the query. */
+  readonly order?: SortSpec;
   /** False if any one document of a group will do. */
   readonly wantsFirst: boolean;
   readonly wantsLast: boolean;
@@ -179,14 +181,22 @@ export class PlanSearch {
       return isOpen ? ANY_ORDER : NO_ORDER;
     const order = isOpen ? ANY_ORDER : this.#order(found);
     const groupedField = this.#groupedField(found);
-    if (groupedField === undefined) return order;
-    if (order.isSorted && productOf(found.bounds, order.mergedFields) <= 1)
-      return { ...order, groupedField };
+    return groupedField === undefined ? order : this.#orderOfGroups(found, groupedField, order);
+  }
+
+  /** @param order What the index gives without seeking. */
+  #orderOfGroups(found: IndexBounds, groupedField: number, order: Order): Order {
+    const { sort, groups } = this.#query;
+    const isGiven = order.isSorted && productOf(found.bounds, order.mergedFields) <= 1;
+    if (isGiven && groups!.order === undefined) return { ...order, groupedField };
     // It is enough that the index orders the documents within each group. The few that are read are sorted afterwards.
-    const fixed = found.index.fields.slice(0, groupedField + 1).map(({ path }) => path.text);
-    const within = this.#query.sort.filter(({ path }) => !fixed.includes(path.text));
+    const fixed = new Set(
+      found.index.fields.slice(0, groupedField + 1).map(({ path }) => path.text),
+    );
+    const within = (groups!.order ?? sort).filter(({ path }) => !fixed.has(path.text));
     const direction = this.#direction(found, within, groupedField + 1, 1);
-    return direction === undefined ? order : { ...NO_ORDER, direction, groupedField };
+    if (direction === undefined) return order;
+    return { isSorted: sort.length === 0, direction, mergedFields: 0, groupedField };
   }
 
   /** The fewest fields to merge, so that those behind them give the order of the sort. */
@@ -245,7 +255,7 @@ export class PlanSearch {
     if (field === undefined || (groups.wantsLast && markers.hasCutKeys)) return undefined;
     if (field === index.fields.length - 1) return index.isUnique ? undefined : field;
     // Without a sort, the first document is that of the least id, and a later field would put another first.
-    return groups.wantsFirst && sort.length === 0 ? undefined : field;
+    return groups.wantsFirst && (groups.order ?? sort).length === 0 ? undefined : field;
   }
 
   #distinctField(found: IndexBounds): number | undefined {

@@ -27,6 +27,13 @@ export interface Choice {
   readonly isCached: boolean;
   /** All entries within the bounds, if they were read on the way. */
   readonly entries?: readonly Entry[];
+  readonly fallback?: Fallback | undefined;
+}
+
+/** Plans that take over from a plan in the order of the sort, once that has examined so many documents. */
+export interface Fallback {
+  readonly plans: Plans;
+  readonly afterDocuments: number;
 }
 
 /** A way to answer a query, and how many rows lie within its bounds. */
@@ -259,14 +266,14 @@ export class Planner {
       const rows = await this.#rowsOf(plan);
       if (rows <= 2 * cached.rows + SHORT_ROWS) return { plans: [plan], isCached: true };
     }
-    const { plans, rows, sieve } = await this.#best();
+    const { plans, rows, sieve, fallback } = await this.#best();
     const isKept = plans.length === 1 && !sieve && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
     if (isKept) choices.set(shape, plans[0]!.index.name, rows);
     else choices.delete(shape);
-    return { plans, sieve, isCached: false };
+    return { plans, sieve, fallback, isCached: false };
   }
 
-  async #best(): Promise<Estimate> {
+  async #best(): Promise<Estimate & Pick<Choice, "fallback">> {
     const all = await this.#estimates();
     const isKnown = all.some(({ plans }) =>
       plans.every(({ isExact, testsKeys }) => isExact && !testsKeys),
@@ -276,6 +283,34 @@ export class Planner {
       Math.min(...all.map(({ rows }) => rows)) * (isKnown ? 1 : GUESSED_SHARE),
     );
     const costOf = (estimate: Estimate): number => this.#cost(estimate, matches);
+    const best = await this.#cheapest(all, costOf);
+    return { ...best, fallback: this.#fallbackOf(best, all, costOf) };
+  }
+
+  /** How soon a plan in the order of the sort reaches the limit is a guess, unless its bounds decide the filter. */
+  #fallbackOf(
+    { plans: [plan] }: Estimate,
+    all: readonly Estimate[],
+    costOf: (estimate: Estimate) => number,
+  ): Fallback | undefined {
+    const { sort, wanted } = this.#query;
+    const isGuess = plan!.isSorted && !plan!.isExact && sort.length > 0 && wanted < Infinity;
+    // A covered document may lack the `_id` by which the second plan knows it again.
+    if (!isGuess || plan!.isCovered) return undefined;
+    const others = all.filter(({ plans }) =>
+      plans.every(({ isSorted, isCovered }) => !isSorted && !isCovered),
+    );
+    if (others.length === 0) return undefined;
+    const other = least(others, costOf);
+    const costOfDocument = isIdIndex(plan!.index) ? Cost.SCANNED : Cost.KEY + Cost.FETCH;
+    return { plans: other.plans, afterDocuments: costOf(other) / costOfDocument };
+  }
+
+  /** Of the plans, their intersections and the scan. */
+  async #cheapest(
+    all: readonly Estimate[],
+    costOf: (estimate: Estimate) => number,
+  ): Promise<Estimate> {
     const best = least(all, costOf);
     const partners =
       costOf(best) > SIEVED_COST_MIN ? all.filter((other) => canSieve(best, other)) : [];

@@ -26,6 +26,7 @@ function rewritten(pipeline: readonly object[]): object[] {
 const LOOKUP = { $lookup: { from: "b", localField: "b", foreignField: "_id", as: "of" } };
 const [SORT, SKIP, LIMIT] = [{ $sort: { a: 1 } }, { $skip: 2 }, { $limit: 3 }];
 const KEEPING = { $unwind: { path: "$of", preserveNullAndEmptyArrays: true } };
+const GROUP = { $group: { _id: { k: "$a" }, n: { $sum: 1 } } };
 const FAILING = { $expr: { $divide: [1, "$a"] } };
 
 test.each<[string, object[], object[]]>([
@@ -70,6 +71,29 @@ test.each<[string, object[], object[]]>([
     "a filter enters a union",
     [{ $unionWith: "b" }, { $match: { a: 1 } }],
     [{ $match: { a: 1 } }, { $unionWith: { coll: "b", pipeline: [{ $match: { a: 1 } }] } }],
+  ],
+  [
+    "a comparison of the key of a group passes it",
+    [
+      GROUP,
+      { $match: { "_id.k": { $in: [1, null], $gte: 0 }, n: 2 } },
+      { $match: { "_id.k": { $type: "int" } } },
+    ],
+    [
+      { $match: { a: { $in: [1, null], $gte: 0 } } },
+      GROUP,
+      { $match: { n: 2 } },
+      { $match: { "_id.k": { $type: "int" } } },
+    ],
+  ],
+  [
+    "a condition on the unwound results of a join enters it",
+    [LOOKUP, { $unwind: "$of" }, { $match: { "of.c": 3, a: 1 } }],
+    [
+      { $match: { a: 1 } },
+      { $lookup: { ...LOOKUP.$lookup, pipeline: [{ $match: { c: 3 } }] } },
+      { $unwind: "$of" },
+    ],
   ],
   ["a page passes a join", [LOOKUP, SORT, SKIP, LIMIT], [SORT, SKIP, LIMIT, LOOKUP]],
   ["a sort without a limit stays", [{ $unset: "b" }, SORT], [{ $unset: "b" }, SORT]],
@@ -138,7 +162,7 @@ class Twins {
   }
 
   /** The fields of an index or a part of them, forwards or backwards, and then `_id`: an order without ties. */
-  sortStage(fields: Fields): object {
+  sortStage(fields: Fields): { $sort: object } {
     const sign = pick(this.random, [1, -1]);
     const some = fields
       .slice(this.random.below(2))
@@ -195,13 +219,39 @@ test(
   "a rewritten pipeline gives what it gives as it was written, in the same order",
   () =>
     forEachSeed(25, async (twins) => {
-      for (let round = 0; round < 100; round++) {
+      for (let round = 0; round < 70; round++) {
         const pipeline = Array.from({ length: 1 + twins.random.below(3) }, () => twins.stage());
         const path = pick(twins.random, PATHS);
         const page = [{ $sort: { [path]: -1 } }, { $skip: 1 }, { $limit: 4 }].filter(() =>
           twins.random.chance(0.8),
         );
         pipeline.push(...(round % 3 === 0 ? page : [{ $match: twins.generated.filter([path]) }]));
+        await twins.compare(twins.plain, pipeline, asWritten(pipeline));
+      }
+    }),
+  0,
+);
+
+test(
+  "a filter behind a group or an unwound join keeps what it keeps where it was written",
+  () =>
+    forEachSeed(25, async (twins) => {
+      const { random, generated } = twins;
+      for (let round = 0; round < 30; round++) {
+        const [field, paths] = [
+          pick(random, ["$a", "$b", "$a.x"]),
+          round % 2 === 0 ? ["_id", "_id.k"] : ["of.a", "of.a.x", "of"],
+        ];
+        const $group = {
+          _id: pick(random, [field, { k: field }, { k: field, l: "$c" }]),
+          all: { $push: "$_id" },
+        };
+        const $lookup = { from: "plain", localField: "c", foreignField: "c", as: "of" };
+        const $unwind = { path: "$of", preserveNullAndEmptyArrays: random.chance(0.2) };
+        const pipeline = [
+          ...(round % 2 === 0 ? [{ $group }] : [{ $limit: 6 }, { $lookup }, { $unwind }]),
+          { $match: generated.filter(paths) },
+        ];
         await twins.compare(twins.plain, pipeline, asWritten(pipeline));
       }
     }),
@@ -276,7 +326,7 @@ test(
   "the first and the last of each group are the same whether or not an index seeks them",
   () =>
     forEachSeed(120, async (twins) => {
-      for (let round = 0; round < 40; round++) {
+      for (let round = 0; round < 25; round++) {
         const { random } = twins;
         const fields = pick(random, twins.indexes);
         const paths = fields.map(([path]) => path);
@@ -291,8 +341,17 @@ test(
           _id: pick(random, [path, { path }]),
           ...pick(random, [first, last, { ...first, ...last }]),
         };
-        const pipeline = [{ $match }, twins.sortStage(fields), { $group }];
-        await twins.compare(twins.things, pipeline, asWritten(pipeline));
+        const { $sort: sortBy } = twins.sortStage(fields);
+        const ends = {
+          _id: path,
+          end: { [pick(random, ["$top", "$bottom"])]: { sortBy, output: "$_id" } },
+        };
+        const [sorted, unsorted] = [
+          [{ $match }, { $sort: sortBy }, { $group }],
+          [{ $match }, { $group: ends }, { $unset: "_id" }],
+        ];
+        await twins.compare(twins.things, sorted, asWritten(sorted));
+        await twins.compare(twins.things, unsorted, asWritten(unsorted), false);
       }
     }),
   0,

@@ -52,11 +52,13 @@ test("a filter and a page reach the index behind projections, joins and unions",
     expect([
       await ofPipeline(readings, [{ $project: { label: "$name" } }, { $match: { label: "n7" } }]),
       await ofPipeline(readings, [{ $unionWith: "readings" }, { $match: { name: "n7" } }]),
+      await ofPipeline(readings, [{ $match: { sensor: 7 } }, { $project: { _id: 0, at: 1 } }]),
       await ofPipeline(readings, [{ $lookup }, ...page]),
       await ofPipeline(readings, [{ $lookup }, { $unwind: "$of" }, ...page]),
     ]).toEqual([
       "1 keys, 1 documents, 1 results",
       "2 keys, 2 documents, 2 results",
+      "100 keys, 0 documents, 100 results",
       "5 keys, 10 documents, 5 results",
       "16 keys, 32 documents, 5 results",
     ]);
@@ -201,6 +203,7 @@ test("a group of first and last values seeks from one group to the next", () =>
         at: { $first: "$at" },
       }),
       await grouped([], {}),
+      await grouped([], { first: { $top: { sortBy: { at: 1 }, output: "$name" } } }),
       await grouped([{ $sort: { sensor: 1, at: -1 } }], { ...first, n: { $sum: 1 } }),
     ]).toEqual([
       "20 keys, 10 documents, 10 results",
@@ -208,6 +211,7 @@ test("a group of first and last values seeks from one group to the next", () =>
       "30 keys, 20 documents, 10 results",
       "4 keys, 0 documents, 2 results",
       "20 keys, 0 documents, 10 results",
+      "20 keys, 10 documents, 10 results",
       "1000 keys, 1000 documents, 10 results",
     ]);
   }));
@@ -265,4 +269,19 @@ test("an index with long keys gives the order, and only those that were cut alik
         projection: { name: 1, _id: 0 },
       }),
     ).toBe("10 keys, 0 documents, 10 results");
+  }));
+
+test("a plan in the order of the sort that finds too few matches gives way to one that sorts", () =>
+  withReadings(async (readings) => {
+    await readings.createIndex({ at: 1 });
+    const filter = { name: { $regex: "^n1" }, _id: { $mod: [99, 1] } };
+    const query = { filter, sort: { at: 1 }, limit: 4 } as const;
+
+    const { plan, documentsExamined } = await readings.find(query).explain();
+
+    expect([plan.reads[0]!.index, documentsExamined]).toEqual([
+      "at_1",
+      expect.toSatisfy((count: number) => count < 500),
+    ]);
+    expect((await readings.find(query).toArray()).map(({ _id }) => _id)).toEqual([1, 100, 199]);
   }));
