@@ -7,6 +7,7 @@ import { open } from "@kvs/query";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { MongoClient } from "mongodb";
 import { KIND_NAMES, kindOf } from "./draw-scenario.ts";
+import { describeExcess, excessesOf } from "./examined.ts";
 import { GOLDEN_FILE, writeGolden } from "./golden.ts";
 import { Mongod } from "./mongod.ts";
 import { type Report, describeReport } from "./report.ts";
@@ -38,6 +39,7 @@ interface Arguments {
   readonly cases: number;
   readonly json?: string;
   readonly record?: true;
+  readonly examined?: number;
 }
 
 const given = new Command("pnpm oracle")
@@ -59,6 +61,14 @@ const given = new Command("pnpm oracle")
       "write MongoDB's answers to the fixed set into the golden file",
     ).conflicts(["seed", "comparisons", "scenario", "kind", "cases"]),
   )
+  .addOption(
+    new Option(
+      "--examined <number>",
+      "compare the documents examined, not the answers, for so many reads",
+    )
+      .argParser(wholeNumber)
+      .conflicts(["comparisons", "scenario", "kind", "cases", "json", "record"]),
+  )
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse(process.argv.filter((word) => word !== "--"))
   .opts<Arguments>();
@@ -74,7 +84,18 @@ if (typeof mongod === "string") {
   process.exit(2);
 }
 try {
-  const report = await compareWith(mongod);
+  const { examined } = given;
+  const faults = await (examined === undefined
+    ? compareAnswers(mongod)
+    : compareExamined(mongod, examined));
+  process.exitCode = faults === 0 ? 0 : 1;
+} finally {
+  await mongod.stop("SIGKILL");
+}
+
+/** @returns How many differences are unexplained. */
+async function compareAnswers(server: Mongod): Promise<number> {
+  const report = await compareWith(server);
   console.log(describeReport(report));
   if (given.json !== undefined) {
     writeFileSync(
@@ -82,9 +103,24 @@ try {
       `${JSON.stringify(report, undefined, 2)}\n`,
     );
   }
-  process.exitCode = report.unexplained === 0 ? 0 : 1;
-} finally {
-  await mongod.stop("SIGKILL");
+  return report.unexplained;
+}
+
+/** @returns For how many reads KVS examines too many documents. */
+async function compareExamined({ url, version }: Mongod, reads: number): Promise<number> {
+  const seed = given.seed ?? randomInt(2 ** 32);
+  console.log(`seed ${seed}`);
+  await using ours = await open(":memory:");
+  await using client = await MongoClient.connect(url);
+  let count = 0;
+  for await (const excess of excessesOf(ours, client.db("oracle"), seed, reads)) {
+    console.log(describeExcess(excess));
+    count++;
+  }
+  console.log(
+    `seed ${seed}, MongoDB ${version}: ${count} of ${reads} reads examine too many documents`,
+  );
+  return count;
 }
 
 async function compareWith({ url, version }: Mongod): Promise<Report> {
