@@ -1,3 +1,4 @@
+import { toDate } from "./date-value.ts";
 import { Decimal128 } from "./decimal128.ts";
 import { type DocumentValue } from "./document-value.ts";
 import {
@@ -8,6 +9,7 @@ import {
   ObjectId,
   RegularExpression,
   Timestamp,
+  fromRegExp,
 } from "./value-classes.ts";
 
 /** What the classes of the package `bson` (versions 4 to 7) have, each some of it, and those of another copy of this package. */
@@ -54,6 +56,16 @@ function binaryOfForeign(binary: Foreign): Binary {
 /** The value that an instance of a class of `bson` stands for; `undefined` for any other instance. */
 export function fromBson(instance: object): DocumentValue | undefined {
   return CONVERSIONS.get((instance as Foreign)._bsontype)?.(instance as Foreign);
+}
+
+/**
+ * The value that a date or a regular expression of another context stands for; `undefined` for any other instance. In
+ * Jest, `structuredClone` and Node's modules make such instances, and `instanceof` does not know them.
+ */
+export function fromOtherContext(instance: object): DocumentValue | undefined {
+  const tag = Object.prototype.toString.call(instance);
+  if (tag === "[object Date]") return toDate((instance as Date).getTime());
+  return tag === "[object RegExp]" ? fromRegExp(instance as RegExp) : undefined;
 }
 
 /**

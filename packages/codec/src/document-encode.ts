@@ -2,7 +2,7 @@ import { assert, describeValue } from "@kvs/env";
 import { ByteSlabs } from "./byte-slabs.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { asChunked } from "./chunked-array.ts";
-import { adviceAgainst, fromBson } from "./class-instance.ts";
+import { adviceAgainst, fromBson, fromOtherContext } from "./class-instance.ts";
 import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
 import { isDate } from "./date-value.ts";
@@ -147,7 +147,7 @@ class DocumentEncoder {
       if (encoded !== undefined) return this.#writer.bytes(encoded);
       return this.#map(new Map(names.map((name, at) => [name, values[at]])), depth);
     }
-    const converted = fromBson(value);
+    const converted = fromBson(value) ?? fromOtherContext(value);
     if (converted !== undefined) return this.value(converted, depth);
     const advice = adviceAgainst(value);
     if (advice !== undefined) throw this.#unsupported(describeValue(value), depth, advice);

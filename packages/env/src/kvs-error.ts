@@ -34,6 +34,15 @@ export class KvsError<Code extends string = string> extends Error {
   readonly outcome: Outcome;
   readonly details: ErrorDetails;
 
+  /** Also true of the errors of another copy of this package, which a bundler or a second installation brings. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
+    if (this !== KvsError || Object.prototype.toString.call(value) !== "[object Error]")
+      return false;
+    const { name, code, outcome } = value as Partial<KvsError>;
+    return name === "KvsError" && typeof code === "string" && typeof outcome === "string";
+  }
+
   constructor(code: Code, message: string, options: KvsErrorOptions) {
     super(`${code}: ${message}`, "cause" in options ? { cause: options.cause } : undefined);
     this.code = code;

@@ -120,7 +120,9 @@ async function call(
 }
 
 function loadSdk({ name, sdkDir }: Kms): Sdk {
-  const from = sdkDir === undefined ? import.meta.url : resolve(sdkDir, "package.json");
+  // A bundle in CommonJS has no URL.
+  const own = sdkDir === undefined ? (import.meta.url as string | undefined) : undefined;
+  const from = own ?? resolve(sdkDir ?? ".", "package.json");
   try {
     return createRequire(from)(SDK) as Sdk;
   } catch (error) {

@@ -2,6 +2,7 @@ import { type KeyProvider } from "@kvs/env";
 import type { ChildProcess } from "node:child_process";
 import { KEY_TIMEOUT_MS, keyError, quoted } from "./key-service.ts";
 import { masterKeyProvider } from "./master-key-provider.ts";
+import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 
 /** As much as a key file may hold. */
 const OUTPUT_BYTES_MAX: number = 64 << 10;

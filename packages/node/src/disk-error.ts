@@ -1,4 +1,5 @@
 import { type DiskErrorCode, KvsError, type Outcome } from "@kvs/env";
+import { isError } from "./is-error.ts";
 
 /** What the system's error names mean here; any other is `DISK_IO`. */
 const CODES: ReadonlyMap<string, DiskErrorCode> = new Map([
@@ -76,7 +77,7 @@ export function fromSystemError(error: unknown, fault: DiskFault): KvsError<Disk
 
 /** The name of a system's error: `ENOSPC`; `undefined` for all other errors. */
 export function errnoOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || error instanceof KvsError || !("code" in error)) {
+  if (!isError(error) || error instanceof KvsError || !("code" in error)) {
     return undefined;
   }
   return typeof error.code === "string" ? error.code : undefined;

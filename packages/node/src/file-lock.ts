@@ -40,6 +40,8 @@ import { readFile, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type DatabaseSync } from "node:sqlite";
 import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
+import { isError } from "./is-error.ts";
+import { clearInterval, performance, setInterval } from "./real-timers.ts";
 
 /** The byte that SQLite locks for a writer; `/proc/locks` shows it as the start of the range. */
 const RESERVED_BYTE = 0x4000_0001;
@@ -106,7 +108,7 @@ export async function lockFile(path: string): Promise<HeldLock> {
 /** Takes SQLite's lock for writers. */
 async function lockBytes(path: string): Promise<DatabaseSync> {
   // Loaded late: programs that lock nothing need no SQLite (and no notice that it is young).
-  const { DatabaseSync } = await import("node:sqlite");
+  const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
   let database: DatabaseSync | undefined;
   try {
     database = new DatabaseSync(path);
@@ -339,7 +341,7 @@ async function cannotOpen(error: unknown, path: string): Promise<KvsError> {
 
 /** The primary result code of an error of node:sqlite. */
 function sqliteCode(error: unknown): number | undefined {
-  if (!(error instanceof Error) || !("errcode" in error)) return undefined;
+  if (!isError(error) || !("errcode" in error)) return undefined;
   return typeof error.errcode === "number" ? error.errcode & 0xff : undefined;
 }
 

@@ -8,8 +8,10 @@ import {
 import type * as http from "node:http";
 import * as https from "node:https";
 import { headerMap, joinBytes } from "./http-message.ts";
+import { isError } from "./is-error.ts";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { identityOf } from "./peer-identity.ts";
+import { clearTimeout, setTimeout } from "./real-timers.ts";
 import { clientTlsOptions } from "./tls-options.ts";
 
 /**
@@ -35,7 +37,7 @@ export function httpRequest(url: string, options: HttpRequestOptions): Promise<H
       exchange.begin(options);
     } catch (error) {
       // Node's errors have codes, as that of a malformed header does.
-      const isOfPem = error instanceof Error && !("code" in error);
+      const isOfPem = isError(error) && !("code" in error);
       reject(isOfPem ? unusableTls(url, error) : fromSocketError(error, { target: url }));
     }
   });

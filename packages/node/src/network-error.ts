@@ -1,4 +1,5 @@
 import { KvsError, type NetworkErrorCode, type Outcome } from "@kvs/env";
+import { isError } from "./is-error.ts";
 import { explainTls } from "./tls-problem.ts";
 
 const CODES: ReadonlyMap<string, NetworkErrorCode> = new Map([
@@ -45,7 +46,7 @@ export function networkError(
   code: NetworkErrorCode,
   fault: NetworkFault,
 ): KvsError<NetworkErrorCode> {
-  const cause = fault.cause instanceof Error ? fault.cause.message : undefined;
+  const cause = isError(fault.cause) ? fault.cause.message : undefined;
   const named = fault.details?.["reason"];
   const reason =
     (cause === undefined ? "" : ` (${cause})`) +
@@ -72,8 +73,10 @@ export function unusableTls(target: string, cause: unknown): KvsError<NetworkErr
 }
 
 function codeOf(error: unknown): NetworkErrorCode {
-  if (error instanceof AggregateError && error.errors.length > 0) return codeOf(error.errors[0]);
-  if (!(error instanceof Error) || !("code" in error)) return "NET_REJECTED"; // ws: a bad handshake
+  const [first] =
+    isError(error) && error.name === "AggregateError" ? (error as AggregateError).errors : [];
+  if (first !== undefined) return codeOf(first);
+  if (!isError(error) || !("code" in error)) return "NET_REJECTED"; // ws: a bad handshake
   const name = String(error.code);
   if (TLS_ERROR.test(name)) return "NET_TLS";
   if (name.startsWith("HPE_")) return "NET_REJECTED"; // the answer is not HTTP

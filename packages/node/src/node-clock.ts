@@ -13,6 +13,13 @@
  *    runs in the turns that follow.
  */
 import { type Clock, type Timer, assert } from "@kvs/env";
+import {
+  clearImmediate,
+  clearTimeout,
+  performance,
+  setImmediate,
+  setTimeout,
+} from "./real-timers.ts";
 
 const DELAY_MAX_MS = 2 ** 31 - 1;
 /** Below this many entries a sweep of cancelled ones is not worth its time. */

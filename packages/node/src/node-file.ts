@@ -43,6 +43,7 @@ import {
 import { type DiskFault, diskError, errnoOf, fromSystemError } from "./disk-error.ts";
 import { type HeldLock } from "./file-lock.ts";
 import { QuickCalls } from "./quick-calls.ts";
+import { performance } from "./real-timers.ts";
 import { type WriteTimes } from "./write-times.ts";
 import { type ZeroTarget, fillWithZeros } from "./zero-fill.ts";
 

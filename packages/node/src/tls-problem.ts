@@ -1,3 +1,4 @@
+import { isError } from "./is-error.ts";
 import { isTlsSocket } from "./peer-identity.ts";
 
 /** The header in which a listener says why it refuses a connection. */
@@ -32,7 +33,7 @@ export function certificateProblemOf(socket: object): string | undefined {
 
 /** Why a handshake with a server failed, as details of `NET_TLS`. */
 export function explainTls(error: unknown): { reason?: string; isPlainPort?: boolean } {
-  if (!(error instanceof Error)) return {};
+  if (!isError(error)) return {};
   if (PLAIN_ANSWER.test(error.message)) {
     return { reason: "the server does not speak TLS", isPlainPort: true };
   }

@@ -34,6 +34,7 @@ import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { FrameHeads, binaryFrame } from "./frame-heads.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
+import { clearTimeout, nextTick, setImmediate, setTimeout } from "./real-timers.ts";
 
 /** How long a peer that broke a rule has to read why, before its socket is destroyed. */
 const FAULT_GRACE_MS = 1000;
@@ -226,7 +227,7 @@ export class WsConnection extends ManyFields implements Connection {
     if (this.#isCorked) return;
     this.#isCorked = true;
     this.#socket.cork();
-    process.nextTick(() => {
+    nextTick(() => {
       this.#isCorked = false;
       this.#socket.uncork();
     });

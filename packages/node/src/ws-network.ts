@@ -18,6 +18,7 @@ import { httpRequest } from "./http-client.ts";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { CONNECT_TIMEOUT_MS, type ListenerContext } from "./open-port.ts";
 import { gateOf } from "./port-gate.ts";
+import { clearTimeout, setTimeout } from "./real-timers.ts";
 import { connectStream } from "./socket-stream.ts";
 import { StreamListener } from "./stream-listener.ts";
 import { clientTlsOptions } from "./tls-options.ts";

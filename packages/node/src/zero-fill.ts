@@ -1,3 +1,5 @@
+import { performance } from "./real-timers.ts";
+
 /**
  * Zeros between two syncs: a sync of another file on the same disk waits for these, too. They are
  * never written to, so the system needs no memory for them.

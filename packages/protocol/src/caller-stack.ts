@@ -16,14 +16,16 @@ const HAS_CALLER = Symbol("hasCaller");
 /**
  * The error with the stack of this place. Throw it from a `catch` of an async function that the application awaits. The
  * stack of any other error than a `KvsError` shows where a bug is, and stays.
+ *
+ * @param above The stack begins with the caller of this function.
  */
-export function withCallerStack(error: unknown): unknown {
+export function withCallerStack(error: unknown, above: unknown = withCallerStack): unknown {
   if (!(error instanceof KvsError)) return error;
   // One error can fail many calls, as when a connection breaks. All but the first get a copy.
   const own = HAS_CALLER in error ? copyOf(error) : error;
   Reflect.defineProperty(own, HAS_CALLER, { value: true });
   const v8 = Error as { captureStackTrace?(target: object, above: unknown): void };
-  if (Object.isExtensible(own)) v8.captureStackTrace?.(own, withCallerStack);
+  if (Object.isExtensible(own)) v8.captureStackTrace?.(own, above);
   return own;
 }
 
@@ -62,5 +64,5 @@ export async function rejectWithCallerStack(error: unknown): Promise<never> {
   // A returned promise is linked to the promise of its function by a later microtask. The second wait ends after that link.
   await Promise.resolve();
   await Promise.resolve();
-  throw withCallerStack(error);
+  throw withCallerStack(error, rejectWithCallerStack);
 }

@@ -67,9 +67,11 @@ export function fromPattern(
 
 /** Whether a value in a query is a regular expression: a `RegExp`, a `RegularExpression`, or that of the package `bson`. */
 export function isExpression(value: unknown): value is RegExp | RegularExpression {
+  if (typeof value !== "object" || value === null) return false;
+  // Unlike `instanceof`, the tag also knows a `RegExp` of another context.
   return (
-    value instanceof RegExp ||
-    (value as { _bsontype?: unknown } | null | undefined)?._bsontype === "BSONRegExp"
+    Object.prototype.toString.call(value) === "[object RegExp]" ||
+    (value as { _bsontype?: unknown })._bsontype === "BSONRegExp"
   );
 }
 
