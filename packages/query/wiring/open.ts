@@ -2,23 +2,25 @@ import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { groupMemoryBytes } from "@kvs/node/control-group";
-import { type Database } from "@kvs/protocol";
+import { type Database, checkDatabaseName, rejectWithCallerStack } from "@kvs/protocol";
 import {
   type OpenOptions,
   chooseCacheBytes,
   openDatabase,
   readOpenOptions,
 } from "../src/database/open-database.ts";
+import { type FileUrl, folderOf } from "./folder-path.ts";
+import { openShared } from "./shared-store.ts";
 
 /** The path that means: keep everything in memory. */
 const IN_MEMORY = ":memory:";
 
 /**
- * Opens a database in this process.
+ * Opens a database in this process. All opens of a folder share its store, until the last of them is closed.
  *
- * @param path A directory of its own, made if absent; or `:memory:`, to keep everything in memory and
- *   lose it at the end.
- * @throws {KvsError} `DISK_LOCKED` if another process has it open; `PAGER_UNKNOWN_VERSION` or
+ * @param path A directory of its own, made if absent: a path, which may begin with `~`, or a file URL. Or `:memory:`, to keep
+ *   everything in memory and lose it at the end.
+ * @throws {KvsError} `DISK_LOCKED` if another process or thread has it open; `PAGER_UNKNOWN_VERSION` or
  *   `WAL_UNSUPPORTED` if a newer version wrote it; `BAD_OPTION`, also for what is no folder, such as the URL
  *   of a server; errors that tell of damage; errors of the disk.
  *
@@ -29,7 +31,7 @@ const IN_MEMORY = ":memory:";
  * await db.close();
  * ```
  */
-export async function open(path: string, options?: OpenOptions): Promise<Database> {
+export async function open(path: string | FileUrl, options?: OpenOptions): Promise<Database> {
   const environment: Environment = {
     ...createNodeEnvironment(),
     sortMemory: SORT_MEMORY,
@@ -37,10 +39,10 @@ export async function open(path: string, options?: OpenOptions): Promise<Databas
   };
   const given = readOpenOptions(options);
   if (path !== IN_MEMORY) {
-    return openDatabase(environment, path, {
-      memoryBytes: chooseCacheBytes(LIMIT_BYTES),
-      ...given,
-    });
+    const folder = folderOf(path);
+    if (given.database !== undefined) checkDatabaseName(given.database);
+    const defaults = { memoryBytes: chooseCacheBytes(LIMIT_BYTES) };
+    return openShared(environment, folder, given, defaults).catch(rejectWithCallerStack);
   }
   const inMemory: Environment = { ...environment, disk: new MemoryDisk() };
   return openDatabase(inMemory, "memory", { ...SMALL_LOG, ...given });

@@ -101,7 +101,7 @@ function checkAmount(name: string, value: number | undefined): void {
  *
  * @throws {KvsError} `BAD_OPTION`.
  */
-function checkFolder(path: unknown): asserts path is string {
+export function checkFolder(path: unknown): asserts path is string {
   if (typeof path !== "string" || path === "") {
     const isUnset = path === undefined || path === null || path === "";
     const advice = isUnset ? "is the variable set that it comes from?" : undefined;

@@ -1,0 +1,230 @@
+/**
+ * All opens of a folder in one thread share its store. A dev server evaluates the module that calls `open` again after each edit,
+ * and a bundler may put a copy of this package into each route. So the table of open folders belongs to `globalThis`.
+ *
+ * 1. The opens and closes of one folder run one after the other.
+ * 2. Each open gets a handle of its own. The close of the last handle closes the store.
+ * 3. The copy of the package that has opened the store makes all its handles. Copies see only the types `OpenFolder` and
+ *    `JoinableStore` of each other, which must therefore stay as they are.
+ */
+import { statSync } from "node:fs";
+import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
+import { DEFAULT_DATABASE, type Database, ExecutorDatabase, badArgument } from "@kvs/protocol";
+import { dataKeysOf, storePaths } from "@kvs/txn";
+import { HandleExecutor } from "../src/database/handle-executor.ts";
+import { type OpenOptions, type OpenedStore, openEngine } from "../src/database/open-database.ts";
+import { canonicalPath } from "./folder-path.ts";
+
+/** The build of `kvsdb` writes its name and version here. */
+declare const BUNDLED_PACKAGE: string | undefined;
+const PACKAGE = typeof BUNDLED_PACKAGE === "string" ? BUNDLED_PACKAGE : "@kvs/query";
+
+const OPEN_FOLDERS = Symbol.for("kvsdb.openFolders");
+
+interface OpenFolder {
+  /** Settles when the newest open or close has ended. */
+  queue: Promise<unknown>;
+  store?: JoinableStore | undefined;
+}
+
+interface JoinableStore {
+  /** The name and version of the package that has opened it. */
+  readonly owner: string;
+  /** False once the folder was removed or replaced, as tests do without closing. */
+  isInFolder(): boolean;
+  join(options: OpenOptions): Promise<Database>;
+}
+
+/**
+ * Opens a database of the store in a folder, and the store unless this thread has it open.
+ *
+ * @param options Checked by `readOpenOptions`.
+ * @param defaults Apply only if this call opens the store.
+ */
+export function openShared(
+  environment: Environment,
+  path: string,
+  options: OpenOptions,
+  defaults: OpenOptions,
+): Promise<Database> {
+  const key = canonicalPath(path);
+  return inTurn(key, async (folder) => {
+    if (folder.store?.isInFolder() !== true) {
+      const store = new SharedStore(environment, { key, path }, { ...defaults, ...options });
+      const database = await store.open();
+      folder.store = store;
+      return database;
+    }
+    if (folder.store.owner === PACKAGE) return folder.store.join(options);
+    const message =
+      `${quote(path)} is open in this process with ${folder.store.owner}, and this is ${PACKAGE}; ` +
+      "restart the process after an upgrade, and install one version only (npm ls kvsdb)";
+    throw new KvsError("DISK_LOCKED", message, { outcome: "none", details: { path } });
+  });
+}
+
+/** Runs an open or a close of a folder after the earlier ones. */
+async function inTurn<R>(key: string, body: (folder: OpenFolder) => Promise<R>): Promise<R> {
+  const global = globalThis as { [OPEN_FOLDERS]?: Map<string, OpenFolder> };
+  const folders = (global[OPEN_FOLDERS] ??= new Map<string, OpenFolder>());
+  const folder = folders.get(key) ?? { queue: Promise.resolve() };
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+  const earlier = folder.queue;
+  folder.queue = ended;
+  folders.set(key, folder);
+  await earlier;
+  try {
+    return await body(folder);
+  } finally {
+    if (folder.queue === ended && folder.store === undefined) folders.delete(key);
+    end();
+  }
+}
+
+interface Place {
+  /** The canonical path. */
+  readonly key: string;
+  /** As the first caller wrote it, for messages. */
+  readonly path: string;
+}
+
+class SharedStore implements JoinableStore {
+  readonly owner = PACKAGE;
+  readonly #environment: Environment;
+  readonly #place: Place;
+  readonly #options: OpenOptions;
+  /** Each open handle with its listener for a failure. */
+  readonly #handles = new Map<HandleExecutor, OpenOptions["onFailure"]>();
+  #opened: OpenedStore | undefined;
+  #lockFile: string | undefined;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(environment: Environment, place: Place, options: OpenOptions) {
+    this.#environment = environment;
+    this.#place = place;
+    this.#options = options;
+  }
+
+  /** Opens the store, and gives its first handle. */
+  async open(): Promise<Database> {
+    const { database: _database, ...options } = this.#options;
+    const { path } = this.#place;
+    const onFailure = (error: unknown): void => {
+      this.#failure = { error };
+      const listeners = this.#opened === undefined ? [options.onFailure] : this.#handles.values();
+      for (const listener of new Set(listeners)) listener?.(error);
+    };
+    try {
+      this.#opened = await openEngine(this.#environment, { ...options, path, onFailure });
+    } catch (error) {
+      throw isKvsError(error, "DISK_LOCKED") ? lockedError(path, error) : error;
+    }
+    this.#lockFile = this.#identifyLockFile();
+    return this.#handle(this.#options);
+  }
+
+  isInFolder(): boolean {
+    return this.#identifyLockFile() === this.#lockFile;
+  }
+
+  async join(options: OpenOptions): Promise<Database> {
+    this.#checkSettings(options);
+    await this.#checkKeys(options);
+    if (this.#failure !== undefined) options.onFailure?.(this.#failure.error);
+    return this.#handle(options);
+  }
+
+  /** The store holds this file open, so no other file gets its number. */
+  #identifyLockFile(): string | undefined {
+    try {
+      const { dev, ino } = statSync(storePaths(this.#place.key).lock, { bigint: true });
+      return `${dev}:${ino}`;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** A setting that is left out takes the store as it is. One that is given must not be ignored. */
+  #checkSettings(options: OpenOptions): void {
+    const inForce = settingsOf({ mayBlock: true, compression: {}, ...this.#options });
+    for (const [name, value] of Object.entries(settingsOf(options))) {
+      if (value !== undefined && value !== inForce[name]) throw this.#otherSetting(name);
+    }
+  }
+
+  /** A wrong key fails as it would if the store were closed. */
+  async #checkKeys({ encryption }: OpenOptions): Promise<void> {
+    const { path } = this.#place;
+    const first = this.#options.encryption;
+    if (encryption?.provider === first?.provider) return;
+    if (first === undefined) throw this.#otherSetting("encryption");
+    if (encryption === undefined) {
+      const message = `the store in ${quote(path)} is encrypted; give each open of it the provider of its master key`;
+      throw new KvsError("TXN_KEYS_REQUIRED", message, { outcome: "none", details: { path } });
+    }
+    await dataKeysOf(this.#environment, path, encryption.provider);
+  }
+
+  #otherSetting(name: string): KvsError {
+    const message =
+      `${quote(this.#place.path)} is open in this process with another setting of ${name}; ` +
+      "give each open the same options, or restart the process to change them";
+    return badArgument(name, message);
+  }
+
+  #handle({ database = DEFAULT_DATABASE, onFailure }: OpenOptions): Database {
+    const { clock, random } = this.#environment;
+    const executor = new HandleExecutor(this.#opened!.engine.database(database).executor);
+    this.#handles.set(executor, onFailure);
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> => (closing ??= this.#close(executor));
+    return new ExecutorDatabase(database, { clock, random, executor, close });
+  }
+
+  async #close(handle: HandleExecutor): Promise<void> {
+    handle.refuse();
+    // Its requests may wait for the locks of another handle, whose close must not have to wait for this one.
+    if (this.#handles.size > 1) await handle.drain();
+    await inTurn(this.#place.key, async (folder) => {
+      try {
+        // Another handle may have joined meanwhile.
+        if (this.#handles.size > 1) return await handle.drain();
+        if (folder.store === this) folder.store = undefined;
+        await this.#opened!.close();
+      } finally {
+        this.#handles.delete(handle);
+      }
+    });
+  }
+}
+
+/** The options that belong to the store for as long as it is open, as values that `===` compares. */
+function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
+  const { memoryBytes, segmentBytes, checkpointLogBytes, checkpointIntervalMs } = options;
+  const { mayBlock, archive, isReplicated, compression } = options;
+  return {
+    memoryBytes,
+    segmentBytes,
+    checkpointLogBytes,
+    checkpointIntervalMs,
+    mayBlock,
+    archive,
+    isReplicated,
+    compression: compression && `${compression.values === true} ${compression.log === true}`,
+  };
+}
+
+/** `DISK_LOCKED` with the ways out that an application has. */
+function lockedError(path: string, { details }: KvsError): KvsError {
+  const { owner } = details;
+  const who =
+    owner === process.pid
+      ? "another thread or test file of this process, by kvsdb/level, or by an older version of the package"
+      : owner === undefined
+        ? "another process or thread"
+        : `process ${owner}`;
+  const message =
+    `${quote(path)} is locked by ${who}; close it there. To share the data, start kvs-server on them and use ` +
+    'connect. Tests that run in parallel can each open ":memory:"';
+  return new KvsError("DISK_LOCKED", message, { outcome: "none", details });
+}
