@@ -2,6 +2,7 @@
  * `node build.mjs [FOLDER]` builds the package `kvsdb` into `dist`, or into `FOLDER/dist`, from the sources of this checkout:
  *
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
+ *     dist/library.cjs                    the three once more, for loaders that cannot require ES modules, such as Jest's
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
  *     dist/*-worker.js                    the threads that it may start, for its sockets and for compression
@@ -14,7 +15,15 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { rolldown } from "rolldown";
-import { bundleOne, bundleOptions, bundleScript, licencesOf, root, sources } from "./bundling.mjs";
+import {
+  bundleOne,
+  bundleOptions,
+  bundleScript,
+  licencesOf,
+  root,
+  sources,
+  withStaticImports,
+} from "./bundling.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
@@ -32,17 +41,23 @@ const dist = resolve(process.argv[2] ?? root, "dist");
 rmSync(dist, { recursive: true, force: true });
 const bundled = [...(await bundle()), ...(await bundleServer())];
 cpSync(join(here, "programs"), dist, { recursive: true });
-for (const name of ENTRIES) {
-  const text = `"use strict";\nrequire("./check-node.cjs");\nmodule.exports = require("./${name}.js");\n`;
-  writeFileSync(join(dist, `${name}.cjs`), text);
-}
+await bundleLibrary();
+for (const name of ENTRIES) writeFileSync(join(dist, `${name}.cjs`), commonJsEntry(name));
 writeDeclarations({
   root,
   sources,
   entries: ENTRIES.map((name) => join(here, "src", `${name}.ts`)),
   into: join(dist, "types"),
 });
+writeFileSync(join(dist, "types", "error-code.d.ts"), errorCodeDeclaration());
 writeFileSync(join(dist, "THIRD-PARTY-LICENSES.txt"), licencesOf(bundled));
+
+/** The layers declare their codes apart from each other. The page of errors is generated from all of them. */
+function errorCodeDeclaration() {
+  const page = readFileSync(join(root, "docs", "errors.md"), "utf8");
+  const codes = Array.from(page.matchAll(/^\| `(\w+)`/gm), ([, code]) => `  | "${code}"`);
+  return `/** The \`code\` of a \`KvsError\`. */\nexport type KvsErrorCode =\n${codes.join("\n")};\n`;
+}
 
 /** @returns the files that went into the bundle. */
 async function bundle() {
@@ -63,16 +78,63 @@ async function bundle() {
     chunkFileNames: "[name]-[hash].js",
     hashCharacters: "hex",
     comments: { legal: true, annotation: false, jsdoc: false },
-    // Evaluated before the chunks that follow it.
+    // Evaluated before the chunks that follow it. The import of the timers takes them before a test can fake them.
     banner: (chunk) =>
-      ENTRIES.includes(chunk.name) && chunk.isEntry ? 'import "./check-node.cjs";' : "",
+      ENTRIES.includes(chunk.name) && chunk.isEntry
+        ? 'import "./check-node.cjs";\nimport "node:timers";'
+        : "",
   });
   for (const { fileName } of output) {
     const file = join(dist, fileName);
     const code = readFileSync(file, "utf8").replace(/^#!.*\n/, "");
-    writeFileSync(file, fileName === "main.js" ? withRequire(code) : withLateNames(code));
+    writeFileSync(
+      file,
+      fileName === "main.js" ? withRequire(code) : withLateNames(withBundlableRequire(code)),
+    );
   }
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
+}
+
+async function bundleLibrary() {
+  const text = ENTRIES.map(
+    (name) => `export * as ${name} from ${JSON.stringify(join(here, "src", `${name}.ts`))};`,
+  ).join("\n");
+  const input = "\0library";
+  const entry = {
+    name: "library",
+    resolveId: (specifier) => (specifier === input ? input : null),
+    load: (id) => (id === input ? text : null),
+    transform: withStaticImports,
+  };
+  const { code } = await bundleOne({ input, plugins: [entry, ...bundleOptions.plugins] });
+  writeFileSync(join(dist, "library.cjs"), code);
+}
+
+/**
+ * Node's own loader, whose modules have `_compile`, gets the ES module: `require` and `import` then give the same classes, and
+ * load only what is used. That `require` is made at run time, so that a bundler does not take both files.
+ */
+function commonJsEntry(name) {
+  return `"use strict";
+require("./check-node.cjs");
+module.exports =
+  typeof module._compile === "function" && process.features.require_module
+    ? process.getBuiltinModule("node:module").createRequire(__filename)("./${name}.js")
+    : require("./library.cjs").${name};
+`;
+}
+
+/**
+ * The libraries in CommonJS call `require`, which rolldown makes from `import.meta.url` as soon as it is loaded. A user's
+ * bundle in CommonJS has no such URL. They ask for Node's modules, and `ws` also for two optional addons.
+ */
+function withBundlableRequire(code) {
+  if (!code.includes("var __require =")) return code;
+  const own = `var __require = (name) => process.getBuiltinModule(name) ??
+\tprocess.getBuiltinModule("node:module").createRequire(import.meta.url)(name);`;
+  const changed = code.replace(/^var __require = .*createRequire\(import\.meta\.url\).*$/m, own);
+  if (changed === code) throw new Error("rolldown makes its require in an unknown way");
+  return changed;
 }
 
 /** @returns the files that went into the script. */

@@ -10,7 +10,7 @@ export const sources = listWorkspaceEntries();
 
 export const bundleOptions = {
   platform: "node",
-  transform: { target: "node22.18" },
+  transform: { target: "node22.18", define: { BUNDLED_PACKAGE: JSON.stringify(nameAndVersion()) } },
   // Modules of our packages do nothing when they are loaded; without this, entries load what they only have types of.
   treeshake: {
     moduleSideEffects: (id, isExternal) => !isExternal && !id.startsWith(join(root, "packages")),
@@ -63,6 +63,11 @@ export async function bundleScript(input, loader) {
   };
 }
 
+function nameAndVersion() {
+  const { name, version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  return `${name} ${version}`;
+}
+
 /** The source of each entry of each package of ours: "@kvs/raft/wal" → "…/packages/raft/src/wal/index.ts". */
 function listWorkspaceEntries() {
   const entries = new Map();
@@ -89,7 +94,7 @@ function withStaticRequire(code) {
  * Within one file, the bundler wraps a module that is imported late into a function, and all that it imports too. The
  * constants of `env`, `codec` and `protocol` would become variables, which V8 has to load and check at each use.
  */
-function withStaticImports(code) {
+export function withStaticImports(code) {
   const imports = [];
   const body = code.replaceAll(/(?<=await )import\(("(?:\.|@kvs)\/[^"]+")\)/g, (_call, from) => {
     const name = `lateModule${imports.length}`;

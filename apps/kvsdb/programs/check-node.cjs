@@ -1,7 +1,5 @@
 "use strict";
 // Loaded before everything else, by versions of Node.js that could not load the rest.
-const vm = require("node:vm");
-
 const FIRST = [22, 18];
 
 const [major, minor] = process.versions.node.split(".").map(Number);
@@ -17,7 +15,8 @@ if (major < FIRST[0] || (major === FIRST[0] && minor < FIRST[1])) {
 function asOneLine(message) {
   let error;
   try {
-    vm.runInThisContext("throw new Error()");
+    // Required only here: a bundle in the format of ES modules has no `require`.
+    require("node:vm").runInThisContext("throw new Error()");
   } catch (thrown) {
     error = thrown;
   }

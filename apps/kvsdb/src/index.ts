@@ -3,17 +3,44 @@
  * of them costs a few tenths of a second of a start.
  */
 import { type ClientOptions, type ConnectedDatabase } from "@kvs/client";
-import { type KeyProvider } from "@kvs/env";
+import {
+  Binary,
+  Decimal128,
+  Double,
+  Long,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+} from "@kvs/codec";
+import { type KeyProvider, type KvsError, isKvsError as isKvsErrorOf } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import type * as Query from "@kvs/query";
 import { type KeySource, type OpenOptions } from "@kvs/query";
+import { recogniseAcrossCopies } from "./across-copies.ts";
+import { type KvsErrorCode } from "./error-code.ts";
+
+recogniseAcrossCopies({
+  Binary,
+  Decimal128,
+  Double,
+  Long,
+  MaxKey,
+  MinKey,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  UUID,
+});
 
 /**
- * Opens a database in this process.
+ * Opens a database in this process. All opens of a folder share its store, until the last of them is closed.
  *
- * @param path A directory of its own, made if absent; or `:memory:`, to keep everything in memory and
- *   lose it at the end.
- * @throws {KvsError} `DISK_LOCKED` if another process has it open; `PAGER_UNKNOWN_VERSION` or
+ * @param path A directory of its own, made if absent: a path, which may begin with `~`, or a file URL. Or `:memory:`, to keep
+ *   everything in memory and lose it at the end.
+ * @throws {KvsError} `DISK_LOCKED` if another process or thread has it open; `PAGER_UNKNOWN_VERSION` or
  *   `WAL_UNSUPPORTED` if a newer version wrote it; errors that tell of damage; errors of the disk.
  *
  * @example
@@ -23,7 +50,10 @@ import { type KeySource, type OpenOptions } from "@kvs/query";
  * await db.close();
  * ```
  */
-export async function open(path: string, options?: OpenOptions): Promise<Database> {
+export async function open(
+  path: string | { readonly href: string },
+  options?: OpenOptions,
+): Promise<Database> {
   const query = await import("@kvs/query");
   return query.open(path, options);
 }
@@ -63,6 +93,18 @@ export function keyProvider(source: KeySource, other?: KeySource): KeyProvider {
   return lazily("the key source", (query) => query.keyProvider(source, other));
 }
 
+/** Whether `error` is a `KvsError`, also of another copy of this package, and has one of `codes` if any are given. */
+export function isKvsError(error: unknown, ...codes: readonly KvsErrorCode[]): error is KvsError;
+export function isKvsError<Code extends string>(
+  error: unknown,
+  ...codes: readonly (string extends Code ? Code : never)[]
+): error is KvsError;
+/** @deprecated KVS has no such code. If it is a code of your own, give it the type `string`. */
+export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError;
+export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError {
+  return isKvsErrorOf(error, ...codes);
+}
+
 function lazily(name: string, make: (query: typeof Query) => KeyProvider): KeyProvider {
   const load = async (): Promise<KeyProvider> => make(await import("@kvs/query"));
   return {
@@ -83,8 +125,9 @@ export {
   RegularExpression,
   Timestamp,
   UUID,
-} from "@kvs/codec";
-export { type ErrorDetails, KvsError, type Outcome, isKvsError } from "@kvs/env";
+};
+export { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
+export { type KvsErrorCode };
 export { type KeyContext, type KeyProvider, type WrappedKey } from "@kvs/env";
 export {
   type AddNodeOptions,
