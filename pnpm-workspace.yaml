@@ -33,6 +33,9 @@ allowBuilds:
   lmdb: false
   classic-level: false
   msgpackr-extract: false
+  esbuild: false
+  unrs-resolver: false
+  "@parcel/watcher": false
 
 catalog:
   "@changesets/cli": 3.0.3
@@ -83,9 +86,18 @@ catalog:
   # The version before: programs with it keep working.
   keyv-5: npm:keyv@5.6.0
   "@keyv/test-suite": 2.1.2
+  # The tools in which tools/devtools runs the package.
+  esbuild: 0.28.2
+  jest: 30.5.2
+  next: 16.5.3
+  react: 19.3.1
+  react-dom: 19.3.1
+  vite: 8.3.8
 
 # The suite's own tests need these; what it exports does not.
 overrides:
   "@keyv/test-suite>sqlite3": "-"
   "@keyv/test-suite>vitest": "-"
   "@keyv/test-suite>@vitest/coverage-v8": "-"
+  # Next.js needs it only for images.
+  "next>sharp": "-"

@@ -126,6 +126,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   ],
   "tools/chaos": ["bson", "commander", "node:*"],
   "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
+  "tools/devtools": ["esbuild", "node:*"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
   "tools/released": ["msgpackr", "node:*"],
