@@ -68,7 +68,7 @@ test.each([
 
   expect(warnings).toEqual([]);
   expect(printed).toBe("Grace DUPLICATE_ID\nGrace DUPLICATE_ID\nlevel\n");
-  expect(Object.keys(metafile.inputs).filter((file) => file.endsWith("library.cjs"))).toEqual([]);
+  expect(Object.keys(metafile!.inputs).filter((file) => file.endsWith("library.cjs"))).toEqual([]);
 });
 
 test("Jest loads it without flags, also under fake timers", async () => {
