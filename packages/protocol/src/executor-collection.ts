@@ -59,7 +59,7 @@ import {
 } from "./known-options.ts";
 import { BATCH_OPERATIONS_MAX } from "./limits.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import type { Modification, ModifyAnswer, ModifyRequest } from "./modify.ts";
+import type { Atomicity, Modification, ModifyAnswer, ModifyRequest } from "./modify.ts";
 import { protocolError } from "./protocol-error.ts";
 import { QUERY_LIMITS, noFilter, queryDocument } from "./query-document.ts";
 import { type ReadOptions, checkReadOptions } from "./read-options.ts";
@@ -469,8 +469,8 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     // Within a transaction all parts would be one commit all the same.
     if (options?.atomic !== false || this.#isInTransaction)
       return this.#modify([operation], "undo", options, returns);
-    const modify = (part: Modification): Promise<ModifyAnswer> =>
-      this.#modify([part], "undo", options);
+    const modify = (part: Modification, atomicity?: Atomicity): Promise<ModifyAnswer> =>
+      this.#modify([part], "undo", { bypassValidation: options.bypassValidation, atomicity });
     return modifyInParts({ ids: (query) => this.#ids(query), modify }, operation);
   }
 
@@ -508,12 +508,13 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   async #modify(
     operations: readonly Modification[],
     onError: ModifyRequest["onError"],
-    options: BypassOptions | undefined,
+    options: Pick<ModifyRequest, "bypassValidation" | "atomicity"> | undefined,
     returns?: ModifyRequest["returns"],
   ): Promise<ModifyAnswer> {
-    const bypassValidation = options?.bypassValidation;
+    const { bypassValidation, atomicity } = options ?? {};
+    const collection = this.name;
     return this.#executor.execute(
-      { type: "modify", collection: this.name, operations, onError, returns, bypassValidation },
+      { type: "modify", collection, operations, onError, returns, bypassValidation, atomicity },
       PLAIN,
     );
   }

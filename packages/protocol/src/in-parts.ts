@@ -1,7 +1,7 @@
 import type { DocumentValue } from "@kvs/codec";
 import { isKvsError, KvsError } from "@kvs/env";
 import type { FindQuery } from "./cursor.ts";
-import type { Modification, ModifyAnswer } from "./modify.ts";
+import type { Atomicity, Modification, ModifyAnswer } from "./modify.ts";
 
 /** Documents of one commit. A part that is too large all the same is halved. */
 const PART_DOCUMENTS = 1000;
@@ -11,7 +11,8 @@ const CUTS_MAX = 64;
 export interface PartsTarget {
   /** The exact `_id`s of the documents that a query finds, as of one moment. */
   ids(query: FindQuery): AsyncIterable<DocumentValue>;
-  modify(operation: Modification): Promise<ModifyAnswer>;
+  /** @param atomicity `document` if the operation is cut when it is refused. */
+  modify(operation: Modification, atomicity?: Atomicity): Promise<ModifyAnswer>;
 }
 
 /**
@@ -33,7 +34,8 @@ export async function modifyInParts(
     try {
       const _id = isCollated ? { $in: ids, $nin: written } : { $in: ids };
       const part = { ...query, filter: { $and: [{ _id }, filter] } };
-      const answer = await target.modify({ ...operation, query: part, upsert: false });
+      const atomicity = ids.length > 1 ? "document" : undefined;
+      const answer = await target.modify({ ...operation, query: part, upsert: false }, atomicity);
       for (const name of ["matched", "modified", "deleted"] as const)
         total[name] += answer[name] ?? 0;
       written = ids.slice(-1);
@@ -78,7 +80,10 @@ export function cutsAfter(error: unknown, length: number): number[] | undefined 
 /** The error of a write of which `written` documents were committed before. */
 export function afterParts(error: unknown, written: number): unknown {
   if (written === 0 || !isKvsError(error)) return error;
-  const { code, message, details } = error;
+  const { code, message, details, cause } = error;
+  // The part that has failed may have had parts of its own.
+  if (typeof details["written"] === "number")
+    return afterParts(cause, written + details["written"]);
   const text = `${message.replace(`${code}: `, "")}. ${written} documents were written before, and stay so`;
   const outcome = error.outcome === "unknown" ? "unknown" : "applied";
   return new KvsError(code, text, { outcome, cause: error, details: { ...details, written } });

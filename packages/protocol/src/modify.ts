@@ -27,13 +27,13 @@ export interface ModifyRequest {
   readonly returns?: "before" | "after" | undefined;
   /** Whether its documents may break the schema and the validator of the collection. It needs an admin's right. */
   readonly bypassValidation?: boolean | undefined;
-  /** It is for callers in the same process, outside a transaction: the wire lacks it. Default: `request`. */
+  /** Not within a transaction. An older server ignores it, and is atomic for the request. Default: `request`. */
   readonly atomicity?: Atomicity | undefined;
 }
 
 /**
- * What takes effect whole or not at all. With `document`, a write may be of any size: one `isMany` operation without a
- * number takes several commits, and a list that does not fit a short commit is refused so that `cutsAfter` can cut it.
+ * What takes effect whole or not at all. With `document`, commits are short. One `isMany` operation with `undo` takes
+ * several, unless it has a number. Then it is refused, as a list is, if it does not fit one: `cutsAfter` tells how to cut it.
  */
 export type Atomicity = "request" | "document";
 
@@ -114,13 +114,14 @@ export const MODIFIED: AnswerFormat<ModifyAnswer> = {
 const TYPES = ["insert", "update", "replace", "delete"] as const;
 const ON_ERROR = ["undo", "stop", "continue"] as const;
 const RETURNS = [undefined, "before", "after"] as const;
+const ATOMICITIES = ["request", "document"] as const;
 const FLAG_MANY = 1;
 const FLAG_UPSERT = 2;
 /** Added to `onError`. */
 const FLAG_BYPASS = 4;
 const OPERATION_FIELDS = 5;
 
-/** collection, onError, returns, [[type, flags, query?, content?, ifVersion?] …] */
+/** collection, onError, returns, [[type, flags, query?, content?, ifVersion?] …], atomicity? */
 export function writeModify(frame: FrameWriter, request: ModifyRequest): void {
   frame.text(request.collection);
   frame.uint(ON_ERROR.indexOf(request.onError) | (request.bypassValidation ? FLAG_BYPASS : 0));
@@ -135,6 +136,7 @@ export function writeModify(frame: FrameWriter, request: ModifyRequest): void {
     frame.bytesIfAny(content);
     frame.uintIfAny(ifVersion);
   }
+  frame.uintIfAny(request.atomicity && ATOMICITIES.indexOf(request.atomicity));
 }
 
 export function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
@@ -147,7 +149,8 @@ export function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
   if (returns !== undefined && (operations.length !== 1 || operations[0]!.isMany === true)) {
     throw reader.badField("only a write of one document returns it");
   }
-  return { type: "modify", collection, operations, onError, bypassValidation, returns };
+  const atomicity = ATOMICITIES[reader.uintIfAny() ?? -1];
+  return { type: "modify", collection, operations, onError, bypassValidation, returns, atomicity };
 }
 
 function readModification(reader: FrameReader): Modification {

@@ -507,7 +507,7 @@ export const REQUEST_FORMATS: Formats = {
     kind: kind(RequestCode.MODIFY, "modify", "write"),
     access: "write",
     scope: "data",
-    fields: 4,
+    fields: 5,
     write: writeModify,
     ...inSteps(readModify),
     answer: MODIFIED,

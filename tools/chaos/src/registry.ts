@@ -8,6 +8,7 @@ import { gatewayMemoryScenarios } from "./scenarios/gateway-memory.ts";
 import { hostile } from "./scenarios/hostile.ts";
 import { imageOf } from "./scenarios/image.ts";
 import { kill } from "./scenarios/kill.ts";
+import { largeWriteScenarios } from "./scenarios/large-writes.ts";
 import { memoryScenarios } from "./scenarios/memory.ts";
 import { noSync } from "./scenarios/no-sync.ts";
 import { powerCut } from "./scenarios/power-cut.ts";
@@ -26,4 +27,5 @@ export const scenarios: readonly Scenario[] = [
   imageOf("sources"),
   ...memoryScenarios("full"),
   ...gatewayMemoryScenarios("full"),
+  ...largeWriteScenarios,
 ];

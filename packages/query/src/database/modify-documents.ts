@@ -185,19 +185,33 @@ export class ModifyDocuments {
       const answer = await this.#write({ documents, space, operation, keys, isLast: false });
       if (answer.matched !== 0) return answer;
     }
-    return this.#atomically({ space }, (within) => this.#runWithin(within, space, operation));
+    return this.#runInTransaction(space, operation);
+  }
+
+  /** A client that numbers its writes cuts one of many documents itself, into requests that are parts. */
+  async #runInTransaction(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
+    const isNumbered = operation.given.isMany === true && this.#context.write !== undefined;
+    const isPart = isNumbered && this.#request.atomicity === "document";
+    try {
+      return await this.#atomically({ space, isPart }, (within) =>
+        this.#runWithin(within, space, operation),
+      );
+    } catch (error) {
+      throw isPart ? partError(error, LIST_DOCUMENTS) : error;
+    }
   }
 
   async #runMany(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
     const answer = await this.#runInParts(space, operation);
     if (answer.matched !== 0) return answer;
     if (operation.given.upsert !== true) return nothingFound(operation);
-    return this.#atomically({ space }, (within) => this.#runWithin(within, space, operation));
+    return this.#runInTransaction(space, operation);
   }
 
   get #mayTakeSeveralCommits(): boolean {
     const { write, retryable } = this.#context;
-    return this.#request.atomicity === "document" && (write ?? retryable) === undefined;
+    const isAlone = this.#documents.rows.noteAbsentSpace === undefined; // and not within a transaction
+    return this.#request.atomicity === "document" && (write ?? retryable) === undefined && isAlone;
   }
 
   /** Whether the request is a list that its caller cuts if it is refused. */

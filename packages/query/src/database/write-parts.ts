@@ -69,8 +69,8 @@ function partRefused(fitting: number, cause?: KvsError): KvsError {
 }
 
 /**
- * Writes some items in order, in one commit or in as many as they need. A single item waits for a caller's transaction
- * until that ends, or its own caller leaves.
+ * Writes some items in order, in one commit or in as many as they need. If the context has a signal, a single item
+ * waits for a caller's transaction until that ends, or the signal is set.
  *
  * @param write Commits all of the given items, or none.
  */
@@ -86,7 +86,7 @@ export async function writeInParts<T>(
       await write(part);
     } catch (error) {
       const ends = cutsAfter(part.length > 1 ? partError(error, part.length) : error, part.length);
-      const waitsAgain = isKvsError(error, "TXN_LOCK_TIMEOUT") && context.signal?.aborted !== true;
+      const waitsAgain = isKvsError(error, "TXN_LOCK_TIMEOUT") && context.signal?.aborted === false;
       if (ends !== undefined)
         waiting.push(...ends.map((end, at) => part.slice(ends[at - 1], end)).toReversed());
       else if (waitsAgain) waiting.push(part);

@@ -48,3 +48,17 @@ test("closing the database ends a write of many documents after the part under w
 
     expect(result).toMatchObject({ reason: { code: "TXN_CLOSED", outcome: "applied" } });
   }));
+
+test("a numbered write of many documents is one commit, and says how many of them would fit", () =>
+  withThings(newStorage(), async ({ things, database }) => {
+    await things.insertMany(Array.from({ length: 7 }, () => ({ long: new Uint8Array(900_000) })));
+    const operations = [{ type: "delete", query: {}, isMany: true }] as const;
+    const request = { type: "modify", collection: "things", operations, onError: "undo" } as const;
+    const write = { session: 2 ** 50, sequence: 1, floor: 1, isRepeated: false };
+    const { executor } = database as LocalDatabase;
+
+    const deleted = executor.execute({ ...request, atomicity: "document" }, { write });
+
+    await expect(deleted).rejects.toMatchObject({ outcome: "none", details: { fitting: 5 } });
+    expect((await things.deleteMany({}, { atomic: false })).deletedCount).toBe(7);
+  }));

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { SmallGets, sendHalfFrame } from "@kvs/chaos-tool/loads";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { assert } from "@kvs/env";
+import type { Db } from "mongodb";
+import { connectDriver } from "../documents/document-stores.ts";
 import { type Subject } from "../subjects.ts";
 import { type Measure, type RunContext } from "../suite.ts";
 import { KvsServer } from "./kvs-server.ts";
@@ -18,6 +20,8 @@ const HOLD_MS = 1000;
 interface Loaded extends Subject {
   readonly server: KvsServer;
   readonly clients: readonly ConnectedDatabase[];
+  /** The same database through MongoDB's driver. */
+  readonly driver: () => Promise<Db>;
   /** Sizes are a hundredth in a quick run. */
   readonly scale: (full: number) => number;
 }
@@ -26,6 +30,8 @@ interface Loaded extends Subject {
 interface LongLoad {
   readonly name: string;
   readonly prepare?: (loaded: Loaded) => Promise<unknown>;
+  /** Comes before each run, and is not measured. */
+  readonly refill?: (loaded: Loaded) => Promise<unknown>;
   /** @param number Of the run, 0 first. */
   readonly run: (loaded: Loaded, number: number) => Promise<unknown>;
 }
@@ -42,6 +48,16 @@ function puts(prefix: number, count: number): { type: "put"; key: string; value:
     key: `${prefix}-${at}`,
     value: at,
   }));
+}
+
+/** Stores 2000 documents of 100 KB. */
+async function fillPages({ clients, scale }: Loaded): Promise<void> {
+  const pages = Array.from({ length: scale(100) }, () => ({ text: text(100_000) }));
+  for (let part = 0; part < 20; part++) await clients[0]!.collection("pages").insertMany(pages);
+}
+
+function startChangeLog({ clients }: Loaded): Promise<void> {
+  return clients[0]!.setChangeRetention({ mode: "on" });
 }
 
 const LOADS: readonly LongLoad[] = [
@@ -141,20 +157,54 @@ const LOADS: readonly LongLoad[] = [
         .collection("many")
         .insertMany(Array.from({ length: scale(100_000) }, (_, at) => ({ at }))),
   },
+  {
+    name: "driver-entries", // an insertMany of ten documents, each with 50,000 indexed numbers
+    prepare: ({ clients }) => clients[0]!.collection("lists").createIndex("numbers"),
+    run: async ({ driver, scale }) => {
+      const numbers = Array.from({ length: scale(50_000) }, (_, at) => at);
+      const documents = Array.from({ length: 10 }, () => ({ numbers }));
+      return (await driver()).collection("lists").insertMany(documents);
+    },
+  },
+  {
+    name: "driver-deletes", // a deleteMany of 2000 documents of 100 KB, with the change log on
+    prepare: startChangeLog,
+    refill: fillPages,
+    run: async ({ driver }) => (await driver()).collection("pages").deleteMany({}),
+  },
+  {
+    name: "deletes", // the same in one commit
+    prepare: startChangeLog,
+    refill: fillPages,
+    run: ({ clients }) => clients[0]!.collection("pages").deleteMany({}),
+  },
+  {
+    name: "driver-out", // an $out of these documents
+    prepare: fillPages,
+    run: async ({ driver }) =>
+      (await driver())
+        .collection("pages")
+        .aggregate([{ $out: "copy" }])
+        .toArray(),
+  },
 ];
 
 /** A new server with its clients. */
 async function openLoaded(context: RunContext): Promise<Loaded> {
-  const server = await KvsServer.start(mkdtempSync(join(context.folder, "waits-")));
+  const folder = mkdtempSync(join(context.folder, "waits-"));
+  const server = await KvsServer.start(folder, "--mongodb-port", "0");
   server.watchTurns();
   const connecting = Array.from({ length: CLIENTS }, () => connect(server.url("app"), PATIENCE));
   const clients = await Promise.all(connecting);
+  let driver: ReturnType<typeof connectDriver> | undefined;
   return {
     server,
     clients,
+    driver: async () => (await (driver ??= connectDriver(server.mongodbUrl))).db("app"),
     scale: (full) => (context.isQuick ? Math.ceil(full / 100) : full),
     close: async () => {
       await Promise.all(clients.map((client) => client.close()));
+      await (await driver)?.close();
       await server.stop();
     },
   };
@@ -180,6 +230,7 @@ export function waits(): Measure[] {
       },
       run: async () => {
         const { server } = loaded;
+        await load.refill?.(loaded);
         const others = new SmallGets(server.url("app"));
         await others.begun;
         await server.read(); // what was before does not count

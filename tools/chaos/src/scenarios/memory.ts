@@ -60,6 +60,8 @@ export interface Load {
   readonly isLight?: boolean;
   /** Further flags of its server. */
   readonly flags?: readonly string[];
+  /** Of a load that takes longer than others may. It runs only when it is named. */
+  readonly limitMs?: number;
   run(server: LoadedServer): Promise<void>;
 }
 
@@ -476,10 +478,11 @@ export function scenarioOf(load: Load, size: LoadSize): Scenario {
     name: load.name,
     description: `${load.description}; a round is one server with 512 MB`,
     rounds: 1,
+    isOnlyByName: load.limitMs !== undefined,
     run: async (context) => {
       const tally = emptyTally();
       while (context.wantsMore(tally.rounds)) {
-        await loadServer(context, { flags: [], ...load }, size, tally);
+        await loadServer(context, { flags: [], limitMs: LOAD_MS, ...load }, size, tally);
         tally.rounds++;
       }
       return tally satisfies ScenarioResult;
@@ -499,7 +502,7 @@ export function inTurn(loads: readonly Load[]): Load {
 
 async function loadServer(
   context: ScenarioContext,
-  load: Load & Required<Pick<Load, "flags">>,
+  load: Load & Required<Pick<Load, "flags" | "limitMs">>,
   size: LoadSize,
   tally: Tally,
 ): Promise<void> {
@@ -562,9 +565,9 @@ async function loadServer(
   const running = others.begun
     .then(() => load.run(loaded))
     .catch((error: unknown) => void unexpected.add(String(error)));
-  const limit = wait(LOAD_MS, "late", { ref: false });
+  const limit = wait(load.limitMs, "late", { ref: false });
   if ((await Promise.race([running, ended, limit])) === "late") {
-    tally.violations.push(`the load takes more than ${LOAD_MS} ms`);
+    tally.violations.push(`the load takes more than ${load.limitMs} ms`);
   }
   await Promise.race([ended, wait(END_MS)]); // connections break before the process is gone
   if (hasEnded) tally.violations.push(`the server ended: ${causeOf((await server.ended).stderr)}`);
