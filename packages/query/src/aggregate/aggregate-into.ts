@@ -108,7 +108,8 @@ export class AggregateInto {
   async #inOneCommit(isShort: boolean): Promise<boolean> {
     const documents = this.#documents;
     const space = (await documents.space(this.#request.into, true))!;
-    return documents.rows.atomically({ space }, this.#context, (rows) => {
+    const sources = this.#readsTarget ? await this.#sourceSpaces() : [];
+    return documents.rows.atomically({ space, sources }, this.#context, (rows) => {
       const within = isShort ? documents.within(rows).asPart() : documents.within(rows);
       return this.#withResults(this.#readsTarget ? within : documents, async (results) => {
         const { stream, writer } = results;
@@ -118,6 +119,13 @@ export class AggregateInto {
         return target.writtenCount > 0;
       });
     });
+  }
+
+  async #sourceSpaces(): Promise<number[]> {
+    const { collection, reads } = this.#request;
+    const names = collection === "" ? reads : [collection, ...reads];
+    const spaces = await Promise.all(names.map(async (name) => this.#documents.space(name)));
+    return spaces.filter((space) => space !== undefined);
   }
 
   /** @throws {KvsError} `COLLECTION_MOVED` if the indexes or rules of the target have changed meanwhile. */

@@ -30,6 +30,8 @@ const SHARED_WAIT_MS = 200;
 /** A request gives up when so many tries have failed alone, over `LOCK_WAIT_MS`: a prepared transaction is in its way. */
 const ALONE_TRIES_MIN = 8;
 const PAUSE_MS_MAX = 100;
+/** No client can name it, so none inherits the age of a request. */
+const NO_DATABASE = "";
 
 type Body<T> = (rows: RowAccess) => Promise<T>;
 
@@ -46,6 +48,8 @@ interface Request<T> {
   readonly context: RequestContext;
   readonly body: Body<T>;
   readonly writers: Writers;
+  /** The id of its latest try. The next one keeps that one's age, which decides a deadlock. */
+  lastTry?: string;
 }
 
 export class OwnTransactions {
@@ -148,18 +152,23 @@ export class OwnTransactions {
   }
 
   async #runOnce<T>(
-    { scope, context, body }: Request<T>,
+    request: Request<T>,
     lockTimeoutMs: number,
     keepsWritersOut: boolean,
   ): Promise<T> {
+    const { scope, context, body, lastTry: retryOf } = request;
     const rows = this.#rows;
-    // A pipeline may compute for minutes between two writes.
-    const transaction = rows.transactions.begin({ lockTimeoutMs, timeoutMs: Infinity });
+    const transaction = rows.transactions.begin({
+      lockTimeoutMs,
+      timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
+      retryOf,
+      database: NO_DATABASE,
+    });
+    request.lastTry = transaction.id;
     transaction.isSingle = true;
     transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
     try {
-      if (keepsWritersOut)
-        await rows.transactions.favour(transaction, rowRange(scope.space, undefined, undefined));
+      if (keepsWritersOut) await rows.transactions.favour(transaction, ...rangesOf(scope));
       const result = await body(new TransactionRows(rows, transaction));
       await transaction.commit(rows.viaOf(context.write));
       return result;
@@ -167,6 +176,10 @@ export class OwnTransactions {
       await transaction.rollback();
     }
   }
+}
+
+function rangesOf({ space, sources = [] }: WriteScope): ReturnType<typeof rowRange>[] {
+  return [space, ...sources].map((each) => rowRange(each, undefined, undefined));
 }
 
 function stillHeld(cause: unknown): KvsError {

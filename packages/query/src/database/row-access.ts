@@ -127,6 +127,8 @@ export interface RowAccess {
 export interface WriteScope {
   /** That of its collection. */
   readonly space: number;
+  /** Those of further collections that it reads. */
+  readonly sources?: readonly number[];
   /** Whether its caller can cut it into shorter parts. Only then does it fail for a conflict or a deadlock. */
   readonly isPart?: boolean;
 }

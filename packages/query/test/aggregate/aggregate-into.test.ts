@@ -193,3 +193,18 @@ test("a $merge that fails in a later part says what it has written", () =>
     expect(error).toMatchObject({ code: "DUPLICATE_KEY", outcome: "applied" });
     expect(await copy.count()).toBe(2 + error.details.written);
   }));
+
+test("a pipeline that reads its target commits though the writers of its source never pause", () =>
+  withThings(newStorage(), async ({ things, database }) => {
+    await things.insertMany([{ _id: 1, n: 0 }, { _id: 2 }, { _id: 3 }]);
+    const state = { isDone: false };
+    const writers = [1, 2, 3].map(async (_id) => {
+      while (!state.isDone) await things.updateOne({ _id }, { $inc: { n: 1 } });
+    });
+    const $lookup = { from: "copy", localField: "_id", foreignField: "_id", as: "before" };
+
+    const merged = things.aggregate([{ $lookup }, { $merge: "copy" }]).toArray();
+    await Promise.all([merged.finally(() => (state.isDone = true)), ...writers]);
+
+    expect(await database.collection("copy").count()).toBe(3);
+  }));

@@ -346,13 +346,14 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Keeps others from locking keys of a range until a transaction ends, and waits a short while for those who hold some.
+   * Keeps others from locking keys of ranges until a transaction ends, and waits a short while for those who hold some.
    * It is for a transaction that would otherwise conflict again and again; what it reads is validated as always. Call
    * it before the transaction's first read, and for one transaction of a range at a time.
    */
-  favour(transaction: Transaction, range: KeyRange): Promise<void> {
-    const names = namesOf(range);
-    return this.#guard(transaction, { points: [], covers: (name) => isInRange(name, names) });
+  favour(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
+    const all = ranges.map((range) => namesOf(range));
+    const covers = (name: string): boolean => all.some((names) => isInRange(name, names));
+    return this.#guard(transaction, { points: [], covers });
   }
 
   async #guard(transaction: Transaction, keys: GuardedKeys): Promise<void> {
