@@ -18,6 +18,7 @@ import {
 import type { Command, CommandBody, Reply } from "./command.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
+import type { Arrival } from "./commands/stream-starts.ts";
 import type { FailPoints, Sender } from "./fail-points.ts";
 import { type Topology, memberOf } from "./hello.ts";
 import { Login, SCRAM } from "./login.ts";
@@ -80,6 +81,7 @@ export class Connection {
   readonly #client: GatewayClient;
   readonly #login: Login;
   readonly #reader = new MessageReader();
+  readonly #arrival: Arrival = { newUntilMs: 0, hasCreated: false };
   #hasSpoken = false;
   /** Whether all that it has sent belongs to a handshake. */
   #isNew = true;
@@ -93,7 +95,7 @@ export class Connection {
 
   /** Resolves when the connection is over. It rejects only for a bug. */
   async serve(): Promise<void> {
-    this.#parts.handlers.starts.noteNew(this.#client.id);
+    this.#parts.handlers.starts.noteNew(this.#arrival);
     try {
       while (await this.#serveOne()) this.#hasSpoken = true;
     } catch (error) {
@@ -151,7 +153,7 @@ export class Connection {
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
     const reply = await this.#execute(request, name, isOwn);
     if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
-    if (this.#isNew) this.#parts.handlers.starts.noteNew(client.id);
+    if (this.#isNew) this.#parts.handlers.starts.noteNew(this.#arrival);
     const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
   }
@@ -168,7 +170,7 @@ export class Connection {
       const run = (): Reply | Promise<Reply> =>
         isOwn
           ? this.#answer(request, name)
-          : handlers.starts.run(command, () => sessions.run(command));
+          : handlers.starts.run(this.#arrival, command, () => sessions.run(command));
       return await (failPoints?.run(command, this.#sender(command), async () => run()) ?? run());
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
@@ -177,7 +179,7 @@ export class Connection {
   }
 
   #settle(): void {
-    if (this.#isNew) this.#parts.handlers.starts.noteSettled(this.#client.id);
+    if (this.#isNew) this.#parts.handlers.starts.noteSettled(this.#arrival);
     this.#isNew = false;
   }
 

@@ -22,18 +22,29 @@ const WRITES: ReadonlySet<string> = new Set([
 ]);
 /** The longest wait for the log or a stream. Turning the log on may need every node, and one of them may be down. */
 const START_WAIT_MS = 3000;
-/** Rule 3: the pause between two looks, how long a new connection counts after its last greeting, and the longest wait. */
-const LOOK_MS = 1;
+/**
+ * Rule 3. A connection's first such write waits about as long as MongoDB takes, and so long a connection counts as new
+ * after each step of its handshake. Further writes wait a moment only, or making many collections would be slow.
+ */
 const NEW_CONNECTION_MS = 20;
+const LOOK_MS = 1;
 const CREATION_WAIT_MS = 100;
+
+/** What is known of one connection. */
+export interface Arrival {
+  /** Until when it counts as new, unless it sends a command. */
+  newUntilMs: number;
+  /** Whether it has sent a write that may create its collection. */
+  hasCreated: boolean;
+}
 
 export class StreamStarts {
   readonly #clock: Clock;
   readonly #replica: () => LocalReplica | undefined;
   /** The answers to the streams that are being opened, with their owners. */
   readonly #opening = new Map<Promise<Reply>, string>();
-  /** The connections that have sent only greetings and logins, each with the time until which it counts as new. */
-  readonly #newUntilMs = new Map<number, number>();
+  /** The connections that have sent only greetings and logins. */
+  readonly #new = new Set<Arrival>();
 
   constructor(clock: Clock, replica: () => LocalReplica | undefined) {
     this.#clock = clock;
@@ -47,17 +58,18 @@ export class StreamStarts {
   }
 
   /** Call it when a connection arrives, and when it has taken a step of its handshake. */
-  noteNew(connection: number): void {
-    this.#newUntilMs.set(connection, this.#clock.monotonicMs() + NEW_CONNECTION_MS);
+  noteNew(connection: Arrival): void {
+    connection.newUntilMs = this.#clock.monotonicMs() + NEW_CONNECTION_MS;
+    this.#new.add(connection);
   }
 
   /** Call it at a connection's first command after its handshake, and when it ends. */
-  noteSettled(connection: number): void {
-    this.#newUntilMs.delete(connection);
+  noteSettled(connection: Arrival): void {
+    this.#new.delete(connection);
   }
 
   /** Runs a command, under rules 2 and 3. */
-  run(command: Command, execute: () => Promise<Reply>): Promise<Reply> {
+  run(connection: Arrival, command: Command, execute: () => Promise<Reply>): Promise<Reply> {
     if (command.name === "aggregate" && unlessMalformed(() => beginsNow(command))) {
       const answer = execute();
       this.#opening.set(answer, command.owner);
@@ -66,7 +78,7 @@ export class StreamStarts {
     if (!WRITES.has(command.name)) return execute();
     const mayCreate = unlessMalformed(() => this.#mayCreate(command));
     if (!mayCreate && this.#opening.size === 0) return execute();
-    return this.#beforeWrite(command.owner, mayCreate).then(execute);
+    return this.#beforeWrite(command.owner, mayCreate ? connection : undefined).then(execute);
   }
 
   #mayCreate({ name, database, body }: Command): boolean {
@@ -75,10 +87,13 @@ export class StreamStarts {
     return this.#replica()?.knowsCollection(database, collection) === false;
   }
 
-  async #beforeWrite(owner: string, mayCreate: boolean): Promise<void> {
+  /** @param creator The connection, if its write may create a collection. */
+  async #beforeWrite(owner: string, creator: Arrival | undefined): Promise<void> {
     const clock = this.#clock;
     const endMs = clock.monotonicMs() + CREATION_WAIT_MS;
-    if (mayCreate) {
+    if (creator !== undefined) {
+      if (!creator.hasCreated) await sleep(clock, NEW_CONNECTION_MS);
+      creator.hasCreated = true;
       do await sleep(clock, LOOK_MS);
       while (this.#hasNewConnection() && clock.monotonicMs() < endMs);
     }
@@ -88,9 +103,9 @@ export class StreamStarts {
 
   #hasNewConnection(): boolean {
     const nowMs = this.#clock.monotonicMs();
-    for (const [connection, untilMs] of this.#newUntilMs) {
-      if (untilMs > nowMs) return true;
-      this.#newUntilMs.delete(connection);
+    for (const connection of this.#new) {
+      if (connection.newUntilMs > nowMs) return true;
+      this.#new.delete(connection);
     }
     return false;
   }

@@ -57,11 +57,12 @@ test("a stream on a new connection overtakes an insert that creates its collecti
   withCluster({ names: ["n1"] }, async (cluster) => {
     const node = await cluster.primary();
     await cluster.ask(node, { ping: 1 });
-    const line = await cluster.connect(node);
 
     const inserting = cluster.ask(node, insert(1));
+    await cluster.sleep(12);
+    const line = await cluster.connect(node);
     await line!.ask({ hello: 1, $db: "admin" });
-    await cluster.sleep(10);
+    await cluster.sleep(15);
     const opened = await line!.ask({ ...WATCH, $db: "app" });
 
     await inserting;

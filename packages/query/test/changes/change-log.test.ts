@@ -1,5 +1,12 @@
 import { FIRST_FORMAT } from "@kvs/codec";
-import { type Environment, CancelSource, createRandom, sleep } from "@kvs/env";
+import {
+  type Environment,
+  CancelSource,
+  MemoryBudget,
+  createRandom,
+  sleep,
+  yieldTurn,
+} from "@kvs/env";
 import { type ChangeFeed, type Commit, type Database } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { type Store } from "@kvs/txn";
@@ -224,6 +231,32 @@ test("a document of many pieces comes whole, and so do its neighbours in the com
         [change.value, change.previous].every(({ text }) => text === texts[at]),
     );
     expect(areWhole).toEqual([true, true, true]);
+  }));
+
+test("while a long commit is logged, its pieces count as request memory, and reads go on", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+    const memory = new MemoryBudget(64 << 20);
+    const { engine } = await openEngine(
+      Object.create(environment, { memory: { value: memory } }),
+      OPTIONS,
+    );
+    const database = engine.database("default");
+    const things = database.collection<Thing>("things");
+    await things.insertMany(["a", "b"].map((_id) => ({ _id, text: "x".repeat(3_000_000) })));
+    await database.setChangeRetention({ mode: "on" });
+    const charge = vi.spyOn(memory, "charge");
+    // Three copies of a piece, which has about 2 MiB.
+    const isOfPiece = ([bytes]: [number]): boolean => Math.round(bytes / (1 << 20)) === 6;
+    const state = { isDeleted: false };
+
+    const deleting = things.deleteMany({}).then(() => (state.isDeleted = true));
+    while (!state.isDeleted && !charge.mock.calls.some(isOfPiece))
+      await yieldTurn(environment.clock);
+    const seen = [(await things.get("a"))?._id, state.isDeleted];
+    await deleting;
+
+    expect(seen).toEqual(["a", false]);
+    expect(memory.usedBytes).toBe(0);
   }));
 
 test("many writes of one document in a transaction do not cost a feed its history", () =>
