@@ -11,7 +11,7 @@ import {
   type Trace,
   isKvsError,
 } from "@kvs/env";
-import { constants, statfsSync } from "node:fs";
+import { constants, type StatsFs, statfsSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, resolve, sep } from "node:path";
 import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
@@ -158,8 +158,7 @@ export class NodeDisk implements Disk {
 
   space(path: string): Promise<DiskSpace> {
     return this.#run("stat", path, "none", async () => {
-      const stats = await fs.statfs(this.#resolve(path));
-      return { freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize };
+      return spaceOf(await fs.statfs(this.#resolve(path)));
     });
   }
 
@@ -251,4 +250,16 @@ async function makeOne(place: string): Promise<void> {
 function byCodeUnit(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
+}
+
+/**
+ * Blocks count in `frsize`, see statvfs(3). `bsize` is the best length of a write, which on virtiofs is 256 times as much.
+ * Older releases of Node.js report only `bsize`.
+ */
+export function spaceOf(
+  stats: Pick<StatsFs, "bavail" | "blocks" | "bsize"> & { readonly frsize?: number },
+): DiskSpace {
+  const { bavail, blocks, bsize, frsize = 0 } = stats;
+  const blockBytes = frsize > 0 ? frsize : bsize;
+  return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes };
 }

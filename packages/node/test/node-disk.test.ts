@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, stat, writeFile } from "node:fs/pr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { NodeDisk } from "../src/node-disk.ts";
+import { NodeDisk, spaceOf } from "../src/node-disk.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 async function tempDisk(): Promise<{ disk: NodeDisk; folder: string }> {
@@ -167,3 +167,13 @@ test.skipIf(process.getuid?.() !== 0)(
     });
   },
 );
+
+test("free space counts in fragments where the system reports their size, and else in blocks", () => {
+  const virtiofs = { bavail: 10, blocks: 100, bsize: 1 << 20 };
+
+  expect(spaceOf({ ...virtiofs, frsize: 4096 })).toEqual({
+    freeBytes: 40_960,
+    totalBytes: 409_600,
+  });
+  expect(spaceOf(virtiofs)).toEqual({ freeBytes: 10 << 20, totalBytes: 100 << 20 });
+});
