@@ -311,7 +311,7 @@ export class AppendBuffer extends ManyFields {
   }
 
   #assertPositions(needed: number): void {
-    if (this.#lsn + needed > Number.MAX_SAFE_INTEGER - this.#geometry.segmentBytes) {
+    if (this.#lsn + needed > Number.MAX_SAFE_INTEGER - this.#geometry.bytesAt(this.#lsn + needed)) {
       throw positionsUsedUp(this.#lsn);
     }
   }
@@ -338,7 +338,7 @@ export class AppendBuffer extends ManyFields {
     this.#place(length, start);
     this.#header.flags |= WHOLE_RECORD;
     blocks.add(this.#view, this.#fill, { header: this.#header, content, key });
-    this.#onKeyUsed(this.#segmentEnd - this.#geometry.segmentBytes, key.id);
+    this.#onKeyUsed(this.#geometry.baseBefore(this.#segmentEnd), key.id);
     this.#fill += total;
     this.#lastStart = start;
     this.#lsn = start + total;
@@ -390,7 +390,7 @@ export class AppendBuffer extends ManyFields {
       this.#place(sealBytes + count, start);
       header.flags = first | last | flags;
       if (key !== undefined) {
-        this.#onKeyUsed(this.#segmentEnd - this.#geometry.segmentBytes, key.id);
+        this.#onKeyUsed(this.#geometry.baseBefore(this.#segmentEnd), key.id);
       }
       fill(offset, done, done + count);
       this.#fill = to + count;
@@ -413,14 +413,14 @@ export class AppendBuffer extends ManyFields {
       this.#fill += rest;
     }
     encodeSegmentHeader(this.#bytes, this.#fill, {
-      segmentBytes: this.#geometry.segmentBytes,
+      segmentBytes: this.#geometry.bytesAt(base),
       logId: this.#identity.logId,
       base,
       previousLsn: this.#lsn,
       epoch: this.#header.epoch,
     });
     this.#fill += SEGMENT_HEADER_BYTES;
-    this.#segmentEnd = base + this.#geometry.segmentBytes;
+    this.#segmentEnd = this.#geometry.endOf(base);
   }
 
   /** Makes the buffer at least `bytes` long. */

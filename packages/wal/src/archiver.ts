@@ -116,7 +116,7 @@ export class Archiver {
     const { environment, segments, archive } = this.#parts;
     while (!this.#isHeld && !this.#isClosed && this.#archivedTo < this.#fullTo) {
       const base = this.#archivedTo;
-      const end = base + segments.geometry.segmentBytes;
+      const end = segments.geometry.endOf(base);
       try {
         const lastLsn = await segments.previousLsnOf(end);
         await archive.seal({ base, end, path: segments.pathOf(base), lastLsn });

@@ -40,10 +40,13 @@ import {
   segmentName,
 } from "./segment-format.ts";
 import { damaged, isNoSpace, unsupported } from "./wal-error.ts";
+import { SEGMENT_BYTES_MIN } from "./wal-options.ts";
 
 /** A file that holds, or will hold, a segment. */
 export interface FoundSegment {
   readonly base: number;
+  /** The length of the file. */
+  readonly bytes: number;
   readonly path: string;
   readonly file: File;
   /** `undefined`: it has not begun. */
@@ -87,10 +90,7 @@ export async function findSegments(
       candidates.push(await identify({ file, path, nameBase: nameBase ?? -1 }));
     }
     const found = arrange(candidates, directory);
-    if (found !== undefined) {
-      await checkLengths(found.segments);
-      if (found.strays.length > 0) environment.hooks.probe("wal.stray-files");
-    }
+    if (found !== undefined && found.strays.length > 0) environment.hooks.probe("wal.stray-files");
     await closeOthers(candidates, found);
     return found;
   } catch (error) {
@@ -114,7 +114,7 @@ async function identify({ file, path, nameBase }: Opened): Promise<Candidate> {
     if (header !== undefined && header.version !== FORMAT_VERSION) {
       throw unsupported(path, header.version);
     }
-    return { path, file, ...classify(bytes, header, nameBase) };
+    return { path, file, bytes: await file.size(), ...classify(bytes, header, nameBase) };
   } catch (error) {
     await file.close();
     throw error;
@@ -151,17 +151,18 @@ function arrange(candidates: readonly Candidate[], directory: string): FoundSegm
   const head = segments[0];
   if (head === undefined) return undefined;
   if (head.header === undefined) throw headDamaged(head.path);
-  const { segmentBytes, logId } = head.header;
+  const { logId } = head.header;
   for (const { header, path } of segments) {
     if (header !== undefined && !isSameLog(header.logId, logId)) {
       throw damaged(`${path} belongs to another log`, { path, offset: 16 });
     }
   }
-  const gap = segments.findIndex(({ base }, at) => base !== head.base + at * segmentBytes);
+  const gap = segments.findIndex(({ base }, at) => at > 0 && base !== endOf(segments[at - 1]!));
+  checkLengths(gap < 0 ? segments : segments.slice(0, gap));
   if (gap < 0) return { segments, strays };
-  const behind = segments.slice(gap);
-  const expected = head.base + gap * segmentBytes;
-  const missing = (behind[0]!.base - expected) / segmentBytes;
+  const [before, behind] = [segments[gap - 1]!, segments.slice(gap)];
+  const expected = endOf(before);
+  const missing = (behind[0]!.base - expected) / Math.max(before.bytes, behind[0]!.bytes);
   if (behind.some(({ header }) => header !== undefined) || missing > strays.length) {
     throw segmentMissing(pathIn(directory, segmentName(expected)), expected, behind[0]!);
   }
@@ -200,10 +201,15 @@ function newerOf(one: Candidate, other: Candidate): Candidate {
   return one.header.epoch > other.header.epoch ? one : other;
 }
 
-async function checkLengths(segments: readonly FoundSegment[]): Promise<void> {
-  const expected = segments[0]!.header!.segmentBytes;
-  for (const { file, path } of segments) {
-    const found = await file.size();
+function endOf({ base, bytes }: FoundSegment): number {
+  return base + bytes;
+}
+
+/** A segment that has begun names its length. A spare may have any that a segment can have. */
+function checkLengths(segments: readonly FoundSegment[]): void {
+  for (const [at, { header, path, bytes: found }] of segments.entries()) {
+    const isPossible = found > 0 && found % SEGMENT_BYTES_MIN === 0;
+    const expected = header?.segmentBytes ?? (isPossible ? found : segments[at - 1]!.bytes);
     if (found === expected) continue;
     const details = { path, offset: found, expected, found };
     throw damaged(`${path} is ${found} bytes long instead of ${expected}`, details);

@@ -213,9 +213,8 @@ export class GroupCommit extends ManyFields {
   async #writeGroup(group: Group, mayBlock: boolean): Promise<void> {
     try {
       if (group.unfilled !== undefined) await this.#fill(group.unfilled);
-      const lastBase = this.#segments.geometry.baseBefore(group.lsn);
       // Without a need to wait the write begins in this very call.
-      if (this.#segments.lastBase < lastBase) await this.#segments.prepareThrough(lastBase);
+      if (this.#segments.preparedEnd < group.lsn) await this.#segments.prepareTo(group.lsn);
       this.#pace.noteStart();
       if (this.#attemptedLsn < group.lsn) this.#attemptedLsn = group.lsn;
       await this.#segments.write(group.start, group.bytes.subarray(0, group.length), mayBlock);
@@ -272,8 +271,8 @@ export class GroupCommit extends ManyFields {
     const { geometry, lastBase } = this.#segments;
     const next = geometry.endAfter(lsn);
     if (lastBase >= next || this.#preparing !== undefined) return;
-    if (next - lsn > geometry.segmentBytes / 2) return;
-    const prepared = this.#segments.prepareThrough(next);
+    if (next - lsn > geometry.bytesAt(lsn - 1) / 2) return;
+    const prepared = this.#segments.prepareTo(next + 1);
     this.#preparing = prepared
       .catch((error: unknown) => {
         // Without space the group that needs the segment will say so; here nobody asked.

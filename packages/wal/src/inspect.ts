@@ -101,7 +101,7 @@ async function* dumpSegments(
 }
 
 function describeSegment(segments: SegmentSet, base: number): string {
-  return `${segments.pathOf(base)}  base ${base}  ${segments.geometry.segmentBytes} bytes`;
+  return `${segments.pathOf(base)}  base ${base}  ${segments.geometry.bytesAt(base)} bytes`;
 }
 
 function describeFragment(

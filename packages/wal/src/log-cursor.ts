@@ -199,7 +199,7 @@ export class LogCursor extends ManyFields {
       const entered = this.#enter(base);
       if (entered !== undefined) return entered;
     }
-    const rest = base + this.#geometry.segmentBytes - start;
+    const rest = this.#geometry.endOf(base) - start;
     if (!this.#has(start, FRAGMENT_HEADER_BYTES)) return this.#want(start, FRAGMENT_HEADER_BYTES);
     const header = this.#header;
     const fault = readFragmentHeader(this.#view, start - this.#chunkStart, rest, header);
@@ -224,7 +224,7 @@ export class LogCursor extends ManyFields {
   async fill(): Promise<void> {
     const start = this.#chunkStart;
     const base = this.#geometry.baseOf(start);
-    const rest = base + this.#geometry.segmentBytes - start;
+    const rest = this.#geometry.endOf(base) - start;
     const bytes = Math.min(rest, Math.max(this.#chunkBytes, this.#wanted));
     if (this.#chunk.length < bytes) {
       this.#chunk = new Uint8Array(bytes);

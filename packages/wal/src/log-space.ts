@@ -18,6 +18,7 @@ export interface LogSpaceParts {
   readonly segments: SegmentSet;
   readonly commit: GroupCommit;
   readonly reserveBytes: number;
+  readonly smallestReserveBytes: number;
   /** Bytes of a record's seal. */
   readonly sealBytes: number;
   readonly endLsn: () => number;
@@ -36,7 +37,7 @@ export interface LogSpaceParts {
  */
 export class LogSpace {
   readonly #parts: LogSpaceParts;
-  #attempt: { readonly base: number; readonly done: Promise<void> } | undefined;
+  #attempt: { readonly end: number; readonly done: Promise<void> } | undefined;
   /** Whether the last attempt met a full disk: the next one looks before it writes zeros. */
   #wasFull = false;
 
@@ -48,7 +49,7 @@ export class LogSpace {
   /** Bytes that can be appended before another segment is needed, reserve included. */
   get preparedBytes(): number {
     const { segments, endLsn } = this.#parts;
-    return Math.max(0, segments.lastBase + segments.geometry.segmentBytes - endLsn());
+    return Math.max(0, segments.preparedEnd - endLsn());
   }
 
   /** Bytes of each record's seal. */
@@ -58,20 +59,26 @@ export class LogSpace {
 
   /** See `Wal.ensureSpace`. */
   ensure(bytes: number, { urgent = false }: SpaceRequest): Promise<void> | undefined {
-    const base = this.#baseFor(bytes, urgent);
-    return base <= this.#parts.segments.lastBase ? undefined : this.#prepareThrough(base);
+    const end = this.#endFor(bytes, urgent);
+    return end <= this.#parts.segments.preparedEnd ? undefined : this.#prepareTo(end);
+  }
+
+  /** As `ensure`, for records up to a position. */
+  async ensureTo(position: number): Promise<void> {
+    await this.#prepareTo(this.#withReserve(position));
   }
 
   /** See `Wal.missingBytes`. */
   missing(bytes: number, { urgent = false }: SpaceRequest): number {
-    return Math.max(0, this.#baseFor(bytes, urgent) - this.#parts.segments.lastBase);
+    const { geometry, preparedEnd } = this.#parts.segments;
+    return Math.max(0, geometry.endAfter(this.#endFor(bytes, urgent)) - preparedEnd);
   }
 
   /** See `Wal.dropSpares`. */
   async dropSpares(keptBytes: number): Promise<void> {
     const { segments, commit } = this.#parts;
     try {
-      await segments.dropBehind(() => this.#baseFor(keptBytes, false));
+      await segments.dropBehind(() => this.#endFor(keptBytes, false));
     } catch (error) {
       throw failureOf(commit, error);
     }
@@ -87,19 +94,25 @@ export class LogSpace {
     }
   }
 
-  /** The last segment that there must be. */
-  #baseFor(bytes: number, isUrgent: boolean): number {
-    const { segments, reserveBytes, sealBytes, endLsn } = this.#parts;
-    const { geometry } = segments;
-    const needed = geometry.bytesFor(bytes, sealBytes) + (isUrgent ? 0 : reserveBytes);
-    return geometry.baseBefore(endLsn() + needed);
+  /** Up to where there must be segments. */
+  #endFor(bytes: number, isUrgent: boolean): number {
+    const { segments, sealBytes, endLsn } = this.#parts;
+    const end = endLsn() + segments.geometry.bytesFor(bytes, sealBytes);
+    return isUrgent ? end : this.#withReserve(end);
+  }
+
+  #withReserve(end: number): number {
+    const { segments, reserveBytes, smallestReserveBytes } = this.#parts;
+    return (
+      end + Math.min(reserveBytes, Math.max(smallestReserveBytes, segments.geometry.bytesAt(end)))
+    );
   }
 
   /** One attempt at a time: callers that ask for as much, or less, share it. */
-  #prepareThrough(base: number): Promise<void> {
-    if (this.#attempt !== undefined && this.#attempt.base >= base) return this.#attempt.done;
+  #prepareTo(end: number): Promise<void> {
+    if (this.#attempt !== undefined && this.#attempt.end >= end) return this.#attempt.done;
     const before = this.#attempt?.done.catch(() => undefined);
-    const attempt = { base, done: this.#prepareAfter(before, base) };
+    const attempt = { end, done: this.#prepareAfter(before, end) };
     this.#attempt = attempt;
     const forget = (): void => {
       if (this.#attempt === attempt) this.#attempt = undefined;
@@ -108,13 +121,13 @@ export class LogSpace {
     return attempt.done;
   }
 
-  async #prepareAfter(before: Promise<void> | undefined, base: number): Promise<void> {
+  async #prepareAfter(before: Promise<void> | undefined, end: number): Promise<void> {
     await before;
     const { segments, commit } = this.#parts;
     if (commit.failure !== undefined) throw commit.failure;
     if (this.#wasFull && !(await this.#hasSpace())) throw diskFull(undefined, "none");
     try {
-      await segments.prepareThrough(base);
+      await segments.prepareTo(end);
       this.#wasFull = false;
     } catch (error) {
       if (isNoSpace(error)) this.#wasFull = true;
@@ -127,7 +140,7 @@ export class LogSpace {
     const { environment, segments } = this.#parts;
     try {
       const { freeBytes } = await environment.disk.space(segments.directory);
-      return freeBytes >= segments.geometry.segmentBytes;
+      return freeBytes >= segments.geometry.bytesAt(segments.preparedEnd);
     } catch {
       return true; // not known: try
     }

@@ -43,7 +43,13 @@ export async function openLog(
   options: ResolvedWalOptions,
 ): Promise<OpenLog> {
   const existing = await SegmentSet.open(environment, options.path, false);
-  const segments = existing ?? (await SegmentSet.create(environment, options.path, options));
+  const {
+    path,
+    startPosition,
+    smallestSegmentBytes: segmentBytes = options.segmentBytes,
+  } = options;
+  const segments =
+    existing ?? (await SegmentSet.create(environment, path, { startPosition, segmentBytes }));
   try {
     if (existing !== undefined) await removeLeftovers(environment, segments);
     await finishRepair(environment, segments);
@@ -137,7 +143,7 @@ async function readRange(segments: SegmentSet, from: number, to: number): Promis
   const bytes = new Uint8Array(to - from);
   for (let position = from; position < to;) {
     const base = geometry.baseOf(position);
-    const end = Math.min(to, base + geometry.segmentBytes);
+    const end = Math.min(to, geometry.endOf(base));
     await segments.read(base, bytes.subarray(position - from, end - from), position - base);
     position = end;
   }

@@ -182,7 +182,7 @@ function fragmentIn(group: Group, lsn: number, geometry: Geometry): Fragment {
   const header = emptyHeader();
   const start = geometry.startAfter(lsn);
   const offset = start - group.start;
-  const rest = geometry.baseOf(start) + geometry.segmentBytes - start;
+  const rest = geometry.endOf(start) - start;
   assert(offset >= 0 && offset + FRAGMENT_HEADER_BYTES <= group.length, "a record is there");
   const fault = readFragmentHeader(view, offset, rest, header);
   assert(fault === undefined, "a record begins at this position");

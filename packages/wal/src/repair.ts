@@ -141,9 +141,8 @@ async function removeAfter(segments: SegmentSet, lsn: number): Promise<void> {
   const base = segments.geometry.baseBefore(lsn);
   const file: File = segments.fileOf(base);
   const from = Math.max(SEGMENT_HEADER_BYTES, lsn - base);
-  if (from < segments.geometry.segmentBytes) {
-    await file.allocate(from, segments.geometry.segmentBytes);
-  }
+  const to = segments.geometry.bytesAt(base);
+  if (from < to) await file.allocate(from, to);
   await segments.dropAfter(base);
 }
 
@@ -162,7 +161,7 @@ async function removeAfter(segments: SegmentSet, lsn: number): Promise<void> {
 export function repairCapacity({ lastBase, geometry }: SegmentSet, endLsn: number): number {
   // A copy of a header must not stand where a segment has its own.
   const used = Math.max(endLsn - lastBase, SEGMENT_HEADER_BYTES);
-  return geometry.segmentBytes - used - REPAIR_HEADER_BYTES;
+  return geometry.bytesAt(lastBase) - used - REPAIR_HEADER_BYTES;
 }
 
 /** Makes the intent durable in the log itself: its content is no longer than `repairCapacity` says. */
@@ -172,13 +171,13 @@ export async function writeRepairInLog(segments: SegmentSet, repair: Repair): Pr
   const turned = new Uint8Array(bytes.length);
   turned.set(bytes.subarray(REPAIR_HEADER_BYTES));
   turned.set(bytes.subarray(0, REPAIR_HEADER_BYTES), bytes.length - REPAIR_HEADER_BYTES);
-  await segments.fileOf(lastBase).writeDurableAt(turned, geometry.segmentBytes - bytes.length);
+  await segments.fileOf(lastBase).writeDurableAt(turned, geometry.bytesAt(lastBase) - bytes.length);
 }
 
 /** The intent in the log itself, if there is one that was not carried out. */
 async function readRepairInLog(segments: SegmentSet): Promise<Repair | undefined> {
   const { lastBase, geometry, identity } = segments;
-  const end = geometry.segmentBytes;
+  const end = geometry.bytesAt(lastBase);
   const header = new Uint8Array(REPAIR_HEADER_BYTES);
   await segments.read(lastBase, header, end - REPAIR_HEADER_BYTES);
   const length = lengthOfRepair(header);
@@ -192,7 +191,7 @@ async function readRepairInLog(segments: SegmentSet): Promise<Repair | undefined
 
 /** Says, durably, that the intent in the log itself was carried out. */
 async function markRepairInLog(segments: SegmentSet): Promise<void> {
-  const header = segments.geometry.segmentBytes - REPAIR_HEADER_BYTES;
+  const header = segments.geometry.bytesAt(segments.lastBase) - REPAIR_HEADER_BYTES;
   await segments.fileOf(segments.lastBase).writeDurableAt(MARK, header + REPAIR_MARK_OFFSET);
 }
 

@@ -4,7 +4,7 @@
  *   offset  size  field          integers are little-endian
  *        0     8  magic          "KVS-WAL\n"
  *        8     4  version        1
- *       12     4  segmentBytes   length of this file, and of every other segment of this log
+ *       12     4  segmentBytes   length of this file
  *       16     8  logId          random, chosen when the log was made
  *       24     8  base           position of this header's first byte
  *       32     8  previousLsn    end of the fragment before this segment

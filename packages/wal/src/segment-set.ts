@@ -54,6 +54,8 @@ export class SegmentSet {
   /** In order of their bases. */
   readonly #segments: FoundSegment[];
   readonly #isReadOnly: boolean;
+  /** How long a `segment.new` may be that a failed attempt has left. */
+  #leftoverBytes = 0;
 
   private constructor(
     environment: Environment,
@@ -69,6 +71,7 @@ export class SegmentSet {
     this.#isReadOnly = isReadOnly;
     this.identity = toIdentity(header.logId);
     this.geometry = new Geometry(header.base, header.segmentBytes);
+    this.geometry.plan(found.map(({ base, bytes }) => ({ base, segmentBytes: bytes })));
   }
 
   /**
@@ -125,7 +128,8 @@ export class SegmentSet {
       throw error;
     }
     const header = decodeSegmentHeader(bytes)!;
-    const first = { base, path: pathIn(directory, segmentName(base)), file, header };
+    const path = pathIn(directory, segmentName(base));
+    const first = { base, bytes: segmentBytes, path, file, header };
     return new SegmentSet(environment, directory, [first], false);
   }
 
@@ -137,6 +141,12 @@ export class SegmentSet {
   /** Base of the last segment, spare ones included. */
   get lastBase(): number {
     return this.#segments.at(-1)!.base;
+  }
+
+  /** Where the last segment ends. */
+  get preparedEnd(): number {
+    const { base, bytes } = this.#segments.at(-1)!;
+    return base + bytes;
   }
 
   get count(): number {
@@ -188,7 +198,7 @@ export class SegmentSet {
     for (let done = 0; done < bytes.length;) {
       const base = this.geometry.baseOf(position + done);
       const offset = position + done - base;
-      const part = bytes.subarray(done, done + this.#step - offset);
+      const part = bytes.subarray(done, done + this.geometry.bytesAt(base) - offset);
       await this.fileOf(base).writeDurableAt(part, offset, mayBlock);
       done += part.length;
     }
@@ -207,12 +217,12 @@ export class SegmentSet {
   }
 
   /**
-   * Makes sure that there is a segment at `base` and at every one before.
+   * Makes sure that there are segments for all positions before `end`.
    *
    * @throws {KvsError} `DISK_FULL`, `DISK_TOO_MANY_FILES`: nothing changed. Others are final.
    */
-  async prepareThrough(base: number): Promise<void> {
-    while (this.lastBase < base) await this.#changes.run(() => this.#prepareNext(base));
+  async prepareTo(end: number): Promise<void> {
+    while (this.preparedEnd < end) await this.#changes.run(() => this.#prepareNext(end));
   }
 
   /**
@@ -230,17 +240,23 @@ export class SegmentSet {
 
   /** Removes every segment behind `base`, the last one first. */
   dropAfter(base: number): Promise<void> {
-    return this.dropBehind(() => base);
+    return this.dropBehind(() => base + 1);
   }
 
   /**
-   * As `dropAfter`, where the log goes on meanwhile: `base` is asked before each one.
+   * Removes the segments that begin at `end` or later. The log may go on meanwhile: `end` is asked before each one.
    *
    * @throws {KvsError} `DISK_FULL`: what is left of them stays. Others are final.
    */
-  async dropBehind(base: () => number): Promise<void> {
-    await this.#changes.run(async () => {
-      while (this.lastBase > base()) await this.#dropLast();
+  dropBehind(end: () => number): Promise<void> {
+    return this.changeAfter(end, () => undefined);
+  }
+
+  /** As `dropBehind`, and then calls `change` while no segment is being made: it may plan other lengths. */
+  changeAfter<T>(end: () => number, change: () => T): Promise<T> {
+    return this.#changes.run(async () => {
+      while (this.lastBase >= end()) await this.#dropLast();
+      return change();
     });
   }
 
@@ -251,25 +267,32 @@ export class SegmentSet {
     });
   }
 
-  get #step(): number {
-    return this.geometry.segmentBytes;
-  }
-
   #indexOf(base: number): number {
-    assert(this.has(base) && this.geometry.isBase(base), "a segment of this log is there");
-    return (base - this.headBase) / this.#step;
+    const segments = this.#segments;
+    let low = 0;
+    for (let high = segments.length - 1; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (segments[middle]!.base < base) low = middle + 1;
+      else high = middle;
+    }
+    assert(segments[low]!.base === base, "a segment of this log is there");
+    return low;
   }
 
-  async #prepareNext(upTo: number): Promise<void> {
-    const base = this.lastBase + this.#step;
-    if (base > upTo) return; // someone else made it while we waited
+  async #prepareNext(end: number): Promise<void> {
+    const base = this.preparedEnd;
+    const bytes = this.geometry.bytesAt(base);
+    if (base >= end) return; // someone else made it while we waited
     assert(!this.#isReadOnly, "a log opened for reading makes no segments");
     const { disk } = this.#environment;
     const newPath = pathIn(this.directory, NEW_SEGMENT_NAME);
     const file = await disk.open(newPath, { create: true });
     try {
-      await file.allocate(0, this.#step);
+      if (this.#leftoverBytes > bytes) await file.truncate(0);
+      this.#leftoverBytes = bytes;
+      await file.allocate(0, bytes);
       await disk.rename(newPath, this.pathOf(base));
+      this.#leftoverBytes = 0;
     } catch (error) {
       await file.close();
       // Give the space back: it may be all there was. What is left is overwritten by the next try.
@@ -277,27 +300,29 @@ export class SegmentSet {
       throw error;
     }
     await disk.syncDirectory(this.directory);
-    this.#segments.push({ base, path: this.pathOf(base), file, header: undefined });
+    this.#segments.push({ base, bytes, path: this.pathOf(base), file, header: undefined });
   }
 
   async #dropHead(tailBase: number, sparesMax: number): Promise<void> {
     const { disk } = this.#environment;
-    const spares = (this.lastBase - tailBase) / this.#step;
+    const spares =
+      this.#segments.length - 1 - this.#segments.findLastIndex((each) => each.base <= tailBase);
     // Readers are refused from here on; a failure below closes the log anyway.
     const dropped = this.#segments.shift()!;
-    const { path } = dropped;
-    const base = this.lastBase + this.#step;
+    const { path, bytes } = dropped;
+    const base = this.preparedEnd;
+    const isReused = spares < sparesMax && bytes === this.geometry.bytesAt(base);
     try {
       await this.#mark(dropped);
-      if (spares < sparesMax) await disk.rename(path, this.pathOf(base));
+      if (isReused) await disk.rename(path, this.pathOf(base));
     } catch (error) {
       if (isKvsError(error, "DISK_FULL")) this.#segments.unshift(dropped);
       throw error;
     }
-    if (spares < sparesMax) {
+    if (isReused) {
       await disk.syncDirectory(this.directory);
       const { file } = dropped;
-      this.#segments.push({ base, path: this.pathOf(base), file, header: undefined });
+      this.#segments.push({ base, bytes, path: this.pathOf(base), file, header: undefined });
     } else {
       await disk.unlink(path);
       await disk.syncDirectory(this.directory);

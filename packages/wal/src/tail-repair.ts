@@ -138,9 +138,9 @@ interface WalkStart {
  */
 async function findWalkStart(source: TailSource, knownRecord = -1): Promise<WalkStart> {
   const { geometry, headBase } = source;
-  for (let base = source.lastBegunBase(); ; base -= geometry.segmentBytes) {
+  for (let base = source.lastBegunBase(); ; base = geometry.baseBefore(base)) {
     const from = base + SEGMENT_HEADER_BYTES;
-    const isKnownHere = knownRecord > from && knownRecord < base + geometry.segmentBytes;
+    const isKnownHere = knownRecord > from && knownRecord < geometry.endOf(base);
     // A walk from the middle of a segment does not look at its header.
     const isEntered = isKnownHere && (await isFragment({ source, from, mayBeginInside: true }));
     if (isEntered && (await isFragment({ source, from: knownRecord }))) {
@@ -187,7 +187,9 @@ class Lookahead {
     this.#source = source;
     this.#end = end;
     this.#epoch = epoch;
-    this.#chunk = new Uint8Array(Math.min(CHUNK_BYTES, source.geometry.segmentBytes));
+    const { geometry, lastBase } = source;
+    const longestBytes = Math.max(geometry.bytesAt(end), geometry.bytesAt(lastBase));
+    this.#chunk = new Uint8Array(Math.min(CHUNK_BYTES, longestBytes));
     this.#view = new DataView(this.#chunk.buffer);
   }
 
@@ -195,7 +197,7 @@ class Lookahead {
   async run(): Promise<number | undefined> {
     const { geometry, lastBase } = this.#source;
     const start = geometry.startAfter(this.#end);
-    for (let base = geometry.baseOf(start); base <= lastBase; base += geometry.segmentBytes) {
+    for (let base = geometry.baseOf(start); base <= lastBase; base = geometry.endOf(base)) {
       const proof = await this.#searchSegment(base, Math.max(start, base));
       if (proof !== undefined) return proof;
     }
@@ -203,7 +205,7 @@ class Lookahead {
   }
 
   async #searchSegment(base: number, from: number): Promise<number | undefined> {
-    const end = base + this.#source.geometry.segmentBytes;
+    const end = this.#source.geometry.endOf(base);
     let position = from;
     while (end - position >= FRAGMENT_MIN_BYTES) {
       const count = Math.min(this.#chunk.length, end - position);
@@ -260,10 +262,10 @@ class Lookahead {
     position: number,
     chunkStart: number,
   ): Promise<{ readonly proven: number; readonly epoch: number } | undefined> {
-    const { segmentBytes } = this.#source.geometry;
+    const end = this.#source.geometry.endOf(base);
     const offset = position - chunkStart;
     const header = this.#header;
-    const fault = readFragmentHeader(this.#view, offset, base + segmentBytes - position, header);
+    const fault = readFragmentHeader(this.#view, offset, end - position, header);
     if (fault !== undefined || !this.#isInPlace(header, base, position)) return undefined;
     const expected = storedChecksum(this.#view, offset);
     if ((await this.#checksum(base, position, header.length)) !== expected) return undefined;

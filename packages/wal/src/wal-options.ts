@@ -44,9 +44,14 @@ export interface WalOptions {
   readonly path: string;
   /**
    * Length of each segment's file: a multiple of 512 from `SEGMENT_BYTES_MIN` to
-   * `SEGMENT_BYTES_MAX`. Chosen when the log is made; an existing log keeps its own. Default 64 MiB.
+   * `SEGMENT_BYTES_MAX`. An existing log keeps its own, unless `smallestSegmentBytes` is given. Default 64 MiB.
    */
   readonly segmentBytes?: number;
+  /**
+   * Lets the length of segments follow the use of the log, between this and `segmentBytes`. A new log begins with this
+   * length, also a multiple of 512. Default: all segments have one length.
+   */
+  readonly smallestSegmentBytes?: number;
   /** Longest payload `append` takes, up to `RECORD_BYTES_MAX`. Default 65 MiB. */
   readonly maxRecordBytes?: number;
   /** Where a new log begins: for tests of large positions. Default 0. */
@@ -92,6 +97,8 @@ export interface WalOptions {
    * segment where segments are smaller.
    */
   readonly reserveBytes?: number;
+  /** Lets the reserve follow the length of segments, between this and `reserveBytes`. Default: `reserveBytes`. */
+  readonly smallestReserveBytes?: number;
   /** Gets every segment that is full; none is dropped before it was taken. Default: none does. */
   readonly archive?: WalArchive;
   /** Compresses records that become shorter by it. Default: none; what is compressed can be read. */
@@ -101,12 +108,14 @@ export interface WalOptions {
 export interface ResolvedWalOptions {
   readonly path: string;
   readonly segmentBytes: number;
+  readonly smallestSegmentBytes: number | undefined;
   readonly maxRecordBytes: number;
   readonly startPosition: number;
   readonly readFrom: number | undefined;
   readonly knownRecord: number | undefined;
   readonly spareSegments: number;
   readonly reserveBytes: number;
+  readonly smallestReserveBytes: number;
   readonly archive: WalArchive | undefined;
   readonly keys: DataKeys | undefined;
   readonly sealBlockBytes: number;
@@ -132,7 +141,13 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   assertWithin("knownRecord", knownRecord ?? 0, 0, Number.MAX_SAFE_INTEGER);
   assertWithin("spareSegments", spareSegments, 0, SPARE_SEGMENTS_MAX);
   assertWithin("reserveBytes", reserveBytes, 0, RESERVE_BYTES_MAX);
+  const { smallestSegmentBytes, smallestReserveBytes = reserveBytes } = options;
+  const smallestBytes = smallestSegmentBytes ?? segmentBytes;
+  assert(smallestBytes % 512 === 0, "smallestSegmentBytes is a multiple of 512");
+  assertWithin("smallestSegmentBytes", smallestBytes, SEGMENT_BYTES_MIN, segmentBytes);
   const sizes = {
+    smallestSegmentBytes,
+    smallestReserveBytes,
     reserveBytes,
     segmentBytes,
     maxRecordBytes,

@@ -5,7 +5,7 @@ import { HeadTruncation, Retentions, type WalRetention, cutTail } from "./trunca
 import { FragmentSealer } from "./fragment-seal.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { KeyUsage } from "./key-usage.ts";
-import { LogSpace, type SpaceRequest } from "./log-space.ts";
+import { LogSpace, type SpaceRequest, failureOf } from "./log-space.ts";
 import { type Lsn, toLsn } from "./geometry.ts";
 import { type OpenLog, openLog } from "./open-log.ts";
 import { RecordCompressor } from "./record-compression.ts";
@@ -13,6 +13,7 @@ import { FRAGMENT_HEADER_BYTES, SEAL_BYTES } from "./record-format.ts";
 import { RecordLookup } from "./record-lookup.ts";
 import { RecordOpener } from "./record-opener.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
+import { SegmentGrowth } from "./segment-growth.ts";
 import { type SegmentSet } from "./segment-set.ts";
 import { closed, recordTooLarge } from "./wal-error.ts";
 import { type ResolvedWalOptions, type WalOptions, resolveWalOptions } from "./wal-options.ts";
@@ -309,7 +310,9 @@ export class Wal implements AsyncDisposable {
     this.#assertOpen();
     assert(position <= this.durableLsn, "only what is durable can be dropped");
     void this.#parts.archiver?.start(); // what it takes later is dropped then
+    const restarting = this.#parts.growth.restart();
     await this.#parts.truncation.dropBefore(position, spareSegments);
+    await restarting;
   }
 
   /**
@@ -319,6 +322,62 @@ export class Wal implements AsyncDisposable {
   dropSpares(keptBytes: number = 0): Promise<void> {
     this.#assertOpen();
     return this.#parts.space.dropSpares(keptBytes);
+  }
+
+  /**
+   * Says which length of segments suits the owner's data: the longest that is at most `bytes`. The log grows to it at its
+   * next truncation, and `shortenSegments` returns to it. Has an effect only with `WalOptions.smallestSegmentBytes`.
+   */
+  preferSegments(bytes: number): void {
+    this.#parts.growth.prefer(bytes);
+  }
+
+  /** Whether the log is written to a longer segment than is preferred, and nobody holds that length. */
+  get canShortenSegments(): boolean {
+    return this.#parts.growth.canShorten;
+  }
+
+  /**
+   * Goes on in segments of the preferred length, so that a truncation can drop the long ones. Others may append meanwhile.
+   *
+   * @param pad Appends a record of about so many bytes that means nothing, and returns true; or gives up.
+   * @throws {KvsError} as `sync` and `truncateBefore`.
+   *
+   * Cost: writes the rest of the current segment.
+   */
+  async shortenSegments(pad: (bytes: number) => boolean): Promise<void> {
+    this.#assertOpen();
+    const { growth, space } = this.#parts;
+    if (!growth.canShorten) return;
+    const end = await growth.planShorter().catch(this.#rethrow);
+    // On a full disk the padding would otherwise use up the last room, without which no log can be dropped.
+    await space.ensureTo(end + PADDING_BYTES_MIN);
+    while (this.endLsn <= end && growth.canShorten) {
+      const bytes = Math.min(PADDING_BYTES_MAX, Math.max(PADDING_BYTES_MIN, end - this.endLsn));
+      if (!pad(bytes)) return;
+      await this.sync();
+    }
+  }
+
+  /**
+   * Gives all new segments the length of the one that is being written, until the returned function is called. Spare
+   * segments of another length are removed.
+   *
+   * @throws {KvsError} as `truncateBefore`.
+   */
+  holdSegmentLength(): Promise<() => void> {
+    this.#assertOpen();
+    return this.#parts.growth.hold().catch(this.#rethrow);
+  }
+
+  /** From this position to the end of the log, all segments have one length. At least `headPosition`. */
+  get sameLengthFrom(): number {
+    return Math.max(this.headPosition, this.#segments.geometry.stepBefore(this.endLsn - 1));
+  }
+
+  /** Where the segment that holds the byte at `position` ends. */
+  segmentEndOf(position: number): number {
+    return this.#segments.geometry.endOf(position);
   }
 
   /** The file of the segment that begins at `base`: it can be copied while it is claimed. */
@@ -430,10 +489,18 @@ export class Wal implements AsyncDisposable {
     }
   }
 
+  readonly #rethrow = (error: unknown): never => {
+    throw failureOf(this.#commit, error);
+  };
+
   #assertOpen(): void {
     if (this.#closing !== undefined) throw closed();
   }
 }
+
+/** A record of padding: other records wait behind one of them at most. */
+const PADDING_BYTES_MAX: number = 512 << 10;
+const PADDING_BYTES_MIN = 128;
 
 /** Small groups, for runs that want rare timing to be common. */
 const SMALL_GROUP_BYTES = 512;
@@ -449,6 +516,7 @@ export interface WalParts {
   readonly lookup: RecordLookup;
   readonly keyUsage: KeyUsage;
   readonly space: LogSpace;
+  readonly growth: SegmentGrowth;
   readonly retentions: Retentions;
   readonly archiver: Archiver | undefined;
   readonly truncation: HeadTruncation;
@@ -463,16 +531,20 @@ async function openParts(environment: Environment, options: ResolvedWalOptions):
     const buffer = newBuffer({ environment, options, keyUsage }, log);
     const commit: GroupCommit = new GroupCommit(environment, segments, buffer);
     const base = { environment, options, segments, buffer, commit, keyUsage };
+    const endLsn = (): number => buffer.lsn;
+    const { smallestSegmentBytes: smallestBytes, segmentBytes: largestBytes } = options;
+    const growth = new SegmentGrowth({ segments, endLsn, smallestBytes, largestBytes });
     const space = new LogSpace({
       ...base,
       reserveBytes: options.reserveBytes,
+      smallestReserveBytes: options.smallestReserveBytes,
       sealBytes: options.keys === undefined ? 0 : SEAL_BYTES,
-      endLsn: () => buffer.lsn,
+      endLsn,
     });
     await space.refill();
     const opener = newOpener(base);
     const lookup = new RecordLookup({ ...base, opener });
-    return { ...base, opener, lookup, space, ...newTruncation(base) };
+    return { ...base, opener, lookup, space, growth, ...newTruncation(base) };
   } catch (error) {
     await segments.close();
     throw error;
@@ -538,7 +610,10 @@ function newBuffer(
 
 /** What a log is doing. Counters begin when it is opened. */
 export interface WalStats {
+  /** The length of the segment that is being written. */
   readonly segmentBytes: number;
+  /** The length of all segment files together. */
+  readonly fileBytes: number;
   /** Segment files, spare ones included. */
   readonly segmentCount: number;
   /** Position of the oldest segment's first byte. */
@@ -563,7 +638,8 @@ export interface WalStats {
 function collectWalStats(parts: WalParts): WalStats {
   const { segments, buffer, commit, space, archiver } = parts;
   return {
-    segmentBytes: segments.geometry.segmentBytes,
+    segmentBytes: parts.growth.currentBytes,
+    fileBytes: segments.preparedEnd - segments.headBase,
     segmentCount: segments.count,
     headPosition: segments.headBase,
     endLsn: buffer.lsn,

@@ -57,7 +57,7 @@ export class MemoryLog implements SegmentSource {
       for (let at = 0; at < group.length; at++) {
         const position = group.start + at;
         const base = this.geometry.baseOf(position);
-        const segment = this.segments.get(base) ?? new Uint8Array(this.geometry.segmentBytes);
+        const segment = this.segments.get(base) ?? new Uint8Array(this.geometry.bytesAt(base));
         this.segments.set(base, segment);
         segment[position - base] = group.bytes[at]!;
       }

@@ -107,8 +107,9 @@ export const mutants = [
     id: "wal.skip-directory-sync",
     breaks: "a new segment's name is not made durable",
     file: "packages/wal/src/segment-set.ts",
-    find: "await disk.syncDirectory(this.directory);\n    this.#segments.push({ base, path: this.pathOf(base), file, header: undefined });",
-    replace: "this.#segments.push({ base, path: this.pathOf(base), file, header: undefined });",
+    find: "await disk.syncDirectory(this.directory);\n    this.#segments.push({ base, bytes, path: this.pathOf(base), file, header: undefined });",
+    replace:
+      "this.#segments.push({ base, bytes, path: this.pathOf(base), file, header: undefined });",
     tests: {
       "packages/wal/test/promises.test.ts": "what is acknowledged is durable at that moment",
     },
@@ -146,8 +147,8 @@ export const mutants = [
     id: "wal.drop-reserve",
     breaks: "spare segments go back to the disk with the reserve in them",
     file: "packages/wal/src/log-space.ts",
-    find: "await segments.dropBehind(() => this.#baseFor(keptBytes, false));",
-    replace: "await segments.dropBehind(() => this.#baseFor(keptBytes, true));",
+    find: "await segments.dropBehind(() => this.#endFor(keptBytes, false));",
+    replace: "await segments.dropBehind(() => this.#endFor(keptBytes, true));",
     tests: { "packages/wal/test/log-space.test.ts": "spare segments go back to the disk" },
   },
   {
