@@ -302,3 +302,50 @@ test("a long entry is lent to the log, and is read back between its neighbours",
     expect(compareBytes(payloadAt(batch!, at + 1), payload)).toBe(0);
   }
 });
+
+const GROWING = { smallestSegmentBytes: 512, segmentBytes: 32_768 };
+
+function segmentLengths(storage: SimStorage): Set<number> {
+  return new Set(storage.files().map((path) => storage.readFile(path).length));
+}
+
+test("a log whose segments grew has one length when it is closed, and all its entries", async () => {
+  const storage = newStorage();
+  const store = await openStore(storage, GROWING);
+  const log = await store.group(1, FOUNDERS);
+  for (let index = 1; index <= 300; index += 2)
+    log.write({ ...NOTHING, entries: [commands(index, 2)] });
+  await log.sync();
+  expect(segmentLengths(storage).size).toBe(3);
+
+  await store.close();
+
+  expect(segmentLengths(storage)).toEqual(new Set([32_768]));
+  const again = await openStore(storage);
+  expect((await again.group(1)).image()).toMatchObject({
+    base: { index: 0 },
+    lastIndex: 300,
+    damaged: [],
+  });
+});
+
+test("a log that shrinks keeps its vote and its last entries, in short segments", async () => {
+  const storage = newStorage();
+  const store = await openStore(storage, GROWING);
+  const log = await store.group(1, FOUNDERS);
+  log.write({ ...NOTHING, hardState: VOTED, entries: [commands(1, 300), commands(301, 2, 2)] });
+  const point = { index: 300, term: 1, configuration: log.image().base.configuration };
+  log.write({ ...NOTHING, newBase: { point, keepsSuffix: true } });
+  await log.sync();
+
+  await store.shrink(0);
+
+  expect(store.fileBytes).toBeLessThan(4096);
+  const again = await openStore(storage.worstCase());
+  expect(again.groups()).toEqual([1]);
+  expect((await again.group(1)).image()).toMatchObject({
+    hardState: VOTED,
+    base: point,
+    lastIndex: 302,
+  });
+});

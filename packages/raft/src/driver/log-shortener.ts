@@ -48,6 +48,11 @@ export class LogShortener {
     this.#compact(Math.min(core.appliedIndex, ...others.map(({ matchIndex }) => matchIndex)));
   }
 
+  /** Cuts what the state has, up to `index`, whatever peers lack. */
+  freeUpTo(index: LogIndex): void {
+    this.#compact(index);
+  }
+
   /** A base became durable: what lies before it is not needed any more. */
   async prune(): Promise<void> {
     try {

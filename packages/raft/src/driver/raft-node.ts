@@ -182,9 +182,13 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   /**
    * Cuts the log to what the state here lacks after a crash, and peers lack now: for a disk that is full. A peer that is
    * away may have to be sent a snapshot instead. The space is given back by the log's `prune`, some time later.
+   *
+   * @param upTo Cuts up to this entry at most, also if peers lack it.
    */
-  shortenLog(): void {
-    if (!this.isStopped) this.#working.shortener.free();
+  shortenLog(upTo?: LogIndex): void {
+    if (this.isStopped) return;
+    if (upTo === undefined) this.#working.shortener.free();
+    else this.#working.shortener.freeUpTo(upTo);
   }
 
   /** Why the replica stopped by itself, if it did: an error of disk or state machine, or `RAFT_BROKEN`. */

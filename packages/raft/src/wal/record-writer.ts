@@ -38,6 +38,8 @@ import {
 const RECORD_ENTRIES_BYTES: number = 256 << 10;
 /** A longer entry is lent to the log, which copies it over several turns. Entries never change. */
 const LENT_BYTES: number = 1 << 20;
+/** The highest id. No log that is padded has such a group. */
+const PADDING_GROUP: GroupId = Number.MAX_SAFE_INTEGER;
 
 export class RecordWriter {
   readonly #wal: Wal;
@@ -71,6 +73,15 @@ export class RecordWriter {
   dropped(group: GroupId): void {
     encodeDropped(this.#begin(), group);
     this.#append(RECORD_KINDS.dropped);
+  }
+
+  /** Writes about so many bytes that mean nothing: payloads that no identity announces, which every release skips. */
+  padding(bytes: number): void {
+    const entry = { data: new Uint8Array(bytes), offsets: Uint32Array.of(0, bytes) };
+    const batch = { kind: "command", term: 1, firstIndex: 1, ...entry } as const;
+    encodePayloadsRecord(this.#begin(), PADDING_GROUP, [batch]);
+    this.#append(RECORD_KINDS.payloads);
+    this.#writer.reset();
   }
 
   /** Writes a batch of entries once more: they stand at the end of the log now. */

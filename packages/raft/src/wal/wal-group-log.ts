@@ -38,6 +38,11 @@ export class WalGroupLog implements GroupLog {
     return this.#index.lastIndex;
   }
 
+  /** The last entry that was dropped, as far as that is written. */
+  get baseIndex(): LogIndex {
+    return this.#index.base.index;
+  }
+
   image(): LoadedLog {
     return this.#index.image();
   }

@@ -9,8 +9,14 @@
  * syncs, and only then moves them: a vote that was written meanwhile is not durable yet, and the
  * one before it must not go.
  */
-import { assert, type Environment, Mutex } from "@kvs/env";
-import { type SpaceRequest, Wal, type WalOptions, type WalRetention } from "@kvs/wal";
+import { assert, type Environment, isKvsError, Mutex } from "@kvs/env";
+import {
+  SEGMENT_BYTES_DEFAULT,
+  type SpaceRequest,
+  Wal,
+  type WalOptions,
+  type WalRetention,
+} from "@kvs/wal";
 
 import { type ConfigurationInput, toConfiguration } from "../core/configuration.ts";
 import { type Payloads } from "../core/entry.ts";
@@ -31,6 +37,8 @@ export interface WalLogStoreOptions {
   readonly path: string;
   /** Default: that of `WalOptions`. */
   readonly segmentBytes?: number;
+  /** As in `WalOptions`. */
+  readonly smallestSegmentBytes?: number;
   /** Memory for entries that were read back. Default 16 MiB. */
   readonly readCacheBytes?: number;
   /** Seals all records. Default: they are not sealed. */
@@ -46,6 +54,8 @@ const RESERVE_BYTES: number = 1 << 20;
 const LIVE_FACTOR = 3;
 /** Segments that may be held by little. */
 const SLACK_SEGMENTS = 2;
+/** Entries that are moved are read so many bytes at a time. */
+const MOVE_BYTES: number = 1 << 20;
 
 interface Group {
   readonly index: GroupIndex;
@@ -59,11 +69,15 @@ export class WalLogStore implements AsyncDisposable {
   readonly #cache: PayloadCache;
   readonly #groups: Map<GroupId, Group> = new Map();
   readonly #pruning = new Mutex();
+  /** The length that segments grow to; 0 if they keep theirs. */
+  readonly #grownBytes: number;
   /** Where the log ended when it was pruned last. */
   #prunedAt = 0;
   #isClosed = false;
 
-  private constructor(wal: Wal, readCacheBytes: number) {
+  private constructor(wal: Wal, options: WalLogStoreOptions) {
+    const { readCacheBytes = READ_CACHE_BYTES, segmentBytes = SEGMENT_BYTES_DEFAULT } = options;
+    this.#grownBytes = options.smallestSegmentBytes === undefined ? 0 : segmentBytes;
     this.#wal = wal;
     this.#writer = new RecordWriter(wal);
     this.#cache = new PayloadCache(readCacheBytes);
@@ -76,14 +90,15 @@ export class WalLogStore implements AsyncDisposable {
    *   its group tells in `image().damaged`.
    */
   static async open(environment: Environment, options: WalLogStoreOptions): Promise<WalLogStore> {
-    const { path, segmentBytes, keys } = options;
+    const { path, segmentBytes, smallestSegmentBytes, keys } = options;
     const wal = await Wal.open(environment, {
       path,
       reserveBytes: Math.min(RESERVE_BYTES, segmentBytes ?? RESERVE_BYTES),
       ...(segmentBytes !== undefined && { segmentBytes }),
+      ...(smallestSegmentBytes !== undefined && { smallestSegmentBytes, smallestReserveBytes: 0 }),
       ...(keys !== undefined && { keys }),
     });
-    const store = new WalLogStore(wal, options.readCacheBytes ?? READ_CACHE_BYTES);
+    const store = new WalLogStore(wal, options);
     try {
       for (const [group, index] of await recoverGroups(wal)) store.#adopt(group, index);
     } catch (error) {
@@ -156,9 +171,40 @@ export class WalLogStore implements AsyncDisposable {
     return this.#pruning.run(() => this.#prune());
   }
 
-  /** Length of each of the log's files. */
+  /**
+   * As `prune`, for a log that is to be as small as it can: it goes on in shorter segments, and gives spare ones back.
+   *
+   * @param preferredBytes As for `Wal.preferSegments`.
+   * @throws {KvsError} as `prune`.
+   *
+   * Cost: may write the rest of a segment, and the entries that are left once more.
+   */
+  shrink(preferredBytes: number): Promise<void> {
+    if (this.#isClosed) return Promise.reject(logClosed());
+    return this.#pruning.run(async () => {
+      const wal = this.#wal;
+      await this.#prune();
+      wal.preferSegments(preferredBytes);
+      // Many entries would only make the segments grow again.
+      if (wal.canShortenSegments && LIVE_FACTOR * this.#liveBytes < wal.stats().segmentBytes) {
+        await wal.shortenSegments((bytes) => {
+          if (!this.#isClosed) this.#writer.padding(bytes);
+          return !this.#isClosed;
+        });
+        await this.#dropOtherLengths();
+      }
+      await wal.dropSpares();
+    });
+  }
+
+  /** Length of each of the log's files while it is busy. */
   get segmentBytes(): number {
-    return this.#wal.stats().segmentBytes;
+    return Math.max(this.#grownBytes, this.#wal.stats().segmentBytes);
+  }
+
+  /** The length of all its files together. */
+  get fileBytes(): number {
+    return this.#wal.stats().fileBytes;
   }
 
   /**
@@ -171,12 +217,33 @@ export class WalLogStore implements AsyncDisposable {
 
   /** Makes everything durable and closes the files. */
   async close(): Promise<void> {
+    const mayBeMixed = this.#grownBytes > 0 && !this.#isClosed && this.#wal.failure === undefined;
     this.#isClosed = true;
+    await this.#pruning.run(async () => (mayBeMixed ? this.#leaveOneLength() : undefined));
     await this.#wal.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Earlier releases open a log only if its segments have one length. If the disk is full or fails, they stay mixed. */
+  async #leaveOneLength(): Promise<void> {
+    try {
+      await this.#wal.holdSegmentLength();
+      await this.#dropOtherLengths();
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+    }
+  }
+
+  /** Moves what is alive out of the segments that have another length than the newest, and drops them. */
+  async #dropOtherLengths(): Promise<void> {
+    const from = this.#wal.sameLengthFrom;
+    if (from === this.#wal.headPosition) return;
+    for (const [group, { index }] of this.#groups)
+      await this.#move(group, index, index.before(from));
+    await this.#release(this.#entriesFrom);
   }
 
   #logOf(group: GroupId, index: GroupIndex): WalGroupLog {
@@ -202,11 +269,6 @@ export class WalLogStore implements AsyncDisposable {
     for (const { start, payload } of records.toReversed()) {
       this.#cache.set(start, decodePayloadsRecord(payload));
     }
-  }
-
-  async #read({ payloadsStart }: Placement): Promise<Payloads> {
-    const { payload } = await this.#wal.read(payloadsStart);
-    return decodePayloadsRecord(payload);
   }
 
   #found(group: GroupId, index: GroupIndex, founders: ConfigurationInput): void {
@@ -237,26 +299,37 @@ export class WalLogStore implements AsyncDisposable {
   /** Moves what is alive at the head of the log to its end, as long as it holds too much. */
   async #moveForward(segmentBytes: number): Promise<void> {
     const end: number = this.#wal.durableLsn;
-    let liveBytes = 0;
-    for (const { index } of this.#groups.values()) liveBytes += index.liveBytes;
-    const allowedBytes = LIVE_FACTOR * liveBytes + SLACK_SEGMENTS * segmentBytes;
+    const allowedBytes = LIVE_FACTOR * this.#liveBytes + SLACK_SEGMENTS * segmentBytes;
     for (;;) {
       const from = this.#entriesFrom;
       if (end - from <= allowedBytes || this.#isClosed) return;
       for (const [group, { index }] of this.#groups) {
-        for (const placement of index.before(Math.min(end, from + segmentBytes))) {
-          if (!placement.isDamaged) await this.#move(group, index, placement);
-        }
+        await this.#move(group, index, index.before(Math.min(end, from + segmentBytes)));
       }
       if (this.#entriesFrom === from) return; // held by damage until it is repaired
     }
   }
 
-  async #move(group: GroupId, index: GroupIndex, placement: Placement): Promise<void> {
-    const payloads = placement.inline ?? (await this.#read(placement));
-    // Meanwhile the batch may have been cut off or dropped, or its group.
-    const isThere = this.#groups.get(group)?.index === index && index.isPlace(placement);
-    if (isThere && !this.#isClosed) this.#writer.move(group, index, placement, payloads);
+  /** Writes these batches once more, at the end of the log; damaged ones stay. */
+  async #move(group: GroupId, index: GroupIndex, placements: readonly Placement[]): Promise<void> {
+    for (const part of inParts(placements.filter(({ isDamaged }) => !isDamaged))) {
+      const stored = part.filter(({ inline }) => inline === undefined);
+      const records = await this.#wal.readAll(stored.map(({ payloadsStart }) => payloadsStart));
+      let next = 0;
+      for (const placement of part) {
+        const payloads = placement.inline ?? decodePayloadsRecord(records[next++]!.payload);
+        // Meanwhile the batch may have been cut off or dropped, or its group.
+        const isThere = this.#groups.get(group)?.index === index && index.isPlace(placement);
+        if (isThere) this.#writer.move(group, index, placement, payloads);
+      }
+      await this.#wal.room();
+    }
+  }
+
+  get #liveBytes(): number {
+    let bytes = 0;
+    for (const { index } of this.#groups.values()) bytes += index.liveBytes;
+    return bytes;
   }
 
   /** The oldest entry of any group. */
@@ -270,7 +343,11 @@ export class WalLogStore implements AsyncDisposable {
     const { segmentBytes } = this.#wal.stats();
     await this.#moveForward(segmentBytes);
     const target = this.#entriesFrom;
-    if (target - this.#wal.headPosition < segmentBytes) return; // no segment would go
+    if (target >= this.#wal.segmentEndOf(this.#wal.headPosition)) await this.#release(target);
+  }
+
+  /** Drops the segments before `target`, in which no group has entries. */
+  async #release(target: number): Promise<void> {
     // Groups without old entries still have old votes: they would pin what everybody else let go.
     for (const [group, { index }] of this.#groups) {
       if (index.neededFrom < target) this.#renew(group, index);
@@ -292,6 +369,18 @@ export class WalLogStore implements AsyncDisposable {
     assert(hardState !== undefined, "a group has a hard state");
     this.#writer.hardState(group, index, hardState);
     this.#writer.base(group, index, { point: base, keepsSuffix: true });
+  }
+}
+
+/** The same batches in lists of about `MOVE_BYTES`. */
+function* inParts(placements: readonly Placement[]): Generator<readonly Placement[]> {
+  let from = 0;
+  let bytes = 0;
+  for (const [at, { payloadsBytes }] of placements.entries()) {
+    bytes += payloadsBytes;
+    if (bytes < MOVE_BYTES && at + 1 < placements.length) continue;
+    yield placements.slice(from, at + 1);
+    [from, bytes] = [at + 1, 0];
   }
 }
 
