@@ -65,3 +65,10 @@ export { TreeFill } from "./tree-fill.ts";
 export { type TreeState, newTreeState } from "./tree-state.ts";
 export { countValues, hasSameKey } from "./vacuum.ts";
 export { TreeWriter, type TreeWriterOptions } from "./tree-writer.ts";
+export {
+  type FoundLongValue,
+  MovableValue,
+  type PlacingWriter,
+  ValueMove,
+  valueMovesOf,
+} from "./value-move.ts";

@@ -1,6 +1,13 @@
 import { type ByteWriter } from "@kvs/codec";
 import { assert } from "@kvs/env";
-import { PAGE_BYTES, PAGE_HEADER_BYTES, type PageId, type Extent } from "@kvs/pager";
+import {
+  PAGE_BYTES,
+  PAGE_HEADER_BYTES,
+  type PageId,
+  type PageView,
+  type Extent,
+  bitmapPageOf,
+} from "@kvs/pager";
 import { damagedValue } from "./btree-error.ts";
 import {
   HEAD_BYTES,
@@ -8,6 +15,8 @@ import {
   LEAF_CELL_BYTES_MAX,
   LEAF_REST_OFFSET,
   TREE_KEY_BYTES_MAX,
+  cellValueAt,
+  cellValueLength,
 } from "./tree-page.ts";
 
 /**
@@ -165,4 +174,17 @@ export function countPages(extents: readonly Extent<PageId>[]): number {
   let pages = 0;
   for (const extent of extents) pages += extent.count;
   return pages;
+}
+
+/** Whether two extents are one: neighbours, short enough, and under one bitmap page. */
+export function canJoin(first: Extent<PageId>, second: Extent<PageId>): boolean {
+  const isNext = first.first + first.count === second.first;
+  const isShort = first.count + second.count <= EXTENT_PAGES_MAX;
+  return isNext && isShort && bitmapPageOf(first.first) === bitmapPageOf(second.first);
+}
+
+/** The descriptor in a leaf's row. @throws {KvsError} as `readOverflow`. */
+export function overflowAt(page: PageView, slot: number): OverflowValue {
+  const from = cellValueAt(page, slot);
+  return readOverflow(page.u8, from, from + cellValueLength(page, slot));
 }

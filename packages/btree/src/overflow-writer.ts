@@ -6,7 +6,6 @@ import {
   type PageId,
   PageView,
   type Extent,
-  bitmapPageOf,
   formatPage,
 } from "@kvs/pager";
 import {
@@ -16,6 +15,7 @@ import {
   type OverflowValue,
   EXTENT_PAGES_MAX,
   TREE_VALUE_BYTES_MAX,
+  canJoin,
   listBytes,
   overflowPages,
   writeExtents,
@@ -166,10 +166,3 @@ export class OverflowWriter {
 }
 
 const NOTHING = new Uint8Array(0);
-
-/** Whether two extents are one: neighbours, short enough, and under one bitmap page. */
-function canJoin(first: Extent<PageId>, second: Extent<PageId>): boolean {
-  const isNext = first.first + first.count === second.first;
-  const isShort = first.count + second.count <= EXTENT_PAGES_MAX;
-  return isNext && isShort && bitmapPageOf(first.first) === bitmapPageOf(second.first);
-}

@@ -9,7 +9,7 @@ import {
   pageIdOf,
 } from "@kvs/pager";
 import { RunList } from "./overflow-reader.ts";
-import { type OverflowValue, listBytes, readOverflow, writeOverflow } from "./overflow-value.ts";
+import { type OverflowValue, listBytes, overflowAt, writeOverflow } from "./overflow-value.ts";
 import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
 import { type PageReader, type PageWriter, type UndoKind } from "./page-writer.ts";
 import { Probe } from "./probe.ts";
@@ -18,8 +18,6 @@ import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   TREE_KEY_BYTES_MAX,
-  cellValueAt,
-  cellValueLength,
   copyKey,
   entryInfo,
   leafVersion,
@@ -164,11 +162,6 @@ export class RowRemoval {
     writeRowInsert(this.#writer.ops, leaf.view, slot, row);
     this.#writer.apply(leaf.frame);
   }
-}
-
-function overflowAt(page: PageView, slot: number): OverflowValue {
-  const from = cellValueAt(page, slot);
-  return readOverflow(page.u8, from, from + cellValueLength(page, slot));
 }
 
 /** Adds the pages that the row still owns, unless that would take another bitmap page, or a list. */

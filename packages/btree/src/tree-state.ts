@@ -17,12 +17,21 @@ export interface TreeState {
   structureVersion: number;
   /** Grows with each change of an entry or page: positions remembered from before are void. */
   changeVersion: number;
+  /** Grows whenever pages of a long value move: descriptors remembered from before may be void. Absent: 0. */
+  valueMoveCount?: number;
   /** Makes the way down faster. Without one, every interior page is searched. */
   readonly children?: ChildFinder;
 }
 
 export function newTreeState(treeId: number, rootId: PageId): TreeState {
-  return { treeId, rootId, structureVersion: 0, changeVersion: 0, children: new ChildFinder() };
+  return {
+    treeId,
+    rootId,
+    structureVersion: 0,
+    changeVersion: 0,
+    valueMoveCount: 0,
+    children: new ChildFinder(),
+  };
 }
 
 /** The child that a probe belongs to, of the interior page `id` of this tree. */

@@ -102,6 +102,11 @@ export class FreeSpace {
     return this.#give(inside);
   }
 
+  /** The first free extent of `count` pages below page `end`, or else the longest found; it may be empty. */
+  findBelow(count: number, end: number): Extent {
+    return this.#find(Math.min(count, BITMAP_BITS), Math.min(end, this.#parts.pageCount()));
+  }
+
   /** As `take`, of these pages: they are free, and lie in the file and in one region. */
   takeAt(extent: Extent<PageId>): Extent<PageId> {
     assert(regionOf(extent.first) <= this.#regionCount, "regions begin in their order");

@@ -1,8 +1,8 @@
 import { ByteWriter, FIRST_FORMAT } from "@kvs/codec";
 import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
+import { PAGE_BYTES, type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { ensureLastLog } from "./space-reservation.ts";
+import { ensureLastLog, preferredSegmentBytes } from "./space-reservation.ts";
 import {
   RECORD_BEGIN_CHECKPOINT,
   RECORD_END_CHECKPOINT,
@@ -34,7 +34,7 @@ export interface CheckpointerParts {
   readonly forest: Forest;
   /** Who still reads the log. */
   readonly holds: LogHolds;
-  readonly options: Pick<ResolvedStoreOptions, "path" | "checkpointLogBytes">;
+  readonly options: Pick<ResolvedStoreOptions, "path" | "checkpointLogBytes" | "segmentBytes">;
   /** What the page file's header says now; replaced by each checkpoint. */
   header: PageFileHeader;
 }
@@ -61,6 +61,7 @@ export class Checkpointer {
   readonly #mutex = new Mutex();
   readonly #writer = new ByteWriter();
   #beginLsn: number;
+  #neededFrom = 0;
   #count = 0;
   /** The next header has it at least. */
   #nextFormat = 0;
@@ -88,9 +89,13 @@ export class Checkpointer {
   /** Whether a checkpoint now would set segments of the log free: none that a copy or an archive needs. */
   get hasLogToDrop(): boolean {
     const { wal, holds } = this.#parts;
-    const { headPosition, endLsn, segmentBytes } = wal.stats();
-    const to = Math.min(endLsn - 1, holds.lowest, wal.heldFrom);
-    return to - headPosition >= segmentBytes;
+    const to = Math.min(wal.endLsn - 1, holds.lowest, wal.heldFrom);
+    return to >= wal.segmentEndOf(wal.headPosition);
+  }
+
+  /** Recovery reads no log before this position. Known from the first checkpoint after the open on. */
+  get neededFrom(): number {
+    return this.#neededFrom;
   }
 
   /** Names the catalog in the headers from the next checkpoint on: the store is complete then. */
@@ -168,11 +173,13 @@ export class Checkpointer {
     await pager.writeHeader(header); // both copies, for the log that the one before needs goes now
     this.#parts.header = header;
     this.#beginLsn = beginLsn;
+    this.#neededFrom = keepFrom;
     this.#writer.reset();
     this.#writer.u64(beginLsn);
     wal.append(RECORD_END_CHECKPOINT, this.#writer.view());
     const { holds } = this.#parts;
     const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
+    if (wal.stats().segmentBytes < this.#parts.options.segmentBytes) await this.#preferSegments();
     await wal.truncateBefore(Math.min(keepFrom, holds.lowest), spares);
     this.#count++;
     // Whoever reads an older part of the log may come to pages that were in use then.
@@ -184,14 +191,28 @@ export class Checkpointer {
    * make them again, and a new one is written twice: first with zeros. `undefined`: as few as usual.
    */
   async #sparesForNextRound(): Promise<number | undefined> {
-    const { environment, wal, options } = this.#parts;
+    const { wal, options } = this.#parts;
     const { segmentBytes } = wal.stats();
     const count = Math.min(Math.ceil(options.checkpointLogBytes / segmentBytes) + 1, SPARES_MAX);
+    const freeBytes = await this.#freeBytes();
+    return freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes ? count : undefined;
+  }
+
+  /** Lets the log's segments grow with the data, unless the disk is so full that the log has to reuse those that it has. */
+  async #preferSegments(): Promise<void> {
+    const { pager, wal } = this.#parts;
+    const dataBytes = (pager.pageCount - pager.space.freePages) * PAGE_BYTES;
+    const affordableBytes = (await this.#freeBytes()) / SPARES_FREE_FACTOR;
+    wal.preferSegments(Math.min(preferredSegmentBytes(dataBytes), affordableBytes));
+  }
+
+  /** 0 if it is not known. */
+  async #freeBytes(): Promise<number> {
+    const { environment, options } = this.#parts;
     try {
-      const { freeBytes } = await environment.disk.space(options.path);
-      return freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes ? count : undefined;
+      return (await environment.disk.space(options.path)).freeBytes;
     } catch (error) {
-      if (isKvsError(error)) return undefined;
+      if (isKvsError(error)) return 0;
       throw error;
     }
   }

@@ -1,11 +1,20 @@
-import { PAGE_MOVE_FRAMES, PageMove, Descent, NEWEST_VERSION, Probe, TreeFill } from "@kvs/btree";
-import { type Clock, isKvsError, yieldTurn } from "@kvs/env";
+import {
+  PAGE_MOVE_FRAMES,
+  PageMove,
+  Descent,
+  NEWEST_VERSION,
+  Probe,
+  TreeFill,
+  ValueMove,
+} from "@kvs/btree";
+import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env";
 import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { type MiniTransaction, repeatUntilDone } from "./mini-transaction.ts";
+import { type MiniTransaction, attemptMini, repeatUntilDone } from "./mini-transaction.ts";
 import { type BatchQueue } from "./batch-queue.ts";
-import { ensureUrgentLog } from "./space-reservation.ts";
+import { ensureUrgentLog, preferredSegmentBytes } from "./space-reservation.ts";
 import { type Checkpointer } from "./checkpoint.ts";
+import { RECORD_PADDING } from "./engine-record.ts";
 import { type Forest, type TreeHandle, rootLevelOf } from "./forest.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Timestamp } from "./timestamp.ts";
@@ -16,9 +25,15 @@ const LEAVES_PER_TURN = 8;
 const LOG_BYTES_PER_TURN: number = LEAVES_PER_TURN * (24 << 10);
 /** Fewer frames than this are left to the batches. */
 const FRAMES_MIN: number = 8 * PAGE_MOVE_FRAMES;
+/** Long values move below the pages in use and this share more, so that few of them have to be cut into pieces. */
+const VALUE_SLACK_SHARE = 1 / 16;
+/** A slow job moves no pages in a file of which this share is in use. */
+const DENSE_SHARE = 3 / 4;
+/** Slow work pauses after so long, for as long as it has worked. */
+const SLOW_WORK_MS = 5;
 
 export interface CompactorParts {
-  readonly clock: Clock;
+  readonly environment: Environment;
   readonly forest: Forest;
   readonly pager: Pager;
   readonly wal: Wal;
@@ -44,45 +59,68 @@ export interface CompactionReport {
  * Makes a store small: removes what no reader can need, fills leaves that are half empty, moves pages
  * from the end of the file into holes, and gives the end back to the file system. All of it in small
  * steps among the batches: nobody waits for more than one turn.
+ *
+ * One job runs at a time. The slow ones are `SpaceReclaimer`'s: they take half of the time at most, keep no process alive,
+ * and end early when `run` is called.
  */
 export class Compactor {
   readonly #parts: CompactorParts;
+  readonly #jobs = new Mutex();
   #isStopped = false;
+  /** Whether the job under way is a slow one, and when it last paused. */
+  #isSlow = false;
+  #pausedMs = 0;
+  #endPause: (() => void) | undefined;
   #running: Promise<CompactionReport> | undefined;
 
   constructor(parts: CompactorParts) {
     this.#parts = parts;
   }
 
+  /** Pages of the file that are in use. */
+  get usedPages(): number {
+    const { pager } = this.#parts;
+    return pager.pageCount - pager.space.freePages;
+  }
+
   /** Compacts the whole store. A second call while one is under way is the same. */
   run(): Promise<CompactionReport> {
-    this.#running ??= this.#run().finally(() => {
-      this.#running = undefined;
-    });
+    this.#running ??= this.#jobs
+      .run(() => this.#run())
+      .finally(() => {
+        this.#running = undefined;
+      });
+    this.#endPause?.();
     return this.#running;
+  }
+
+  /** Removes what no reader can need from all leaves. */
+  vacuumSlowly(): Promise<void> {
+    return this.#runSlowly(async () => {
+      for (const tree of this.#parts.forest.all()) await this.#prune(tree);
+    });
+  }
+
+  /** Gives the free pages back to the file system. */
+  shortenPagesSlowly(): Promise<void> {
+    const { pager, checkpointer } = this.#parts;
+    return this.#runSlowly(async () => {
+      // Otherwise most free pages lie at the end, and the checkpoint alone gives them back.
+      if (this.usedPages < pager.space.usedEnd * DENSE_SHARE) await this.#rearrange();
+      if (!this.#mustEnd) await checkpointer.run();
+    });
+  }
+
+  /** Makes the log as short as suits the data. */
+  shortenLogSlowly(): Promise<void> {
+    return this.#runSlowly(() => this.#shortenLog());
   }
 
   /** Begins no more steps, and waits for the one under way. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#running?.catch(() => undefined); // whoever called for it is told
-  }
-
-  async #run(): Promise<CompactionReport> {
-    const { forest, pager } = this.#parts;
-    const pageCount = pager.pageCount;
-    const pagesBefore = this.#pagesInUse;
-    for (const tree of forest.all()) {
-      await this.#prune(tree);
-      await this.#fill(tree);
-    }
-    let pagesMoved = 0;
-    if (pager.frameCount >= FRAMES_MIN) {
-      for (const tree of forest.all()) pagesMoved += await this.#moveDown(tree);
-    }
-    if (!this.#isStopped) await this.shortenFiles();
-    const bytesReturned = Math.max(0, pageCount - pager.pageCount) * PAGE_BYTES;
-    return { pagesBefore, pagesAfter: this.#pagesInUse, pagesMoved, bytesReturned };
+    this.#endPause?.();
+    await this.#jobs.run(() => Promise.resolve());
   }
 
   /** The first checkpoint drops the log of the compaction; what it leaves to be reused goes, too. */
@@ -92,9 +130,65 @@ export class Compactor {
     await queue.exclusive(() => wal.dropSpares()); // no batch counts on room that it has asked for
   }
 
-  get #pagesInUse(): number {
+  get #mustEnd(): boolean {
+    return this.#isStopped || (this.#isSlow && this.#running !== undefined);
+  }
+
+  #runSlowly(job: () => Promise<void>): Promise<void> {
+    return this.#jobs.run(async () => {
+      this.#isSlow = true;
+      this.#pausedMs = this.#parts.environment.clock.monotonicMs();
+      try {
+        if (!this.#mustEnd) await job();
+      } finally {
+        this.#isSlow = false;
+      }
+    });
+  }
+
+  async #run(): Promise<CompactionReport> {
     const { pager } = this.#parts;
-    return pager.pageCount - pager.space.freePages;
+    const pageCount = pager.pageCount;
+    const pagesBefore = this.usedPages;
+    const pagesMoved = await this.#rearrange();
+    if (!this.#mustEnd) await this.#shortenLog();
+    const bytesReturned = Math.max(0, pageCount - pager.pageCount) * PAGE_BYTES;
+    return { pagesBefore, pagesAfter: this.usedPages, pagesMoved, bytesReturned };
+  }
+
+  /** Brings all that is in use to the start of the file. Returns how many pages moved. */
+  async #rearrange(): Promise<number> {
+    const { forest, pager } = this.#parts;
+    for (const tree of forest.all()) {
+      await this.#prune(tree);
+      await this.#fill(tree);
+    }
+    if (pager.frameCount < FRAMES_MIN) return 0;
+    let moved = 0;
+    // Values go first: they need the long gaps, while the page of a tree fits into any.
+    for (const tree of forest.all()) moved += await this.#moveValues(tree);
+    for (const tree of forest.all()) moved += await this.#moveDown(tree);
+    return moved;
+  }
+
+  /**
+   * Shortens both files. A log whose segments are longer than suits the data is padded to the end of its segment, and a
+   * second checkpoint drops that one. The first has freed the space that the short segments need on a full disk.
+   */
+  async #shortenLog(): Promise<void> {
+    const { environment, wal } = this.#parts;
+    await this.shortenFiles();
+    wal.preferSegments(preferredSegmentBytes(this.usedPages * PAGE_BYTES));
+    if (!wal.canShortenSegments || this.#mustEnd) return;
+    let padding: Uint8Array = NO_KEY;
+    await wal.shortenSegments((bytes) => {
+      if (this.#mustEnd) return false;
+      // Zeros would not fill a log that is compressed.
+      if (padding.length < bytes) padding = environment.random.fill(new Uint8Array(bytes));
+      wal.append(RECORD_PADDING, padding, bytes);
+      return true;
+    });
+    if (!this.#mustEnd) await this.shortenFiles();
   }
 
   /** Removes from every leaf what nobody can need: else full leaves would be full of that. */
@@ -119,6 +213,17 @@ export class Compactor {
     });
   }
 
+  /** Moves long values away from the end of the file. Returns how many pages moved. */
+  async #moveValues(tree: TreeHandle): Promise<number> {
+    const { pager, mini } = this.#parts;
+    const move = new ValueMove(tree.state, pager, mini);
+    await this.#inTurns(async () => {
+      const end = Math.ceil(this.usedPages * (1 + VALUE_SLACK_SHARE));
+      return end >= pager.pageCount || attemptMini(this.#parts, () => move.step(end));
+    });
+    return move.pageCount;
+  }
+
   /** Moves pages that lie behind as many places as pages are in use. The upper levels go first. */
   async #moveDown(tree: TreeHandle): Promise<number> {
     const { pager, mini } = this.#parts;
@@ -126,7 +231,7 @@ export class Compactor {
     let moved = 0;
     for (let level = (await rootLevelOf(tree.state, pager)) - 1; level >= 0; level--) {
       await this.#eachPage(tree, level, async (probe, page) => {
-        if (page >= this.#pagesInUse && (await this.#move(move, probe, level))) moved++;
+        if (page >= this.usedPages && (await this.#move(move, probe, level))) moved++;
       });
     }
     return moved;
@@ -169,8 +274,8 @@ export class Compactor {
 
   /** Repeats `step` until it returns true, a few at a time among the batches. */
   async #inTurns(step: () => Promise<boolean>): Promise<void> {
-    const { clock, queue, wal } = this.#parts;
-    for (let isDone = false; !isDone && !this.#isStopped;) {
+    const { queue, wal } = this.#parts;
+    for (let isDone = false; !isDone && !this.#mustEnd;) {
       await this.#makeLog();
       isDone = await queue.exclusive(async () => {
         await wal.room();
@@ -178,13 +283,27 @@ export class Compactor {
         for (let leaves = 0; leaves < LEAVES_PER_TURN; leaves++) if (await step()) return true;
         return false;
       });
-      await yieldTurn(clock);
+      await this.#pause();
     }
   }
 
-  /** On a full disk a checkpoint sets log free for the next turns. */
+  async #pause(): Promise<void> {
+    const { clock } = this.#parts.environment;
+    const workedMs = clock.monotonicMs() - this.#pausedMs;
+    if (!this.#isSlow || this.#mustEnd || workedMs < SLOW_WORK_MS) return yieldTurn(clock);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = scheduleUpkeep(clock, workedMs, resolve);
+    this.#endPause = resolve;
+    await promise;
+    timer.cancel();
+    this.#pausedMs = clock.monotonicMs();
+  }
+
+  /** A checkpoint keeps the log of a long compaction short. On a full disk it sets log free for the next turns. */
   async #makeLog(): Promise<void> {
     const { wal, checkpointer } = this.#parts;
+    if (checkpointer.logBytes > LOG_BYTES_PER_TURN && checkpointer.isLogLong)
+      await checkpointer.run();
     try {
       await ensureUrgentLog(wal, LOG_BYTES_PER_TURN);
     } catch (error) {

@@ -129,10 +129,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
     const { checkpointer, pager, guard, keys, requireOpen } = this.#parts;
     requireOpen();
     guard.requireSound();
-    const start = await checkpointer.runBetween(
-      () => this.#isLogLong,
-      () => this.#start(),
-    );
+    const start = await this.#startWithOneLength();
     const { format } = checkpointer;
     try {
       yield this.#sealer.frame(FRAME_BEGIN, start.begin);
@@ -160,19 +157,43 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
     return checkpointer.logBytes > pager.pageCount * PAGE_BYTES * LOG_SHARE_MAX;
   }
 
+  /**
+   * A copy names one length for all its segments. So the log keeps its length meanwhile, and the copy begins with a
+   * checkpoint that needs no segment of another length. A long batch that began in such a segment has to end first.
+   */
+  async #startWithOneLength(): Promise<CopyStart> {
+    const { environment, wal, checkpointer, requireOpen } = this.#parts;
+    const releaseLength = await wal.holdSegmentLength();
+    const needsOthers = (): boolean => checkpointer.neededFrom < wal.sameLengthFrom;
+    try {
+      for (;;) {
+        const start = await checkpointer.runBetween(
+          () => this.#isLogLong || needsOthers(),
+          async () => (needsOthers() ? undefined : this.#start(releaseLength)),
+        );
+        if (start !== undefined) return start;
+        await sleep(environment.clock, BATCH_PAUSE_MS);
+        requireOpen();
+      }
+    } catch (error) {
+      releaseLength();
+      throw error;
+    }
+  }
+
   /** Begins between two checkpoints: the header on the disk is that of the one before. */
-  async #start(): Promise<{
-    readonly begin: Uint8Array;
-    readonly header: Uint8Array;
-    readonly logStart: number;
-    readonly release: () => void;
-  }> {
+  async #start(releaseLength: () => void): Promise<CopyStart> {
     const { environment, wal, pager, holds, pagesPath } = this.#parts;
-    const { headPosition: logStart, segmentBytes } = wal.stats();
+    const logStart = wal.sameLengthFrom;
+    const { segmentBytes } = wal.stats();
     const { storeId, fileId, checkpointLsn } = pager.header;
     this.#beginLsn = checkpointLsn;
     const createdMs = Math.max(0, environment.clock.wallMs());
-    const release = holds.hold(logStart);
+    const releaseLog = holds.hold(logStart);
+    const release = (): void => {
+      releaseLog();
+      releaseLength();
+    };
     try {
       const header = new Uint8Array(FRAME_HEADER_BYTES + HEADER_PAGES * PAGE_BYTES);
       const file = await environment.disk.open(pagesPath, { readOnly: true });
@@ -420,4 +441,14 @@ export async function writeCopy(
   await disk.rename(partPath, path);
   await disk.syncDirectory(parentOf(path));
   return length;
+}
+
+/** The pause before a copy looks again whether a long batch has ended. */
+const BATCH_PAUSE_MS = 250;
+
+interface CopyStart {
+  readonly begin: Uint8Array;
+  readonly header: Uint8Array;
+  readonly logStart: number;
+  readonly release: () => void;
 }

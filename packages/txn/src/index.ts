@@ -34,7 +34,7 @@ export { type Entry, type EntryBatch, type ScanRange } from "./scan.ts";
 export { type KeyInterval } from "./short-scan.ts";
 export { type Snapshot } from "./snapshots.ts";
 export { Store, type StoreStats } from "./store.ts";
-export { makeDirectory, replaceFile, storePaths } from "./store-files.ts";
+export { findLogEnd, makeDirectory, replaceFile, storePaths } from "./store-files.ts";
 export {
   type CompressionOptions,
   type EncryptionOptions,
@@ -90,3 +90,6 @@ export {
 } from "./transactions/two-phase-commit.ts";
 export { type LoadResult } from "./tree-loader.ts";
 export { type TxnErrorCode } from "./txn-error.ts";
+export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./space-reclaimer.ts";
+export { preferredSegmentBytes, smallestSegmentBytes } from "./space-reservation.ts";
+export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal";

@@ -36,6 +36,7 @@ interface Place {
   readonly tree: number;
   readonly key: Uint8Array;
   readonly timestamp: Timestamp;
+  readonly isDelete: boolean;
 }
 
 /** Keys whose leaves are all to be vacuumed, from left to right. */
@@ -68,6 +69,9 @@ export interface JanitorParts {
  * visits no more leaves than that scan did.
  */
 export class Janitor {
+  /** How many deletes were forgotten because there were too many, and the newest of them. `SpaceReclaimer` takes over. */
+  forgottenDeletes = 0;
+  forgottenTs: Timestamp = 0;
   readonly #parts: JanitorParts;
   readonly #probe = new Probe();
   readonly #reader = new BatchReader();
@@ -99,20 +103,21 @@ export class Janitor {
     const reader = this.#reader.reset(batch);
     while (reader.next()) {
       const isLong = reader.valueTo - reader.valueFrom >= LONG_VALUE_BYTES;
-      if (reader.type !== MUTATION_DELETE && !isLong) continue;
+      const isDelete = reader.type === MUTATION_DELETE;
+      if (!isDelete && !isLong) continue;
       const key = batch.slice(reader.keyFrom, reader.keyTo);
-      this.#places.push({ tree: reader.tree, key, timestamp });
+      this.#places.push({ tree: reader.tree, key, timestamp, isDelete });
     }
     reader.release();
     const surplus = this.#places.length - this.#head - PLACES_MAX;
-    if (surplus > 0) this.#drop(surplus);
+    if (surplus > 0) this.#forget(surplus);
     this.#schedule();
   }
 
   /** Notes the leaves of a batch that was taken back: they may be left empty. */
   noteUndone(tree: number, key: Uint8Array): void {
     const count = this.#places.length - this.#head;
-    if (count < PLACES_MAX) this.#places.push({ tree, key, timestamp: 0 });
+    if (count < PLACES_MAX) this.#places.push({ tree, key, timestamp: 0, isDelete: false });
     this.#schedule();
   }
 
@@ -227,7 +232,18 @@ export class Janitor {
     return first;
   }
 
-  /** Forgets the oldest places. */
+  /** Gives up the oldest places without a visit. */
+  #forget(count: number): void {
+    for (let at = this.#head; at < this.#head + count; at++) {
+      const { isDelete, timestamp } = this.#places[at]!;
+      if (!isDelete) continue;
+      this.forgottenDeletes++;
+      this.forgottenTs = timestamp;
+    }
+    this.#drop(count);
+  }
+
+  /** Removes the oldest places. */
   #drop(count: number): void {
     this.#head += count;
     if (this.#head < DONE_PLACES_MAX && this.#head < this.#places.length) return;

@@ -184,10 +184,7 @@ export class KeyRotation {
   /** Fills the rest of the segment, with bytes that do not compress. */
   async #beginSegment(): Promise<void> {
     const { wal, environment, requireOpen } = this.#parts;
-    const { segmentBytes, headPosition } = wal.stats();
-    const baseOf = (position: number): number =>
-      position - ((position - headPosition) % segmentBytes);
-    const next = baseOf(wal.endLsn) + segmentBytes;
+    const next = wal.segmentEndOf(wal.endLsn);
     const padding = environment.random.fill(new Uint8Array(PADDING_BYTES));
     while (wal.endLsn <= next) {
       requireOpen();

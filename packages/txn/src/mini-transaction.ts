@@ -1,7 +1,7 @@
 import {
   OP_BITS,
   PageOps,
-  type PageWriter,
+  type PlacingWriter,
   type UndoKind,
   writeImage,
   writeOpHeader,
@@ -66,7 +66,7 @@ export interface MiniTransactionParts {
  *
  * One object serves all mini-transactions, one after the other.
  */
-export class MiniTransaction extends ManyFields implements PageWriter {
+export class MiniTransaction extends ManyFields implements PlacingWriter {
   readonly ops: ByteWriter = new ByteWriter({ initialBytes: 8192 });
   readonly runPagesMax: number;
   /** Its fields may be set between two mini-transactions. */
@@ -188,6 +188,19 @@ export class MiniTransaction extends ManyFields implements PageWriter {
     this.#newFrames += extent.count;
     this.#pick(extent);
     return extent;
+  }
+
+  findFree(count: number, end: number): Extent {
+    return this.#pager.space.findBelow(count, end);
+  }
+
+  isFree(id: PageId): boolean {
+    return this.#pager.space.isFree(id);
+  }
+
+  allocateAt(extent: Extent<PageId>): void {
+    this.#newFrames += extent.count;
+    this.adopt(extent);
   }
 
   /** As `allocateRun`, of free pages whose content is durable in the file: only their bits are logged. */

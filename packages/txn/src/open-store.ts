@@ -2,7 +2,7 @@ import { type Environment, type FileLock, KvsError, type Random } from "@kvs/env
 import { NO_PAGE, type PageFileHeader, Pager, createPageFile, toPageLsn } from "@kvs/pager";
 import { Wal, type WalOptions } from "@kvs/wal";
 import { MAIN_TREE } from "./batch-format.ts";
-import { keptLogBytes } from "./space-reservation.ts";
+import { keptLogBytes, smallestSegmentBytes } from "./space-reservation.ts";
 import { CATALOG_TREE, Forest } from "./forest.ts";
 import { KeyRing, keyRingPath } from "./key-ring.ts";
 import { LogHolds } from "./checkpoint.ts";
@@ -55,7 +55,7 @@ const LOG_BLOCK_BYTES: number = 16 << 10;
  * A new store is complete once its header names a catalog; a crash before that leaves a page file
  * without one, and the next open starts over. So nothing can be lost: nothing was acknowledged.
  *
- * @throws {KvsError} `DISK_LOCKED`; `TXN_DAMAGED_STORE`; errors of the log, the pages and the disk.
+ * @throws {KvsError} `DISK_LOCKED`; `DISK_EXISTS` in a folder with other files of these names; `TXN_DAMAGED_STORE`; errors of the log, the pages and the disk.
  */
 export async function openEngine(
   environment: Environment,
@@ -73,9 +73,8 @@ export async function openEngine(
     const keys = await openKeys(environment, options, header.storeId, isNew);
     const wal = await Wal.open(environment, {
       path: paths.log,
-      segmentBytes: options.segmentBytes,
+      ...segmentLengthsOf(options),
       startPosition: options.startPosition,
-      reserveBytes: keptLogBytes(options.segmentBytes),
       ...(keys === undefined ? {} : sealingOf(keys)),
       ...(options.archive === undefined ? {} : { archive: options.archive }),
       ...(options.compression?.log === true ? { compression: { compressor: "fast" } } : {}),
@@ -87,6 +86,17 @@ export async function openEngine(
     for (const close of closers.toReversed()) await close().catch(() => undefined);
     throw error;
   }
+}
+
+/** An archive gets segments of one length. Otherwise the length follows the use of the log, and so does the reserve. */
+function segmentLengthsOf({ segmentBytes, archive }: ResolvedStoreOptions): Partial<WalOptions> {
+  const smallestBytes = archive === undefined ? smallestSegmentBytes(segmentBytes) : segmentBytes;
+  return {
+    segmentBytes,
+    smallestSegmentBytes: smallestBytes,
+    reserveBytes: keptLogBytes(segmentBytes),
+    smallestReserveBytes: keptLogBytes(smallestBytes),
+  };
 }
 
 /** The page file's header, if there is one. Its name is durable then, and so is that of the keys. */
@@ -248,6 +258,25 @@ async function openKeys(
   return ring ?? KeyRing.create(environment, ringOptions);
 }
 
+/** The files of a log: docs/formats/wal.md. */
+const LOG_FILE_NAME = /^(?:\d{20}\.wal(?:\.named)?|segment\.new|repair(?:\.new)?)$/;
+
+/** A new store must not share its names with files of another program. @param inLog The names in its `log`. */
+async function requireFreeNames(
+  { disk }: Environment,
+  directory: string,
+  inLog: readonly string[],
+): Promise<void> {
+  const [{ log }, keys] = [storePaths(directory), keyRingPath(directory)];
+  const isLogTaken = inLog.length > 0 || (await disk.stat(log))?.type === "file";
+  if (!isLogTaken && (await disk.stat(keys))?.type !== "directory") return;
+  const path = isLogTaken ? log : keys;
+  const message =
+    `${directory} holds no database, and a new one needs the name ${path}, which is in use; ` +
+    `give the database a folder of its own, such as ${directory}/data`;
+  throw new KvsError("DISK_EXISTS", message, { outcome: "none", details: { path } });
+}
+
 /** Makes an empty page file, after clearing what a creation that crashed left behind. */
 async function createFiles(
   environment: Environment,
@@ -256,7 +285,8 @@ async function createFiles(
 ): Promise<PageFileHeader> {
   const { disk, random } = environment;
   const { pages, log } = storePaths(options.path);
-  const leftovers = (await disk.stat(log)) === undefined ? [] : await disk.list(log);
+  const names = (await disk.stat(log))?.type === "directory" ? await disk.list(log) : [];
+  const leftovers = names.filter((name) => LOG_FILE_NAME.test(name));
   if (found === undefined && leftovers.length > 0) {
     throw txnError(
       "TXN_DAMAGED_STORE",
@@ -264,6 +294,7 @@ async function createFiles(
       { details: { path: pages } },
     );
   }
+  if (found === undefined) await requireFreeNames(environment, options.path, names);
   await makeDirectory(environment, options.path);
   await disk.makeDirectory(log);
   const header = newHeader(random);

@@ -2,8 +2,8 @@ import {
   Cursor,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
+  MovableValue,
   NEWEST_VERSION,
-  OverflowReader,
   type OverflowValue,
   Probe,
   TREE_KEY_BYTES_MAX,
@@ -19,6 +19,7 @@ import {
   hasSameKey,
   leafVersion,
   readOverflow,
+  valueMovesOf,
 } from "@kvs/btree";
 import { compareBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget, assert } from "@kvs/env";
@@ -94,6 +95,9 @@ export class Scan extends ManyFields {
   readonly #memory: ReaderMemory | undefined;
   readonly #budget: TurnBudget;
   readonly #cursor: Cursor;
+  readonly #tree: TreeState;
+  /** Of the scan's begin: a reverse scan keeps a descriptor from one batch to the next. */
+  readonly #moveCount: number;
   readonly #range: ScanRange;
   readonly #timestamp: Timestamp;
   readonly #found: EntryGatherer;
@@ -130,6 +134,8 @@ export class Scan extends ManyFields {
     this.#left = range.limit ?? Number.POSITIVE_INFINITY;
     this.#batchEntries = range.firstBatch ?? BATCH_ENTRIES_MAX;
     this.#keeps = range.keeps;
+    this.#tree = tree;
+    this.#moveCount = valueMovesOf(tree);
     this.#cursor = new Cursor(tree, pager);
     this.#cursor.place(startOf(range));
   }
@@ -161,7 +167,9 @@ export class Scan extends ManyFields {
     await this.#memory?.take(longBytes);
     try {
       for (const { index, overflow } of found.long) {
-        const reader = new OverflowReader(this.#pager, overflow, this.#packing);
+        const [key, version] = [found.keyAt(index), found.versionAt(index)];
+        const row = { tree: this.#tree, key, version, overflow, moveCount: this.#moveCount };
+        const reader = new MovableValue(this.#pager, row, this.#packing);
         values.set(index, await this.#pager.attempt(() => reader.read()));
       }
     } finally {
@@ -529,6 +537,15 @@ export class EntryGatherer {
     this.#ends[2 * index + 1] = keyEnd + valueBytes;
     this.#versions[index] = version;
     this.#end = keyEnd + valueBytes;
+  }
+
+  /** The key of an entry, valid until `clear`. */
+  keyAt(index: number): Uint8Array {
+    return this.#bytes.subarray(this.#ends[2 * index - 1] ?? 0, this.#ends[2 * index]);
+  }
+
+  versionAt(index: number): Timestamp {
+    return this.#versions[index]!;
   }
 
   /** Says that the entry pushed last has its value in pages of its own. */

@@ -35,6 +35,8 @@ export interface SpaceReservationParts {
   /** The store's directory. */
   readonly path: string;
   readonly isReplicated: boolean;
+  /** The length that segments of the log grow to. */
+  readonly segmentBytes: number;
   readonly pager: Pager;
   readonly wal: Wal;
   /** Told when the log could not get its next segment: a checkpoint may set old ones free. */
@@ -138,10 +140,10 @@ export class SpaceReservation {
 
   /** What overwriting takes for a moment, until the system gives the old places back. */
   #overwrittenBytes(logBytes: number, isUrgent: boolean): number {
-    const { pager, wal } = this.#parts;
+    const { pager, segmentBytes } = this.#parts;
     const dirtyBytes = pager.stats().dirtyFrames * PAGE_BYTES;
     // Btrfs keeps the zeros of a growth until its last page is overwritten, and reports that late.
-    const kept = isUrgent ? 0 : 2 * keptLogBytes(wal.stats().segmentBytes) + pager.growthBytes(0);
+    const kept = isUrgent ? 0 : 2 * keptLogBytes(segmentBytes) + pager.growthBytes(0);
     return logBytes + dirtyBytes + kept;
   }
 
@@ -184,6 +186,21 @@ const LOG_KEPT_BYTES_MIN: number = 256 << 10;
 export function keptLogBytes(segmentBytes: number): number {
   const kept = Math.min(LOG_KEPT_BYTES, segmentBytes);
   return segmentBytes < SEGMENT_BYTES_USUAL ? kept : Math.max(kept, LOG_KEPT_BYTES_MIN);
+}
+
+/** Segments up to this length are not worth shortening. */
+const FIXED_SEGMENT_BYTES_MAX: number = 1 << 20;
+/** A segment is as long as this share of the data at most, unless the log is busy. */
+const SEGMENT_SHARE = 1 / 4;
+
+/** The length with which a log begins whose segments may grow to `segmentBytes`. */
+export function smallestSegmentBytes(segmentBytes: number): number {
+  return segmentBytes > FIXED_SEGMENT_BYTES_MAX ? SEGMENT_BYTES_USUAL : segmentBytes;
+}
+
+/** What `Wal.preferSegments` is told for so much data. Longer segments also keep more for a full disk. */
+export function preferredSegmentBytes(dataBytes: number): number {
+  return dataBytes * SEGMENT_SHARE;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { type Environment, parentOf, writeFullyAt } from "@kvs/env";
+import { checkWal } from "@kvs/wal";
 
 /** The files below a store's directory. */
 export function storePaths(path: string): { lock: string; pages: string; log: string } {
@@ -15,6 +16,15 @@ export async function makeDirectory({ disk }: Environment, path: string): Promis
   while ((await disk.stat(holders[0]!)) === undefined) holders.unshift(parentOf(holders[0]!));
   await disk.makeDirectory(path);
   for (const holder of holders) await disk.syncDirectory(holder);
+}
+
+/** Where the log in this directory ends, which nobody has open; `undefined` if it is damaged. Cost: reads the log once. */
+export async function findLogEnd(
+  environment: Environment,
+  path: string,
+): Promise<number | undefined> {
+  const { state, endLsn } = await checkWal(environment, path);
+  return state === "damaged" ? undefined : endLsn;
 }
 
 /** What has the file's new content until it takes the file's place. */

@@ -1,8 +1,10 @@
 import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
+import { type Wal } from "@kvs/wal";
 import { BatchApplication } from "./batch-application.ts";
 import { BatchQueue, LeafPrefetch } from "./batch-queue.ts";
 import { BatchRun } from "./batch-run.ts";
+import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpaceReservation } from "./space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
 import { Compactor } from "./compactor.ts";
@@ -36,6 +38,7 @@ export interface StoreParts {
   readonly replicated: ReplicatedWrites;
   readonly janitor: Janitor;
   readonly compactor: Compactor;
+  readonly reclaimer: SpaceReclaimer;
   readonly treeMaker: TreeMaker;
   readonly treeLoader: TreeLoader;
   readonly rewriter: PageRewriter;
@@ -116,14 +119,22 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
   const { environment, engine, options, requireOpen } = foundation;
   const { wal, pager, guard, mini, forest, header, holds } = engine;
   const { publisher, time, reads, horizon, packing } = reading;
-  const { path, isReplicated, mayBlock } = options;
+  const { path, isReplicated, mayBlock, segmentBytes } = options;
   const { clock } = environment;
   const checkpointing = { environment, pager, wal, guard, mini, publisher, forest, holds, header };
   const checkpointer = new Checkpointer({ ...checkpointing, options });
   const { checkpointLogBytes: logBytes, checkpointIntervalMs: intervalMs } = options;
   const schedule = new CheckpointSchedule({ environment, checkpointer, logBytes, intervalMs });
   const onLogFull = (): void => schedule.noteFullLog();
-  const space = new SpaceReservation({ environment, path, isReplicated, pager, wal, onLogFull });
+  const space = new SpaceReservation({
+    environment,
+    path,
+    isReplicated,
+    segmentBytes,
+    pager,
+    wal,
+    onLogFull,
+  });
 
   // Taking back a batch may leave empty leaves to the janitor, which works in turns of the queue.
   const janitor = new Janitor({ environment, forest, pager, wal, mini, guard, publisher, horizon });
@@ -154,21 +165,26 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
   return { checkpointer, schedule, space, janitor, liveUndo, logSync, queue, replicated };
 }
 
-/** What works among the batches when it is asked to. */
+/** What works among the batches. */
 function assembleUpkeep(
   { environment, engine, options, requireOpen }: Foundation,
   { publisher, time, horizon, packing }: ReadingParts,
-  { queue, space, logSync, liveUndo, checkpointer }: WritingParts,
-): Pick<StoreParts, "compactor" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"> {
+  { queue, space, logSync, liveUndo, checkpointer, janitor }: WritingParts,
+): Pick<
+  StoreParts,
+  "compactor" | "reclaimer" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"
+> {
   const { wal, pager, guard, mini, forest, holds, keys: ring } = engine;
   const { clock, hooks } = environment;
-  const compacting = { clock, forest, pager, wal, mini, guard, queue, checkpointer, horizon };
+  const compacting = { environment, pager, wal, guard, horizon };
+  const compactor = new Compactor({ ...compacting, forest, mini, queue, checkpointer });
   const making = { clock, forest, pager, mini, guard, wal, queue, time, publisher };
   const rewriter = new PageRewriter({ pager, wal, mini, guard, queue });
   const loading = { hooks, space, checkpointer, packing, logsAll: options.archive !== undefined };
   const rotating = { environment, pager, wal, queue, checkpointer, rewriter, holds, requireOpen };
   return {
-    compactor: new Compactor(compacting),
+    compactor,
+    reclaimer: new SpaceReclaimer({ ...compacting, janitor, compactor }),
     treeMaker: new TreeMaker({ ...making, logSync, liveUndo }),
     treeLoader: new TreeLoader({ ...making, ...loading, logSync, liveUndo }),
     rewriter,
@@ -198,6 +214,7 @@ export async function beginStore(parts: StoreParts): Promise<void> {
   }
   for (const { tree, key } of engine.undoneRows) janitor.noteUndone(tree, key);
   schedule.start();
+  parts.reclaimer.start();
   if (isRecovered) schedule.noteRecovered();
   rotation?.start();
 }
@@ -212,6 +229,7 @@ export async function endStore(parts: StoreParts): Promise<void> {
   const { publisher, logSync } = parts;
   const { guard } = parts.engine;
   schedule.stop();
+  parts.reclaimer.stop();
   liveUndo.stop();
   await janitor.stop();
   await compactor.stop();
@@ -219,8 +237,11 @@ export async function endStore(parts: StoreParts): Promise<void> {
   await queue.drain();
   try {
     if (!guard.isPoisoned) {
+      // The last checkpoint then leaves segments of one length, which earlier releases can open.
+      await removeSpares(parts, (wal) => wal.holdSegmentLength());
       await checkpointer.run(true);
-      await dropSpares(parts);
+      // The next open would search them. One stays if the log would make it again at once.
+      await removeSpares(parts, (wal) => wal.dropSpares(wal.stats().segmentBytes / 2));
     }
   } finally {
     logSync.stop();
@@ -229,10 +250,13 @@ export async function endStore(parts: StoreParts): Promise<void> {
   }
 }
 
-/** The next open would search them. One stays if the log would make it again at once. */
-async function dropSpares({ environment, engine: { wal } }: StoreParts): Promise<void> {
+/** A store closes also if spare segments of its log cannot be removed. */
+async function removeSpares(
+  { environment, engine }: StoreParts,
+  remove: (wal: Wal) => Promise<unknown>,
+): Promise<void> {
   try {
-    await wal.dropSpares(wal.stats().segmentBytes / 2);
+    await remove(engine.wal);
   } catch (error) {
     if (!isKvsError(error)) throw error;
     const message = "spare segments of the log were not removed";

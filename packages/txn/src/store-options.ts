@@ -14,7 +14,7 @@ export interface StoreOptions {
   readonly path: string;
   /** Page cache: at least four pages of 4 KB. Default 128 MiB. */
   readonly memoryBytes?: number;
-  /** Length of a log segment. Default 64 MiB. */
+  /** Length of the segments of a busy log. If it is above 1 MiB, a small or quiet log has shorter ones. Default 64 MiB. */
   readonly segmentBytes?: number;
   /** Log bytes after which a checkpoint begins. Default 256 MiB. */
   readonly checkpointLogBytes?: number;

@@ -2,7 +2,9 @@ import {
   Descent,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
+  MovableValue,
   OverflowReader,
+  type OverflowValue,
   Probe,
   RowFinder,
   type TreeState,
@@ -12,6 +14,7 @@ import {
   entryInfo,
   leafVersion,
   readOverflow,
+  valueMovesOf,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
 import { type Clock, type MemoryBudget, TurnBudget, isKvsError } from "@kvs/env";
@@ -267,8 +270,7 @@ const SPARE_DESCENTS_MAX = 64;
  * Reads single rows as of a timestamp. The first try is synchronous over resident pages; what misses
  * goes on from where it stopped, page by page.
  *
- * The caller keeps a snapshot at the timestamp while it waits, so that neither the version nor the
- * pages of its value go away.
+ * The caller keeps a snapshot at the timestamp while it waits, so that the version does not go away.
  */
 class RowReader {
   readonly #pager: Pager;
@@ -361,13 +363,19 @@ class RowReader {
   ): Promise<VersionedValue | undefined> {
     const spare = this.#spareDescents.pop();
     const descent = spare?.tree === tree ? spare : new Descent(tree, this.#pager);
+    const moveCount = valueMovesOf(tree);
     const found = await this.#pager.attempt(this.#steps(descent, key, timestamp));
+    const { bytes, length } = descent.probe;
+    const ownKey = found instanceof LongValue ? bytes.slice(0, length) : key;
     if (this.#spareDescents.length < SPARE_DESCENTS_MAX) this.#spareDescents.push(descent);
     if (!(found instanceof LongValue)) return found;
     const memory = this.#memoryFor(key, found, options);
+    const { version, overflow } = found;
     await memory?.take(found.length);
     try {
-      return await this.#pager.attempt(() => found.read());
+      const row = { tree, key: ownKey, version, overflow, moveCount };
+      const reader = new MovableValue(this.#pager, row, this.#packing);
+      return { value: await this.#pager.attempt(() => reader.read()), version };
     } finally {
       memory?.give(found.length);
     }
@@ -399,7 +407,7 @@ class RowReader {
     }
     const overflow = readOverflow(view.u8, from, to);
     const source = new OverflowReader(this.#pager, overflow, this.#packing);
-    return new LongValue(version, source, Math.max(overflow.length, overflow.plainLength));
+    return new LongValue(version, source, overflow);
   }
 }
 
@@ -411,20 +419,22 @@ class MemoryMiss extends Error {}
 
 /** A value whose bytes are still in pages of their own. */
 class LongValue {
-  readonly #version: Timestamp;
+  readonly version: Timestamp;
+  readonly overflow: OverflowValue;
   readonly #source: OverflowReader;
   /** In bytes, unpacked. */
   readonly length: number;
 
-  constructor(version: Timestamp, source: OverflowReader, length: number) {
-    this.#version = version;
+  constructor(version: Timestamp, source: OverflowReader, overflow: OverflowValue) {
+    this.version = version;
+    this.overflow = overflow;
     this.#source = source;
-    this.length = length;
+    this.length = Math.max(overflow.length, overflow.plainLength);
   }
 
   /** @throws {PageMiss}: call again. */
   read(): VersionedValue {
-    return { value: this.#source.read(), version: this.#version };
+    return { value: this.#source.read(), version: this.version };
   }
 }
 

@@ -335,8 +335,8 @@ export class Store implements CommitPipe, AsyncDisposable {
 
   /**
    * Makes the store as small as it can be while it goes on: what no reader needs is removed, leaves are
-   * filled, pages move to the start of the file, and its end goes back to the file system, with spare
-   * segments of the log. Long values stay where they are.
+   * filled, pages move to the start of the file, and its end goes back to the file system, with the log.
+   * A store also does this by itself, slowly, when much of its files is unused.
    *
    * @throws {KvsError} as `checkpoint`; errors of reading pages. What was done until then stays.
    *
@@ -441,6 +441,8 @@ export class Store implements CommitPipe, AsyncDisposable {
       memoryBytes: (pager.frameCount - pager.stats().freeFrames) * PAGE_BYTES,
       pageCount: pager.pageCount,
       freePages: pager.space.freePages,
+      dataBytes: (pager.pageCount - pager.space.freePages) * PAGE_BYTES,
+      fileBytes: pager.pageCount * PAGE_BYTES + wal.stats().fileBytes,
       treeCount: forest.names().size,
       checkpointCount: checkpointer.count,
       logBytes: checkpointer.logBytes,
@@ -488,6 +490,9 @@ export interface StoreStats {
   /** Pages of the page file, and those of them that nobody uses. */
   readonly pageCount: number;
   readonly freePages: number;
+  /** Bytes of the pages in use; and the length of the page file and the log together. */
+  readonly dataBytes: number;
+  readonly fileBytes: number;
   readonly treeCount: number;
   readonly checkpointCount: number;
   /** Bytes of log since the latest checkpoint began: what recovery would read. */

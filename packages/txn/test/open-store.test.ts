@@ -1,5 +1,5 @@
-import { isKvsError } from "@kvs/env";
-import { type DiskCall, type SimStorage } from "@kvs/sim";
+import { isKvsError, parentOf } from "@kvs/env";
+import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
@@ -83,3 +83,23 @@ test("a creation that starts over, since it cannot read its newer header, may fa
     });
   }
 });
+
+test.each(["store/log/app.log", "store/log", "store/keys/id.pub"])(
+  "a folder that has %s and no store is refused as foreign, and keeps that file",
+  async (path) => {
+    const storage = newStorage();
+    await new InstantWorld(storage).run(async ({ disk }) => {
+      await disk.makeDirectory(parentOf(path));
+      await (await disk.open(path, { create: true })).close();
+    });
+
+    await expect(withStore(storage, () => Promise.resolve())).rejects.toMatchObject({
+      code: "DISK_EXISTS",
+      message: expect.stringContaining("give the database a folder of its own"),
+    });
+
+    expect(storage.files().filter((file) => !file.endsWith("lock"))).toEqual([
+      expect.stringContaining(path),
+    ]);
+  },
+);
