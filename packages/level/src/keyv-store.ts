@@ -11,6 +11,8 @@ export type KeyvStoreErrorCode = "LEVEL_SHARED_STORE";
 export interface KeyvPut {
   readonly key: string;
   readonly value: unknown;
+  /** Milliseconds until it expires. Default: never. */
+  readonly ttl?: number | undefined;
 }
 
 /** Entries that `iterator` reads at once. */
@@ -24,7 +26,7 @@ type ErrorListener = (error: unknown) => void;
 
 /**
  * A storage adapter of Keyv over a database of its own. Keyv keeps the time to live within what it
- * stores and checks it when it reads; what nobody reads or deletes any more stays until `clear`.
+ * stores and checks it when it reads; the database deletes a value soon after it has expired.
  *
  * Keyv 6 puts its namespace before each key, and finds the keys of a namespace itself. Keyv 5 does the
  * former, but its `clear` and `iterator` rely on `namespace`, which every object that uses the store
@@ -75,15 +77,21 @@ export class KeyvStore<K, V> {
     return this.#database.getMany([...keys], AS_JSON);
   }
 
-  /** The time to live is part of what Keyv stores. */
-  async set(key: string, value: unknown): Promise<boolean> {
-    await this.#database.put(key, value, AS_JSON);
+  /** @param ttl Milliseconds until it expires. Default: never. */
+  async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
+    const options = { ...AS_JSON, expiresAfterMs: ttl };
+    await this.#database.put(key, value, options);
     return true;
   }
 
   /** All or none. */
   async setMany(puts: readonly KeyvPut[]): Promise<void> {
-    const operations = puts.map(({ key, value }) => ({ type: "put" as const, key, value }));
+    const operations = puts.map(({ key, value, ttl }) => ({
+      type: "put" as const,
+      key,
+      value,
+      expiresAfterMs: ttl,
+    }));
     await this.#database.batch(operations, AS_JSON);
   }
 

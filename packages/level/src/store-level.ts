@@ -9,6 +9,7 @@ import {
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from "abstract-level";
 import { type Environment, KvsError, assert } from "@kvs/env";
 import { type ByteBounds, toByteRange } from "./byte-range.ts";
+import { type ExpiringMutation, ExpiringWrites } from "./expiring-writes.ts";
 import { type IteratorOptions, StoreIterator } from "./store-iterator.ts";
 
 /** Reads of `getMany` and `hasMany` that wait for pages at once. */
@@ -30,8 +31,11 @@ interface ReadOptions {
   readonly snapshot?: AbstractSnapshot;
 }
 
+/** `KeyvStore` adds it to the options of a put. */
+type PutOptions = Pick<ExpiringMutation, "expiresAfterMs">;
+
 type Operation =
-  | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
+  | ({ readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array } & PutOptions)
   | { readonly type: "del"; readonly key: Uint8Array };
 
 /**
@@ -50,6 +54,7 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
   readonly #environment: Environment;
   readonly #storeOptions: StoreOptions;
   #store: Store | undefined;
+  #writes: ExpiringWrites | undefined;
 
   /**
    * @param store Where the store is, and how it is opened unless `options` say otherwise. Its directory
@@ -95,11 +100,13 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
     }
     const chosen = { ...this.#storeOptions, ...storeOptionsOf(options) };
     this.#store = await Store.open(this.#environment, chosen);
+    this.#writes = new ExpiringWrites(this.#environment, this.#store);
   }
 
   async _close(): Promise<void> {
     const store = this.#store;
     this.#store = undefined; // it is closed also if its last checkpoint fails: a second try is not asked
+    await this.#writes?.stop();
     await store?.close();
   }
 
@@ -123,16 +130,16 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
     return this.#readMany(keys, options, (value) => value !== undefined);
   }
 
-  async _put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    await this.#opened.batch([{ type: "put", key, value }]);
+  async _put(key: Uint8Array, value: Uint8Array, options?: PutOptions): Promise<void> {
+    await this.#write([{ type: "put", key, value, expiresAfterMs: options?.expiresAfterMs }]);
   }
 
   async _del(key: Uint8Array): Promise<void> {
-    await this.#opened.batch([{ type: "delete", key }]);
+    await this.#write([{ type: "delete", key }]);
   }
 
   async _batch(operations: readonly Operation[]): Promise<void> {
-    await this.#opened.batch(operations.map((operation) => toMutation(operation)));
+    await this.#write(operations.map((operation) => toMutation(operation)));
   }
 
   async _clear(options: ByteBounds & ReadOptions & { readonly limit: number }): Promise<void> {
@@ -165,9 +172,13 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
   }
 
   get #opened(): Store {
-    if (this.#store !== undefined) return this.#store;
-    const message = "the store is closed; open the database again";
-    throw new KvsError("TXN_CLOSED", message, NOTHING_HAPPENED);
+    if (this.#store === undefined) throw closedError();
+    return this.#store;
+  }
+
+  #write(mutations: readonly ExpiringMutation[]): Promise<unknown> {
+    if (this.#store === undefined) throw closedError();
+    return this.#writes!.write(mutations);
   }
 
   /** A view of the caller's own: of the moment of the snapshot, or of now. */
@@ -238,9 +249,18 @@ const STORE_OPTIONS: ReadonlySet<string> = new Set<keyof StoreOptions>([
   "compression",
 ]);
 
-function toMutation(operation: Operation): Mutation {
+function closedError(): KvsError {
+  return new KvsError(
+    "TXN_CLOSED",
+    "the store is closed; open the database again",
+    NOTHING_HAPPENED,
+  );
+}
+
+function toMutation(operation: Operation): ExpiringMutation {
   if (operation.type === "del") return { type: "delete", key: operation.key };
-  return { type: "put", key: operation.key, value: operation.value };
+  const { key, value, expiresAfterMs } = operation;
+  return { type: "put", key, value, expiresAfterMs };
 }
 
 const NOTHING_HAPPENED = { outcome: "none" } as const;
