@@ -26,6 +26,7 @@ const load = {
   backup: () => import("./commands/backup.ts"),
   changeDocuments: () => import("./commands/change-documents.ts"),
   cluster: () => import("./commands/cluster.ts"),
+  compact: () => import("./commands/compact.ts"),
   copy: () => import("./commands/copy.ts"),
   demo: () => import("./commands/demo.ts"),
   documents: () => import("./commands/documents.ts"),
@@ -169,11 +170,19 @@ function addKeyCommands(program: Command): void {
     .command("stats")
     .description("what the database holds")
     .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
+  program
+    .command("compact")
+    .description("gives unused disk space back, while the server goes on")
+    .action(async (_flags, command: Command) =>
+      (await load.compact()).compact(invocationOf(command)),
+    );
 }
 
 function addDocumentCommands(program: Command): void {
-  reading(program.command("find <collection> [query]"))
+  keyOptions(reading(program.command("find <collection> [query]")))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
+    .option("--data-dir <folder>", "that no program has open; default: ask the running server")
+    .option("--database <name>", "which database of that folder (default: default)")
     .option("--limit <n>", "at most so many", count)
     .addOption(extendedJson("print"))
     .action(

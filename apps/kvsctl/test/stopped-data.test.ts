@@ -2,6 +2,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PAGE_BYTES, PAGE_LEAF, PAGE_TYPE_OFFSET } from "@kvs/pager";
+import { open } from "@kvs/query";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
@@ -172,4 +173,32 @@ test("a folder without data is refused, and stays as it is", async () => {
     stdout: "",
     stderr: `kvsctl: ${folder} holds no data of KVS; name the folder with --data-dir\n`,
   });
+});
+
+test("find reads the folder of a program, which can write there afterwards", async () => {
+  const before = await open(dataDir, { database: "shop" });
+  await before.collection("people").insert({ _id: "a", name: "Ada" });
+  await before.close();
+
+  const found = await run("find", "people", "--data-dir", dataDir, "--database", "shop");
+
+  expect(found).toEqual({ exitCode: 0, stdout: '{"_id":"a","name":"Ada"}\n', stderr: "" });
+  await using after = await open(dataDir, { database: "shop" });
+  expect(await after.collection("people").insert({ _id: "b" })).toBe("b");
+});
+
+test("a program can write in the folder of a killed server once find has read it, and has its last write", async () => {
+  await makeData("SIGKILL");
+
+  expect((await run("find", "people", "--data-dir", dataDir)).exitCode).toBe(0);
+
+  await using database = await open(dataDir);
+  await database.kv.put("other", 1);
+  expect(await database.kv.get("key")).toBe("value");
+});
+
+test("compact says how much the node gave back", async () => {
+  await start();
+
+  expect((await run("compact")).stdout).toMatch(/^\S+ gave back \d+\.\d MB\n$/);
 });

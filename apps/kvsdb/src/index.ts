@@ -143,6 +143,7 @@ export {
   type ApiKeyChange,
   type ApiKeyDescription,
   type CallerLimits,
+  type CompactionResult,
   type Grant,
   type NewApiKey,
   type NewUser,

@@ -220,7 +220,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "storage.wal_segment_size",
     variable: "KVS_WAL_SEGMENT_SIZE",
     flag: "--wal-segment-size <size>",
-    description: "bytes of one file of the log, when it is made",
+    description: "bytes of one file of a busy log",
     schema: size(64 << 10, 1 << 30, 512),
     fallback: 64 << 20,
   },

@@ -19,6 +19,7 @@ import {
 import { type ChangeLogStatus, type ChangeRetention, checkedRetention } from "./change-requests.ts";
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
+import { type CompactionResult, compactStore } from "./store-requests.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import { type BeginOptions, type DatabaseExecutor, type Executor, PLAIN } from "./executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
@@ -120,6 +121,14 @@ export interface Database extends AsyncDisposable, HasCollections {
   inDoubt(): Promise<readonly PreparedTransaction[]>;
   /** Takes a checkpoint now, which shortens recovery after a crash. Checkpoints also run automatically. */
   checkpoint(): Promise<void>;
+  /**
+   * Gives unused disk space back now, for all databases of the store. Readers and writers go on. A store also does this by
+   * itself, a while after much was deleted. In a cluster it waits for the leader, and the other nodes follow.
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `CONNECTION_LOST`; errors of
+   *   the disk. What was done until then stays, and the call can be repeated.
+   */
+  compact(): Promise<CompactionResult>;
   stats(): Promise<DatabaseStats>;
   /** Copies of the store that holds this database, including its other databases. */
   backup(): Backups;
@@ -302,6 +311,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   async checkpoint(): Promise<void> {
     await this.#calls.execute({ type: "checkpoint" }, PLAIN);
+  }
+
+  compact(): Promise<CompactionResult> {
+    return compactStore(this.executor, PLAIN);
   }
 
   async stats(): Promise<DatabaseStats> {

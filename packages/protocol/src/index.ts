@@ -400,3 +400,4 @@ export {
   maskClientKey,
 } from "./users.ts";
 export { requestRanges } from "./request-ranges.ts";
+export { type CompactionResult, compactStore } from "./store-requests.ts";

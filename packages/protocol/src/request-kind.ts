@@ -12,6 +12,7 @@ export const RequestCode = {
   STATS: 2,
   CHECKPOINT: 3,
   COPY: 4,
+  COMPACT: 5,
   GET: 10,
   PUT: 11,
   DELETE: 12,

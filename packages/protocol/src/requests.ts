@@ -17,7 +17,6 @@ import {
 } from "./aggregate.ts";
 import {
   type AnswerFormat,
-  CHUNKS,
   DOCUMENT,
   DOCUMENTS,
   ENTRIES,
@@ -41,6 +40,7 @@ import {
 import { CATALOG_FORMATS, type CatalogAnswers, type CatalogRequest } from "./catalog-requests.ts";
 import { CHANGE_FORMATS, type ChangeAnswers, type ChangeRequest } from "./change-requests.ts";
 import type { ClusterStatus } from "./cluster-status.ts";
+import { type CompactionResult, STORE_FORMATS } from "./store-requests.ts";
 import type { FindQuery } from "./cursor.ts";
 import type { DatabaseStats } from "./database.ts";
 import { Encoded, type FoundDocument } from "./encoded.ts";
@@ -128,6 +128,7 @@ export type DataRequest =
   | { readonly type: "stats" }
   | { readonly type: "checkpoint" }
   | { readonly type: "copy" }
+  | { readonly type: "compact" }
   // About a transaction:
   | { readonly type: "getForUpdate"; readonly key: Key | Encoded }
   | { readonly type: "savepoint" }
@@ -247,6 +248,7 @@ export interface Answers extends AccountAnswers, CatalogAnswers, ChangeAnswers {
   readonly stats: DatabaseStats;
   readonly checkpoint: undefined;
   readonly copy: Batches<Uint8Array>;
+  readonly compact: Batches<CompactionResult>;
   readonly getForUpdate: RawEntry | undefined;
   readonly savepoint: number;
   readonly rollbackTo: undefined;
@@ -637,24 +639,6 @@ export const REQUEST_FORMATS: Formats = {
     read: () => ({ type: "stats" }),
     answer: STATS,
   },
-  checkpoint: {
-    kind: kind(RequestCode.CHECKPOINT, "checkpoint"),
-    access: "admin",
-    scope: "database",
-    fields: 0,
-    write: nothing,
-    read: () => ({ type: "checkpoint" }),
-    answer: NOTHING,
-  },
-  copy: {
-    kind: kind(RequestCode.COPY, "copy"),
-    access: "admin",
-    scope: "database",
-    fields: 0,
-    write: nothing,
-    read: () => ({ type: "copy" }),
-    answer: CHUNKS,
-  },
   getForUpdate: {
     kind: kind(RequestCode.GET_FOR_UPDATE, "get-for-update", "bound"),
     access: "write", // it takes a lock
@@ -768,6 +752,7 @@ export const REQUEST_FORMATS: Formats = {
   ...ACCOUNT_FORMATS,
   ...CATALOG_FORMATS,
   ...CHANGE_FORMATS,
+  ...STORE_FORMATS,
 };
 
 const FORMATS = Object.values(REQUEST_FORMATS) as unknown as readonly RequestFormat[];

@@ -101,6 +101,7 @@ test("the package exports these names", () => {
       "chooseVersion",
       "clusterStatusDocument",
       "clusterTimeOf",
+      "compactStore",
       "cutsAfter",
       "decodeModifyAnswer",
       "decodeOptions",

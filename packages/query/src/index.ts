@@ -52,3 +52,4 @@ export { type FollowedKey, KeyFollower } from "./database/key-follower.ts";
 export { LocalDatabase } from "./database/local-database.ts";
 export { KeyValueView } from "./deprecated.ts";
 export { type EnginePipe, type RowSource } from "./database/row-store.ts";
+export { noteStandalone, removeStandaloneNote } from "./database/server-folder.ts";

@@ -7,7 +7,7 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import type { FindQuery } from "@kvs/protocol";
+import type { Database, FindQuery } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
 import type { ReadNotes } from "../json/exact-text.ts";
 import { fromJson } from "../json/read-json.ts";
@@ -20,11 +20,14 @@ import {
   requireName,
   withDatabase,
 } from "../invocation.ts";
+import type { OfflineFlags } from "./encryption.ts";
 
 /** Documents shown on a terminal unless the query has a limit. */
 const TERMINAL_DOCUMENTS = 50;
 
-export interface FindFlags extends JsonFlags {
+export interface FindFlags extends JsonFlags, Partial<OfflineFlags> {
+  /** With `dataDir`: which of its databases. */
+  readonly database?: string;
   readonly limit?: number;
 }
 
@@ -44,7 +47,7 @@ export function find(
   const isTable = output.isTerminal && !output.isJson && !exact;
   const isShort = isTable && parsed.limit === undefined;
   const asked = isShort ? { ...parsed, limit: TERMINAL_DOCUMENTS + 1 } : parsed;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, flags, async (database) => {
     const found: object[] = [];
     let count = 0;
     for await (const document of database.collection(collection).find(asked, { exact })) {
@@ -62,6 +65,22 @@ export function find(
     await output.documents(hasMore ? found.slice(0, -1) : found);
     if (hasMore) await output.line(`(the first ${TERMINAL_DOCUMENTS}; --limit N shows more)`);
   });
+}
+
+/** Without a folder the running server is asked. */
+async function withSource(
+  invocation: Invocation,
+  { dataDir, ...flags }: FindFlags,
+  body: (database: Database) => Promise<void>,
+): Promise<void> {
+  if (dataDir === undefined) {
+    if (flags.database === undefined) return withDatabase(invocation, body);
+    throw new CommandFailure(
+      "--database goes with --data-dir; a server's database is named in --url",
+    );
+  }
+  const { withStoppedDatabase } = await import("./stopped-data.ts"); // it loads the whole server
+  return withStoppedDatabase({ dataDir, ...flags }, body);
 }
 
 /** Stores a document. */

@@ -1,8 +1,7 @@
-import { createNodeEnvironment } from "@kvs/node";
 import type { Database } from "@kvs/protocol";
 import { type Invocation, withDatabase } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
-import { withStoppedNode } from "./stopped-data.ts";
+import { withStoppedDatabase } from "./stopped-data.ts";
 
 /** Flags of commands on prepared transactions: with a directory, of a stopped server. */
 export type PreparedFlags = Partial<OfflineFlags>;
@@ -58,8 +57,5 @@ async function withPrepared(
   body: (prepared: Prepared) => Promise<void>,
 ): Promise<void> {
   if (dataDir === undefined) return withDatabase(invocation, body);
-  const flags = { dataDir, ...keys };
-  return withStoppedNode(createNodeEnvironment(), flags, async (node) => {
-    await body(await node.open("default"));
-  });
+  return withStoppedDatabase({ dataDir, ...keys }, body);
 }

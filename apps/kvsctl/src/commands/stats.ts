@@ -31,6 +31,6 @@ export function stats(invocation: Invocation): Promise<void> {
   });
 }
 
-function megabytes(bytes: number): string {
+export function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }

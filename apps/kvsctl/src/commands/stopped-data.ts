@@ -1,4 +1,6 @@
 import { type Environment, isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import type { Database } from "@kvs/protocol";
 import { ReplicatedNode, type StoppedNode, findStoppedNode } from "@kvs/server";
 import { storePaths } from "@kvs/txn";
 import { CommandFailure, callersPath } from "../invocation.ts";
@@ -67,4 +69,14 @@ export async function withStoppedNode(
   } finally {
     await node.close();
   }
+}
+
+/** As `withStoppedNode`, with one of its databases. A program can open the folder again afterwards. */
+export function withStoppedDatabase(
+  flags: OfflineFlags & { readonly database?: string },
+  body: (database: Database) => Promise<void>,
+): Promise<void> {
+  return withStoppedNode(createNodeEnvironment(), flags, async (node) => {
+    await body(await node.open(flags.database ?? "default"));
+  });
 }

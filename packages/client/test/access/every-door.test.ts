@@ -102,6 +102,7 @@ const DOORS: { readonly [T in RequestType]: Door<T> } = {
   decidePrepared: [{ globalId: "g", isCommit: false }, "server", "admin decidePrepared"],
   checkpoint: [{}, "server", "admin checkpoint"],
   copy: [{}, "server", "admin copy"],
+  compact: [{}, "server", "admin compact"],
   transferLeadership: [{ to: "n1" }, "server", "admin transferLeadership"],
   addNode: [{ name: undefined, ttlMs: 1000 }, "server", "admin addNode"],
   joinCluster: [{ node }, "server", "admin joinCluster"],

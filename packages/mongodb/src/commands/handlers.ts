@@ -9,6 +9,7 @@ import * as catalog from "./catalog.ts";
 import { ClusterTimes } from "../sessions/cluster-times.ts";
 import { changeStream } from "./change-streams.ts";
 import { StreamStarts } from "./stream-starts.ts";
+import { compact } from "./compact.ts";
 import { Cursors } from "./cursors.ts";
 import { type DifferenceListener, reportDifferences } from "./differences.ts";
 import { explain, explainPipeline } from "./explain.ts";
@@ -71,6 +72,7 @@ const MEMBERS: Readonly<Record<string, string>> = {
     `${VALIDATOR} collation idIndex storageEngine indexOptionDefaults capped size max timeseries viewOn pipeline ` +
     "clusteredIndex expireAfterSeconds encryptedFields",
   collMod: `${VALIDATOR} index viewOn pipeline timeseries expireAfterSeconds cappedSize cappedMax dryRun`,
+  compact: "force freeSpaceTargetMB dryRun",
   drop: "",
   dropDatabase: "",
   renameCollection: "to dropTarget",
@@ -162,7 +164,7 @@ export class Handlers {
     const dropDatabase: Handler = (command, scope) =>
       cursors.dropping(command.database, () => catalog.dropDatabase(command, scope));
     this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
-    this.#add(ADMIN, { createIndexes, dropIndexes });
+    this.#add(ADMIN, { createIndexes, dropIndexes, compact });
     const ofCreate = new Set(["create", ...MEMBERS["create"]!.split(" ")]);
     this.#add(ADMIN, { applyOps: (command, scope) => applyOps(command, scope, ofCreate) });
     this.#addFacts(topology, options);

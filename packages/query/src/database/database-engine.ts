@@ -1,6 +1,7 @@
 import { type Feature } from "@kvs/codec";
 import { type Environment, type KvsError, MemoryBudget } from "@kvs/env";
 import {
+  type CompactionResult,
   type DatabaseProvider,
   type HostedDatabase,
   type LocalReplica,
@@ -44,6 +45,8 @@ export interface EngineParts {
   /** For sorts that have no room in memory; without it they are refused. */
   readonly temporaryFile?: () => Promise<TemporaryFile>;
   checkpoint(): Promise<void>;
+  /** Gives disk space back. Absent: there is none to give. */
+  readonly compact?: () => Promise<CompactionResult>;
   /** The store as `Store.hotCopy` gives it. */
   copy(): AsyncIterable<Uint8Array>;
   stats(): StoreStats;

@@ -23,6 +23,7 @@ import { type Watchers } from "../changes/watchers.ts";
 import { type IndexService } from "../indexes/index-service.ts";
 import { setSchema } from "../schema/schema-requests.ts";
 import { CollectionService } from "./collection-service.ts";
+import { CompactionSteps } from "./compaction.ts";
 import { type EngineParts } from "./database-engine.ts";
 import { DocumentRows } from "./document-rows.ts";
 import { type Expiry } from "./expiry.ts";
@@ -74,6 +75,7 @@ type OwnRequests =
   | "decidePrepared"
   | "stats"
   | "checkpoint"
+  | "compact"
   | "copy";
 
 /** Answers requests from the rows of a store in this process. */
@@ -211,6 +213,14 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   async checkpoint(): Promise<undefined> {
     await this.#parts.engine.checkpoint();
+  }
+
+  compact(): Answers["compact"] {
+    const { clock, engine, indexes } = this.#parts;
+    return new CompactionSteps(clock, async () => {
+      await indexes.untilDropsEnd();
+      return engine.compact?.() ?? { bytesFreed: 0, node: undefined, askedNodes: [] };
+    });
   }
 
   copy(): Answers["copy"] {

@@ -10,10 +10,10 @@ import {
   describeGiven,
 } from "@kvs/protocol";
 import { type CompressionOptions, Store, type StoreOptions, storePaths } from "@kvs/txn";
+import { storeCompaction } from "./compaction.ts";
 import { DatabaseEngine, type EngineParts } from "./database-engine.ts";
+import { isServerFolder, takeOverFolder } from "./server-folder.ts";
 
-/** In the folder of a server: it says who the node is. */
-const SERVER_FILE = "node.json";
 /** The name of the tree for prepared transactions. */
 const PREPARED_TREE = "prepared-transactions";
 
@@ -129,8 +129,8 @@ export interface OpenedStore {
 /**
  * Opens a store and serves its databases.
  *
- * The data of a server are open for reading alone. Its log has every write, and other nodes get them from there: after
- * one that only its store has the server would not start again.
+ * It takes over the folder of a server that was always alone and has stopped cleanly: see server-folder.ts. The data of any
+ * other server are open for reading alone.
  *
  * @throws {KvsError} as `Store.open`; `BAD_OPTION` for the folder of a server whose store is elsewhere.
  */
@@ -140,13 +140,13 @@ export async function openEngine(
 ): Promise<OpenedStore> {
   const { path } = options;
   const { disk } = environment;
-  const isOfServer = (await disk.stat(`${path}/${SERVER_FILE}`)) !== undefined;
+  const isOfServer = await isServerFolder(environment, path);
   if (isOfServer && (await disk.stat(storePaths(path).pages)) === undefined) {
     const advice = "start the server, and write connect in place of open";
     throw badArgument("path", `${quote(path)} belongs to a server; ${advice}`);
   }
   const store = await Store.open(environment, options);
-  const opening = openOn(environment, store, { path, isOfServer });
+  const opening = openOn(environment, store, path);
   const engine = await opening.catch(async (error: unknown) => {
     await store.close().catch(() => undefined); // why it cannot be opened says more
     throw error;
@@ -181,14 +181,16 @@ export async function openDatabase(
 async function openOn(
   environment: Environment,
   store: Store,
-  { path, isOfServer }: { readonly path: string; readonly isOfServer: boolean },
+  path: string,
 ): Promise<DatabaseEngine> {
-  if (!isOfServer) {
+  if (await takeOverFolder(environment, path)) {
     return DatabaseEngine.open(environment, await enginePartsOf(environment, store, path));
   }
   const refuse = (): Promise<never> => {
-    const advice = "start the server, and write over a connection";
-    const message = `the data in ${quote(path)} belong to a server; ${advice}`;
+    const message =
+      `the data in ${quote(path)} belong to a server that was killed, or has had other nodes. If it was always alone, ` +
+      "start kvs-server in this folder, stop it with Ctrl-C or SIGTERM, and open the folder again. " +
+      "Otherwise write over a connection, or turn a kvsctl backup into a new folder with kvsctl restore";
     return Promise.reject(new KvsError("TXN_READ_ONLY", message, { outcome: "none" }));
   };
   const parts = storePartsOf(environment, store, path);
@@ -228,6 +230,7 @@ function storePartsOf(
     rows: store,
     temporaryFile: () => store.temporaryFile(),
     checkpoint: () => store.checkpoint(),
+    compact: storeCompaction(store),
     copy: () => store.hotCopy(),
     stats: () => store.stats(),
     diskBytes: () => diskBytes(environment, path),

@@ -9,7 +9,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, type TestHooks, isKvsError } from "@kvs/env";
+import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
   type CollectionChanges,
@@ -37,6 +37,8 @@ import { indexError } from "./index-error.ts";
 const INDEXES_MAX = 64;
 /** How long `awaitIndex` waits: well below the timeout of a request. */
 const AWAIT_MS = 1000;
+/** The pause between two looks of `untilDropsEnd`. */
+const DROP_LOOK_MS = 20;
 
 /** Creates and drops the indexes of all collections of a store, and has them kept up. */
 export class IndexService {
@@ -70,6 +72,18 @@ export class IndexService {
     this.#isStopped = true;
     for (const wake of this.#waiting) wake();
     await Promise.all(Array.from(this.#chores.values(), (chore) => chore.stop()));
+  }
+
+  /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
+  async untilDropsEnd(): Promise<void> {
+    for (const [space, chore] of Array.from(this.#chores)) {
+      while (!this.#isStopped && this.#chores.has(space) && chore.failure === undefined) {
+        const { entry } = await this.#catalogs.current(space);
+        if (entry.isDropped !== true && entry.indexes.every(({ state }) => state !== "dropping"))
+          break;
+        await sleep(this.#rows.clock, DROP_LOOK_MS);
+      }
+    }
   }
 
   /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */

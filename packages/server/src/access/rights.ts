@@ -98,6 +98,8 @@ const RULES: Readonly<Record<Operation, Rule>> = {
   decidePrepared: SERVER,
   checkpoint: SERVER,
   copy: SERVER,
+  // All databases share their files.
+  compact: SERVER,
   // Every client needs it to find the leader.
   clusterStatus: FREE,
   transferLeadership: SERVER,

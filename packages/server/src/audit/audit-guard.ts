@@ -84,6 +84,7 @@ const WATCHES: ReadonlySet<RequestType> = new Set(["watch", "watchAll"]);
 const OF_SERVER: ReadonlySet<RequestType> = new Set([
   "copy",
   "checkpoint",
+  "compact",
   "watchAll",
   "setChangeRetention",
 ]);

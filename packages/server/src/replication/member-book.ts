@@ -16,6 +16,7 @@ export const CLUSTER_DATABASE = "_cluster";
 const MEMBERS_KEY = "members";
 const TOKENS = "tokens";
 const FORMAT_KEY = "format";
+const COMPACTION_KEY = "compaction";
 /** How long a used or expired token is remembered, so that a node that presents it learns why it is refused. */
 const TOKEN_MEMORY_MS: number = 7 * 24 * 3_600_000;
 /** Changes wait for each other's locks and need no retry. Any other failure goes to the caller at once. */
@@ -66,6 +67,16 @@ export class MemberBook {
   /** Features up to this format are on, as far as this node knows. */
   async format(): Promise<number> {
     return (await this.#parts.local().kv.get<number>(FORMAT_KEY)) ?? FIRST_FORMAT;
+  }
+
+  /** Asks all nodes to compact their files. Releases up to `fabda1a8` ignore it. @throws {KvsError} as any write. */
+  async requestCompaction(asker: NodeId): Promise<void> {
+    await this.#parts.shared.kv.put(COMPACTION_KEY, asker);
+  }
+
+  /** The latest such request that this node has applied: who asked, and under which version. */
+  compactionRequest(): Promise<ValueEntry<NodeId> | undefined> {
+    return this.#parts.local().kv.getEntry<NodeId>(COMPACTION_KEY);
   }
 
   /**

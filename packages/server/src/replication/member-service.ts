@@ -36,6 +36,7 @@ export interface MemberServiceParts {
 export interface MemberService {
   readonly membership: Membership;
   readonly quorum: Quorum;
+  readonly book: MemberBook;
   /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
   handOver(): Promise<void>;
   /** Tells where this node is reached: host and port. */
@@ -99,6 +100,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
   });
   return {
     quorum,
+    book,
     handOver,
     membership: new Membership({ environment, node, roster, book, quorum, settings, file }),
     listensAt: (where) => {

@@ -39,6 +39,8 @@ export interface ReplicaAccessParts {
   readonly diskSpace: DiskSpace;
   readonly state: ReplicaState;
   readonly roster: Roster;
+  /** Compacts the node's files, not only those of its store. */
+  readonly compact: NonNullable<EngineParts["compact"]>;
   /** Open once the node is a member: until then its empty store says nothing about the cluster's data. */
   readonly gate: Pick<PeerGate, "isOpen">;
 }
@@ -346,6 +348,6 @@ async function openReader(parts: ReplicaAccessParts): Promise<DatabaseEngine> {
   return DatabaseEngine.open(parts.environment, { ...engineParts, isReadOnly: true });
 }
 
-function partsOf({ environment, state }: ReplicaAccessParts): Promise<EngineParts> {
-  return enginePartsOf(environment, state.store, state.path);
+async function partsOf({ environment, state, compact }: ReplicaAccessParts): Promise<EngineParts> {
+  return { ...(await enginePartsOf(environment, state.store, state.path)), compact };
 }

@@ -107,7 +107,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     const { scope, kind, answer } = REQUEST_FORMATS[request.type];
     const local = (): unknown => this.#local().execute(request, context);
     if (request.type === "stats") return this.#stats(local() as Promise<Answers["stats"]>);
-    if (request.type === "checkpoint") return local(); // of this node, also if it is behind
+    // Both are about this node's files, also if it is behind.
+    if (request.type === "checkpoint" || request.type === "compact") return local();
     if (answer.type === "batches") {
       const open = local as () => Batches<unknown>;
       return new ReplicatedBatches(this.#replica, freshnessOf(context.consistency), open);

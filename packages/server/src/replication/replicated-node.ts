@@ -8,6 +8,7 @@ import {
 } from "@kvs/env";
 import {
   type ClusterStatus,
+  type CompactionResult,
   type DatabaseProvider,
   type HostedDatabase,
   type Invitation,
@@ -19,6 +20,7 @@ import {
   notLeader,
   protocolError,
 } from "@kvs/protocol";
+import { noteStandalone, removeStandaloneNote } from "@kvs/query/engine";
 import {
   DiskSnapshotStore,
   type GroupOptions,
@@ -29,7 +31,14 @@ import {
   type RaftSettings,
 } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
-import { BATCH_BYTES_MAX, type Store, type StoreOptions, storePaths } from "@kvs/txn";
+import {
+  BATCH_BYTES_MAX,
+  SEGMENT_BYTES_DEFAULT,
+  type Store,
+  type StoreOptions,
+  smallestSegmentBytes,
+  storePaths,
+} from "@kvs/txn";
 import { type Accounts } from "../access/account-view.ts";
 import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts";
@@ -52,6 +61,7 @@ import { type JoinOptions, hasData, identify } from "./identify.ts";
 import { CLUSTER_DATABASE } from "./member-book.ts";
 import { type MemberService, openMembers } from "./member-service.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
+import { NodeCompactor } from "./node-compactor.ts";
 import { NodeFile } from "./node-file.ts";
 import { ReplicaAccess } from "./replica-access.ts";
 import { ReplicaState } from "./replica-state.ts";
@@ -83,6 +93,8 @@ export interface ReplicatedNodeOptions {
   readonly store: Omit<StoreOptions, "isReplicated" | "onFailure">;
   /** When the cluster's log is truncated. */
   readonly raft?: Pick<GroupOptions, "snapshotEntries" | "keptEntries" | "observer">;
+  /** The cluster's log is also truncated when it holds more bytes than this. Default: 256 MiB. */
+  readonly logBytesMax?: number;
   /**
    * Election and heartbeat timing, the same on all nodes; whether the leader reads by a lease, and how far it may be ahead
    * of a majority.
@@ -99,12 +111,14 @@ export interface ReplicatedNodeOptions {
 
 interface NodeParts {
   readonly environment: Environment;
+  readonly file: NodeFile;
   readonly roster: Roster;
   readonly state: ReplicaState;
   readonly log: WalLogStore;
   readonly groupLog: WalGroupLog;
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
+  readonly compactor: NodeCompactor;
   readonly raft: MultiRaft;
   readonly transport: NetworkTransport;
   readonly node: RaftNode;
@@ -301,6 +315,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const { replica, machine, raft, node, log, groupLog, state, members, founding } = this.#parts;
     machine.stop();
     this.#parts.diskSpace.close();
+    this.#parts.compactor.close();
     await founding.close();
     const kept = members.close();
     const closed = replica.close();
@@ -315,6 +330,33 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     }
     await log.close();
     await state.close();
+    if (this.#isStandalone) await this.#noteStandalone();
+  }
+
+  /** Whether the cluster never had another member, and the closed store has every committed write. */
+  get #isStandalone(): boolean {
+    const { node, state, file } = this.#parts;
+    const { members, nextId } = this.status();
+    const wasAlone =
+      members.length === 1 && nextId <= 2 && node.core.state.isSoleVoter && !file.isInvited;
+    const hasAll =
+      node.failure === undefined &&
+      !state.store.isPoisoned &&
+      node.appliedIndex >= node.core.commitIndex;
+    return wasAlone && hasAll && file.isStateAtRoot;
+  }
+
+  /** Lets `open` write in this folder. Without the note it only reads, so a full disk is no reason to fail. */
+  async #noteStandalone(): Promise<void> {
+    const { environment, state, log } = this.#parts;
+    try {
+      await noteStandalone(environment, state.path, log.extent.end);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      const message =
+        "programs cannot write in the data directory until the server has stopped again";
+      environment.trace.event("warn", "server.cluster", message, { code: error.code });
+    }
   }
 }
 
@@ -342,6 +384,7 @@ async function openParts(
   const stateParts = { environment, options: { ...storeOptions, onFailure }, file, copy: accounts };
   const state = await ReplicaState.open(stateParts);
   opened.push(state);
+  await removeStandaloneNote(environment, path);
   if (file.identity === undefined) {
     const hasStore = hasOwnData(state.store);
     if (known.length > 1 && hasStore) throw hasData(path);
@@ -377,21 +420,18 @@ async function openParts(
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
   const parts = { environment, node, machine, state, roster };
-  replica = await ReplicaAccess.open({ ...parts, diskSpace, gate });
+  const compact = (): Promise<CompactionResult> => compactor.compact();
+  replica = await ReplicaAccess.open({ ...parts, diskSpace, gate, compact });
   accounts.serveBy(replica);
   replica.leadership.look();
   if (node.core.state.isSoleVoter) await replica.leadership.untilReady();
   members = openMembers({ ...parts, replica, file, options, transport });
-  const founding = new Founding({
-    environment,
-    file,
-    roster,
-    path,
-    founded: () => gate.open(),
-    failed: onFailure,
-  });
+  const { logBytesMax } = options;
+  const compactor = new NodeCompactor({ ...parts, log, groupLog, book: members.book, logBytesMax });
+  const ends = { founded: () => gate.open(), failed: onFailure };
+  const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { environment, roster, state, log, groupLog, machine, diskSpace, raft, transport };
-  return { ...base, node, replica, members, founding, accounts, isWitness };
+  return { ...base, file, compactor, node, replica, members, founding, accounts, isWitness };
 }
 
 /**
@@ -464,10 +504,11 @@ async function openLogStore(
   store: ReplicatedNodeOptions["store"],
 ): Promise<WalLogStore> {
   const keys = await logKeys(environment, file, store);
-  const { segmentBytes } = store;
+  const { segmentBytes = SEGMENT_BYTES_DEFAULT } = store;
   return WalLogStore.open(environment, {
     path: file.logPath,
-    ...(segmentBytes !== undefined && { segmentBytes }),
+    segmentBytes,
+    smallestSegmentBytes: smallestSegmentBytes(segmentBytes),
     ...keys,
   });
 }

@@ -151,6 +151,11 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     return durable.index < saved.index ? durable : saved;
   }
 
+  /** Waits for the save that `durablePoint` has started, if there is one. */
+  async untilSessionsSaved(): Promise<void> {
+    await this.#saving;
+  }
+
   /** Gives up waiting for a full disk. */
   stop(): void {
     this.#isStopped = true;

@@ -255,6 +255,10 @@ export class MemoryDatabase implements HostedDatabase {
     return this.#commit(() => undefined);
   }
 
+  async compact(): ReturnType<HostedDatabase["compact"]> {
+    return { bytesFreed: 0, node: undefined, askedNodes: [] };
+  }
+
   async stats(): Promise<DatabaseStats> {
     const collections = [...this.#collections].filter(([, documents]) => documents.size > 0);
     return {

@@ -23,6 +23,7 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly names?: readonly string[];
   readonly store?: Partial<StoreOptions>;
   readonly raft?: ReplicatedNodeOptions["raft"];
+  readonly logBytesMax?: number;
   readonly timing?: ReplicatedNodeOptions["timing"];
   readonly membership?: ReplicatedNodeOptions["membership"];
   readonly foundsWithNewestFormat?: boolean;
@@ -92,6 +93,7 @@ export async function withNodes(
     spares = [],
     store = {},
     raft = {},
+    logBytesMax,
     timing = {},
     membership = {},
     foundsWithNewestFormat,
@@ -115,6 +117,7 @@ export async function withNodes(
       ...who,
       store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20, ...store },
       raft,
+      ...(logBytesMax !== undefined && { logBytesMax }),
       timing,
       membership,
       foundsWithNewestFormat: foundsWithNewestFormat === true,

@@ -158,6 +158,27 @@ export const DATABASE_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a compaction gives the space of a dropped collection back, beside a writer, and keeps the rest",
+    async run(database) {
+      const body = "x".repeat(50_000);
+      const logs = database.collection<object>("logs");
+      await logs.insertMany(Array.from({ length: 30 }, () => ({ body })));
+      await database.kv.put("kept", body);
+      const { diskBytes: before } = await database.stats();
+      await logs.drop();
+      const [{ bytesFreed, askedNodes }] = await Promise.all([
+        database.compact(),
+        database.kv.put("other", 2),
+      ]);
+      const { diskBytes: after } = await database.stats();
+      assert.ok(after < before - 1_000_000, `${after} of ${before} bytes are left`);
+      assert.ok(Number.isSafeInteger(bytesFreed) && bytesFreed >= 0);
+      assert.ok(Array.isArray(askedNodes));
+      assert.equal(await database.kv.get("kept"), body);
+      assert.deepEqual(await keysOf(database.kv.scan()), ["kept", "other"]);
+    },
+  },
+  {
     name: "closing waits for writes under way; a second call does nothing",
     needs: "reopen",
     async run(database, context) {

@@ -1,0 +1,15 @@
+import { type Invocation, withDatabase } from "../invocation.ts";
+import { megabytes } from "./stats.ts";
+
+/** Gives disk space back, and says which nodes that has reached. */
+export function compact(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const result = await database.compact();
+    if (output.isJson) return output.value(result);
+    const { bytesFreed, node = "the server", askedNodes } = result;
+    await output.line(`${node} gave back ${megabytes(bytesFreed)}`);
+    if (askedNodes.length > 0)
+      await output.line(`compacting in the background: ${askedNodes.join(", ")}`);
+  });
+}

@@ -1,0 +1,23 @@
+import { quote } from "@kvs/env";
+import { compactStore } from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
+import { mongoError, unsupported } from "./errors.ts";
+import { collectionOf, membersOf } from "./members.ts";
+
+/** `compact`. All collections share their files, so it compacts the whole store, whichever one is named. */
+export async function compact(command: Command, { executor, context }: Scope): Promise<Reply> {
+  const name = collectionOf(command);
+  if (membersOf(command).flag("dryRun") === true) throw unsupported("compact with dryRun");
+  const [found] = await executor.execute({ type: "collections", name }, context);
+  if (found === undefined) {
+    throw mongoError("NamespaceNotFound", `there is no collection ${quote(name)} to compact`);
+  }
+  if (found.options.viewOn !== undefined) {
+    throw mongoError(
+      "CommandNotSupportedOnView",
+      `${quote(name)} is a view; compact its collection`,
+    );
+  }
+  const { bytesFreed } = await compactStore(executor, context);
+  return { bytesFreed };
+}
