@@ -1,9 +1,19 @@
 /** MongoDB's `updateDescription`, from the documents before and after an update, and the note that the log has of it. */
-import { MemberWalk, type Turns, encodeDocument, isEncodedArray, joinMembers } from "@kvs/codec";
+import {
+  DOCUMENT_MAX_BYTES,
+  MemberWalk,
+  type Turns,
+  encodeDocument,
+  isEncodedArray,
+  joinMembers,
+} from "@kvs/codec";
 import { Edit, type Edited, type EditedMembers, PIPELINE_NOTE } from "../update/update-trace.ts";
 import { EDITS_MAX, compareDocuments } from "./compare-documents.ts";
 
-/** @returns `undefined` where MongoDB reports a replacement: for a pipeline that changes most of the document. */
+/**
+ * @returns `undefined` if the event is to be a replacement: as in MongoDB for a pipeline that changes most of the
+ *   document, and where the paths alone would exceed an event. Each path repeats the names of all that it lies in.
+ */
 export async function describeUpdate(
   before: Uint8Array,
   after: Uint8Array,
@@ -40,7 +50,13 @@ class Description {
     }
   }
 
-  encode(): Uint8Array {
+  encode(): Uint8Array | undefined {
+    const paths = [
+      ...this.#updated.map(([path]) => path),
+      ...this.#removed,
+      ...this.#truncated.map(({ field }) => field),
+    ];
+    if (paths.reduce((sum, { length }) => sum + length, 0) > DOCUMENT_MAX_BYTES) return undefined;
     return joinMembers([
       ["updatedFields", joinMembers(this.#updated)],
       ["removedFields", encodeDocument(this.#removed)],

@@ -30,6 +30,9 @@ export type EditedMembers = readonly (readonly [name: string | number, edited: E
 export const REPLACEMENT_NOTE = '"replacement"';
 export const PIPELINE_NOTE = '"pipeline"';
 
+/** A note has to fit into one row of the log. Without one, a stream compares the documents. */
+const NOTE_CHARACTERS_MAX: number = 1 << 20;
+
 export class UpdateTrace {
   /** Set by a pipeline, whose changes are found by comparing the documents. */
   isPipeline = false;
@@ -46,14 +49,15 @@ export class UpdateTrace {
     this.#edits.push({ place, edited });
   }
 
-  /** As the change log stores it; `undefined` for a replacement. */
+  /** As the change log stores it; `undefined` for a replacement, and if it would be too long. */
   get note(): string | undefined {
     if (this.isPipeline) return PIPELINE_NOTE;
     if (this.length === 0) return undefined;
     const root: Branch = new Map();
     for (const { place, edited } of this.#edits)
       branchAt(root, place.parent).set(place.name, edited);
-    return JSON.stringify(inOrder(root));
+    const note = JSON.stringify(inOrder(root));
+    return note.length > NOTE_CHARACTERS_MAX ? undefined : note;
   }
 }
 
