@@ -144,25 +144,23 @@ export class PipelineQuery {
 
   /** One run that only counts. */
   async count(): Promise<number> {
-    const plan = this.#currentPlan();
-    const fromTable = await this.#fromTable(plan);
+    const fromTable = await this.#fromTable();
     let count = 0;
     if (fromTable !== undefined) {
       for await (const documents of fromTable) count += documents.length;
       return count;
     }
-    const execution = this.#execute(plan);
+    const execution = this.#execute();
     return execution.count().finally(() => this.#note(execution));
   }
 
   async *#found(taker: Taker | undefined): AsyncGenerator<readonly StoredDocument[]> {
-    const plan = this.#currentPlan();
-    const fromTable = this.#wasted > 0 ? await this.#fromTable(plan) : undefined;
+    const fromTable = this.#wasted > 0 ? await this.#fromTable() : undefined;
     if (fromTable !== undefined) {
       yield* fromTable;
       return;
     }
-    const execution = this.#execute(plan);
+    const execution = this.#execute();
     if (taker !== undefined) execution.offerTo(taker);
     try {
       yield* execution.found(this.need);
@@ -182,8 +180,8 @@ export class PipelineQuery {
     return path === undefined ? undefined : { path, values: this.#within.join!.values! };
   }
 
-  #execute(plan: QueryPlan): QueryExecution {
-    const execution = new QueryExecution(plan, this.#source, false);
+  #execute(): QueryExecution {
+    const execution = new QueryExecution(this.#currentPlan(), this.#source, false);
     if (this.#explains) execution.prepareExplanation();
     return (this.#latest = this.#within.run.counting(execution));
   }
@@ -209,8 +207,8 @@ export class PipelineQuery {
   }
 
   /** The results of this run, if the table gives them with less work than a query. */
-  async #fromTable(plan: QueryPlan): Promise<Stream | undefined> {
-    if (this.#wasted === 0 || this.#table === "no room" || plan.text !== undefined)
+  async #fromTable(): Promise<Stream | undefined> {
+    if (this.#wasted === 0 || this.#table === "no room" || this.#plan.text !== undefined)
       return undefined;
     const keys = this.#keys();
     if (keys.length === 0) return undefined;
@@ -219,11 +217,15 @@ export class PipelineQuery {
     if (!(this.#table instanceof JoinTable)) return undefined;
     const candidates = await this.#table.candidates(keys, this.#examined);
     if (candidates === undefined) return undefined;
-    const { run, join } = this.#within;
-    join!.call.report.method = "hash";
+    this.#within.join!.call.report.method = "hash";
+    // Where the values of the join are the only key, the table has tested them.
+    return this.#resultsAmong(candidates, keys.length === 1 ? this.#plan : this.#currentPlan());
+  }
+
+  #resultsAmong(candidates: readonly StoredDocument[], plan: QueryPlan): Stream {
+    const { run } = this.#within;
     const all = mapped([candidates], run, (document) => document);
-    // The values of the join are the only key where there is no other condition.
-    const matches = conditionsOf(this.#plan.filter).length === 0 ? all : filtering(run, plan)(all);
+    const matches = conditionsOf(plan.filter).length === 0 ? all : filtering(run, plan)(all);
     const { sort, skip, limit, names } = plan;
     const keyOf = (document: StoredDocument): ReturnType<Sorting["keyOf"]> =>
       run.read(document, names, (members) => sortKeyOf(members, sort));
