@@ -58,4 +58,30 @@ export const mutants = [
     replace: "const marking = undefined;",
     tests: { "packages/query/test/plan/planner.test.ts": "an equality that takes the plan" },
   },
+  {
+    id: "query.equality-remembers-partial-index",
+    breaks:
+      "an equality takes the plan of the one before although that index lacks documents with its value",
+    file: "packages/query/src/plan/equality-plans.ts",
+    find: "if (isPlain && plan.isExact",
+    replace: "if (plan.isExact",
+    tests: { "packages/query/test/plan/sequences.test.ts": "each read gives what a scan gives" },
+  },
+  {
+    id: "query.equality-remembers-groups",
+    breaks:
+      "an equality takes the plan of a $group before it, and finds one document of each group",
+    file: "packages/query/src/plan/equality-plans.ts",
+    find: "collation ?? paths ?? groups",
+    replace: "collation ?? paths",
+    tests: { "packages/query/test/plan/sequences.test.ts": "each read gives what a scan gives" },
+  },
+  {
+    id: "query.plan-order-of-other-collation",
+    breaks: "an index gives the order and the groups of a query with another collation",
+    file: "packages/query/src/plan/plan-search.ts",
+    find: " || found.index.collation?.id !== this.#query.collation?.id",
+    replace: "",
+    tests: { "packages/query/test/collation/combinations.test.ts": "follows its own collation" },
+  },
 ];

@@ -75,28 +75,27 @@ test.each<[string, ...Index[]]>([
       const [things, plain] = ["things", "plain"].map((name): Things => database.collection(name));
       for (const [fields, options] of indexes) await things!.createIndex(fields, options);
       const names = Object.keys(READS);
-      const insertAndRead = async (
-        documents: readonly DocumentObject[],
-        sequence: readonly string[],
-      ): Promise<void> => {
+      const expected = new Map<string, unknown>();
+      const insert = async (documents: readonly DocumentObject[]): Promise<void> => {
         await Promise.all([things!.insertMany(documents), plain!.insertMany(documents)]);
-        const expected = new Map<string, unknown>();
         for (const name of names) expected.set(name, await READS[name]!(plain!));
-        for (const [at, name] of sequence.entries())
-          expect(await READS[name]!(things!), `${name} after ${sequence[at - 1]}`).toEqual(
-            expected.get(name),
-          );
+      };
+      const readAll = async (after: string): Promise<void> => {
+        for (const name of names)
+          expect(await READS[name]!(things!), `${name} after ${after}`).toEqual(expected.get(name));
       };
 
-      await insertAndRead(
-        DOCUMENTS,
-        names.flatMap((first, at) => names.slice(at).flatMap((second) => [first, second])),
-      );
-      await insertAndRead(
-        [1, 2].map((end) => ({ _id: 30 + end, a: LONG + end, b: 1 })),
-        names,
-      );
-      if (indexes[0]![0]["a"] !== "hashed")
-        await insertAndRead([{ _id: 40, a: [1, 2], b: 0 }], names);
+      await insert(DOCUMENTS);
+      for (const first of names) {
+        // A change of the indexes makes the planner forget.
+        await things!.dropIndex(await things!.createIndex({ unused: 1 }));
+        await READS[first]!(things!);
+        await readAll(first);
+      }
+      await insert([1, 2].map((end) => ({ _id: 30 + end, a: LONG + end, b: 1 })));
+      await readAll("long keys");
+      if (indexes[0]![0]["a"] === "hashed") return; // it refuses arrays
+      await insert([{ _id: 40, a: [1, 2], b: 0 }]);
+      await readAll("an array");
     }),
 );
