@@ -42,6 +42,7 @@ const WRITE: Kind = { access: "write", isRetryable: true, isAllowedInTransaction
 const READ: Kind = { access: "read", isRetryable: false, isAllowedInTransaction: true };
 const LIST: Kind = { ...READ, isAllowedInTransaction: false };
 const ADMIN: Kind = { ...LIST, access: "admin" };
+const CREATE: Kind = { ...ADMIN, isAllowedInTransaction: true };
 const FACT: Kind = { ...LIST, access: "none" };
 
 /** What any command may have. Sessions read some; the others only advise. */
@@ -163,8 +164,9 @@ export class Handlers {
     const { create, collMod, drop, renameCollection } = catalog;
     const dropDatabase: Handler = (command, scope) =>
       cursors.dropping(command.database, () => catalog.dropDatabase(command, scope));
-    this.#add(ADMIN, { create, collMod, drop, dropDatabase, renameCollection });
-    this.#add(ADMIN, { createIndexes, dropIndexes, compact });
+    this.#add(ADMIN, { collMod, drop, dropDatabase, renameCollection });
+    this.#add(ADMIN, { dropIndexes, compact });
+    this.#add(CREATE, { create, createIndexes });
     const ofCreate = new Set(["create", ...MEMBERS["create"]!.split(" ")]);
     this.#add(ADMIN, { applyOps: (command, scope) => applyOps(command, scope, ofCreate) });
     this.#addFacts(topology, options);

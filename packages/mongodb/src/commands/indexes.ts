@@ -45,7 +45,7 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
         { type: "createIndex", collection, definition },
         context,
       );
-      hasBegun = true;
+      hasBegun = !scope.isInTransaction; // an abort takes all of them back
       if (id !== undefined) await untilBuilt({ type: "awaitIndex", collection, id }, scope);
     }
     const after = await executor.execute({ type: "indexes", collection }, context);

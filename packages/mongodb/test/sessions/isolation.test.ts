@@ -37,6 +37,30 @@ test("under snapshot, transactions that write different documents both commit", 
   expect(await overlap(await world.connect(), addPost)).toEqual(["committed", "committed"]);
 });
 
+test("under snapshot, two transactions that both put the first array into an index commit", async () => {
+  await using world = await startGateway({ gateway: { isolation: "snapshot" } });
+  const client = await world.connect();
+  const posts = client.db("blog").collection("posts");
+  await posts.createIndex({ tags: 1 });
+  const sessions = [client.startSession(), client.startSession(), client.startSession()];
+  for (const session of sessions) {
+    session.startTransaction();
+    await posts.insertOne({ tags: ["a", "z"] }, { session });
+  }
+  // Only a plan that knows of the arrays finds a document by different elements.
+  const count = (session?: ClientSession): Promise<number> =>
+    posts.countDocuments(
+      { tags: { $gt: "m", $lt: "b" } },
+      { hint: "tags_1", ...(session && { session }) },
+    );
+
+  const inside = await count(sessions[1]);
+  await sessions[0]!.abortTransaction();
+  await Promise.all(sessions.slice(1).map((session) => session.commitTransaction()));
+
+  expect([inside, await count()]).toEqual([1, 2]);
+});
+
 test("by default the second of them fails, and its message names the setting", async () => {
   await using world = await startGateway();
 

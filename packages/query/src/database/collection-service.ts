@@ -467,7 +467,7 @@ function detached({ listed, entry }: Found): Outcome {
 }
 
 /** Options in the one form in which they are stored. @throws {KvsError} `BAD_OPTION`, `QUERY_…`. */
-function checkedOptions(given: Options): Options {
+export function checkedOptions(given: Options): Options {
   checkValidator(given);
   return storedOptions({ ...given, collation: parseCollation(given.collation)?.options as never });
 }

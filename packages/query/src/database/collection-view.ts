@@ -64,7 +64,8 @@ export class CollectionView {
 
   /** The same object for as long as the catalog does not change. */
   catalog(): Catalog | Promise<Catalog> {
-    return this.#catalogs.seenBy(this.#unfiltered, this.space);
+    const own = this.rows.created?.catalogOf(this.space);
+    return own ?? this.#catalogs.seenBy(this.#unfiltered, this.space);
   }
 
   /** @param key That of its row. */

@@ -141,7 +141,7 @@ export class DocumentRows {
 
   /** The collation of the collection, for the space that `space` gave. */
   collationOf(space: number | undefined): object | undefined {
-    return this.#spaces.collationOf(space);
+    return this.rows.created?.collationOf(space) ?? this.#spaces.collationOf(space);
   }
 
   /** @param makes Whether it is made if there is none. @throws {KvsError} `QUERY_BAD_NAME`. */
@@ -354,7 +354,9 @@ export class DocumentRows {
         random: this.rows.random,
         timeZones: this.rows.timeZones,
       }),
-      collation: () => this.#spaces.collationFor(this.rows, this.#database, collection),
+      collation: () =>
+        this.rows.created?.collationOf(collection) ??
+        this.#spaces.collationFor(this.rows, this.#database, collection),
       open: () => this.#open(collection),
       byId: async (id) => {
         const idKey = idKeyOf(id);
@@ -447,7 +449,8 @@ export class DocumentRows {
   }
 
   #ensureSpace(collection: string): number | Promise<number> {
-    return this.#unnamedSpace ?? this.#spaces.ensureFor(this.rows, this.#database, collection);
+    const known = this.#unnamedSpace ?? this.rows.created?.catalogOf(collection)?.space;
+    return known ?? this.#spaces.ensureFor(this.rows, this.#database, collection);
   }
 
   /** Writes rows none of which is there yet. It has its place when this returns. */

@@ -14,6 +14,7 @@ import {
 } from "@kvs/protocol";
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "./key-rows.ts";
+import { NewCollections } from "./new-collections.ts";
 import { RowExecutor, type RowExecutorParts } from "./row-executor.ts";
 import { type RowStore } from "./row-store.ts";
 import { type SpaceList } from "./space-list.ts";
@@ -32,6 +33,8 @@ export interface LocalTransactionParts {
 
 const OWN_REQUESTS = [
   "getForUpdate",
+  "createCollection",
+  "createIndex",
   "savepoint",
   "rollbackTo",
   "prepare",
@@ -53,7 +56,7 @@ export class LocalTransaction
   readonly #transaction: Transaction;
   readonly #rows: TransactionRows;
   readonly #prepared: () => PreparedTransactions;
-  readonly #store: Pick<RowStore, "viaOf">;
+  readonly #store: RowStore;
   readonly #parts: RowExecutorParts;
   readonly #calls = new CallQueue();
 
@@ -167,6 +170,28 @@ export class LocalTransaction
     return this.keys.getForUpdate(keyBytes(key), this.#rows);
   }
 
+  createCollection(request: RequestOf<"createCollection">): Promise<Answers["createCollection"]> {
+    return this.#newCollections().create(request);
+  }
+
+  createIndex(request: RequestOf<"createIndex">): Promise<Answers["createIndex"]> {
+    return this.#newCollections().createIndex(request);
+  }
+
+  override collections(
+    request: RequestOf<"collections">,
+    context: RequestContext,
+  ): Promise<Answers["collections"]> {
+    const own = request.name === undefined ? undefined : this.#rows.created?.describe(request.name);
+    return own === undefined ? super.collections(request, context) : Promise.resolve([own]);
+  }
+
+  #newCollections(): NewCollections {
+    const { database, spaces } = this.#parts;
+    const [store, transaction, rows] = [this.#store, this.#transaction, this.#rows];
+    return (rows.created ??= new NewCollections({ database, spaces, store, transaction, rows }));
+  }
+
   savepoint(): number {
     return this.#transaction.savepoint().mark;
   }
@@ -180,14 +205,15 @@ export class LocalTransaction
     { write, retryable }: RequestContext,
   ): Promise<number> {
     if (retryable !== undefined) await this.#noteCommit(retryable);
-    const { version } = await this.#transaction.commit(this.#store.viaOf(write));
+    const via = this.#store.viaOf(write);
+    const { version } = await (this.#rows.created?.commit(via) ?? this.#transaction.commit(via));
     return version;
   }
 
   /** One that has only read needs no row, and with one its reads could conflict. */
   async #noteCommit(retryable: RetryableWrite): Promise<void> {
     try {
-      if (this.savepoint() > 0)
+      if (this.savepoint() > 0 || this.#transaction.hasWritesDue)
         await this.#parts.answers.sessions.rowOf(retryable).noteCommit(this.#rows);
     } catch (error) {
       await this.#transaction.rollback(); // as a commit that fails
@@ -197,6 +223,7 @@ export class LocalTransaction
 
   async prepare({ globalId, coordinator }: RequestOf<"prepare">): Promise<undefined> {
     try {
+      this.#rows.created?.refusePrepare();
       await this.#prepared().prepare(this.#transaction, globalId, coordinator);
     } catch (error) {
       await this.#transaction.rollback(); // as a commit that fails

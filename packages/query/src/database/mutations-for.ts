@@ -52,7 +52,8 @@ function withCatalog(
   target: CollectionRows,
   changes: readonly DocumentChange[],
 ): Evaluated | Promise<Evaluated> {
-  const catalog = target.catalogs.current(target.space);
+  const catalog =
+    target.rows.created?.catalogOf(target.space) ?? target.catalogs.current(target.space);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
   const derive = (): Evaluated | Promise<Evaluated> =>

@@ -24,6 +24,7 @@ import {
 } from "@kvs/txn";
 import { type SlowQueryLog } from "../plan/query-meter.ts";
 import { type SortSpace } from "../sort/external-sorter.ts";
+import type { NewCollections } from "./new-collections.ts";
 
 /**
  * How keys and documents reach their rows: each write by itself (`RowStore`), or within a transaction
@@ -85,6 +86,8 @@ export interface RowAccess {
    * a promise. Absent outside a transaction.
    */
   writeRow?(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp>;
+  /** As `Transaction.ensure`. Absent outside a transaction. */
+  ensureRow?(row: Uint8Array, value: Uint8Array): Promise<void>;
   /** As `Transactions.writeBlind`. Absent within a transaction. */
   writeBlind?(
     row: Uint8Array,
@@ -104,6 +107,8 @@ export interface RowAccess {
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined>;
   /** The rows as they are now, for several reads and walks that must agree. */
   view(): RowView | Promise<RowView>;
+  /** The collections that its transaction creates, if there are any. */
+  readonly created?: NewCollections | undefined;
   /** Whether it is a transaction that only reads. */
   readonly isReadOnly?: boolean;
   /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.relyOn`. */
@@ -149,6 +154,8 @@ export interface RowView {
   readonly noteFilter?: ((filter: RowFilter) => FilteredRead | undefined) | undefined;
   /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
   estimate(range: KeyInterval): number | Promise<number>;
+  /** As `RowAccess.created`. */
+  readonly created?: NewCollections | undefined;
   /** Whether a transaction's own writes are among its rows. */
   readonly hasWrites: boolean;
   /** Views with the same timestamp have the same rows. Absent in a transaction, which has to note each read. */

@@ -1,5 +1,5 @@
 import { type Feature } from "@kvs/codec";
-import { type Clock, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
+import { type Clock, ManyFields, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
 import { type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
   type DerivedWrite,
@@ -24,7 +24,7 @@ const SLICE_KEYS = 512;
 const SLICE_BYTES: number = 256 << 10;
 
 /** Rows as a transaction sees and writes them. */
-export class TransactionRows implements RowAccess {
+export class TransactionRows extends ManyFields implements RowAccess {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;
@@ -33,6 +33,7 @@ export class TransactionRows implements RowAccess {
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
   readonly slowQueries: RowAccess["slowQueries"];
+  created: RowAccess["created"] = undefined;
   readonly #rows: RowStore;
   readonly #transaction: Transaction;
   /** Whether a write may rely on what it read without locking it first: commit checks that. */
@@ -43,6 +44,7 @@ export class TransactionRows implements RowAccess {
   #writeCount = 0;
 
   constructor(rows: RowStore, transaction: Transaction) {
+    super();
     this.#rows = rows;
     this.clock = rows.clock;
     this.random = rows.random;
@@ -158,6 +160,10 @@ export class TransactionRows implements RowAccess {
     }
   }
 
+  ensureRow(row: Uint8Array, value: Uint8Array): Promise<void> {
+    return this.#transaction.ensure(row, value);
+  }
+
   /** @returns The version of what a transaction has written, until it commits. */
   #noteWrite(): Timestamp {
     this.#writeCount++;
@@ -268,6 +274,8 @@ export class TransactionRows implements RowAccess {
       atomically: (...given) => admitted.then(() => this.atomically(...given)),
       view: () => admitted.then(() => this.view()),
       isReadOnly: this.isReadOnly,
+      created: this.created,
+      ensureRow: (row, value) => this.ensureRow(row, value),
       // A conflict ends the transaction, which the call learns at its first read or write.
       relyOnName: (name) => void admitted.then(() => this.relyOnName(name)).catch(() => undefined),
       noteAbsentSpace: async (row, make, find) => {
@@ -304,6 +312,7 @@ export class TransactionRows implements RowAccess {
       noteFilter: isValidated ? (filter) => this.#transaction.noteFilter(filter) : undefined,
       estimate: (range) => this.#rows.estimate(range),
       hasWrites: mark > 0,
+      created: this.created,
       close: () => snapshot?.close(),
     };
   }

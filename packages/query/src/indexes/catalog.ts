@@ -266,13 +266,31 @@ export class Catalogs {
       const locked = [...keys, ...spaces.map(catalogKey)];
       return (await this.#rows.write(locked, evaluate, number, UNORDERED)) !== undefined;
     } finally {
-      for (const space of spaces) {
-        if (this.#changing.get(space) !== decided.promise) continue;
-        this.#changing.delete(space);
-        this.onChanged?.(space);
-      }
-      decided.resolve();
+      this.#endChange(spaces, decided);
     }
+  }
+
+  /** As `changeAll`, for a transaction that has locked and written the catalogs itself. */
+  async changeBy<T>(
+    spaces: readonly number[],
+    commit: (decided: Promise<void>) => Promise<T>,
+  ): Promise<T> {
+    const decided = Promise.withResolvers<void>();
+    try {
+      await this.#outdate(spaces, decided.promise);
+      return await commit(decided.promise);
+    } finally {
+      this.#endChange(spaces, decided);
+    }
+  }
+
+  #endChange(spaces: readonly number[], decided: PromiseWithResolvers<void>): void {
+    for (const space of spaces) {
+      if (this.#changing.get(space) !== decided.promise) continue;
+      this.#changing.delete(space);
+      this.onChanged?.(space);
+    }
+    decided.resolve();
   }
 
   /** Rules 2 and 3. */
@@ -353,7 +371,7 @@ function mutationOf([space, entry]: [number, CatalogEntry | undefined]): Mutatio
   return { type: "put", key, value: encodeEntry(entry) };
 }
 
-function encodeEntry(entry: CatalogEntry): Uint8Array {
+export function encodeEntry(entry: CatalogEntry): Uint8Array {
   return encodeDocument(entry as unknown as DocumentObject, ENTRY_LIMITS);
 }
 

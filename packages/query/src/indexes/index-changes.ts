@@ -77,6 +77,10 @@ export class IndexChanges implements FurtherRows {
 
   async #noteMarkers(keys: readonly Uint8Array[]): Promise<void> {
     for (const key of keys) {
+      if (this.#rows.ensureRow !== undefined) {
+        await this.#rows.ensureRow(key, NOTHING);
+        continue;
+      }
       // A marker is read without its lock, so one that is still on its way may fail while this write succeeds.
       const { publishedTs } = this.#rows; // before the wait, in which later writes may pass a refused one
       const marker = await this.#rows.readForWrite(key);

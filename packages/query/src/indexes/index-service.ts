@@ -100,25 +100,13 @@ export class IndexService {
     request: RequestOf<"createIndex">,
     { write, executedAt }: RequestContext,
   ): Promise<Answers["createIndex"]> {
-    const {
-      collection,
-      definition: { bytes },
-    } = request;
-    checkCollectionName(collection);
-    const given = decodeExact(bytes, { maxBytes: SHORT_DOCUMENT_BYTES });
-    if (!isEncodedObject(bytes))
-      throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
-    const asked = checkDefinition(given as DocumentObject);
-    const { name } = asked;
-    if (isOfId(asked) && asked.hidden === true)
-      throw indexError("INDEX_BAD_DEFINITION", "the index of _id cannot be hidden", {
-        mongoCode: 197,
-      });
+    const { collection } = request;
+    const asked = askedIndex(request);
     const space = await this.#spaces.ensure(database, "collection", collection);
-    if (isOfId(asked)) return { name: ID_INDEX.name, id: undefined };
+    if (asked === undefined) return { name: ID_INDEX.name, id: undefined };
     const { entry } = await this.#catalogs.current(space);
-    const hasCollation = (given as DocumentObject)["collation"] !== undefined;
-    const definition = hasCollation ? asked : withOwnCollation(entry, asked);
+    const definition = asked(entry);
+    const { name } = definition;
     if (executedAt !== undefined) return { name, id: earlierId(entry, definition) };
     let index = sameAs(entry, definition);
     if (index === undefined) {
@@ -237,6 +225,33 @@ export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
   });
 }
 
+/**
+ * Checks a request for an index.
+ *
+ * @returns What gives its definition for a collection, whose collation it may inherit; `undefined` for the index of `_id`.
+ * @throws {KvsError} `INDEX_BAD_DEFINITION`.
+ */
+export function askedIndex(
+  request: RequestOf<"createIndex">,
+): ((entry: CatalogEntry) => NamedDefinition) | undefined {
+  const {
+    collection,
+    definition: { bytes },
+  } = request;
+  checkCollectionName(collection);
+  const given = decodeExact(bytes, { maxBytes: SHORT_DOCUMENT_BYTES });
+  if (!isEncodedObject(bytes))
+    throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
+  const asked = checkDefinition(given as DocumentObject);
+  if (isOfId(asked) && asked.hidden === true)
+    throw indexError("INDEX_BAD_DEFINITION", "the index of _id cannot be hidden", {
+      mongoCode: 197,
+    });
+  if (isOfId(asked)) return undefined;
+  const hasCollation = (given as DocumentObject)["collation"] !== undefined;
+  return (entry) => (hasCollation ? asked : withOwnCollation(entry, asked));
+}
+
 function withOwnCollation({ options }: CatalogEntry, definition: NamedDefinition): NamedDefinition {
   const collation = options?.collation;
   return collation === undefined || definition.weights !== undefined
@@ -298,7 +313,7 @@ function isOfId(definition: NamedDefinition): boolean {
 }
 
 /** The index that is there already. @throws {KvsError} `INDEX_CONFLICT`. */
-function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
+export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
   if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
   const named = living(entry).find(({ definition }) => definition.name === wanted.name);
   const index = named ?? living(entry).find(({ definition }) => haveSameRows(definition, wanted));
@@ -315,7 +330,7 @@ function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | und
   return index;
 }
 
-function withIndex(entry: CatalogEntry, index: StoredIndex): CatalogEntry {
+export function withIndex(entry: CatalogEntry, index: StoredIndex): CatalogEntry {
   if (living(entry).length + 1 < INDEXES_MAX)
     return { ...entry, indexes: [...entry.indexes, index] };
   throw indexError(

@@ -340,6 +340,7 @@ export class RightsGuard implements DatabaseExecutor {
 function withoutContent(request: DataRequest): DataRequest {
   const { type } = request;
   if (type === "aggregateInto") return { ...request, pipeline: undefined as never };
+  if (type === "createCollection") return request; // its options need a right of their own
   if (type !== "modify") {
     return ("collection" in request ? { type, collection: request.collection } : { type }) as never;
   }

@@ -209,7 +209,7 @@ export interface FoundConflict {
 export function findConflict(
   window: ConflictWindow,
   timestamp: Timestamp,
-  writes: WriteSet | undefined,
+  writes: Pick<WriteSet, "names"> | undefined,
   reads: ReadSet | undefined,
 ): FoundConflict | undefined {
   if (timestamp < window.floor) return { name: undefined };

@@ -1,7 +1,7 @@
-import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
-import { type KvsError, ManyFields, type TurnBudget } from "@kvs/env";
+import { type ByteWriter } from "@kvs/codec";
+import { type KvsError, ManyFields } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
-import { type BatchWriter, type CommitPipe, type PastWrite } from "../commit-pipe.ts";
+import { type CommitPipe, type PastWrite } from "../commit-pipe.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
@@ -9,9 +9,10 @@ import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
 import { type Timestamp } from "../timestamp.ts";
-import { type ConflictWindow, type FoundConflict, findConflict } from "./conflict-window.ts";
+import { findConflict } from "./conflict-window.ts";
 import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
 import { type NameSet, SLICE_NAMES, keyName } from "./key-name.ts";
+import type { TransactionContext } from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "./transaction-options.ts";
 import { type Footprint, ReadSet } from "./read-set.ts";
 import type { Attempts } from "./retries.ts";
@@ -30,7 +31,7 @@ import {
   scanTransactionBatches,
 } from "./transaction-scan.ts";
 import { type WriteOrder, type WritePlace } from "./write-order.ts";
-import { FREE_BYTES, type WriteMemory, WriteSet } from "./write-set.ts";
+import { FREE_BYTES, WriteSet } from "./write-set.ts";
 
 type Found = VersionedValue | undefined;
 
@@ -64,6 +65,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** The key that was locked last, and is compared with the snapshot. */
   #lockedLast: string | undefined;
   #bases: Set<WriteBasis> | undefined;
+  /** Keys that it may write although another has written them since its snapshot: see `claim` and `ensure`. */
+  #unchecked: Set<string> | undefined;
+  /** Whether its commit goes before the writes that were called for earlier: see `claim`. */
+  #isUnordered = false;
   #snapshot: Snapshot | undefined;
   /** Whether anybody was told anything as of the snapshot. */
   #hasRead = false;
@@ -82,6 +87,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   attempts: Attempts | undefined;
   /** Whether its caller has rolled it back. */
   isAbandoned = false;
+  /** Set by a caller that makes some writes only when it is asked to commit. */
+  hasWritesDue = false;
   /** Why it was ended by somebody else. */
   #endedBy: KvsError | undefined;
   #lastUseMs: number;
@@ -278,6 +285,40 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
+   * Locks a row of the main tree that the caller checks by its newest value, not as of the snapshot, and will change. The row
+   * ceases to be a basis of this transaction. Others may wait for the change in their places among the writes, so the
+   * commit takes no place behind them.
+   *
+   * @throws {KvsError} as `put`.
+   */
+  async claim(key: Uint8Array): Promise<void> {
+    const name = keyName(MAIN_TREE, key);
+    (this.#unchecked ??= new Set()).add(name);
+    this.#isUnordered = true;
+    await this.lock(key);
+    this.checkBases();
+    for (const basis of this.#bases ?? []) {
+      if (keyName(MAIN_TREE, basis.key) === name) this.#bases!.delete(basis);
+    }
+  }
+
+  /**
+   * Writes a row of the main tree unless it is there, for a row that all its writers give the same value. Two of them do not
+   * conflict, and the row is locked only at the commit.
+   *
+   * @throws {KvsError} as `put`.
+   */
+  async ensure(key: Uint8Array, value: Uint8Array): Promise<void> {
+    this.#useToWrite();
+    const name = keyName(MAIN_TREE, key);
+    if (this.#writes.has(name)) return;
+    if ((await this.#readCommitted(key, MAIN_TREE, this.#takeSnapshot())) !== undefined) return;
+    this.#requireOpen();
+    (this.#unchecked ??= new Set()).add(name);
+    this.#note(name, value);
+  }
+
+  /**
    * Notes what its writes were derived from. At every isolation level, it commits only while that is current.
    *
    * @throws {KvsError} `TXN_CONFLICT` (retryable) if it is not, or is newer than what the transaction reads: it is
@@ -392,16 +433,15 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** After the writes that were called for before, unless these wait for this transaction. */
   async #proposeInOrder(via: CommitPipe | object | undefined): Promise<Timestamp> {
-    const { order, underWay } = this.#context;
+    const { underWay } = this.#context;
+    const order = this.#isUnordered ? undefined : this.#context.order;
     const writes = this.#writes;
-    const isOptimistic = this.options.mode === "optimistic";
     const isLong = this.#isLong;
-    const mayWait = isOptimistic || isLong || this.#queries !== undefined;
-    const place = order?.isEmpty === true && !mayWait ? undefined : order?.come();
+    const place = order?.isEmpty === true && this.#commitsAtOnce ? undefined : order?.come();
     const isCounted = underWay.begin(); // closing the store waits until it is proposed
     try {
       if (place !== undefined) await this.#waitForTurn(order!, place);
-      else if (isOptimistic) await this.#lockAll();
+      else if (this.#locksAtCommit) await this.#lockAll();
       this.endsByItself = true;
       const batch = isLong ? await this.#checkAndEncodeInTurns() : writes.encode.bind(writes);
       if (this.#queries !== undefined) await this.#queries.testInTurns();
@@ -414,6 +454,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return await this.decided; // takes two steps fewer than returning the promise
   }
 
+  /** Whether nothing can make it wait between the call of `commit` and its proposal. */
+  get #commitsAtOnce(): boolean {
+    return !this.#locksAtCommit && !this.#isLong && this.#queries === undefined;
+  }
+
+  get #locksAtCommit(): boolean {
+    return this.options.mode === "optimistic" || this.#unchecked !== undefined;
+  }
+
+  /** Its writes, without those that cannot conflict. */
+  get #checkedWrites(): Pick<WriteSet, "names"> {
+    const [writes, unchecked] = [this.#writes, this.#unchecked];
+    if (unchecked === undefined) return writes;
+    return { names: () => [...writes.names()].filter((name) => !unchecked.has(name)).values() };
+  }
+
   get #isLong(): boolean {
     return this.#writes.sizeBytes > LONG_WRITES_BYTES || this.#writes.nameSet !== undefined;
   }
@@ -424,7 +480,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp !== undefined) {
       let count = 0;
-      for (const name of this.#writes.names()) {
+      for (const name of this.#checkedWrites.names()) {
         if (++count % SLICE_NAMES === 0) await turns.wait();
         if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this, { name });
       }
@@ -434,11 +490,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** Locks what it writes, unless it has: in order, too, or it would go before one whose keys are still looked for. */
   async #waitForTurn(order: WriteOrder, place: WritePlace): Promise<void> {
-    const isOptimistic = this.options.mode === "optimistic";
-    const mayLock = isOptimistic ? order.untilLocking(place) : undefined;
+    const mayLock = this.#locksAtCommit ? order.untilLocking(place) : undefined;
     if (mayLock !== undefined) await mayLock;
     const yieldIfStuck = (): void => order.yieldIf(place, () => this.#context.isStuck(this));
-    const locking = isOptimistic ? this.#lockAll(yieldIfStuck) : undefined;
+    const locking = this.#locksAtCommit ? this.#lockAll(yieldIfStuck) : undefined;
     order.hasAsked(place);
     yieldIfStuck();
     if (locking !== undefined) await locking;
@@ -486,7 +541,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#use();
     this.#state = "committing";
     try {
-      if (this.options.mode === "optimistic") await this.#lockAll();
+      if (this.#locksAtCommit) await this.#lockAll();
       const writes = this.#writes;
       await this.#withMemory(async () => {
         const batch = this.#isLong ? await this.#checkAndEncodeInTurns() : undefined;
@@ -610,6 +665,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** As `#catchUpWith`, after the tests that its queries need for that. @returns `undefined` if it is done now. */
   #catchUpSoon(name: string): Promise<void> | undefined {
+    if (this.#unchecked?.has(name) === true) return undefined;
     const queries = this.#queries;
     const timestamp = this.#snapshot?.timestamp ?? Infinity;
     if (queries !== undefined && this.#context.window.isWrittenAfter(name, timestamp)) {
@@ -624,14 +680,16 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** Takes its place at every key in one turn, so that two commits never wait for each other in a circle. */
   async #lockAll(onWait?: () => void): Promise<void> {
-    const { nameSet } = this.#writes;
-    await ((nameSet && this.#context.acquireSet(this, nameSet, onWait)) ?? this.#lockEach());
+    const isOptimistic = this.options.mode === "optimistic";
+    const nameSet = isOptimistic ? this.#writes.nameSet : undefined;
+    const names = isOptimistic ? this.#writes.names() : this.#unchecked!;
+    await ((nameSet && this.#context.acquireSet(this, nameSet, onWait)) ?? this.#lockEach(names));
     if (this.#endedBy !== undefined) throw this.#endedBy;
   }
 
-  async #lockEach(): Promise<void> {
+  async #lockEach(names: Iterable<string>): Promise<void> {
     const waits: Promise<void>[] = [];
-    for (const name of this.#writes.names()) {
+    for (const name of names) {
       const waiting = this.#context.acquire(this, name);
       if (waiting !== undefined) waits.push(waiting);
       if (this.#endedBy !== undefined) break; // the wait made it the victim of a deadlock
@@ -676,7 +734,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (outdated !== undefined) throw this.#context.conflict(this, { name: outdated });
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
-    const writes = this.#isLong ? undefined : this.#writes; // see `#checkAndEncodeInTurns`
+    const writes = this.#isLong ? undefined : this.#checkedWrites; // see `#checkAndEncodeInTurns`
     const conflict = findConflict(this.#context.window, timestamp, writes, this.#reads);
     if (conflict !== undefined) throw this.#context.conflict(this, conflict);
     const name = this.#queries?.firstChange();
@@ -728,50 +786,6 @@ export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedT
   readonly readFirst?: Store["readFirst"];
   snapshot(): Snapshot;
 };
-
-/** What a transaction needs of those that begin it. */
-export interface TransactionContext {
-  readonly source: TransactionSource;
-  readonly window: ConflictWindow;
-  readonly turns: TurnBudget;
-  /** See `CallsUnderWay`. */
-  readonly underWay: { begin(): boolean; end(isCounted: boolean): void };
-  /** `undefined`: commits are proposed as they come. */
-  readonly order: WriteOrder | undefined;
-  /** See `LockTable`. */
-  isStuck(owner: LockOwner): boolean;
-  isAwaited(owner: LockOwner): boolean;
-  passToFollowers(owner: LockOwner): void;
-  /** Makes copies of what callers may change. */
-  readonly copies: ByteSlabs;
-  /** Memory that the writes of one transaction may take. */
-  readonly writeBytesMax: number;
-  /** Memory that the writes of all may take; `undefined`: what they need. */
-  readonly writeMemory: WriteMemory | undefined;
-  nextAge(): number;
-  nameOf(number: number): string;
-  nowMs(): number;
-  publishedTs(): Timestamp;
-  /** Whether something is applied of which its writer was told that nobody knows whether it is durable. */
-  isInDoubt(): boolean;
-  /** `undefined` if the lock is held now. */
-  acquire(owner: Transaction, name: string): Promise<void> | undefined;
-  /** `undefined` if the lock table takes no such set now. */
-  acquireSet(owner: Transaction, names: NameSet, onWait?: () => void): Promise<void> | undefined;
-  /** @param error Makes what its waits are told, if it has any. */
-  releaseLocks(owner: LockOwner, error: () => KvsError): void;
-  /** Counts a conflict. @returns What to throw. */
-  conflict(transaction: Transaction, found: FoundConflict): KvsError;
-  /** Notes the batch, proposes it in this turn, and waits until it is published. */
-  // oxlint-disable-next-line eslint/max-params -- the last one is passed on, unread
-  propose(
-    owner: LockOwner & BatchWriter,
-    writes: WriteSet,
-    batch: Uint8Array | ((writer: ByteWriter) => void),
-    via?: CommitPipe | object,
-  ): Promise<Timestamp>;
-  ended(owner: LockOwner, isCommitted: boolean): void;
-}
 
 /** Has writes made durable: the names of their keys, what encodes them as a batch, and what was read. */
 export type PrepareWrites = (

@@ -31,7 +31,8 @@ import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
 import { type Attempts, Retries } from "./retries.ts";
 import { RewriteMemory } from "./rewrite-memory.ts";
-import { Transaction, type TransactionContext, type TransactionSource } from "./transaction.ts";
+import { Transaction, type TransactionSource } from "./transaction.ts";
+import { type TransactionContext } from "./transaction-context.ts";
 import {
   type Isolation,
   type TransactionOptions,
