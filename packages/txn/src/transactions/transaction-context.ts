@@ -5,6 +5,7 @@ import type { Timestamp } from "../timestamp.ts";
 import type { ConflictWindow, FoundConflict } from "./conflict-window.ts";
 import type { NameSet } from "./key-name.ts";
 import type { LockOwner } from "./lock-table.ts";
+import type { ReadSet } from "./read-set.ts";
 import type { Transaction, TransactionSource } from "./transaction.ts";
 import type { WriteOrder } from "./write-order.ts";
 import type { WriteMemory, WriteSet } from "./write-set.ts";
@@ -52,3 +53,12 @@ export interface TransactionContext {
   ): Promise<Timestamp>;
   ended(owner: LockOwner, isCommitted: boolean): void;
 }
+
+/** Has writes made durable: the names of their keys, what encodes them as a batch, and what was read. */
+export type PrepareWrites = (
+  names: readonly string[],
+  encode: (writer: ByteWriter) => void,
+  reads: ReadSet | undefined,
+  /** Long writes come encoded. */
+  long?: { readonly batch: Uint8Array; readonly nameSet: NameSet | undefined },
+) => Promise<unknown>;

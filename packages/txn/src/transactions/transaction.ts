@@ -1,4 +1,3 @@
-import { type ByteWriter } from "@kvs/codec";
 import { type KvsError, ManyFields } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type CommitPipe, type PastWrite } from "../commit-pipe.ts";
@@ -11,8 +10,8 @@ import { type Store } from "../store.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { findConflict } from "./conflict-window.ts";
 import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
-import { type NameSet, SLICE_NAMES, keyName } from "./key-name.ts";
-import type { TransactionContext } from "./transaction-context.ts";
+import { SLICE_NAMES, keyName } from "./key-name.ts";
+import type { PrepareWrites, TransactionContext } from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "./transaction-options.ts";
 import { type Footprint, ReadSet } from "./read-set.ts";
 import type { Attempts } from "./retries.ts";
@@ -786,15 +785,6 @@ export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedT
   readonly readFirst?: Store["readFirst"];
   snapshot(): Snapshot;
 };
-
-/** Has writes made durable: the names of their keys, what encodes them as a batch, and what was read. */
-export type PrepareWrites = (
-  names: readonly string[],
-  encode: (writer: ByteWriter) => void,
-  reads: ReadSet | undefined,
-  /** Long writes come encoded. */
-  long?: { readonly batch: Uint8Array; readonly nameSet: NameSet | undefined },
-) => Promise<unknown>;
 
 /** A moment of a transaction to go back to. */
 export interface Savepoint {
