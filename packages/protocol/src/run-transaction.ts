@@ -81,7 +81,8 @@ function waitedForItself(error: unknown, { id }: Transaction): KvsError | undefi
   const { code, outcome, details } = error;
   const message =
     `the body of transaction ${id} waited for a write of ${wait.details["key"]} outside of that transaction, which has it locked; ` +
-    "within the body, use tx in place of the database: tx.put(…), tx.collection(…)";
+    "within the body, use tx in place of the database: tx.put(…), tx.collection(…)" +
+    (outcome === "none" ? "" : ". That write may still take effect");
   return new KvsError(code, message, { outcome, retryable: false, details, cause: error });
 }
 

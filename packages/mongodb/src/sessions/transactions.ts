@@ -63,7 +63,9 @@ export class Transactions {
   constructor(clock: Clock, parameters: ServerParameters, isolation: Isolation = "serializable") {
     this.#parameters = parameters;
     this.#clock = clock;
-    this.#options = { ...LOCK_WAIT, isolation };
+    // In MongoDB an update that matches nothing, or changes nothing, is no write.
+    const ofStore = { ...LOCK_WAIT, locksOnlyChanges: isolation === "snapshot" };
+    this.#options = { ...ofStore, isolation };
   }
 
   /** Runs a command within the transaction that it names. */

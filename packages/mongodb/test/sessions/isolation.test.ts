@@ -61,6 +61,30 @@ test("under snapshot, two transactions that both put the first array into an ind
   expect([inside, await count()]).toEqual([1, 2]);
 });
 
+test("under snapshot, an update that changes nothing does not conflict with a write of its document", async () => {
+  await using world = await startGateway({ gateway: { isolation: "snapshot" } });
+
+  const results = await overlap(await world.connect(), async (posts, session, at) => {
+    await posts.updateOne({ _id: 0 }, { $set: { category: at === 0 ? "old" : "news" } }, { session });
+    await posts.deleteOne({ _id: 0, category: "sports" }, { session });
+    await addPost(posts, session, at);
+  });
+
+  expect(results).toEqual(["committed", "committed"]);
+});
+
+test("under snapshot, the second of two transactions that take one unique key fails", async () => {
+  await using world = await startGateway({ gateway: { isolation: "snapshot" } });
+  const client = await world.connect();
+  await client.db("blog").collection("posts").createIndex({ likes: 1 }, { unique: true });
+
+  const results = await overlap(client, (posts, session, at) =>
+    posts.insertOne({ _id: at + 1, category: "news", likes: 7 }, { session }),
+  );
+
+  expect(results).toMatchObject(["committed", { code: 112 }]);
+});
+
 test("by default the second of them fails, and its message names the setting", async () => {
   await using world = await startGateway();
 

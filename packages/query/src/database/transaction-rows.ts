@@ -173,6 +173,9 @@ export class TransactionRows extends ManyFields implements RowAccess {
   /** Locks the keys from this place on. `undefined` if they are locked now, or need no lock. */
   #lockAll(keys: readonly Uint8Array[], from: number): Promise<void> | undefined {
     if (this.#isChecked) return undefined;
+    // Before its first read, a transaction can still wait for the lock and then see the newest value.
+    const { options, readTimestamp } = this.#transaction;
+    if (options.locksOnlyChanges && readTimestamp !== undefined) return undefined;
     for (let at = from; at < keys.length; at++) {
       const isPause = (at + 1) % SLICE_KEYS === 0;
       const waiting =

@@ -22,6 +22,11 @@ export interface TransactionOptions {
   readonly timeoutMs?: number;
   /** How long a write waits for a lock. Default: 5000, less than a client waits for an answer. */
   readonly lockTimeoutMs?: number;
+  /**
+   * For those who evaluate its writes, at `snapshot`: once it has read, a write that changes nothing takes no lock, and so
+   * meets no conflict. Default: false.
+   */
+  readonly locksOnlyChanges?: boolean;
   /** The id of the failed attempt that it repeats, whose priority it inherits. An unknown id is ignored. */
   readonly retryOf?: string | undefined;
   /** Who may repeat it: a retry with the same name here. Without one, no retry inherits from it. */
@@ -39,5 +44,6 @@ export function resolveTransactionOptions(
   const given: TransactionOptions = typeof options === "string" ? { isolation: options } : options;
   const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
-  return { isolation, mode, readOnly, timeoutMs, lockTimeoutMs, database: given.database };
+  const { locksOnlyChanges = false, database } = given;
+  return { isolation, mode, readOnly, timeoutMs, lockTimeoutMs, locksOnlyChanges, database };
 }
