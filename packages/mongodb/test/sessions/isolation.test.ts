@@ -65,7 +65,11 @@ test("under snapshot, an update that changes nothing does not conflict with a wr
   await using world = await startGateway({ gateway: { isolation: "snapshot" } });
 
   const results = await overlap(await world.connect(), async (posts, session, at) => {
-    await posts.updateOne({ _id: 0 }, { $set: { category: at === 0 ? "old" : "news" } }, { session });
+    await posts.updateOne(
+      { _id: 0 },
+      { $set: { category: at === 0 ? "old" : "news" } },
+      { session },
+    );
     await posts.deleteOne({ _id: 0, category: "sports" }, { session });
     await addPost(posts, session, at);
   });

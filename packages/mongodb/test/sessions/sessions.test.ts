@@ -5,6 +5,7 @@ import { EngineDatabases } from "@kvs/server/testing";
 import { type Document, Long, Timestamp } from "bson";
 import { expect, test } from "vitest";
 import type { Command } from "../../src/command.ts";
+import { ServerParameters } from "../../src/parameters.ts";
 import { Snapshots } from "../../src/sessions/snapshots.ts";
 import { Transactions } from "../../src/sessions/transactions.ts";
 import { type Cluster, NODES, withCluster } from "./cluster.ts";
@@ -281,7 +282,7 @@ test("idle snapshots of other owners make room for an owner who has fewer", () =
 
 test("an owner has at most 1000 open transactions", () =>
   withCluster({ names: [] }, async ({ environment }) => {
-    const transactions = new Transactions(environment.clock);
+    const transactions = new Transactions(environment.clock, new ServerParameters());
     const database = await new EngineDatabases(environment).open("app");
     const use = { executor: hostedExecutor(database), release: () => undefined };
     const begin = async (owner: string, at: number): Promise<unknown> => {

@@ -1,4 +1,10 @@
-import { COLLECTIONS, type DocumentObject, INDEXES, encodeDocument } from "@kvs/codec";
+import {
+  COLLECTIONS,
+  COLLECTION_UUIDS,
+  type DocumentObject,
+  INDEXES,
+  encodeDocument,
+} from "@kvs/codec";
 import { KvsError, quote } from "@kvs/env";
 import {
   type Answers,
@@ -76,7 +82,7 @@ export class NewCollections {
       throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
     }
     const hasOptions = Object.keys(options).length > 0;
-    if (hasOptions) await store.enable(COLLECTIONS);
+    if (hasOptions) await store.enable(options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS);
     const { collation } = options;
     const definition = collation && { ...ID_INDEX, unique: true, collation };
     const idIndex =
