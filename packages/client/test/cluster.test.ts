@@ -155,6 +155,25 @@ test("a leader that stands still is left when others have elected another", asyn
   });
 });
 
+test("a slow reader keeps its cursor on a node that no longer leads", async () => {
+  await withCluster({}, async (world) => {
+    const db = await world.connect();
+    const people = db.collection("people");
+    await people.insertMany(Array.from({ length: 3000 }, (_, number) => ({ number })));
+    let count = 0;
+
+    for await (const _ of people.find()) {
+      if (++count > 1) continue;
+      world.lead("n2");
+      await db.kv.put("a", 1);
+      await world.sleep(90_000);
+    }
+
+    expect(count).toBe(3000);
+    await db.close();
+  });
+});
+
 test("a slow answer is no reason to leave the leader", async () => {
   await withCluster({ commitMs: 3000 }, async (world) => {
     const events: string[] = [];
