@@ -7,7 +7,8 @@
  * 1. The account that holds the most loses the cursor that it has left idle for the longest.
  * 2. An account loses a cursor to one of its own only once that has been idle for `ABANDONED_MS`. Otherwise more readers
  *    than there is room for would end each other's cursors, and none would finish.
- * 3. Until then a small newcomer waits. A large one is refused, since it would wait with memory that the readers need.
+ * 3. Until then a small newcomer waits. A large one is refused, since it would wait with memory that the readers need. For a
+ *    large one the time is `LARGE_ABANDONED_MS`: few fit, and their readers take seconds for each document.
  * 4. What cursors hold counts as request memory, and takes at most half of it.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
@@ -24,6 +25,7 @@ const UNBUDGETED_BYTES_MAX: number = 1 << 30;
 /** Even the smallest server has room for two cursors that hold the longest documents. */
 const BYTES_MIN: number = 2 * (DOCUMENT_MAX_BYTES + CURSOR_BYTES);
 const ABANDONED_MS = 5000;
+const LARGE_ABANDONED_MS = 60_000;
 /** A cursor of short documents holds one step of about 1 MiB. */
 const WAITING_BYTES_MAX: number = 4 << 20;
 
@@ -65,7 +67,7 @@ export class CursorLimits {
     const mayWait = cursor.aheadBytes <= WAITING_BYTES_MAX;
     const deadlineMs = clock.monotonicMs() + (mayWait ? ABANDONED_MS : 0);
     while (!cursor.isEnded && (this.#count > CURSORS_MAX || this.#bytes > this.#bytesMax)) {
-      const victim = this.#victimFor(cursor);
+      const victim = this.#victimFor(cursor, mayWait ? ABANDONED_MS : LARGE_ABANDONED_MS);
       const nowMs = clock.monotonicMs();
       if (victim === undefined || victim.dueMs > Math.max(nowMs, deadlineMs)) throw this.#refusal();
       if (victim.dueMs > nowMs) await sleep(clock, Math.ceil(victim.dueMs - nowMs));
@@ -111,7 +113,10 @@ export class CursorLimits {
   }
 
   /** The cursor to end by rules 1 and 2, and from when on. The newcomer is busy, so it is never chosen. */
-  #victimFor({ owner }: BoundedCursor): { cursor: BoundedCursor; dueMs: number } | undefined {
+  #victimFor(
+    { owner }: BoundedCursor,
+    abandonedMs: number,
+  ): { cursor: BoundedCursor; dueMs: number } | undefined {
     const isForCount = this.#count > CURSORS_MAX;
     const weightOf = ({ bytes, cursors }: Holdings): number => (isForCount ? cursors.size : bytes);
     const own = this.#byOwner.get(owner)!;
@@ -121,7 +126,7 @@ export class CursorLimits {
     }
     for (const [cursor, { idleSinceMs }] of largest.cursors) {
       if (!cursor.isBusy)
-        return { cursor, dueMs: idleSinceMs + (largest === own ? ABANDONED_MS : 0) };
+        return { cursor, dueMs: idleSinceMs + (largest === own ? abandonedMs : 0) };
     }
     return undefined;
   }

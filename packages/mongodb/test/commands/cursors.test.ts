@@ -211,6 +211,20 @@ test("a cursor that finds no room waits until the longest idle one counts as aba
   expect(await fixture.more(younger.id)).toMatchObject({ id: 0n });
 });
 
+test("a cursor of long documents ends another of its account only after an idle minute", async () => {
+  const fixture = new Fixture();
+  const long = { data: encodeDocument({ text: "x".repeat(15 << 20) }) };
+  const start = (): Promise<Page> => fixture.start(batchesOf([long]), { batchSize: 0 });
+  const [oldest] = [await start(), await start()];
+
+  await fixture.advance(59_999);
+  const early = await start().catch(nameOf);
+  await fixture.advance(1);
+  await start();
+
+  expect([early, await fixture.more(oldest.id)]).toEqual(["ExceededMemoryLimit", "CursorNotFound"]);
+});
+
 test("the documents behind a projection count as read ahead", async () => {
   const fixture = new Fixture();
   const step = { ...(await documents(2).next(1, 1)), heldBytes: 15 << 20 };
