@@ -341,7 +341,10 @@ async function cannotOpen(error: unknown, path: string): Promise<KvsError> {
 
 /** The primary result code of an error of node:sqlite. */
 function sqliteCode(error: unknown): number | undefined {
-  if (!isError(error) || !("errcode" in error)) return undefined;
+  if (!isError(error)) return undefined;
+  // Deno gives only SQLite's text.
+  if (!("errcode" in error))
+    return error.message === "database is locked" ? SQLITE_BUSY : undefined;
   return typeof error.errcode === "number" ? error.errcode & 0xff : undefined;
 }
 

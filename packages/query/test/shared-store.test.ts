@@ -192,6 +192,9 @@ test("a folder that somebody else has locked is refused with the ways out", asyn
   const other = await openEngine(createNodeEnvironment(), { ...SMALL, path });
 
   await expect(open(path)).rejects.toThrow(/^DISK_LOCKED: .* thread.*kvs-server.*":memory:"$/);
+  vi.stubEnv("NEXT_PHASE", "phase-production-build");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(open(path)).rejects.toThrow("experimental: {cpus: 1}");
 
   await other.close();
 });

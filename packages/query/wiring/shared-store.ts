@@ -223,8 +223,10 @@ function lockedError(path: string, { details }: KvsError): KvsError {
       : owner === undefined
         ? "another process or thread"
         : `process ${owner}`;
-  const message =
-    `${quote(path)} is locked by ${who}; close it there. To share the data, start kvs-server on them and use ` +
-    'connect. Tests that run in parallel can each open ":memory:"';
+  const advice =
+    process.env["NEXT_PHASE"] === "phase-production-build"
+      ? "Next.js builds in several processes unless next.config.js has experimental: {cpus: 1}"
+      : 'To share the data, start kvs-server on them and use connect. Tests that run in parallel can each open ":memory:"';
+  const message = `${quote(path)} is locked by ${who}; close it there. ${advice}`;
   return new KvsError("DISK_LOCKED", message, { outcome: "none", details });
 }

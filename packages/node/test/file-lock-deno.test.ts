@@ -1,0 +1,21 @@
+import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { lockFile } from "../src/file-lock.ts";
+import { tempFolder } from "./temp-folder.ts";
+
+// macOS locks the file without SQLite.
+test.runIf(process.platform !== "darwin")(
+  "a held lock is DISK_LOCKED also where SQLite's error has no number",
+  async () => {
+    const ofDeno = Object.assign(new Error("database is locked"), { code: "ERR_SQLITE_ERROR" });
+    const exec = vi.spyOn(DatabaseSync.prototype, "exec").mockImplementation(() => {
+      throw ofDeno;
+    });
+    onTestFinished(() => exec.mockRestore());
+
+    const locking = lockFile(join(await tempFolder(), "lock"));
+
+    await expect(locking).rejects.toMatchObject({ code: "DISK_LOCKED" });
+  },
+);
