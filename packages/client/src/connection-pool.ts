@@ -120,6 +120,11 @@ export class ConnectionPool {
     return undefined;
   }
 
+  /** Whether new requests may be sent on this channel: it is neither retired nor lost. */
+  has(channel: Channel): boolean {
+    return this.#slots.some((slot) => slot.channel === channel);
+  }
+
   /** Handles a `NOT_LEADER` on this channel. Further calls for the same channel do nothing. */
   misled(channel: Channel, error: KvsError): void {
     const slot = this.#slots.find((each) => each.channel === channel);

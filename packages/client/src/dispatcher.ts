@@ -8,7 +8,9 @@
  * 3. A request settles exactly once, at its deadline at the latest.
  * 4. If the cluster has sessions, a write is numbered and resent until it is answered. Otherwise a write that was sent
  *    and not answered fails with outcome `unknown` (retry-policy.ts).
- * 5. While a server refuses requests with `RATE_LIMITED`, those of its channel wait in order (pacer.ts).
+ * 5. While a server refuses requests with `RATE_LIMITED`, or writes with `OVERLOADED`, those of its channel wait in order
+ *    (pacer.ts).
+ * 6. Numbered writes keep their order when they move to another connection, leader or session (repeater.ts).
  */
 import { type Clock, type Environment, type KvsError, ManyFields, type Timer } from "@kvs/env";
 import {
@@ -24,9 +26,10 @@ import {
   readClusterStatus,
   readError,
   requestKind,
+  retryAfterMsOf,
 } from "@kvs/protocol";
 import { type Channel, HELLO_ID } from "./channel.ts";
-import { clientClosed } from "./client-error.ts";
+import { anotherLeads, clientClosed } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { NodeConnections, type NodeOptions } from "./node-connections.ts";
 import { Pacer } from "./pacer.ts";
@@ -34,6 +37,7 @@ import { type AnswerReader, PendingRequest } from "./pending-request.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { PinnedFrames } from "./pinned-frames.ts";
 import { ReadPaths } from "./read-paths.ts";
+import { Repeater, isWriteUnderWay } from "./repeater.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request.ts";
 import { lossOf, lostBefore, unreadable } from "./request-error.ts";
@@ -71,6 +75,13 @@ const UNREADABLE_CODES: ReadonlySet<string> = new Set([
   "PROTOCOL_BAD_REQUEST",
 ]);
 
+/** Errors that the other writes under way meet, too: the node has stopped leading, or the session is over. */
+const SHARED_CODES: ReadonlySet<string> = new Set([
+  "RAFT_UNDECIDED",
+  "SESSION_EXPIRED",
+  "SHUTTING_DOWN",
+]);
+
 export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly pinned: ChannelPath = this;
   readonly isRepeatable = true;
@@ -93,6 +104,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly #pacers = new Map<Channel, Pacer>();
   /** Channels whose node no longer leads. It may still wait for a refused write that has gone to the new leader. */
   readonly #deposed = new Set<Channel>();
+  /** The channel that took the last frame for the leader. */
+  #lastChannel: Channel | undefined;
   #isFlushScheduled = false;
   /** Half of the answers in the latest frame; 0 if they were few. */
   #halfCount = 0;
@@ -114,12 +127,22 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#frames = new RequestFrames(this.session);
     this.#anyNode = new RequestFrames(this.session);
     this.#readPaths = new ReadPaths(this, this.#anyNode, options.settings);
-    this.#repeater = new Repeater(environment.clock, (lane) => this.#flushSoon(lane));
     this.#timer = new SweepTimer(environment.clock, (nowMs) => this.#sweep(nowMs));
     this.#pending = new PendingRequests({
       settings: options.settings,
       isAwaited: ({ kind }) => kind !== STATUS,
       awaits: (isSo) => this.#timer.keepProcess(isSo),
+    });
+    this.#repeater = new Repeater({
+      clock: environment.clock,
+      pending: this.#pending,
+      lane: this.#frames,
+      isOrdered: options.settings.connections === 1,
+      flushSoon: (lane) => this.#flushSoon(lane),
+      abandon: (channel) => {
+        if (!this.#nodes.pool.has(channel))
+          this.#leaveBehind(channel, anotherLeads(), isWriteUnderWay);
+      },
     });
     this.#nodes = new NodeConnections(environment, options, {
       opened: () => this.#opened(),
@@ -284,6 +307,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (this.session.opening !== undefined) await this.session.opening;
     await this.#pending.idle();
     for (const pacer of this.#pacers.values()) pacer.takeAll();
+    this.#repeater.close();
     this.#nodes.close();
     this.#timer.stop();
   }
@@ -316,8 +340,25 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   /** Sends waiting frames for as long as a connection takes them. */
   #pump(): void {
-    this.#pumpLane(this.#frames, () => this.#nodes.pool.pick());
+    if (!this.#repeater.isHolding || this.#repeater.release()) {
+      this.#pumpLane(this.#frames, () => this.#pickLeader());
+    }
     this.#pumpLane(this.#anyNode, () => this.#nodes.members.pick());
+  }
+
+  /** The channel for the next frame to the leader. A new one waits for what is still open on the one before. */
+  #pickLeader(): Channel | undefined {
+    if (this.#repeater.isHolding) return undefined;
+    const channel = this.#nodes.pool.pick();
+    const before = this.#lastChannel;
+    if (channel === undefined || channel === before || this.#settings.connections > 1)
+      return channel;
+    this.#lastChannel = channel;
+    if (before === undefined) return channel;
+    this.#repeater.awaitWrites();
+    this.#sendInOrder([], before);
+    this.#flushSoon(this.#frames);
+    return undefined;
   }
 
   #pumpLane(lane: RequestFrames, pick: () => Channel | undefined): void {
@@ -331,8 +372,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       const frame = lane.take(nowMs);
       const pacer = this.#pacers.get(channel);
-      if (pacer === undefined) this.#send(channel, frame, nowMs);
-      else pacer.hold(frame.requests);
+      if (pacer?.holds(frame) === true) pacer.hold(frame.requests);
+      else this.#send(channel, frame, nowMs);
       if (frame.session !== undefined) this.session.keepRoom(channel);
     }
   }
@@ -366,13 +407,12 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#halfCount = answers < HALVED_ANSWERS_MIN ? 0 : answers >> 1;
     if (redirected.length === 0) this.#pacers.get(channel)?.answered();
     else this.#sendInOrder(redirected, channel);
+    if (this.#repeater.isHolding) this.#pump();
   }
 
   /** Resends requests of a channel, and those that wait for its rate, in the order of their calls. */
   #sendInOrder(requests: readonly PendingRequest[], channel: Channel): void {
-    const all = [...requests, ...(this.#pacers.get(channel)?.takeAll() ?? [])];
-    const inOrder = all.toSorted((left, right) => left.id - right.id);
-    this.#repeater.sendAgain(inOrder, 0);
+    this.#repeater.sendInOrder([...requests, ...(this.#pacers.get(channel)?.takeAll() ?? [])]);
   }
 
   /** Handles a message without a request: a note of the newest version, or the reason why the server closes. */
@@ -409,7 +449,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       this.#limited(request, error, redirected);
       return;
     }
-    request.attempts++;
+    if (!this.#isRefusedBehindOther(request, error)) request.attempts++;
     const isMisled = error.code === "NOT_LEADER" && request.channel !== undefined;
     if (isMisled) this.#misled(request, error);
     if (error.code === "SESSION_EXPIRED") this.session.expired(error.details["session"]);
@@ -422,7 +462,20 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (error.outcome === "unknown") request.isInDoubt = request.isNumbered;
     else if (error.code === "SESSION_EXPIRED") request.isInDoubt = false;
     if (isMisled) redirected.push(request);
-    else this.#repeater.sendAgain([request], backoffMs(request.attempts, this.#environment.random));
+    else this.#repeatLater(request, error, redirected);
+  }
+
+  /** Such a write has not had an attempt of its own. */
+  #isRefusedBehindOther(request: PendingRequest, error: KvsError): boolean {
+    return isPaced(request, error) && this.#pacers.get(request.channel!)?.isPausing === true;
+  }
+
+  #repeatLater(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
+    const pauseMs = backoffMs(request.attempts, this.#environment.random);
+    if (isPaced(request, error)) this.#paceRefused(request, error, pauseMs, redirected);
+    else if (request.isNumbered && SHARED_CODES.has(error.code)) {
+      this.#repeater.sendInOrder([request], pauseMs);
+    } else this.#repeater.sendLater(request, pauseMs);
   }
 
   #limited(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
@@ -431,9 +484,18 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       this.#pending.reject(request, error);
       return;
     }
+    this.#paceRefused(request, error, retryAfterMsOf(error)!, redirected);
+  }
+
+  #paceRefused(
+    request: PendingRequest,
+    error: KvsError,
+    pauseMs: number,
+    redirected: PendingRequest[],
+  ): void {
     const channel = request.channel!;
     if (this.#deposed.has(channel)) redirected.push(request);
-    else (this.#pacers.get(channel) ?? this.#pace(channel)).refused(request, error);
+    else (this.#pacers.get(channel) ?? this.#pace(channel)).refused(request, error, pauseMs);
   }
 
   #pace(channel: Channel): Pacer {
@@ -442,7 +504,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       session: this.session,
       pending: this.#pending,
       send: (to, frame, nowMs) => this.#send(to, frame, nowMs),
-      sendElsewhere: (requests) => this.#repeater.sendAgain(requests, 0),
+      sendElsewhere: (requests) => this.#repeater.sendInOrder(requests),
       done: () => this.#pacers.delete(channel),
     });
     this.#pacers.set(channel, pacer);
@@ -520,37 +582,14 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 }
 
+/** Whether a refused request waits with the other writes of its channel until the server has room. */
+function isPaced(request: PendingRequest, { code }: KvsError): boolean {
+  return code === "OVERLOADED" && isWriteUnderWay(request);
+}
+
 /** A deposed or removed node still serves its cursors and its status. All other requests must go to another node. */
 function isAnswerableElsewhere({ kind, transaction }: PendingRequest): boolean {
   return kind !== STATUS && (transaction !== undefined || !CURSOR_CODES.has(kind.code));
-}
-
-/** Resends requests. */
-class Repeater {
-  readonly #clock: Clock;
-  readonly #flushSoon: (lane: RequestFrames) => void;
-
-  constructor(clock: Clock, flushSoon: (lane: RequestFrames) => void) {
-    this.#clock = clock;
-    this.#flushSoon = flushSoon;
-  }
-
-  /** Queues requests in their lanes again after a delay. */
-  sendAgain(requests: readonly PendingRequest[], delayMs: number): void {
-    for (const request of requests) request.channel = undefined;
-    if (delayMs === 0) this.#write(requests);
-    else this.#clock.schedule(delayMs, () => this.#write(requests));
-  }
-
-  #write(requests: readonly PendingRequest[]): void {
-    const nowMs = this.#clock.monotonicMs();
-    for (const request of requests) {
-      // The sweep timer rejects overdue requests.
-      if (request.isSettled || request.deadlineMs <= nowMs) continue;
-      request.lane.addAgain(request, nowMs);
-      this.#flushSoon(request.lane);
-    }
-  }
 }
 
 /** The longest interval between sweeps. */

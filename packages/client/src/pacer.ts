@@ -1,17 +1,20 @@
 /**
- * Sends the requests of one channel at the rate that its server allows, after it has answered `RATE_LIMITED`.
+ * Sends the requests of one channel at the rate that its server allows, after it has answered `RATE_LIMITED`, or has
+ * refused a write as `OVERLOADED`.
  *
  *   sending ──(a refusal)──▶ pausing ──(the time has passed, all refusals are here)──▶ sending ──(none waits)──▶ done
  *
  * 1. Refused requests and new ones wait in one queue, and leave in the order of their calls.
- * 2. The first that was refused leaves first and on the same channel: the server refuses all others until it is back.
+ * 2. The first that was refused for a rate leaves first and on the same channel: the server refuses all others until it
+ *    is back.
  * 3. After a pause, as many leave as got through before it. Then 1, 2, 4 … more follow, each group when the one before
  *    is answered. Repeating all of them each time would cost the server more than executing them.
+ * 4. Without a rate, frames of reads do not wait: the server may have room for them, and none for writes.
  */
 import { type Environment, type KvsError, type Timer } from "@kvs/env";
-import { FRAME_TARGET_BYTES, retryAfterMsOf } from "@kvs/protocol";
+import { FRAME_TARGET_BYTES } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
-import { type PendingRequest } from "./pending-request.ts";
+import { type PendingRequest, byCall } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type WriteSession } from "./write-session.ts";
@@ -42,6 +45,9 @@ export class Pacer {
   #isSorted = true;
   /** The first request that was refused since the last pause. Set while pausing. */
   #first: PendingRequest | undefined;
+  /** Whether that request, and whether any, was refused for a rate. */
+  #isFirstForRate = false;
+  #hasRate = false;
   #error: KvsError | undefined;
   /** Requests that were sent since the last pause, less those that were refused. */
   #passed = 0;
@@ -56,10 +62,25 @@ export class Pacer {
     this.#frames = new RequestFrames(parts.session);
   }
 
-  /** Takes a request that the server has refused with `RATE_LIMITED`. */
-  refused(request: PendingRequest, error: KvsError): void {
+  /** Whether a request was refused since the last ones left. */
+  get isPausing(): boolean {
+    return this.#first !== undefined;
+  }
+
+  /** Whether a new frame has to wait behind the requests that were refused. */
+  holds({ requests }: RequestFrame): boolean {
+    return this.#hasRate || requests.some(({ kind }) => kind.isWrite);
+  }
+
+  /** Takes a request that the server has refused. @param waitMs How long to pause, if it is the first. */
+  refused(request: PendingRequest, error: KvsError, waitMs: number): void {
     const { random } = this.#parts.environment;
-    const waitMs = Math.max(PAUSE_MS, retryAfterMsOf(error)!);
+    const isForRate = error.code === "RATE_LIMITED";
+    if (isForRate && this.#first !== undefined && !this.#isFirstForRate) {
+      this.hold([this.#first]);
+      this.#first = undefined;
+    }
+    this.#hasRate ||= isForRate;
     this.#error = error;
     this.#passed--;
     request.channel = undefined;
@@ -68,7 +89,8 @@ export class Pacer {
       return;
     }
     this.#first = request;
-    this.#wake(waitMs + random.nextFloat() * PAUSE_MS);
+    this.#isFirstForRate = isForRate;
+    this.#wake(Math.max(PAUSE_MS, waitMs) + random.nextFloat() * PAUSE_MS);
   }
 
   /** Takes requests that would overtake those that wait. If they run out of time, they fail as those were refused. */
@@ -125,6 +147,7 @@ export class Pacer {
     if (this.#group.every(({ isSettled }) => isSettled)) this.#nextCount *= 2;
     if (first !== undefined) {
       this.#queue.unshift(first);
+      if (!this.#isFirstForRate) this.#queue.sort(byCall);
       this.#first = undefined;
       count = Math.max(1, this.#passed);
       this.#passed = 0;
@@ -167,8 +190,4 @@ export class Pacer {
     frames.cut();
     while (frames.isWaiting(nowMs)) this.#parts.send(this.#channel, frames.take(nowMs), nowMs);
   }
-}
-
-function byCall(left: PendingRequest, right: PendingRequest): number {
-  return left.id - right.id;
 }

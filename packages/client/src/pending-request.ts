@@ -68,3 +68,8 @@ export class PendingRequest<T = unknown> {
     return this.to - this.from;
   }
 }
+
+/** Sorts requests in the order of their calls. */
+export function byCall(left: PendingRequest, right: PendingRequest): number {
+  return left.id - right.id;
+}

@@ -3,7 +3,7 @@ import { protocolError } from "@kvs/protocol";
 import { connectionLost, cursorLost, transactionLost } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
 
-/** The error of a request that missed its deadline. One that still waited for a rate fails as the server refused. */
+/** The error of a request that missed its deadline. One that still waited for a rate or for room fails as the server refused. */
 export function overdue(
   request: PendingRequest,
   timeoutMs: number,
@@ -12,6 +12,7 @@ export function overdue(
   const { kind, channel, lastError, isInDoubt } = request;
   const isSent = channel !== undefined || isInDoubt;
   if (!isSent && isKvsError(lastError, "RATE_LIMITED")) return lastError;
+  if (!isSent && kind.isWrite && isKvsError(lastError, "OVERLOADED")) return lastError;
   const outcome = isSent && kind.isWrite ? "unknown" : "none";
   const cause = lastError ?? connectError;
   const why = channel === undefined && cause instanceof Error ? ` (${cause.message})` : "";

@@ -1,6 +1,6 @@
 import { assert, isKvsError } from "@kvs/env";
 import { FRAME_TARGET_BYTES, FrameWriter, RequestCode, type RequestKind } from "@kvs/protocol";
-import { type PendingRequest } from "./pending-request.ts";
+import { type PendingRequest, byCall } from "./pending-request.ts";
 import { type WriteSession } from "./write-session.ts";
 
 /** A frame that waited longer than this for a connection gets new deadlines. */
@@ -129,6 +129,18 @@ export class RequestFrames {
     this.#writer.copyRequest(frame, from, to, leftMs);
     renumber(this.#writer, request, this.#session);
     this.#place(request, nowMs);
+  }
+
+  /** Writes requests once more, and sorts them among those that wait, in the order of the calls. */
+  insert(requests: readonly PendingRequest[], nowMs: number): void {
+    this.cut();
+    const waiting = this.#waiting.splice(0).flatMap((frame) => frame.requests);
+    for (const request of [...requests, ...waiting].toSorted(byCall)) {
+      if (!isDue(request, nowMs)) continue;
+      if (this.isLarge || request.sizeBytes >= FRAME_TARGET_BYTES) this.cut();
+      this.addAgain(request, nowMs);
+    }
+    this.cut();
   }
 
   /** Ends the current frame and queues it. */

@@ -10,6 +10,7 @@ import { type RequestKind, retryAfterMsOf } from "@kvs/protocol";
  * | sent, the connection was lost | again | with a number: again; else fails: unknown | fails |
  * | answered: retryable, outcome none | again, 6 times | again, 6 times | fails |
  * | answered: over a rate | again, in order, until the deadline | the same | fails; the server lets them wait first |
+ * | answered: overloaded | again, 6 times | again, in order; 6 times once it is the first | fails |
  * | answered: the disk is full | – | fails | fails |
  * | answered: another node leads | again there | again there | fails |
  * | answered: outcome unknown | – | with a number: again; else fails | fails |

@@ -17,7 +17,7 @@ export interface ConformanceCase {
   readonly name: string;
   /** What of the context it takes. */
   readonly needs?: keyof CaseContext;
-  /** Whether it relies on the order of calls that are not awaited. Requests that are repeated for a new leader may lose that. */
+  /** Whether it relies on the order of calls that are not awaited, beyond that of writes. A new leader may change that. */
   readonly needsOrder?: boolean;
   /**
    * @param database One of its own, into which nothing was written.

@@ -39,6 +39,7 @@ import { type Outbox } from "./outbox.ts";
 import { type AnswerWriter, type HandledRequest, handlerOf } from "./handlers.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { TransactionTable } from "./transaction-table.ts";
+import { WriteFence } from "./write-fence.ts";
 
 /** Requests begun in one turn, a few milliseconds of work. The rest of the frame follows in the next turn. */
 const SLICE_REQUESTS = 1024;
@@ -57,6 +58,8 @@ export const CURSOR_PAUSE_MS = 500;
 interface InFlight {
   readonly id: number;
   readonly kind: RequestKind;
+  /** Its number, if it is a numbered write outside a transaction; else 0. */
+  readonly sequence: number;
   readonly bytes: number;
   readonly arrivedMs: number;
   readonly deadlineMs: number;
@@ -146,6 +149,7 @@ export interface ExchangeParts {
  * 4. Thousands of reads may begin before the first long value shows that the client does not keep up. Their answers
  *    would fill the memory budget, and the long reads of all other clients would wait. They are dropped instead, and read
  *    again one by one as the client takes them; unless it has begun a write since, which they must not see.
+ * 5. No numbered write begins behind one that was refused and will be repeated (write-fence.ts).
  */
 export class Exchange extends ManyFields implements HandledRequest {
   readonly executor: DatabaseExecutor;
@@ -155,6 +159,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly itemsMax: number;
   readonly #parts: ExchangeParts;
   readonly #inFlight = new InFlightList();
+  readonly #fence = new WriteFence();
   #inFlightBytes = 0;
   /** Whether a request has not fully begun yet. Later ones wait for it. */
   #isHeld = false;
@@ -315,9 +320,14 @@ export class Exchange extends ManyFields implements HandledRequest {
     } catch (error) {
       this.#parts.outbox.abort();
       if (error instanceof AssertionFailure) throw error;
-      this.#refuse(reader.id, toKvsError(error, "none"));
+      this.#refuse(reader.id, toKvsError(error, "none"), this.#sequence);
     }
     return true;
+  }
+
+  /** As `InFlight.sequence`, of the request being handled. */
+  get #sequence(): number {
+    return this.#number === undefined || this.#kind.isBound ? 0 : this.#number.sequence;
   }
 
   pause(resume: () => void): void {
@@ -400,6 +410,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     const request: InFlight = {
       id: reader.id,
       kind: this.#kind,
+      sequence: this.#sequence,
       bytes: reader.messageBytes,
       arrivedMs: this.#arrivedMs,
       deadlineMs: this.#deadlineMs,
@@ -480,6 +491,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#deadlineMs = this.#arrivedMs + remainingMs;
     this.#asked = undefined;
     if (this.#throttle !== undefined) this.#checkRates(this.#throttle, kind, reader);
+    if (this.#sequence !== 0) this.#fence.admit(this.#number!);
     this.#checkAdmission(kind, reader);
     if (kind.isWrite) this.#writeCount++;
     this.#reservation?.requireFit(reader);
@@ -557,7 +569,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       return;
     }
     const known = toKvsError(error, request.kind.isWrite ? "unknown" : "none");
-    if (!request.isAnswered) this.#refuse(request.id, known);
+    if (!request.isAnswered) this.#refuse(request.id, known, request.sequence);
     this.#parts.settled();
   }
 
@@ -570,7 +582,8 @@ export class Exchange extends ManyFields implements HandledRequest {
     metrics.took(request.kind, clock.monotonicMs() - request.arrivedMs, 1);
   }
 
-  #refuse(id: number, error: KvsError): void {
+  #refuse(id: number, error: KvsError, sequence = 0): void {
+    if (sequence !== 0) this.#fence.refused(sequence, error);
     this.#parts.metrics.error(error.code);
     writeError(this.#parts.outbox.writer(), id, error);
   }

@@ -105,7 +105,6 @@ export const DATABASE_CASES: readonly ConformanceCase[] = [
   },
   {
     name: "writes begun one after the other take effect in that order",
-    needsOrder: true,
     async run({ kv }) {
       const writes: Promise<unknown>[] = [];
       for (let value = 0; value < 200; value++) writes.push(kv.put("key", value));
@@ -115,7 +114,6 @@ export const DATABASE_CASES: readonly ConformanceCase[] = [
   },
   {
     name: "a write that begins after the very first one does not overtake it",
-    needsOrder: true,
     async run(database) {
       const things = database.collection<object>("things");
       const answers = await Promise.all([

@@ -1,0 +1,126 @@
+/**
+ * Resends requests, and keeps the order of numbered writes while they move to another connection or session.
+ *
+ * Suppose that a leader loses its majority while writes 1 to 200 of one key are under way. It has proposed write 1, and
+ * refuses 2 to 200 at once. If the client sent these to the new leader as they came back, write 1 would follow last, and
+ * its value would stay. So:
+ *
+ * 1. The leader's lane is held from the first such refusal, or from a change of its connection, until every write that
+ *    was under way then is answered or given back.
+ * 2. The requests that came back then leave together with those that were called meanwhile, in the order of the calls.
+ * 3. A write that is still unanswered after `HOLD_MS` on a connection that was left is given back, as one in doubt.
+ *
+ * A client with several connections has no order to keep, and waits for no answers.
+ */
+import { type Clock, type Timer } from "@kvs/env";
+import { type Channel } from "./channel.ts";
+import { type PendingRequest, byCall } from "./pending-request.ts";
+import { type PendingRequests } from "./pending-requests.ts";
+import { type RequestFrames } from "./request-frames.ts";
+
+/** The longest wait for answers. A write may wait far longer for a lock, and a former leader may never answer. */
+const HOLD_MS = 300;
+
+export interface RepeaterParts {
+  readonly clock: Clock;
+  readonly pending: PendingRequests;
+  /** The lane of requests for the leader. */
+  readonly lane: RequestFrames;
+  /** Whether the client has one connection to the leader. */
+  readonly isOrdered: boolean;
+  readonly flushSoon: (lane: RequestFrames) => void;
+  /** Gives the unanswered writes of a channel back to `sendInOrder`, unless the client still sends on that channel. */
+  readonly abandon: (channel: Channel) => void;
+}
+
+export class Repeater {
+  readonly #parts: RepeaterParts;
+  /** The requests of the leader's lane that have come back, in any order. */
+  #returned: PendingRequest[] = [];
+  /** The writes whose answers the lane waits for, and the timer that ends this wait. */
+  #awaited: PendingRequest[] = [];
+  #holdTimer: Timer | undefined;
+  /** Set while the lane pauses before it asks the same node again. */
+  #pauseTimer: Timer | undefined;
+
+  constructor(parts: RepeaterParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether `release` has anything to do. */
+  get isHolding(): boolean {
+    return this.#returned.length > 0 || this.#holdTimer !== undefined;
+  }
+
+  /** Queues a request in its lane again after a delay. Others may overtake it. */
+  sendLater(request: PendingRequest, delayMs: number): void {
+    request.channel = undefined;
+    this.#parts.clock.schedule(delayMs, () => this.#append(request));
+  }
+
+  /** Queues requests again, ahead of all that were called after them. @param pauseMs The least time until they leave. */
+  sendInOrder(requests: readonly PendingRequest[], pauseMs = 0): void {
+    const { clock, lane, flushSoon } = this.#parts;
+    for (const request of requests) {
+      request.channel = undefined;
+      if (request.lane === lane) this.#returned.push(request);
+    }
+    if (requests.some(({ isNumbered }) => isNumbered)) this.awaitWrites();
+    if (pauseMs > 0) {
+      this.#pauseTimer ??= clock.schedule(pauseMs, () => {
+        this.#pauseTimer = undefined;
+        flushSoon(lane);
+      });
+    }
+    // These calls may send at once, so they come last.
+    for (const request of requests.toSorted(byCall))
+      if (request.lane !== lane) this.#append(request);
+    if (this.#returned.length > 0) flushSoon(lane);
+  }
+
+  /** Holds the lane until the writes that are under way are answered or given back. */
+  awaitWrites(): void {
+    const { clock, pending, isOrdered } = this.#parts;
+    if (!isOrdered || this.#holdTimer !== undefined) return;
+    this.#awaited = [...pending.all()].filter(isWriteUnderWay);
+    if (this.#awaited.length > 0) this.#holdTimer = clock.schedule(HOLD_MS, () => this.#giveUp());
+  }
+
+  /** Puts what has come back into the lane, if the wait is over. @returns Whether the lane may send. */
+  release(): boolean {
+    const awaited = this.#awaited;
+    while (awaited.length > 0 && !isWriteUnderWay(awaited.at(-1)!)) awaited.pop();
+    if (awaited.length > 0 || this.#pauseTimer !== undefined) return false;
+    this.#holdTimer?.cancel();
+    this.#holdTimer = undefined;
+    const returned = this.#returned;
+    this.#returned = [];
+    if (returned.length > 0) this.#parts.lane.insert(returned, this.#parts.clock.monotonicMs());
+    return true;
+  }
+
+  close(): void {
+    this.#holdTimer?.cancel();
+    this.#pauseTimer?.cancel();
+  }
+
+  #giveUp(): void {
+    const { lane, abandon, flushSoon } = this.#parts;
+    const channels = new Set(this.#awaited.filter(isWriteUnderWay).map(({ channel }) => channel!));
+    for (const channel of channels) abandon(channel);
+    this.#awaited = [];
+    flushSoon(lane);
+  }
+
+  #append(request: PendingRequest): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (request.isSettled || request.deadlineMs <= nowMs) return; // the sweep timer rejects overdue requests
+    request.lane.addAgain(request, nowMs);
+    this.#parts.flushSoon(request.lane);
+  }
+}
+
+/** Whether a request is a numbered write outside a transaction, and waits for an answer. */
+export function isWriteUnderWay({ isNumbered, isSettled, channel, kind }: PendingRequest): boolean {
+  return isNumbered && !isSettled && channel !== undefined && !kind.isBound;
+}
