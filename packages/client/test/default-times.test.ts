@@ -1,0 +1,46 @@
+/** Each time that the manual names for clients of a server, with the default settings, from both sides. */
+import { expect, test } from "vitest";
+import { codeOf, withAccess } from "./access/access-world.ts";
+
+const SECOND_MS = 1000;
+const HOUR_MS = 3_600_000;
+const WITHOUT_LOGIN = { isEmpty: true };
+
+test("a transaction on a server may be idle for 60 s after each call", () =>
+  withAccess(WITHOUT_LOGIN, async (world) => {
+    const transaction = await world.root.begin();
+    const outcomes: unknown[] = [];
+
+    for (const idleMs of [58 * SECOND_MS, 58 * SECOND_MS, 63 * SECOND_MS]) {
+      await world.sleep(idleMs);
+      outcomes.push(await codeOf(transaction.put("key", idleMs)));
+    }
+
+    expect(outcomes).toEqual(["ok", "ok", "TXN_TIMEOUT"]);
+  }));
+
+test("a request waits 10 s for a server that stands still", () =>
+  withAccess(WITHOUT_LOGIN, async ({ root, simulation }) => {
+    const outcomes: unknown[] = [];
+
+    for (const stallMs of [9 * SECOND_MS, 11 * SECOND_MS]) {
+      simulation.host("n1").pause(stallMs);
+      outcomes.push(await codeOf(root.kv.get("key")));
+    }
+
+    expect(outcomes).toEqual(["ok", "DEADLINE_EXCEEDED"]);
+  }));
+
+test("a token to join works for an hour", () =>
+  withAccess(WITHOUT_LOGIN, async (world) => {
+    const outcomes: unknown[] = [];
+
+    for (const [at, ageMs] of [HOUR_MS + 10 * SECOND_MS, HOUR_MS - 10 * SECOND_MS].entries()) {
+      const { token } = await world.root.cluster().addNode();
+      world.simulation.host("n1").clock.jump(ageMs);
+      const request = { token, name: `m${at}`, address: `m${at}:5000`, attempt: "1", version: 1 };
+      outcomes.push(await codeOf(world.node("n1").joinCluster(request)));
+    }
+
+    expect(outcomes).toEqual(["JOIN_TOKEN_EXPIRED", "ok"]);
+  }));
