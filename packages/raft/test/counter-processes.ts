@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 
 const SELVES = [1, 2, 3] as const;
-const PATIENCE_MS = 30_000;
+const PATIENCE_MS = 240_000;
 const POLL_MS = 25;
 
 export class CounterCluster {

@@ -6,8 +6,8 @@ import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-
 import { MAIN, ModelledStore } from "../src/scenarios/storage/modelled-store.ts";
 import { recover } from "../src/scenarios/storage/recover.ts";
 import { range } from "../src/scenarios/storage/script.ts";
-import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 import { StoreModel } from "../src/scenarios/storage/store-model.ts";
+import { SMALL_SCRIPT } from "./small-script.ts";
 
 const STORE = { path: "store", memoryBytes: 8 * 4096, segmentBytes: 16_384 };
 /** Segments are opened under other names than they end up with. */
@@ -20,7 +20,7 @@ async function countSyncs(): Promise<number> {
   let syncs = 0;
   const onCall = ({ operation }: DiskCall): undefined => void (SYNCS.has(operation) && syncs++);
   const world = new InstantWorld(newStorage(), { answers: "in-turn", disk: { onCall } });
-  await world.run((environment) => SHORT_SCRIPT.run(environment, new StoreModel(MAIN), {}));
+  await world.run((environment) => SMALL_SCRIPT.run(environment, new StoreModel(MAIN), {}));
   return syncs;
 }
 
@@ -30,7 +30,7 @@ async function liveWithFailedSync(
 ): Promise<{ violations: readonly string[]; answeredAfter: number; hasFailed: boolean }> {
   const storage = newStorage();
   const model = new StoreModel(MAIN);
-  const oracle = new AcknowledgementOracle(model, SHORT_SCRIPT.store);
+  const oracle = new AcknowledgementOracle(model, SMALL_SCRIPT.store);
   let syncs = 0;
   let isLogBroken = false;
   let answeredAfter = 0;
@@ -43,7 +43,7 @@ async function liveWithFailedSync(
   const world = new InstantWorld(storage, { answers: "in-turn", disk: { onCall } });
   let hasFailed = false;
   await world.run((environment) =>
-    SHORT_SCRIPT.run(environment, model, {
+    SMALL_SCRIPT.run(environment, model, {
       onAcknowledged: () => {
         if (isLogBroken) answeredAfter++;
         // Up to the failure each life is the same, and storage-oracles.test.ts judges its answers.
@@ -59,7 +59,7 @@ async function liveWithFailedSync(
   const violations = [...(await oracle.violations())];
   const image = storage.worstCase();
   const options = {
-    store: SHORT_SCRIPT.store,
+    store: SMALL_SCRIPT.store,
     allowed: model.allowance(),
     random: createRandom(2),
   };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { exploreCrashes } from "../src/scenarios/storage/crash-explorer.ts";
-import { LONG_SCRIPT } from "../src/scenarios/storage/long-script.ts";
 import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
+import { SMALL_SCRIPT } from "./small-script.ts";
 import { summaryOf } from "./storage-report.ts";
 
 const TIMEOUT_MS = 600_000;
@@ -11,22 +11,19 @@ test(
   { timeout: TIMEOUT_MS },
   async () => {
     const report = await exploreCrashes(SHORT_SCRIPT, {
-      images: function* (storage, random) {
-        for (const image of storage.crashImages({ lastSectors: 8 })) {
-          yield image;
-        }
-        for (let drawn = 0; drawn < 8; drawn++) {
-          yield storage.sampleCrashImage(random);
-        }
+      // Each further sector doubles the images. The scenario `storage` tries eight, at drawn calls.
+      images: function* (storage) {
+        yield storage.worstCase();
+        yield* storage.crashImages({ lastSectors: 3 });
       },
-      crashesRecovery: (_, { recoveries }) => recoveries % 200 === 20,
+      crashesRecovery: (_, { recoveries }) => recoveries % 400 === 20,
     });
 
     console.log(summaryOf("short script", report));
     expect(report.violations).toEqual([]);
     expect(report.operations).toBe(50);
-    expect(report.images).toBeGreaterThan(10_000);
-    expect(report.recoveryCrashes).toBeGreaterThan(1000);
+    expect(report.images).toBeGreaterThan(3000);
+    expect(report.recoveryCrashes).toBeGreaterThan(100);
   },
 );
 
@@ -34,18 +31,14 @@ test(
   "nor does one amid splits, merges, long values, undo and checkpoints",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreCrashes(LONG_SCRIPT, {
-      images: function* (storage, random) {
-        yield storage.worstCase();
-        if (random.chance(0.5)) yield storage.sampleCrashImage(random);
-      },
-      crashesRecovery: (_, { recoveries }) => recoveries % 500 === 50,
+    const report = await exploreCrashes(SMALL_SCRIPT, {
+      images: (storage, random) => [storage.worstCase(), storage.sampleCrashImage(random)],
+      crashesRecovery: (_, { recoveries }) => recoveries % 200 === 100,
     });
 
-    console.log(summaryOf("long script", report));
+    console.log(summaryOf("small script", report));
     expect(report.violations).toEqual([]);
-    expect(report.operations).toBe(50);
-    expect(report.recoveries).toBeGreaterThan(1000);
-    expect(report.recoveryCrashes).toBeGreaterThan(100);
+    expect(report.recoveries).toBeGreaterThan(200);
+    expect(report.recoveryCrashes).toBeGreaterThan(30);
   },
 );

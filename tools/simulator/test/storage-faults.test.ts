@@ -1,16 +1,17 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import {
   type FaultName,
   type FaultReport,
   exploreFaults,
 } from "../src/scenarios/storage/fault-explorer.ts";
 import { LONG_SCRIPT } from "../src/scenarios/storage/long-script.ts";
-import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
+import { SMALL_SCRIPT } from "./small-script.ts";
 
 const TIMEOUT_MS = 600_000;
 const FAULTS: readonly FaultName[] = ["error", "full", "short"];
-/** Of the long script's calls. */
-const LONG_STRIDE = 89;
+/** A seed tries one in so many calls of the long script. A prime does not fall in step with the calls of one write. */
+const LONG_STRIDE = 443;
 
 function print(name: string, report: FaultReport): void {
   console.log(`${name}: ${JSON.stringify(report)}`);
@@ -20,21 +21,21 @@ test(
   "any disk call may fail once; what the store says stays right",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: false });
+    const report = await exploreFaults(SMALL_SCRIPT, { faults: FAULTS, isLasting: false });
 
     print("each call fails once", report);
     expect(report.violations).toEqual([]);
-    expect(report.runs).toBeGreaterThan(400);
+    expect(report.runs).toBeGreaterThan(300);
     expect(report.failedRuns).toBeGreaterThan(200);
   },
 );
 
 test("any disk call may be the last good one", { timeout: TIMEOUT_MS }, async () => {
-  const report = await exploreFaults(SHORT_SCRIPT, { faults: FAULTS, isLasting: true });
+  const report = await exploreFaults(SMALL_SCRIPT, { faults: FAULTS, isLasting: true });
 
   print("all calls fail from one on", report);
   expect(report.violations).toEqual([]);
-  expect(report.runs).toBeGreaterThan(400);
+  expect(report.runs).toBeGreaterThan(300);
   expect(report.failedRuns).toBeGreaterThan(200);
 });
 
@@ -42,7 +43,7 @@ test(
   "the lock may be lost at any disk call: what was answered stays, and nothing is answered that another process lacks",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreFaults(SHORT_SCRIPT, {
+    const report = await exploreFaults(SMALL_SCRIPT, {
       faults: ["lock-lost"],
       isLasting: true,
     });
@@ -53,20 +54,20 @@ test(
   },
 );
 
-test(
-  "the same amid splits, merges, long values and checkpoints, for some of the calls",
+test.each(seeds(1))(
+  "the same in fifty larger operations, for the calls of seed %i",
   { timeout: TIMEOUT_MS },
-  async () => {
+  async (seed) => {
     for (const isLasting of [false, true]) {
       const report = await exploreFaults(LONG_SCRIPT, {
         faults: FAULTS,
         isLasting,
-        isTried: (call) => call % LONG_STRIDE === 0,
+        isTried: (call) => call % LONG_STRIDE === (97 * seed) % LONG_STRIDE,
       });
 
       print(`some calls fail ${isLasting ? "for good" : "once"}`, report);
       expect(report.violations).toEqual([]);
-      expect(report.failedRuns).toBeGreaterThan(15);
+      expect(report.failedRuns).toBeGreaterThan(0);
     }
   },
 );

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import {
   type CrashReport,
   type CrashSubject,
@@ -11,7 +12,7 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
   return exploreCrashes(subject, {
     images: function* (storage, random) {
-      if (!random.chance(share)) return;
+      if (!random.chance(share * seeds(1).length)) return;
       yield storage.worstCase();
       yield storage.sampleCrashImage(random, "keep-all");
       for (let drawn = 0; drawn < 4; drawn++) yield storage.sampleCrashImage(random);
