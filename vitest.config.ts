@@ -8,6 +8,27 @@ if (!/^[1-9]\d*$/.test(SEEDS_FACTOR)) {
   throw new Error(`TEST_SEEDS is "${SEEDS_FACTOR}": give a whole number from 1`);
 }
 
+/** What `npm run test:quick` leaves out of the packages' tests: sweeps, clusters, processes, and long rows of cases. */
+const SLOW_TESTS = [
+  "**/*{cluster,conformance,crash,damage,failover,fault,full-disk,fuzz,memory,model}*",
+  "**/{access,fuzz,replication}/**",
+  "review-*",
+  // By package: wal, pager, btree, node, level, sim, raft, txn, query, server, mongodb, client.
+  "{log-cursor,torn-record}.*",
+  "{concurrency,free-space}.*",
+  "{bulk-load,insert-order,page-miss,tree-merge}.*",
+  "{file-lock,threaded-network}.*",
+  "abstract-level.*",
+  "nemesis.*",
+  "{bounded-log,hundred-nodes,images,multi-raft,overload,random,readme}.*",
+  "{equal-answers,four-frames,hot-copy,live-undo,reliability,replicated-writes,space-return}.*",
+  "transactions/{levels,many-keys,two-phase-commit}.*",
+  "{database/default-times,database/session-rows,indexes/collection-upkeep,plan/law}.*",
+  "{loopback,slow-frames,warm-up}.*",
+  "{commands/situations,sessions/sessions}.*",
+  "{client-login,compression,connect,exactly-once,hot-key,login-handshake,read-consistency,write-order}.*",
+];
+
 /**
  * The tests of one package: `vitest run --config ../../vitest.config.ts`, started in its folder.
  *
@@ -16,6 +37,7 @@ if (!/^[1-9]\d*$/.test(SEEDS_FACTOR)) {
 export default {
   test: {
     include: ["test/**/*.test.ts"],
+    exclude: process.env["TEST_QUICK"] === "1" ? SLOW_TESTS.map((each) => `test/${each}`) : [],
     setupFiles: [join(import.meta.dirname, "vitest.setup.ts")],
     reporters: ["default", "json"],
     outputFile: { json: "test-report.json" },

@@ -19,6 +19,7 @@ import { installToolchain, toolchainEnvironment } from "./install.mjs";
 /** What each command runs, relative to the root. */
 const COMMANDS = {
   verify: ["tools/tidy/src/verify.ts"],
+  quick: ["tools/tidy/src/verify.ts", "--quick"],
   rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "rigs.config.ts"],
 };
 

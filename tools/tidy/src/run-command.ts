@@ -15,7 +15,7 @@ export interface CommandOptions {
   readonly variables?: Readonly<Record<string, string>>;
 }
 
-/** A step that takes longer hangs, on the slowest machine: on two idle cores all of `npm test` takes a quarter of that. */
+/** A step that takes longer hangs, on the slowest machine: on two idle cores all of `npm test` takes less than half of that. */
 const COMMAND_MAX_MS = 60 * 60_000;
 
 /** What would make the same check print or decide differently on another machine. */

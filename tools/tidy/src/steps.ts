@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type CheckContext, CHECKS } from "./checks.ts";
 import { describeFindings } from "./finding.ts";
-import { listProjects } from "./project.ts";
+import { type Project, listProjects } from "./project.ts";
 import { type CommandResult, runCommand } from "./run-command.ts";
 import { type Step, type StepResult } from "./run-steps.ts";
 import { readSourceTree } from "./source-tree.ts";
@@ -41,8 +41,23 @@ export async function listSteps(root: string, stop: AbortSignal): Promise<Step[]
       ...command("lint", "oxlint", "--type-aware", "--type-check", "--deny-warnings"),
       startsEarly: true,
     },
-    { name: "tests", run: () => runTests(root, stop) },
+    // Alone, the simulations would leave a core idle. Their own step finds the result in turbo's cache.
+    testStep(context, listProjects(tree), ["test", "simulate"], {
+      BUNDLE_DIR: join(root, "dist"),
+      TEST_QUICK: "0",
+    }),
     ...(await listScriptSteps(root, stop)),
+  ];
+}
+
+/** The step of `npm run test:quick`: the tests of the packages, without those that vitest.config.ts lists as slow. */
+export async function listQuickSteps(root: string, stop: AbortSignal): Promise<Step[]> {
+  const tree = await readSourceTree(root);
+  const packages = listProjects(tree).filter(({ kind }) => kind === "package");
+  return [
+    testStep({ tree, root, stop }, packages, ["test", "--filter=./packages/*"], {
+      TEST_QUICK: "1",
+    }),
   ];
 }
 
@@ -50,21 +65,26 @@ function asCheck({ exitCode, output }: CommandResult): StepResult {
   return exitCode === 0 ? { passed: 1, failed: 0, output } : { passed: 0, failed: 1, output };
 }
 
-async function runTests(root: string, stop: AbortSignal): Promise<StepResult> {
-  const tree = await readSourceTree(root);
-  const projects = listProjects(tree)
+/** @param words What turbo is to run, which includes the tests of `projects`. */
+function testStep(
+  { root, stop }: CheckContext,
+  projects: readonly Project[],
+  words: readonly string[],
+  variables: Readonly<Record<string, string>>,
+): Step {
+  const folders = projects
     .filter((project) => project.manifest.scripts?.["test"] !== undefined)
     .map(({ folder }) => folder);
-  await removeTestReports(root, projects);
-  // Alone, the simulations would leave a core idle. Their own step finds the result in turbo's cache.
-  const { exitCode, output } = await runTurbo(["test", "simulate"], root, stop, {
-    BUNDLE_DIR: join(root, "dist"),
-  });
-  const sum = await sumTestReports(root, projects);
-  // Turbo may fail before or beside any test; its failure must not be lost.
-  const failed = sum.failed === 0 && exitCode !== 0 ? 1 : sum.failed;
-  // What failed comes first: the rest is long, and may be cut where it is read.
-  return { ...sum, failed, output: `${sum.output}\n${output}`.trimStart() };
+  const run = async (): Promise<StepResult> => {
+    await removeTestReports(root, folders);
+    const { exitCode, output } = await runTurbo(words, root, stop, variables);
+    const sum = await sumTestReports(root, folders);
+    // Turbo may fail before or beside any test; its failure must not be lost.
+    const failed = sum.failed === 0 && exitCode !== 0 ? 1 : sum.failed;
+    // What failed comes first: the rest is long, and may be cut where it is read.
+    return { ...sum, failed, output: `${sum.output}\n${output}`.trimStart() };
+  };
+  return { name: "tests", run };
 }
 
 async function listScriptSteps(root: string, stop: AbortSignal): Promise<Step[]> {

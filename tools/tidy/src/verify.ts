@@ -1,12 +1,12 @@
 /**
- * `npm test`: every check of the repository and every test, in one command.
+ * `npm test`: every check of the repository and every test, in one command. With `--quick`, only the unit tests.
  *
  * Prints one line per step, the full output of failing steps only, and ends with
  * `N passed, N failed`, which counts checks and single tests.
  */
 import { fileURLToPath } from "node:url";
 import { runSteps } from "./run-steps.ts";
-import { listSteps } from "./steps.ts";
+import { listQuickSteps, listSteps } from "./steps.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const stop = new AbortController();
@@ -14,7 +14,8 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.on(signal, () => stop.abort());
 }
 
-const isGreen = await runSteps(await listSteps(root, stop.signal), {
+const list = process.argv.includes("--quick") ? listQuickSteps : listSteps;
+const isGreen = await runSteps(await list(root, stop.signal), {
   print: (text) => console.log(text),
   stop: stop.signal,
 });
