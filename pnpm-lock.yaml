@@ -849,6 +849,22 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  tools/applications:
+    dependencies:
+      '@kvs/oracle-tool':
+        specifier: workspace:*
+        version: link:../oracle
+      commander:
+        specifier: 'catalog:'
+        version: 15.1.0
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
   tools/bench:
     dependencies:
       '@kvs/chaos-tool':
@@ -1077,6 +1093,9 @@ importers:
       '@kvs/query':
         specifier: workspace:*
         version: link:../../packages/query
+      '@kvs/server-app':
+        specifier: workspace:*
+        version: link:../../apps/server
       bson:
         specifier: 'catalog:'
         version: 7.4.0
@@ -1194,9 +1213,6 @@ importers:
       '@kvs/oracle-tool':
         specifier: workspace:*
         version: link:../oracle
-      '@kvs/server-app':
-        specifier: workspace:*
-        version: link:../../apps/server
       commander:
         specifier: 'catalog:'
         version: 15.1.0

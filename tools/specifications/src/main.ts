@@ -2,12 +2,12 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type TestServer, startKvs, startMongodb } from "@kvs/oracle-tool/servers";
 import { Command } from "commander";
 import { MongoClient } from "mongodb";
 import { QUICK_RECOVERY } from "./entities.ts";
 import { PASSED, type Results, compare } from "./results.ts";
 import { runCase } from "./run-case.ts";
-import { type TestServer, startKvs, startMongodb } from "./servers.ts";
 import { type Case, readCases, whySkipped } from "./test-format.ts";
 
 interface Selection {

@@ -114,6 +114,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   ],
   // mongodb is for its tests.
   "apps/memory-server": ["mongodb", "node:*"],
+  "tools/applications": ["commander", "node:*"],
   "tools/bench": [
     "classic-level",
     "commander",
