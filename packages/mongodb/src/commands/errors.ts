@@ -34,7 +34,7 @@ export function unsupported(what: string, advice?: string): KvsError {
 }
 
 /** The advice to a tool that reads or replays MongoDB's oplog. */
-export const NO_OPLOG =
+export const NO_OPLOG: string =
   "there is no oplog. For a consistent backup of a running server use kvsctl backup (docs/operating/backup.md), " +
   "and to follow changes a change stream";
 
