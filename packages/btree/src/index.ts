@@ -11,6 +11,7 @@ export {
 } from "./check.ts";
 export { copyBytes } from "./copy-bytes.ts";
 export { Cursor } from "./cursor.ts";
+export { type DrawnKey, RandomDescent } from "./random-descent.ts";
 export { type RangeEstimate, RangeEstimator } from "./range-estimate.ts";
 export { LOOKAHEAD_ROWS, LeafLookahead } from "./leaf-lookahead.ts";
 export { Descent } from "./descent.ts";

@@ -33,6 +33,7 @@ test("the package exports these names", () => {
       "PageOps",
       "PlainPages",
       "Probe",
+      "RandomDescent",
       "RangeEstimator",
       "RowFinder",
       "RunList",

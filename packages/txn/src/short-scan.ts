@@ -1,14 +1,17 @@
 import {
   Cursor,
+  type DrawnKey,
   NEWEST_VERSION,
   type PageReader,
   Probe,
+  RandomDescent,
   RangeEstimator,
   type TreeState,
   cellValueAt,
   cellValueLength,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
+import { type Random } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { type Entry, compareKey } from "./scan.ts";
 import { type Timestamp } from "./timestamp.ts";
@@ -74,6 +77,14 @@ export class ShortScan {
     const from = new Probe().set(gte, gte.length, NEWEST_VERSION);
     const to = new Probe().set(lt, lt.length, NEWEST_VERSION);
     return estimator.estimate(from, to).then(({ rows }) => Math.max(rows, seen));
+  }
+
+  /** See `Store.drawKey`. */
+  draw(tree: TreeState, { gte, lt }: KeyInterval, random: Random): Promise<DrawnKey> {
+    const pager = this.#pager;
+    const from = new Probe().set(gte, gte.length, NEWEST_VERSION);
+    const to = new Probe().set(lt, lt.length, NEWEST_VERSION);
+    return new RandomDescent(tree, pager, random, [from, to]).draw((body) => pager.attempt(body));
   }
 
   #entries(

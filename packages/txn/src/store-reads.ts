@@ -1,5 +1,6 @@
 import {
   Descent,
+  type DrawnKey,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   MovableValue,
@@ -17,7 +18,7 @@ import {
   valueMovesOf,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
-import { type Clock, type MemoryBudget, TurnBudget, isKvsError } from "@kvs/env";
+import { type Clock, type MemoryBudget, type Random, TurnBudget, isKvsError } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
@@ -167,6 +168,12 @@ export class StoreReads {
     checkKeySize(range.lt.length);
     const rows = this.#short.estimate(this.#treeToRead(range.gte, options), range);
     return typeof rows === "number" ? rows : rows.catch(tellClosed);
+  }
+
+  /** See `Store.drawKey`. */
+  drawKey(range: KeyInterval, random: Random): Promise<DrawnKey> {
+    checkKeySize(range.lt.length);
+    return this.#short.draw(this.#treeToRead(range.gte, {}), range, random).catch(tellClosed);
   }
 
   /**

@@ -1,6 +1,6 @@
 import { ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type MapEntry } from "@kvs/btree";
-import { type Environment } from "@kvs/env";
+import { type DrawnKey, type MapEntry } from "@kvs/btree";
+import { type Environment, type Random } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";
@@ -271,6 +271,15 @@ export class Store implements CommitPipe, AsyncDisposable {
     options: Pick<ReadOptions, "tree"> = {},
   ): number | Promise<number> {
     return this.#reads.estimateRows(range, options);
+  }
+
+  /**
+   * The key of a random row of a range of the main tree as it is now. No snapshot need see that row.
+   *
+   * Cost: one descent.
+   */
+  drawKey(range: KeyInterval, random: Random): Promise<DrawnKey> {
+    return this.#reads.drawKey(range, random);
   }
 
   /** Opens a view of the store as it is now. Versions that it sees are kept until it is closed. */

@@ -10,9 +10,12 @@ import { type Need } from "../plan/document-search.ts";
 import { type Groups } from "../plan/plan-search.ts";
 import { flagOf } from "./stage-effects.ts";
 import { type StageCall } from "./stage.ts";
+import { sampleSize } from "./stream-stages.ts";
 
 /** @param call A stage that has been compiled. */
 export function needOf(call: StageCall | undefined): Need {
+  if (call?.name === "$sample")
+    return { sample: { size: sampleSize(call), random: call.run.scope.random } };
   if (call?.name === "$project") return { paths: includedBy(call) };
   if (call?.name !== "$group" && call?.name !== "$sortByCount") return "whole";
   const { fields, name } = call;

@@ -173,7 +173,7 @@ function sample(call: StageCall): Stage {
   return (input) => sorted(input, run, { sort: [BY_KEY], keyOf, limit });
 }
 
-function sampleSize(call: StageCall): number {
+export function sampleSize(call: StageCall): number {
   const size = call.members(["size"]).get("size");
   const count = isNumber(size) ? wholeOf(size) : 0;
   if (count > 0) return count;

@@ -16,6 +16,7 @@ import {
   type RowFilter,
   type ScanOptions,
   type ScanRange,
+  type Store,
   type Timestamp,
   type TransactionScan,
   type VersionedValue,
@@ -156,6 +157,8 @@ export interface RowView {
   estimate(range: KeyInterval): number | Promise<number>;
   /** As `RowAccess.created`. */
   readonly created?: NewCollections | undefined;
+  /** Absent in a transaction, whose own writes are not in the store. */
+  readonly drawKey?: Store["drawKey"] | undefined;
   /** Whether a transaction's own writes are among its rows. */
   readonly hasWrites: boolean;
   /** Views with the same timestamp have the same rows. Absent in a transaction, which has to note each read. */

@@ -35,7 +35,7 @@ import { type RowAccess, type RowView, type WriteScope } from "./row-access.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
-  Partial<Pick<Store, "readFirst" | "estimateRows" | "onPublished">>;
+  Partial<Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished">>;
 
 /** The way in for changes. */
 export interface EnginePipe extends CommitPipe {
@@ -175,6 +175,7 @@ export class RowStore extends ManyFields implements RowAccess {
       scan: (range) => this.scan({ ...range, snapshot }),
       readFirst: (range, limit) => this.#rows.readFirst?.(range, limit, options),
       estimate: (range) => this.estimate(range),
+      drawKey: this.#rows.drawKey && ((range, random) => this.#rows.drawKey!(range, random)),
       hasWrites: false,
       timestamp: snapshot.timestamp,
       close: () => snapshot.close(),

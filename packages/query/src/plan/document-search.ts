@@ -8,6 +8,7 @@ import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
 import { withComparisons } from "./expression-bounds.ts";
 import { FallbackReader } from "./fallback-reader.ts";
+import { conditionsOf } from "./field-bounds.ts";
 import { isScan } from "./index-plan.ts";
 import { PlanReader, type Step, type Taker } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
@@ -18,14 +19,14 @@ import { type TextQuery, noTextIndex } from "../text/text-query.ts";
 
 /**
  * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
- * path, or some paths. With `groups` it does not need all documents either.
+ * path, or some paths. With `groups` or `sample` it does not need all documents either.
  */
 export type Need =
   | "whole"
   | "projected"
   | "count"
   | { readonly distinct: string }
-  | Partial<Pick<PlannedQuery, "paths" | "groups">>;
+  | Partial<Pick<PlannedQuery, "paths" | "groups" | "sample">>;
 
 export interface DocumentSearchParts {
   readonly source: DocumentSource;
@@ -212,7 +213,18 @@ export class DocumentSearch {
 }
 
 function plannedQuery(
-  { filter: parsed, decoding, scope, sort, collation, skip, limit, projection }: QueryPlan,
+  {
+    filter: parsed,
+    decoding,
+    scope,
+    sort,
+    collation,
+    skip,
+    limit,
+    projection,
+    hint,
+    text,
+  }: QueryPlan,
   need: Need,
 ): PlannedQuery {
   // A filter that takes plain values has no `$expr`.
@@ -241,17 +253,24 @@ function plannedQuery(
   };
   if (need === "whole") return all;
   if (need === "projected") return { ...all, paths: projection && pathsOf(projection) };
-  return { ...all, ...partNeeded(all, need) };
+  return { ...all, ...partNeeded(all, need, (hint ?? text) === undefined) };
 }
 
+/** @param isFree Whether the query leaves the choice of its index to the planner. */
 function partNeeded(
-  { sort, skip, wanted }: PlannedQuery,
+  { filter, sort, skip, wanted }: PlannedQuery,
   need: Need & object,
+  isFree: boolean,
 ): Partial<PlannedQuery> {
   const isUncut = skip === 0 && wanted === Infinity;
-  if ("distinct" in need)
-    return { paths: [need.distinct], isDistinct: isUncut && sort.length === 0 };
-  return { paths: need.paths, groups: isUncut ? need.groups : undefined };
+  const isUnsorted = isUncut && sort.length === 0;
+  if ("distinct" in need) return { paths: [need.distinct], isDistinct: isUnsorted };
+  const isAll = isUnsorted && isFree && conditionsOf(filter).length === 0;
+  return {
+    paths: need.paths,
+    groups: isUncut ? need.groups : undefined,
+    sample: isAll ? need.sample : undefined,
+  };
 }
 
 /** The paths of a projection that does nothing but keep some. */

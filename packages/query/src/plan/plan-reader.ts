@@ -9,7 +9,7 @@ import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
 import { IdSieve } from "./id-sieve.ts";
-import { type IndexPlan, type Plans, idIndex, isIdIndex } from "./index-plan.ts";
+import { type IndexPlan, type Plans, idIndex, isIdIndex, isScan, rangeAt } from "./index-plan.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, scanOf } from "./planner.ts";
 import {
@@ -20,6 +20,7 @@ import {
   isWithin,
   readerOf,
 } from "./range-reader.ts";
+import { SamplingReader } from "./sampling-reader.ts";
 import { SeenIds } from "./seen-ids.ts";
 import { SkippingReader } from "./skipping-reader.ts";
 
@@ -217,7 +218,11 @@ export class PlanReader extends ManyFields {
       return new SkippingReader(view.rows, plan, query, examined);
     const isLimited = plan.isSorted && query.wanted < Infinity;
     const firstRows = isLimited ? Math.min(query.wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
-    return readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
+    const reader = readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
+    const { sample } = query;
+    return sample === undefined || !isScan(plan)
+      ? reader
+      : new SamplingReader(view.rows, rangeAt(plan, 0), sample, reader);
   }
 
   /** The documents that were not seen are found without remembering more. A sort would lose its order by that. */

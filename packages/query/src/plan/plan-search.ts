@@ -13,6 +13,7 @@ import {
   productOf,
 } from "./index-plan.ts";
 import { ALL, type Intervals } from "./intervals.ts";
+import { type Sample } from "./sampling-reader.ts";
 import { ValueBounds } from "./value-bounds.ts";
 
 /** What plans are made for. */
@@ -29,6 +30,8 @@ export interface PlannedQuery {
   readonly isDistinct: boolean;
   readonly isCount: boolean;
   readonly groups?: Groups | undefined;
+  /** Set only for a query of all documents in any order, without a hint. */
+  readonly sample?: Sample | undefined;
 }
 
 /** A caller that groups all documents by the value at a path, and reads at most the first and the last of each group. */
