@@ -92,6 +92,10 @@ export class TestServer implements AsyncDisposable {
     return this.#running!.port;
   }
 
+  get mongodbPort(): number {
+    return this.#running!.mongodbPort!;
+  }
+
   get url(): string {
     return `kvss://127.0.0.1:${this.port}/default`;
   }

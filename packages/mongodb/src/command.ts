@@ -16,7 +16,7 @@ export interface Command {
   /** The same text for all connections of one account. Cursors and sessions serve only the owner that opened them. */
   readonly owner: string;
   /** What the account may do beyond databases, whose executors check rights themselves. */
-  readonly caller: Pick<GatewayClient, "isAdministrator" | "mayReadStats">;
+  readonly caller: Pick<GatewayClient, "forward" | "isAdministrator" | "mayReadStats">;
   /** Set when the connection has closed. */
   readonly signal: CancelSignal;
   /** The database behind all guards of the server. @throws {KvsError} if the caller may not use it. */

@@ -8,6 +8,7 @@
  * 2. Data are reached only through `open`, whose executors stand behind all guards.
  */
 import type { CancelSignal, KvsError } from "@kvs/env";
+import type { AggregateIntoRequest } from "./aggregate.ts";
 import type { MemberRole } from "./cluster-status.ts";
 import type { DatabaseExecutor } from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
@@ -139,6 +140,12 @@ export interface GatewayClient {
   begin(kind: GatewayCommandKind): Promise<void> | undefined;
   /** @throws {KvsError} `BAD_DATABASE_NAME`, `FORBIDDEN`, `UNAUTHENTICATED`, `TOO_MANY_DATABASES`; as `DatabaseProvider.open`. */
   open(database: string): GatewayUse | Promise<GatewayUse>;
+  /**
+   * Has the leader execute, for this client, a pipeline that this node has refused with `NOT_LEADER`.
+   *
+   * @throws {KvsError} that refusal if no leader takes it; what the leader's execution throws.
+   */
+  forward(database: string, request: AggregateIntoRequest, refusal: KvsError): Promise<boolean>;
   /** Sends an answer. While the client does not keep up, it gives a promise, which never fails. */
   send(bytes: Uint8Array): Promise<void> | undefined;
   /** Ends a command, also one that was refused. @param name For metrics: one of a fixed list. */

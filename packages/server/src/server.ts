@@ -336,6 +336,8 @@ export class Server extends ManyFields implements AsyncDisposable {
       this.#tellOfPage(headers);
       return refusePage();
     }
+    const toNode = this.#gateways.answerNode(request);
+    if (toNode !== undefined) return toNode;
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
       health: () => this.health(),

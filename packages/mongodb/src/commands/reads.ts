@@ -1,5 +1,6 @@
 /** The commands that read documents. */
 import { MemberWalk, type Turns, decodeExactInTurns } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
 import {
   type AggregateIntoRequest,
   type AggregateRequest,
@@ -177,7 +178,12 @@ async function writeResults(
   if (concern && Members.within(concern, "readConcern").text("level") === "linearizable")
     throw mongoError("InvalidOptions", "$out and $merge do not take the read concern linearizable");
   try {
-    await executor.execute({ ...request, atomicity: "document" }, context);
+    try {
+      await executor.execute({ ...request, atomicity: "document" }, context);
+    } catch (error) {
+      if (!isKvsError(error, "NOT_LEADER") || error.outcome !== "none") throw error;
+      await command.caller.forward(command.database, request, error);
+    }
   } catch (error) {
     throw inNamespace(error, `${command.database}.${request.into}`);
   }

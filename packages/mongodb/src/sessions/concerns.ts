@@ -1,5 +1,6 @@
 /**
- * Read preferences, read concerns and write concerns. KVS gives more than most of them ask for:
+ * Read preferences, read concerns and write concerns. KVS gives more than most of them ask for, but a `w` above the majority waits
+ * for no further node:
  *
  * 1. Every write is durable on a majority before it is answered, and no read sees one that is not.
  * 2. Reads on the leader are linearizable.

@@ -7,6 +7,7 @@
  */
 import { type ByteStream, type CancelSignal, type KvsError, isKvsError } from "@kvs/env";
 import {
+  type AggregateIntoRequest,
   type GatewayClient,
   type GatewayCommandKind,
   type GatewayScram,
@@ -24,6 +25,7 @@ import { plainAddress } from "../limits/networks.ts";
 import { NOBODY, type Origin } from "../login/login-log.ts";
 import { type DatabaseLease } from "../open-databases.ts";
 import { type GatewayHost } from "./gateway-door.ts";
+import { forwardToLeader } from "./forwarded-writes.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
 import { MeteredStream } from "./metered-stream.ts";
@@ -174,6 +176,17 @@ export class GatewayConnection implements GatewayClient {
     if (kind === "step") this.steppedMs = this.#beganMs;
     this.#admittedBytes = this.stream.hasLongMessage ? 0 : this.stream.takenBytes;
     admission.enter(this.#admittedBytes);
+  }
+
+  async forward(
+    database: string,
+    request: AggregateIntoRequest,
+    refusal: KvsError,
+  ): Promise<boolean> {
+    const { principal } = this;
+    if (principal === undefined) throw refusal;
+    const order = { principal, client: this.#origin().details["client"]!, database, request };
+    return forwardToLeader(this.#host, order, { refusal, signal: this.signal });
   }
 
   open(database: string): GatewayUse | Promise<GatewayUse> {

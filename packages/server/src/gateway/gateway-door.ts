@@ -1,4 +1,4 @@
-import { type Environment } from "@kvs/env";
+import { type Environment, type HttpRequest, type HttpResponse } from "@kvs/env";
 import {
   type ClusterStatus,
   type DatabaseProvider,
@@ -12,6 +12,7 @@ import { type ConnectionHost } from "../connection/client-connection.ts";
 import { shuttingDown } from "../connection/exchange.ts";
 import { type AddressGate } from "../limits/address-gate.ts";
 import { type TlsDoor } from "../tls/tls-door.ts";
+import { FORWARD_PATH, ForwardedWrites } from "./forwarded-writes.ts";
 import { ASK_BACK } from "./gateway-finder.ts";
 import { GatewayMetrics } from "./gateway-metrics.ts";
 import { OpenPort } from "./gateway-port.ts";
@@ -35,9 +36,17 @@ export class Gateways implements GatewayDoor {
   readonly #ports = new Set<OpenPort>();
   /** By the name of the protocol. They outlive a port. */
   readonly #metrics = new Map<string, GatewayMetrics>();
+  readonly #forwarded: ForwardedWrites;
 
   constructor(host: GatewayHost) {
     this.#host = host;
+    this.#forwarded = new ForwardedWrites(host);
+  }
+
+  /** Answers what the gateway of another node asks; `undefined` for any other request. */
+  answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
+    const isForwarded = request.path === FORWARD_PATH && request.method === "POST";
+    return isForwarded ? this.#forwarded.answer(request) : undefined;
   }
 
   async open(options: GatewayPortOptions): Promise<GatewayPort> {
@@ -81,6 +90,7 @@ export class Gateways implements GatewayDoor {
 
   /** `undefined` if there is no port. */
   close(): Promise<unknown> | undefined {
+    this.#forwarded.close();
     if (this.#ports.size === 0) return undefined;
     return Promise.all([...this.#ports].map((port) => port.close()));
   }

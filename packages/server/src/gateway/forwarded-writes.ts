@@ -1,0 +1,231 @@
+/**
+ * Passes a pipeline that writes from a follower to the leader. MongoDB's drivers send `$out` and `$merge` to a secondary if the
+ * application prefers secondaries, and do not try the primary afterwards.
+ *
+ *   follower                                    leader
+ *   POST /cluster/write {id, order} ──────────▶ runs it for the caller, behind its own guards
+ *                 ◀──────────────────────────── 200 and the result; or 202 after a second, for an exchange of HTTP is short
+ *   POST /cluster/write {id} ─────────────────▶ waits for another second …
+ *
+ * 1. The leader believes the caller's name only if the sender has a node's certificate. Any other sender acts as itself,
+ *    and needs a login if the server does.
+ * 2. The order is sent once. Where an answer is lost or the leader changes, the outcome is unknown.
+ * 3. A write that nobody asks about any more is canceled.
+ */
+import { type DocumentValue, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
+import {
+  CancelSource,
+  type CancelSignal,
+  type HttpRequest,
+  type HttpResponse,
+  KvsError,
+  type KvsErrorOptions,
+  type Timer,
+  isKvsError,
+  throwIfCanceled,
+  withoutCode,
+} from "@kvs/env";
+import {
+  type AggregateIntoRequest,
+  Encoded,
+  type Principal,
+  checkDatabaseName,
+  protocolError,
+} from "@kvs/protocol";
+import * as z from "zod/mini";
+import { plainAddress } from "../limits/networks.ts";
+import { type Origin } from "../login/login-log.ts";
+import type { GatewayHost } from "./gateway-door.ts";
+import { GatewayLogin } from "./gateway-login.ts";
+
+export const FORWARD_PATH = "/cluster/write";
+
+/** How long the leader holds one question. */
+const HOLD_MS = 1000;
+/** After this long without a question or an answer, the other node counts as gone. */
+const SILENT_MS = 20_000;
+/** Each holds its pipeline, outside the memory of requests. */
+const WRITES_MAX = 64;
+
+/** A write, and whom it is for. */
+interface Order {
+  readonly principal: Principal;
+  /** As `Caller.client`. */
+  readonly client: string;
+  readonly database: string;
+  readonly request: AggregateIntoRequest;
+}
+
+const QUESTION = z.object({
+  id: z.string().check(z.maxLength(64)),
+  order: z.optional(
+    z.object({
+      principal: z.looseObject({ type: z.string(), name: z.string(), address: z.string() }),
+      client: z.string(),
+      database: z.string(),
+      collection: z.string(),
+      into: z.string(),
+      reads: z.array(z.string()),
+      bypassValidation: z.boolean(),
+      pipeline: z.instanceof(Uint8Array),
+    }),
+  ),
+});
+
+type SentOrder = NonNullable<z.infer<typeof QUESTION>["order"]>;
+
+type Result =
+  | { readonly hasWritten: boolean }
+  | { readonly error: KvsErrorOptions & { readonly code: string; readonly text: string } };
+
+/**
+ * Has the leader execute a write that this node has refused.
+ *
+ * @param refusal That `NOT_LEADER`. It is thrown if no leader takes the write.
+ */
+export async function forwardToLeader(
+  host: GatewayHost,
+  { request, ...caller }: Order,
+  { refusal, signal }: { readonly refusal: KvsError; readonly signal: CancelSignal | undefined },
+): Promise<boolean> {
+  const { members, nodeName } = host.cluster.status();
+  const leader = members.find(({ isLeader, name }) => isLeader && name !== nodeName);
+  if (leader === undefined) throw refusal;
+  if (host.logins.isNeeded && host.tlsDoor === undefined) {
+    const message =
+      "this node does not lead, and without TLS it cannot pass a user's write to the leader; " +
+      "run $out and $merge with the read preference primary";
+    throw new KvsError(refusal.code, message, refusal);
+  }
+  const { collection, into, reads, bypassValidation = false, pipeline } = request;
+  const order = { ...caller, collection, into, reads, bypassValidation, pipeline: pipeline.bytes };
+  const id = encodeBase64(host.environment.random.fill(new Uint8Array(16)));
+  let answer = await ask(host, leader.address, { id, order });
+  // A leader of an earlier release lacks the route, and a busy one has refused the order.
+  if (answer.status !== 200 && answer.status !== 202) throw refusal;
+  while (answer.status === 202) {
+    throwIfCanceled(signal);
+    answer = await ask(host, leader.address, { id });
+  }
+  if (answer.status !== 200 || answer.body === undefined) throw lostTrack(undefined);
+  const result = decodeDocument(answer.body) as unknown as Result;
+  if ("error" in result) throw new KvsError(result.error.code, result.error.text, result.error);
+  return result.hasWritten;
+}
+
+async function ask(host: GatewayHost, address: string, question: object): Promise<HttpResponse> {
+  const options = {
+    method: "POST",
+    body: encodeDocument(question as DocumentValue),
+    timeoutMs: SILENT_MS,
+  };
+  try {
+    return await host.amongNodes.network.request(`http://${address}${FORWARD_PATH}`, options);
+  } catch (error) {
+    throw isKvsError(error) ? lostTrack(error) : error;
+  }
+}
+
+function lostTrack(cause: unknown): KvsError {
+  const message =
+    "the leader was lost while it ran the pipeline; look whether its results are there";
+  return protocolError("NOT_LEADER", message, { outcome: "unknown", retryable: false, cause });
+}
+
+interface RunningWrite {
+  readonly result: Promise<Result>;
+  readonly cancel: CancelSource;
+  /** Cancels and forgets it. */
+  silence: Timer | undefined;
+}
+
+/** The leader's side. */
+export class ForwardedWrites {
+  readonly #host: GatewayHost;
+  /** By the id that the follower has drawn. */
+  readonly #running = new Map<string, RunningWrite>();
+
+  constructor(host: GatewayHost) {
+    this.#host = host;
+  }
+
+  async answer({ body, identity, remote }: HttpRequest): Promise<HttpResponse> {
+    const address = plainAddress(remote.host);
+    const details = { operation: "write" };
+    const origin: Origin = { connection: 0, address, identity, action: "http", details };
+    try {
+      const sender = await this.#host.logins.withoutCredentials(origin);
+      const { id, order } = QUESTION.safeParse(decodeDocument(body)).data ?? {};
+      if (id === undefined) return { status: 400 };
+      if (order !== undefined && !this.#running.has(id)) {
+        if (this.#running.size >= WRITES_MAX || this.#host.isClosing()) return { status: 503 };
+        const cancel = new CancelSource();
+        const result = this.#run(orderOf(order, sender), cancel);
+        this.#running.set(id, { result, cancel, silence: undefined });
+      }
+      return await this.#hold(id);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return { status: error.code === "UNAUTHENTICATED" ? 401 : 400 };
+    }
+  }
+
+  close(): void {
+    for (const id of this.#running.keys()) this.#forget(id);
+  }
+
+  async #hold(id: string): Promise<HttpResponse> {
+    const write = this.#running.get(id);
+    if (write === undefined) return { status: 410 };
+    const { clock } = this.#host.environment;
+    write.silence?.cancel();
+    write.silence = clock.schedule(SILENT_MS, () => this.#forget(id));
+    const held = Promise.withResolvers<undefined>();
+    const timer = clock.schedule(HOLD_MS, () => held.resolve(undefined));
+    const result = await Promise.race([write.result, held.promise]);
+    timer.cancel();
+    if (result === undefined) return { status: 202 };
+    this.#forget(id);
+    return { status: 200, body: encodeDocument(result as unknown as DocumentValue) };
+  }
+
+  #forget(id: string): void {
+    const write = this.#running.get(id);
+    this.#running.delete(id);
+    write?.silence?.cancel();
+    write?.cancel.cancel();
+  }
+
+  async #run(order: Order, cancel: CancelSource): Promise<Result> {
+    const { database, request } = order;
+    let login: GatewayLogin | undefined;
+    try {
+      checkDatabaseName(database);
+      login = new GatewayLogin(this.#host, { ...order, end: () => cancel.cancel() });
+      await login.admit(database);
+      const use = login.open(database, await this.#host.databases.acquire(database));
+      try {
+        return { hasWritten: await use.executor.execute(request, { signal: cancel.signal }) };
+      } finally {
+        use.release();
+      }
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      const { code, outcome, retryable, details } = error;
+      return { error: { code, text: withoutCode(error), outcome, retryable, details } };
+    } finally {
+      login?.close();
+    }
+  }
+}
+
+/** Rule 1. */
+function orderOf({ principal, client, database, ...sent }: SentOrder, sender: Principal): Order {
+  const pipeline = new Encoded(sent.pipeline);
+  return {
+    principal: sender.type === "node" ? (principal as unknown as Principal) : sender,
+    client,
+    database,
+    request: { type: "aggregateInto", ...sent, pipeline, atomicity: "document" },
+  };
+}
