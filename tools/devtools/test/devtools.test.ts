@@ -57,18 +57,22 @@ test.each([
 ] as const)("a bundle of esbuild in the format $format opens and connects", async (options) => {
   const absWorkingDir = project.path("esbuild");
   const common = {
-    entryPoints: ["app.js"],
     bundle: true,
     platform: "node",
     absWorkingDir,
   } as const;
 
-  const { warnings, metafile } = await build({ ...common, ...options, entryPoints: ["app.js"] });
+  const { warnings, metafile } = await build({
+    ...common,
+    ...options,
+    entryPoints: ["app.js"],
+    metafile: true,
+  });
   const printed = await project.node("esbuild", ["--no-warnings", options.outfile], variables);
 
   expect(warnings).toEqual([]);
   expect(printed).toBe("Grace DUPLICATE_ID\nGrace DUPLICATE_ID\nlevel\n");
-  expect(Object.keys(metafile!.inputs).filter((file) => file.endsWith("library.cjs"))).toEqual([]);
+  expect(Object.keys(metafile.inputs).filter((file) => file.endsWith("library.cjs"))).toEqual([]);
 });
 
 test("Jest loads it without flags, also under fake timers", async () => {
