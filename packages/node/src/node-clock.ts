@@ -102,13 +102,7 @@ export class NodeClock implements Clock {
     this.#disarm();
     const waitMs = head.dueMs - performance.now();
     const run = (): void => this.#run();
-    if (waitMs <= 0) {
-      const immediate = setImmediate(run);
-      this.#wakeUp = wakeUp(head.dueMs, immediate, () => clearImmediate(immediate));
-    } else {
-      const timeout = setTimeout(run, Math.ceil(waitMs));
-      this.#wakeUp = wakeUp(head.dueMs, timeout, () => clearTimeout(timeout));
-    }
+    this.#wakeUp = waitMs <= 0 ? wakeUpNow(head.dueMs, run) : wakeUpLater(head.dueMs, waitMs, run);
     if (this.#neededCount === 0) this.#wakeUp.keepProcess(false);
   }
 
@@ -152,16 +146,38 @@ interface WakeUp {
   readonly keepProcess: (isNeeded: boolean) => void;
 }
 
-function wakeUp(
-  dueMs: number,
-  handle: NodeJS.Timeout | NodeJS.Immediate,
-  clear: () => void,
-): WakeUp {
+function wakeUpLater(dueMs: number, waitMs: number, run: () => void): WakeUp {
+  const timeout = setTimeout(run, Math.ceil(waitMs));
   return {
     dueMs,
-    clear,
-    keepProcess: (isNeeded) => void (isNeeded ? handle.ref() : handle.unref()),
+    clear: () => clearTimeout(timeout),
+    keepProcess: (isNeeded) => void (isNeeded ? timeout.ref() : timeout.unref()),
   };
+}
+
+/**
+ * An immediate that keeps no process alive does not end the event loop's wait for input either. In an idle process it
+ * would run only with the next event, and all later timers would wait behind it. So a timeout stands beside it.
+ */
+function wakeUpNow(dueMs: number, run: () => void): WakeUp {
+  let timeout: NodeJS.Timeout | undefined;
+  const clear = (): void => {
+    clearImmediate(immediate);
+    if (timeout !== undefined) clearTimeout(timeout);
+  };
+  const runOnce = (): void => {
+    clear();
+    run();
+  };
+  const immediate = setImmediate(runOnce);
+  const keepProcess = (isNeeded: boolean): void => {
+    if (isNeeded) immediate.ref();
+    else {
+      immediate.unref();
+      timeout ??= setTimeout(runOnce, 1).unref();
+    }
+  };
+  return { dueMs, clear, keepProcess };
 }
 
 function isEarlier(a: Entry, b: Entry): boolean {

@@ -150,3 +150,21 @@ test("a delay outside its range is a bug", () => {
     expect(() => clock.schedule(delayMs, () => undefined)).toThrow(AssertionFailure);
   }
 });
+
+test("timers that keep no process alive run in an idle process, also if several are due at once", () => {
+  const program = `
+    import { NodeClock } from ${JSON.stringify(new URL("../src/node-clock.ts", import.meta.url).href)};
+    const clock = new NodeClock();
+    const idle = setInterval(() => undefined, 2 ** 30);
+    let left = 200;
+    const count = () => --left === 0 && clearInterval(idle);
+    for (let at = 0; at < 200; at++) clock.schedule(5, count).keepProcess(false);
+    process.on("exit", () => console.log(left));`;
+
+  const { stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
+    encoding: "utf8",
+    timeout: 60_000,
+  });
+
+  expect(stdout).toBe("0\n");
+}, 90_000);
