@@ -113,8 +113,11 @@ export class SpaceReclaimer {
     }
     const shortensPages = needsMoves || (needsVacuum && this.#hasFreePages());
     if (shortensPages) {
+      const usedBefore = compactor.usedPages;
       await compactor.shortenPagesSlowly();
-      this.#stuckPages = pager.space.freePages;
+      // Deletes may have gone on behind the compaction. What they have freed is worth another one.
+      const freedMeanwhile = Math.max(0, usedBefore - compactor.usedPages);
+      this.#stuckPages = Math.max(0, pager.space.freePages - freedMeanwhile);
     }
     if (!needsShorterLog) return;
     await compactor.shortenLogSlowly();
