@@ -5,7 +5,7 @@
 import { protocolError } from "./protocol-error.ts";
 
 /** Gives the objects of a class a method for each misnamed call. */
-export function adviseOnMisnamedCalls(prototype: object, owner: keyof typeof ADVICE): void {
+export function adviseOnMisnamedCalls(prototype: object, owner: Owner): void {
   for (const [name, advice] of Object.entries(ADVICE[owner])) {
     const value = (): never => {
       throw protocolError("BAD_OPTION", `there is no ${owner}.${name}; write ${advice}`);
@@ -14,6 +14,8 @@ export function adviseOnMisnamedCalls(prototype: object, owner: keyof typeof ADV
     Object.defineProperty(prototype, name, { value, writable: true, configurable: true });
   }
 }
+
+type Owner = "db" | "kv" | "tx" | "collection" | "cursor";
 
 const LOOP = "for await (const document of cursor), or await cursor.toArray()";
 
@@ -29,7 +31,7 @@ const KEYS = {
   list: "scan({prefix})",
 } as const;
 
-const ADVICE = {
+const ADVICE: Readonly<Record<Owner, Readonly<Record<string, string>>>> = {
   db: {
     get: "db.kv.get(key)",
     put: "db.kv.put(key, value)",
@@ -66,4 +68,4 @@ const ADVICE = {
     lean: "await cursor.toArray(), which gives plain objects",
     close: "break in its loop; a cursor that is unused or at its end holds nothing",
   },
-} as const;
+};

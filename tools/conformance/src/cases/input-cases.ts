@@ -39,15 +39,7 @@ async function inBoth(
   await database.collection<Note>("notes").insertMany([{ owner: "ada" }, { owner: "bob" }]);
   await check(database.collection("notes"), database.kv);
   await using tx = await database.begin();
-  const put = async (...all: Parameters<KeyValue["put"]>): Promise<{ version: number }> => {
-    await tx.put(...all);
-    return { version: 0 };
-  };
-  await check(tx.collection("notes"), {
-    put,
-    delete: (key, options) => tx.delete(key, options),
-    scan: (range) => tx.scan(range),
-  });
+  await check(tx.collection("notes"), tx.kv);
 }
 
 /** Expects `BAD_OPTION`, with this in its message. */
