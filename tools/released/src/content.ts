@@ -72,6 +72,7 @@ export async function readContent(database: Database): Promise<DatabaseContent> 
  * A value as plain JSON, which tells all types of values apart:
  *
  *   Date {"$date"}, Uint8Array {"$bytes": base64}, bigint {"$bigint"}, NaN and others {"$number"},
+ *   BSON's other types {"$type": the name of the class, "text"},
  *   long texts and bytes {"$text" or "$bytes": SHA-256, "length"}
  */
 export function toPlain(value: unknown): unknown {
@@ -85,6 +86,14 @@ export function toPlain(value: unknown): unknown {
     if (value.length > PLAIN_LENGTH_MAX) return digest("$bytes", value);
     return { $bytes: Buffer.from(value).toString("base64") };
   }
+  return toPlainObject(value);
+}
+
+function toPlainObject(value: object): unknown {
+  // Not `value.constructor`: a document may have a member of that name.
+  const type = (Object.getPrototypeOf(value) as object | null)?.constructor ?? Object;
+  // oxlint-disable-next-line typescript/no-base-to-string -- each of these classes has a `toString`
+  if (type !== Object) return { $type: type.name, text: String(value) };
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, toPlain(each)]));
 }
 

@@ -5,20 +5,20 @@ import { deserialize, serialize } from "node:v8";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 /**
- * A folder that a program of the release wrote, in one file `test/fixtures/NAME.br`: a Map from paths to their
+ * A folder that a program of a release wrote, in one file `test/fixtures/RELEASE/NAME.br`: a Map from paths to their
  * bytes, as `v8.serialize` writes it and Brotli shortens it. Node.js promises to read both for good, and needs no
  * other program for it.
  */
 const FIXTURES: string = fileURLToPath(new URL("../test/fixtures", import.meta.url));
 
-/** Keeps all files of a folder as a fixture. */
+/** Keeps all files of a folder as a fixture. @param name Such as "30e44e9/server". */
 export function packFixture(name: string, folder: string): void {
   const files = new Map<string, Uint8Array>();
   for (const entry of readdirSync(folder, { withFileTypes: true, recursive: true })) {
     const path = join(entry.parentPath, entry.name);
     if (entry.isFile()) files.set(path.slice(folder.length + 1), readFileSync(path));
   }
-  mkdirSync(FIXTURES, { recursive: true });
+  mkdirSync(dirname(join(FIXTURES, name)), { recursive: true });
   writeFileSync(join(FIXTURES, `${name}.br`), brotliCompressSync(serialize(files)));
 }
 

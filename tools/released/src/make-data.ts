@@ -1,5 +1,5 @@
 /**
- * Writes the data of one fixture: `node make-data.ts NAME FOLDER`. `make-fixtures.ts` runs it beside the packages of
+ * Writes the data of one fixture: `node make-data.ts NAME FOLDER FORMAT`. `make-fixtures.ts` runs it beside the packages of
  * the release. Today's types check it too: a program that was written for the release still compiles.
  */
 import { execFile } from "node:child_process";
@@ -19,6 +19,7 @@ import { openEngine } from "@kvs/query/engine";
 import { decodeFrame } from "@kvs/raft";
 import { type ClusterNode, ReplicatedNode, Server } from "@kvs/server";
 import { type DatabaseContent, fill, readContent, toPlain } from "./content.ts";
+import type * as laterFeatures from "./features.ts";
 
 /** What a fixture holds, as the program said that made it: `manifest.json` beside its data. */
 export interface Manifest {
@@ -28,6 +29,9 @@ export interface Manifest {
   readonly inDoubt: readonly PreparedTransaction[];
   /** Writes with numbers that were executed: to repeat one changes nothing, and answers its version. */
   readonly writes?: readonly ExecutedWrite[];
+  /** From format 2 on. */
+  readonly features?: laterFeatures.Features | undefined;
+  readonly accounts?: laterFeatures.Accounts | undefined;
   /** The list of a cluster's founders. */
   readonly nodes?: readonly ClusterNode[];
 }
@@ -44,42 +48,51 @@ const SMALL_FILES = { memoryBytes: 4 << 20, segmentBytes: 64 << 10 };
 /** A server by itself. */
 export const ALONE: readonly ClusterNode[] = [{ name: "node-1", host: "127.0.0.1", port: 0 }];
 
-export const DATA_MAKERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
+/** Absent beside the first release, whose packages lack what that module imports. */
+type LaterFeatures = typeof laterFeatures;
+
+export const DATA_MAKERS: Readonly<
+  Record<string, (folder: string, later?: LaterFeatures) => Promise<void>>
+> = {
   /** A program opened them itself, and closed them. */
-  async embedded(folder) {
+  async embedded(folder, later) {
     const database = await open(join(folder, "data"), SMALL_FILES);
     await fill(database);
+    const features = await later?.useFeatures(database);
     await database.checkpoint();
-    await writeManifest(folder, [database]);
+    await writeManifest(folder, [database], { features });
     await database.close();
   },
 
   /** The program died: recovery reads its log, compressed, and finds a prepared transaction. */
-  async crashed(folder) {
+  async crashed(folder, later) {
     const compression = { values: true, log: true };
     const database = await open(join(folder, "data"), { ...SMALL_FILES, compression });
     await fill(database);
+    const features = await later?.useFeatures(database);
     await database.checkpoint();
     await database.kv.put("after the checkpoint", { is: "in the log" });
     await prepare(database);
-    await writeManifest(folder, [database]);
+    await writeManifest(folder, [database], { features });
     crash();
   },
 
   /** A server that was stopped in good order: a cluster of one, with two databases. */
-  async server(folder) {
+  async server(folder, later) {
     const running = await startNode({ name: "node-1", path: join(folder, "data"), nodes: ALONE });
     const database = await running.node.open("default");
     const other = await running.node.open("other");
     await fill(database);
+    const features = await later?.useFeatures(database);
     await other.kv.put("in", "another database");
     const writes = await writeNumbered(database);
-    await writeManifest(folder, [database, other], { writes });
+    const accounts = await later?.makeAccounts(`kvs://127.0.0.1:${running.server.port}/default`);
+    await writeManifest(folder, [database, other], { writes, features, accounts });
     await running.close();
   },
 
   /** A server that encrypts them died after a change of keys; the master key lies beside them. */
-  async encrypted(folder) {
+  async encrypted(folder, later) {
     const keyFile = join(folder, "master.keys");
     writeFileSync(keyFile, `${newMasterKeyLine("fixture")}\n`, { mode: 0o600 });
     const provider = fileKeyProvider(keyFile);
@@ -87,9 +100,10 @@ export const DATA_MAKERS: Readonly<Record<string, (folder: string) => Promise<vo
     const { node } = await startNode({ name: "node-1", path, nodes: ALONE, provider });
     const database = await node.open("default");
     await fill(database);
+    const features = await later?.useFeatures(database);
     await node.store.rotateKeys();
     await database.kv.put("after the change of keys", true);
-    await writeManifest(folder, [database]);
+    await writeManifest(folder, [database], { features });
     crash();
   },
 
@@ -97,16 +111,22 @@ export const DATA_MAKERS: Readonly<Record<string, (folder: string) => Promise<vo
    * Three nodes died at once, one of them with an image of the others' data, for it had been away. Beside their data is
    * what they said to each other.
    */
-  async cluster(folder) {
+  async cluster(folder, later) {
     const frames: RecordedFrame[] = [];
     const environment = recording(frames);
     const ports = [await freePort(), await freePort(), await freePort()];
     const nodes = ports.map((port, at) => ({ name: `n${at + 1}`, host: "127.0.0.1", port }));
     const start = (name: string): Promise<RunningNode> =>
       startNode({ name, nodes, path: join(folder, "data", name), environment });
-    const running = await Promise.all([start("n1"), start("n2")]);
-    const hosts = ports.map((port) => `127.0.0.1:${port}`).join();
-    const client = await connect(`kvs://${hosts}/default`);
+    // A cluster of the second release is founded only once all founders have answered.
+    const [away, ...running] = await Promise.all([later && start("n3"), start("n1"), start("n2")]);
+    const patience = { timeoutMs: 240_000, connectTimeoutMs: 240_000 };
+    const client = await connect(`kvs://127.0.0.1:${ports[0]}/default`, patience);
+    if (away !== undefined) {
+      await client.kv.put("founded", true);
+      while (away.node.status().appliedIndex === 0) await wait(20);
+      await away.close();
+    }
     await fill(client);
     const isCut = ({ node }: RunningNode): boolean => node.raft.core.state.log.baseIndex > 0;
     for (let at = 0; !running.every(isCut); at++) {
@@ -119,11 +139,12 @@ export const DATA_MAKERS: Readonly<Record<string, (folder: string) => Promise<vo
     const { node } = running.find((each) => each.node.status().role === "leader")!;
     const database = await node.open("default");
     const writes = await writeNumbered(database);
+    const features = await later?.useFeatures(database);
     await prepare(client);
     for (const each of running) await (await each.node.open("default")).kv.get("text");
     const { commitIndex } = node.status();
     while (running.some((each) => each.node.status().appliedIndex < commitIndex)) await wait(20);
-    await writeManifest(folder, [database], { writes, nodes });
+    await writeManifest(folder, [database], { writes, nodes, features });
     await node.transferLeadership(undefined);
     const { clusterId: cluster } = node.status();
     writeFileSync(join(folder, "peers.json"), JSON.stringify(oneOfEachKind(frames, cluster)));
@@ -144,12 +165,13 @@ export const DATA_MAKERS: Readonly<Record<string, (folder: string) => Promise<vo
   },
 
   /** What `kvsctl copy` and `kvsctl export` wrote. */
-  async copied(folder) {
+  async copied(folder, later) {
     const path = join(folder, "stopped");
     const running = await startNode({ name: "node-1", path, nodes: ALONE });
     const database = await running.node.open("default");
     await fill(database);
-    await writeManifest(folder, [database]);
+    const features = await later?.useFeatures(database);
+    await writeManifest(folder, [database], { features });
     const url = `kvs://127.0.0.1:${running.server.port}/default`;
     mkdirSync(join(folder, "data"));
     for (const name of ["people.jsonl", "values.json"]) {
@@ -163,8 +185,11 @@ export const DATA_MAKERS: Readonly<Record<string, (folder: string) => Promise<vo
 };
 
 if (import.meta.main) {
-  const [name, folder] = process.argv.slice(2);
-  await DATA_MAKERS[name!]!(folder!);
+  const [name, folder, format] = process.argv.slice(2);
+  await DATA_MAKERS[name!]!(
+    folder!,
+    Number(format) > 1 ? await import("./features.ts") : undefined,
+  );
 }
 
 /** One frame of a connection. */
@@ -287,7 +312,7 @@ async function useAll(database: Database): Promise<void> {
 async function writeManifest(
   folder: string,
   databases: readonly Database[],
-  more: Pick<Manifest, "writes" | "nodes"> = {},
+  more: Pick<Manifest, "writes" | "nodes" | "features" | "accounts"> = {},
 ): Promise<void> {
   const contents: Record<string, DatabaseContent> = {};
   for (const database of databases) contents[database.name] = await readContent(database);

@@ -7,25 +7,36 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-/** The release that everything after it gets along with: a commit of this repository. */
-const RELEASE = "30e44e99bfa7431d2691f9f47b8b721d07ad608a";
+/** A commit of this repository that everything after it gets along with. */
+export interface Release {
+  /** The first digits of its commit: the folder of its fixtures. */
+  readonly name: string;
+  readonly commit: string;
+  /** The newest format of data that it knows. */
+  readonly format: number;
+}
+
+export const RELEASES: readonly Release[] = [
+  { name: "30e44e9", commit: "30e44e99bfa7431d2691f9f47b8b721d07ad608a", format: 1 },
+  { name: "fabda1a8", commit: "fabda1a8fe48a7aa66b8fa17e7bfcf158e263e11", format: 2 },
+];
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** What is taken of the release. */
 const FOLDERS = ["packages", "apps", "tools/conformance"];
 
-/** Why there is no program of the release here; `undefined` if there is one. */
-export async function whyAbsent(): Promise<string | undefined> {
+/** Why there is no program of a release here; `undefined` if there is one. */
+export async function whyAbsent({ name, commit }: Release): Promise<string | undefined> {
   try {
-    await git(["cat-file", "-e", `${RELEASE}^{commit}`]);
+    await git(["cat-file", "-e", `${commit}^{commit}`]);
     return undefined;
   } catch {
-    return `commit ${RELEASE.slice(0, 7)} is not in this clone's history (git fetch --unshallow):`;
+    return `commit ${name} is not in this clone's history (git fetch --unshallow):`;
   }
 }
 
 /**
- * The program of the release: its sources from the history, beside the libraries that are installed here. It runs
+ * The program of a release: its sources from the history, beside the libraries that are installed here. It runs
  * as it is, for Node.js takes the types out.
  */
 export class ReleasedProgram {
@@ -37,11 +48,11 @@ export class ReleasedProgram {
   }
 
   /** @throws {Error} if a library that it needs is not installed in a version that fits. */
-  static async unpack(): Promise<ReleasedProgram> {
+  static async unpack({ commit }: Release): Promise<ReleasedProgram> {
     const folder = await mkdtemp(join(tmpdir(), "kvs-released-"));
     // An index of its own: that of the working tree stays as it is.
     const env = { ...process.env, GIT_INDEX_FILE: join(folder, "index") };
-    await git(["read-tree", RELEASE], env);
+    await git(["read-tree", commit], env);
     const { stdout } = await git(["ls-files", "-z", "--", "pnpm-workspace.yaml", ...FOLDERS], env);
     const files = stdout.split("\0").filter((file) => file !== "" && !/\/test\//.test(file));
     await git(["checkout-index", `--prefix=${folder}/`, "--", ...files], env);

@@ -8,13 +8,15 @@ import { encodeDocument, encodeKey } from "@kvs/codec";
 import { type Environment } from "@kvs/env";
 import { createNodeEnvironment, fileKeyProvider } from "@kvs/node";
 import { type HostedDatabase } from "@kvs/protocol";
-import { type OpenedStore, openEngine } from "@kvs/query/engine";
+import { type OpenedStore, checkIndexes, openEngine } from "@kvs/query/engine";
 import { type ClusterOptions, ReplicatedNode, Server } from "@kvs/server";
 import { type StoreOptions, restoreCopy } from "@kvs/txn";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { type DatabaseContent, readContent } from "../src/content.ts";
+import { checkAccounts, checkFeatures, writeWithFeatures } from "../src/features.ts";
 import { unpackFixture } from "../src/fixture.ts";
 import { ALONE, type Manifest } from "../src/make-data.ts";
+import { RELEASES } from "../src/released-program.ts";
 import { whoeverLeads } from "./running-nodes.ts";
 
 const KVSCTL = fileURLToPath(new URL("../../../apps/kvsctl/bin/kvsctl.js", import.meta.url));
@@ -29,7 +31,9 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe("data of the release open whole", () => {
+describe.each(RELEASES)("data of $name open whole", (release) => {
+  const unpack = (name: string): Manifest => unpackManifest(`${release.name}/${name}`);
+
   test.each(["embedded", "crashed"])("in a program: %s", async (name) => {
     const manifest = unpack(name);
     const environment = environmentAt(manifest);
@@ -40,6 +44,7 @@ describe("data of the release open whole", () => {
     for (const { globalId } of manifest.inDoubt) {
       await first.engine.database("default").commitPrepared(globalId);
     }
+    await expectWritable(manifest, first.engine.database("default"));
     await expectSound(first);
     await first.close();
 
@@ -64,6 +69,15 @@ describe("data of the release open whole", () => {
 
     const again = await openNode(environment, { path: join(folder, "data"), ...options });
     await expectAll(manifest, again);
+    await expectWritable(manifest, await again.open("default"));
+    expect(await checkIndexes(again.store)).toEqual([]);
+    if (manifest.accounts !== undefined) {
+      await using server = await Server.start(createNodeEnvironment(), {
+        databases: again,
+        port: 0,
+      });
+      await checkAccounts(`kvs://127.0.0.1:${server.port}/default`, manifest.accounts);
+    }
     await again.close();
   });
 
@@ -86,6 +100,7 @@ describe("data of the release open whole", () => {
     for (const { node } of running) {
       await whoeverLeads(() => expectAll(manifest, node));
       expect(await node.store.check()).toEqual([]);
+      expect(await checkIndexes(node.store)).toEqual([]);
     }
     await whoeverLeads(async () => {
       const leading = running.find(({ node }) => node.status().role === "leader") ?? running[0]!;
@@ -105,6 +120,7 @@ describe("data of the release open whole", () => {
 
     const opened = await openEngine(environment, { path });
     await expectAll(manifest, opened.engine);
+    await expectWritable(manifest, opened.engine.database("default"));
     await expectSound(opened);
     await opened.close();
   });
@@ -123,14 +139,17 @@ describe("data of the release open whole", () => {
     }
 
     const { collections } = await readContent(await node.open("default"));
-    const exported = withoutVersions(manifest.databases["default"]!.collections);
-    expect(withoutVersions(collections)).toEqual(withLongIntegers(exported));
+    const { people, values } = manifest.databases["default"]!.collections;
+    const exported = withoutVersions({ people: people!, values: values! });
+    expect(withoutVersions(collections)).toEqual(
+      release.format === 1 ? withLongIntegers(exported) : exported,
+    );
     await server.close();
     await node.close();
   });
 });
 
-/** The release exported numbers from 2^53 on as digits alone, as later programs write a `bigint`. */
+/** The first release exported numbers from 2^53 on as digits alone, as later programs write a `bigint`. */
 function withLongIntegers(documents: unknown): unknown {
   return JSON.parse(JSON.stringify(documents), (_name, value: unknown) => {
     const isLong = Number.isInteger(value) && !Number.isSafeInteger(value);
@@ -144,7 +163,7 @@ function withoutVersions(collections: DatabaseContent["collections"]): unknown {
 }
 
 /** Writes a fixture's files, and reads what it holds. */
-function unpack(name: string): Manifest {
+function unpackManifest(name: string): Manifest {
   unpackFixture(name, folder);
   return JSON.parse(readFileSync(join(folder, "manifest.json"), "utf8")) as Manifest;
 }
@@ -198,9 +217,17 @@ async function expectAll(
     contents[name] = await readContent(await provider.open(name));
   }
   expect(contents).toEqual(manifest.databases);
+  if (manifest.features !== undefined)
+    await checkFeatures(await provider.open("default"), manifest.features);
+}
+
+/** Indexes, schemas and the change log go on, and a session of the gateway remembers its write. */
+async function expectWritable({ features }: Manifest, database: HostedDatabase): Promise<void> {
+  if (features !== undefined) await writeWithFeatures(database, features);
 }
 
 async function expectSound({ store }: OpenedStore): Promise<void> {
+  expect(await checkIndexes(store)).toEqual([]);
   expect(await store.check()).toEqual([]);
 }
 

@@ -85,7 +85,7 @@ export class RunningNodes implements AsyncDisposable {
     const who = this.#invitations.get(name) ?? ["--cluster-nodes", nodes];
     const flags = ["--port", port, "--node-id", name, "--log-entries", "100", ...who];
     // Released nodes and clients must not be sent what they cannot read.
-    if (file === undefined) flags.push("--network-compression", "fast");
+    if (file === undefined) flags.push("--network-compression", "fast", "--network-thread", "on");
     const options = { dataDir: this.pathOf(name), flags };
     const program = file === undefined ? {} : { program: [file] as const };
     this.#processes.set(name, await ServerProcess.start({ ...options, ...program }));

@@ -23,331 +23,361 @@ import {
   vi,
 } from "vitest";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
+import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
-import { ReleasedProgram, whyAbsent } from "../src/released-program.ts";
+import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import { PATIENCE_MS, RunningNodes, whoeverLeads } from "./running-nodes.ts";
 
 type Open = (path: string) => Promise<Database>;
 type Connect = (url: string, options?: ClientOptions) => Promise<ConnectedDatabase>;
 
-const missingCommit = await whyAbsent();
+let released: ReleasedProgram;
+let releasedServer: string;
+let connectReleased: Connect;
+let openReleased: Open;
+let folder: string;
 
-describe.skipIf(missingCommit !== undefined)(
-  missingCommit ?? "beside programs of the release",
-  () => {
-    let released: ReleasedProgram;
-    let releasedServer: string;
-    let connectReleased: Connect;
-    let openReleased: Open;
-    let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "kvs-versions-"));
+});
 
-    beforeAll(async () => {
-      released = await ReleasedProgram.unpack();
-      releasedServer = released.pathOf("apps/server/src/main.ts");
-      ({ connect: connectReleased } = released.load("packages/client/wiring/index.ts") as {
-        readonly connect: Connect;
+afterEach(() => {
+  rmSync(folder, { recursive: true, force: true });
+});
+
+for (const release of RELEASES) {
+  const missingCommit = await whyAbsent(release);
+  describe.skipIf(missingCommit !== undefined)(
+    missingCommit ?? `beside programs of ${release.name}`,
+    () => {
+      beforeAll(async () => {
+        released = await ReleasedProgram.unpack(release);
+        releasedServer = released.pathOf("apps/server/src/main.ts");
+        ({ connect: connectReleased } = released.load("packages/client/wiring/index.ts") as {
+          readonly connect: Connect;
+        });
+        ({ open: openReleased } = released.load("packages/query/wiring/index.ts") as {
+          readonly open: Open;
+        });
       });
-      ({ open: openReleased } = released.load("packages/query/wiring/index.ts") as {
-        readonly open: Open;
-      });
-    });
 
-    afterAll(() => released.remove());
+      afterAll(() => released.remove());
 
-    beforeEach(() => {
-      folder = mkdtempSync(join(tmpdir(), "kvs-versions-"));
-    });
-
-    afterEach(() => {
-      rmSync(folder, { recursive: true, force: true });
-    });
-
-    test("messages of handshakes and clusters are the same bytes, and mean the same to both", () => {
-      const before = released.load("packages/protocol/src/index.ts") as typeof protocol;
-      const member = { id: 1, name: "n1", address: "[::1]:5000" };
-      const progress = { isLeader: true, hasJoined: true, matchIndex: 2 ** 40, isActive: false };
-      const status = { clusterId: 2 ** 47 + 1, nodeName: "n1", role: "leader" } as const;
-      const indexes = { term: 70, commitIndex: 2 ** 32, appliedIndex: 2 ** 32 - 1, nextId: 300 };
-      const members = [{ ...member, role: "voter", ...progress }] as const;
-      const hello = { versions: [1], database: "app", client: "ü".repeat(100), takesNotes: true };
-      const welcome = { version: 1, nodeId: "n1", hasSessions: true };
-      const invitation = { clusterId: 2 ** 47 + 1, nodeId: 2, nodeName: "n2", isWitness: false };
-      const request = { token: "00ff", name: "n2", address: "n2:5000", attempt: "a-b", version: 1 };
-      const follower = { ...status, ...indexes, leaderName: undefined, members: [] };
-      const leader = { ...follower, leaderName: "n1", members };
-      const invited = { ...invitation, members: [member] };
-      const messages = [
-        [protocol.helloDocument(hello), protocol.readHello, before.readHello],
-        [protocol.welcomeDocument(welcome), protocol.readWelcome, before.readWelcome],
-        [protocol.joinRequestDocument(request), protocol.readJoinRequest, before.readJoinRequest],
-        [protocol.invitationDocument(invited), protocol.readInvitation, before.readInvitation],
-        ...[follower, leader].map(
-          (each) =>
-            [
-              protocol.clusterStatusDocument(each),
-              protocol.readClusterStatus,
-              before.readClusterStatus,
-            ] as const,
-        ),
-      ] as const;
-
-      for (const [document, read, readBefore] of messages) {
-        const today = new protocol.FrameWriter();
-        today.beginResponse(1, 1);
-        today.message(document);
-        today.end();
-        const earlier = new before.FrameWriter();
-        earlier.beginResponse(1, 1);
-        earlier.document(document);
-        earlier.end();
-        const frame = earlier.take();
-        expect(today.take()).toEqual(frame);
-
-        const reader = new protocol.FrameReader(frame);
-        reader.next();
-        const bytes = reader.bytes();
-        expect(read(bytes)).toEqual(readBefore(bytes));
+      testHandshakes();
+      testClientsAndData(release);
+      testClusters(release);
+      testNewerFormats();
+      if (release.format === 1) {
+        testRefusalsOfFirstRelease();
+        testValuesBesideFirstRelease();
       }
+    },
+  );
+}
+
+function testHandshakes(): void {
+  test("messages of handshakes and clusters are the same bytes, and mean the same to both", () => {
+    const before = released.load("packages/protocol/src/index.ts") as typeof protocol;
+    const member = { id: 1, name: "n1", address: "[::1]:5000" };
+    const progress = { isLeader: true, hasJoined: true, matchIndex: 2 ** 40, isActive: false };
+    const status = { clusterId: 2 ** 47 + 1, nodeName: "n1", role: "leader" } as const;
+    const indexes = { term: 70, commitIndex: 2 ** 32, appliedIndex: 2 ** 32 - 1, nextId: 300 };
+    const members = [{ ...member, role: "voter", ...progress }] as const;
+    const hello = { versions: [1], database: "app", client: "ü".repeat(100), takesNotes: true };
+    const welcome = { version: 1, nodeId: "n1", hasSessions: true };
+    const invitation = { clusterId: 2 ** 47 + 1, nodeId: 2, nodeName: "n2", isWitness: false };
+    const request = { token: "00ff", name: "n2", address: "n2:5000", attempt: "a-b", version: 1 };
+    const follower = { ...status, ...indexes, leaderName: undefined, members: [] };
+    const leader = { ...follower, leaderName: "n1", members };
+    const invited = { ...invitation, members: [member] };
+    const messages = [
+      [protocol.helloDocument(hello), protocol.readHello, before.readHello],
+      [protocol.welcomeDocument(welcome), protocol.readWelcome, before.readWelcome],
+      [protocol.joinRequestDocument(request), protocol.readJoinRequest, before.readJoinRequest],
+      [protocol.invitationDocument(invited), protocol.readInvitation, before.readInvitation],
+      ...[follower, leader].map(
+        (each) =>
+          [
+            protocol.clusterStatusDocument(each),
+            protocol.readClusterStatus,
+            before.readClusterStatus,
+          ] as const,
+      ),
+    ] as const;
+
+    for (const [document, read, readBefore] of messages) {
+      const today = new protocol.FrameWriter();
+      today.beginResponse(1, 1);
+      today.message(document);
+      today.end();
+      const earlier = new before.FrameWriter();
+      earlier.beginResponse(1, 1);
+      earlier.document(document);
+      earlier.end();
+      const frame = earlier.take();
+      expect(today.take()).toEqual(frame);
+
+      const reader = new protocol.FrameReader(frame);
+      reader.next();
+      const bytes = reader.bytes();
+      expect(read(bytes)).toEqual(readBefore(bytes));
+    }
+  });
+}
+
+function testRefusalsOfFirstRelease(): void {
+  test("a released server answers a new query rightly, or refuses it", async () => {
+    const server = await ServerProcess.start({ dataDir: folder, program: [releasedServer] });
+    onTestFinished(() => endAll([server]));
+    const database = await connect(server.url, { timeoutMs: PATIENCE_MS });
+    const things = database.collection("things");
+    await things.insertMany([{ _id: "a" }, { _id: "B" }]);
+
+    for (const query of [
+      { collation: { locale: "en" }, sort: "_id" },
+      { filter: { _id: { $ne: new ObjectId("0".repeat(24)) } } },
+      { projection: { copy: "$_id" } },
+    ]) {
+      await expect(things.find(query).toArray()).rejects.toMatchObject({ outcome: "none" });
+    }
+
+    const found = await things.find({ sort: ["_id", "desc"], limit: 0 }).toArray();
+    expect(found).toEqual([{ _id: "a" }, { _id: "B" }]);
+    await database.close();
+  });
+
+  test("a released client that is over a limit gets an error that it can act on", async () => {
+    const environment = createNodeEnvironment();
+    await using server = await Server.start(environment, {
+      databases: new EngineDatabases(environment),
+      port: 0,
+      addressLimits: { bytesPerSecond: 100 },
     });
+    const url = `kvs://127.0.0.1:${server.port}/default`;
+    const database = await connectReleased(url, { timeoutMs: PATIENCE_MS });
+    await database.kv.put("k", "v".repeat(100_000));
 
-    test("a released server answers a new query rightly, or refuses it", async () => {
-      const server = await ServerProcess.start({ dataDir: folder, program: [releasedServer] });
-      onTestFinished(() => endAll([server]));
-      const database = await connect(server.url, { timeoutMs: PATIENCE_MS });
-      const things = database.collection("things");
-      await things.insertMany([{ _id: "a" }, { _id: "B" }]);
+    await expect(database.kv.put("k", 2)).rejects.toMatchObject({
+      code: "RATE_LIMITED",
+      retryable: true,
+      outcome: "none",
+      details: { limit: "bytes", retryAfterMs: expect.any(Number) as number },
+    });
+    await database.close();
+  });
 
-      for (const query of [
-        { collation: { locale: "en" }, sort: "_id" },
-        { filter: { _id: { $ne: new ObjectId("0".repeat(24)) } } },
-        { projection: { copy: "$_id" } },
-      ]) {
-        await expect(things.find(query).toArray()).rejects.toMatchObject({ outcome: "none" });
+  test("a released client is told that a server needs a login, and loses what it had open", async () => {
+    const server = await ServerProcess.start({ dataDir: folder });
+    onTestFinished(() => endAll([server]));
+    const options = { timeoutMs: PATIENCE_MS };
+    await using early = await connectReleased(server.url, options);
+    await early.kv.put("k", 1);
+    const root = { user: "root", password: "correct horse", setupCode: "" };
+    await using admin = await connect(server.url, { ...options, ...root });
+
+    await expect(early.kv.put("k", 2)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+    await expect(connectReleased(server.url, options)).rejects.toMatchObject({
+      code: "UNAUTHENTICATED",
+      retryable: false,
+      message: expect.stringContaining("must be upgraded") as string,
+    });
+    expect(await admin.kv.get("k")).toBe(1);
+  });
+}
+
+function testClientsAndData({ format }: Release): void {
+  test("clients and servers of both understand each other, and open each other's data", async () => {
+    const today = { dataDir: join(folder, "today") };
+    const before = { dataDir: join(folder, "released") };
+    const program = [releasedServer] as const;
+    const servers = await Promise.all([
+      ServerProcess.start({ ...today, flags: ["--network-compression", "zstd"] }),
+      ServerProcess.start({ ...before, program }),
+    ]);
+    onTestFinished(() => endAll(servers));
+    const contents: DatabaseContent[] = [];
+    const features: Features[] = [];
+
+    for (const [at, server] of servers.entries()) {
+      const writer = await [connectReleased, connect][at]!(server.url, { timeoutMs: PATIENCE_MS });
+      const reader = await [connect, connectReleased][at]!(server.url, { timeoutMs: PATIENCE_MS });
+
+      await fill(writer);
+      if (format > 1) {
+        features.push(await useFeatures(writer, false));
+        await checkFeatures(reader, features[at]!);
       }
+      await transact(writer);
 
-      const found = await things.find({ sort: ["_id", "desc"], limit: 0 }).toArray();
-      expect(found).toEqual([{ _id: "a" }, { _id: "B" }]);
-      await database.close();
-    });
-
-    test("a released client that is over a limit gets an error that it can act on", async () => {
-      const environment = createNodeEnvironment();
-      await using server = await Server.start(environment, {
-        databases: new EngineDatabases(environment),
-        port: 0,
-        addressLimits: { bytesPerSecond: 100 },
-      });
-      const url = `kvs://127.0.0.1:${server.port}/default`;
-      const database = await connectReleased(url, { timeoutMs: PATIENCE_MS });
-      await database.kv.put("k", "v".repeat(100_000));
-
-      await expect(database.kv.put("k", 2)).rejects.toMatchObject({
-        code: "RATE_LIMITED",
-        retryable: true,
+      expect(await readContent(writer)).toEqual(await readContent(reader));
+      expect(await reader.inDoubt()).toMatchObject([{ globalId: "decide me" }]);
+      await reader.commitPrepared("decide me");
+      expect(await writer.kv.get("prepared")).toBe(1);
+      await expect(writer.kv.put("changed", 2, { ifVersion: 1 })).rejects.toMatchObject({
+        code: "VERSION_MISMATCH",
         outcome: "none",
-        details: { limit: "bytes", retryAfterMs: expect.any(Number) as number },
       });
-      await database.close();
-    });
+      contents.push(await readContent(reader));
+      await Promise.all([writer.close(), reader.close()]);
+    }
+    await Promise.all(servers.map((server) => server.stop()));
 
-    test("a released client is told that a server needs a login, and loses what it had open", async () => {
-      const server = await ServerProcess.start({ dataDir: folder });
-      onTestFinished(() => endAll([server]));
-      const options = { timeoutMs: PATIENCE_MS };
-      await using early = await connectReleased(server.url, options);
-      await early.kv.put("k", 1);
-      const root = { user: "root", password: "correct horse", setupCode: "" };
-      await using admin = await connect(server.url, { ...options, ...root });
+    const exchanged = await Promise.all([
+      ServerProcess.start({ ...today, program }),
+      ServerProcess.start(before),
+    ]);
+    onTestFinished(() => endAll(exchanged));
+    for (const [at, server] of exchanged.entries()) {
+      await using reader = await connect(server.url, { timeoutMs: PATIENCE_MS });
+      expect(await readContent(reader)).toEqual(contents[at]);
+      if (format > 1) await writeWithFeatures(reader, features[at]!);
+    }
+    await Promise.all(exchanged.map((server) => server.stop()));
+  });
+}
 
-      await expect(early.kv.put("k", 2)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
-      await expect(connectReleased(server.url, options)).rejects.toMatchObject({
-        code: "UNAUTHENTICATED",
-        retryable: false,
-        message: expect.stringContaining("must be upgraded") as string,
-      });
-      expect(await admin.kv.get("k")).toBe(1);
-    });
-
-    test("clients and servers of both understand each other, and open each other's data", async () => {
-      const today = { dataDir: join(folder, "today") };
-      const before = { dataDir: join(folder, "released") };
-      const program = [releasedServer] as const;
-      const servers = await Promise.all([
-        ServerProcess.start({ ...today, flags: ["--network-compression", "zstd"] }),
-        ServerProcess.start({ ...before, program }),
-      ]);
-      onTestFinished(() => endAll(servers));
-      const contents: DatabaseContent[] = [];
-
-      for (const [at, server] of servers.entries()) {
-        const writer = await [connectReleased, connect][at]!(server.url, {
-          timeoutMs: PATIENCE_MS,
-        });
-        const reader = await [connect, connectReleased][at]!(server.url, {
-          timeoutMs: PATIENCE_MS,
-        });
-
-        await fill(writer);
-        await transact(writer);
-
-        expect(await readContent(writer)).toEqual(await readContent(reader));
-        expect(await reader.inDoubt()).toMatchObject([{ globalId: "decide me" }]);
-        await reader.commitPrepared("decide me");
-        expect(await writer.kv.get("prepared")).toBe(1);
-        await expect(writer.kv.put("changed", 2, { ifVersion: 1 })).rejects.toMatchObject({
-          code: "VERSION_MISMATCH",
-          outcome: "none",
-        });
-        contents.push(await readContent(reader));
-        await Promise.all([writer.close(), reader.close()]);
-      }
-      await Promise.all(servers.map((server) => server.stop()));
-
-      const exchanged = await Promise.all([
-        ServerProcess.start({ ...today, program }),
-        ServerProcess.start(before),
-      ]);
-      onTestFinished(() => endAll(exchanged));
-      for (const [at, server] of exchanged.entries()) {
-        await using reader = await connect(server.url, { timeoutMs: PATIENCE_MS });
-        expect(await readContent(reader)).toEqual(contents[at]);
-      }
-      await Promise.all(exchanged.map((server) => server.stop()));
-    });
-
-    test("a running cluster is upgraded node by node, and lacks nothing", async () => {
-      await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], releasedServer);
-      const writers = [
-        new Writer("released", await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS })),
-        new Writer("today", await connect(nodes.url, { timeoutMs: PATIENCE_MS })),
-      ];
-      const untilAllWrote = (): Promise<unknown> =>
-        Promise.all(writers.map((writer) => writer.until(writer.written + 10)));
-      const exchange = async (name: string, file?: string, isKilled = false): Promise<void> => {
-        await nodes.stop(name, isKilled ? "SIGKILL" : "SIGTERM");
-        await untilAllWrote();
-        await nodes.start(name, file);
-        await nodes.whenWhole();
-        await untilAllWrote();
-      };
-
-      const leader = await nodes.whenWhole();
-      const [first, second] = nodes.names.filter((name) => name !== leader);
-      await exchange(first!, undefined, true);
-      await exchange(second!);
-      await exchange(leader); // leadership goes to a node of today's program
-      await exchange(first!, releasedServer); // and there is a way back
-
-      await Promise.all(writers.map((writer) => writer.stop()));
+function testClusters({ format }: Release): void {
+  test("a running cluster is upgraded node by node, and lacks nothing", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], releasedServer);
+    const writers = [
+      new Writer("released", await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS })),
+      new Writer("today", await connect(nodes.url, { timeoutMs: PATIENCE_MS })),
+    ];
+    const untilAllWrote = (): Promise<unknown> =>
+      Promise.all(writers.map((writer) => writer.until(writer.written + 10)));
+    const exchange = async (name: string, file?: string, isKilled = false): Promise<void> => {
+      await nodes.stop(name, isKilled ? "SIGKILL" : "SIGTERM");
+      await untilAllWrote();
+      await nodes.start(name, file);
       await nodes.whenWhole();
-      for (const name of nodes.names) {
-        await using database = await connect(nodes.urlOf(name), {
-          timeoutMs: PATIENCE_MS,
-          spreadReads: true,
-        });
-        for (const writer of writers) await writer.expectAll(database);
-      }
-      await nodes.stopAll();
-    });
+      await untilAllWrote();
+    };
 
-    test("a node of each joins a cluster of the other, and gets all data", async () => {
-      for (const [at, founder] of [releasedServer, undefined].entries()) {
-        await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
-        const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
-        await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
+    const leader = await nodes.whenWhole();
+    const [first, second] = nodes.names.filter((name) => name !== leader);
+    await exchange(first!, undefined, true);
+    await exchange(second!);
+    await exchange(leader); // leadership goes to a node of today's program
+    await exchange(first!, releasedServer); // and there is a way back
+    if (format > 1) {
+      // Today's leader does all that the release does, in a cluster whose format cannot rise beyond the release's.
+      await using client = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+      await writeWithFeatures(client, await useFeatures(client, false));
+    }
 
-        await nodes.join("n2", founder === undefined ? releasedServer : undefined);
-
-        await nodes.whenWhole();
-        await writer.until(writer.written + 10);
-        await writer.stop();
-        await using database = await connect(nodes.urlOf("n2"), {
-          timeoutMs: PATIENCE_MS,
-          spreadReads: true,
-        });
-        await writer.expectAll(database);
-        await nodes.stopAll();
-      }
-    });
-
-    test("widths of numbers work beside the release; new types wait until it is gone", async () => {
-      await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
-      await nodes.whenWhole();
-      await nodes.stop("n1");
-      await using first = closing(
-        await startNode({ name: "n1", path: nodes.pathOf("n1"), nodes: nodes.founders }),
-      );
-      await nodes.whenWhole();
-      await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-      const value = new ObjectId("60a000000000000000000001");
-      const writes = [
-        () => database.kv.put("new", value),
-        () => database.kv.batch([{ type: "put", key: "new", value }]),
-        () => database.transaction((tx) => tx.put("new", value)),
-        () => database.users().create("root", { password: "secret", roles: ["admin"] }),
-      ];
-
-      await lead(first.running, nodes);
-      for (const write of writes) {
-        await expect(write()).rejects.toMatchObject({
-          code: "CLUSTER_VERSION",
-          outcome: "none",
-          details: { nodes: "n2" },
-        });
-      }
-      await database.kv.put("widths", [5n, new Double(5), new Map([["a", 1]])]);
-
-      await using older = await connectReleased(nodes.urlOf("n2"), {
+    await Promise.all(writers.map((writer) => writer.stop()));
+    await nodes.whenWhole();
+    for (const name of nodes.names) {
+      await using database = await connect(nodes.urlOf(name), {
         timeoutMs: PATIENCE_MS,
         spreadReads: true,
       });
-      expect(await older.kv.get("widths")).toEqual([5, 5, { a: 1 }]);
-      expect(await older.kv.get("new")).toBeUndefined();
+      for (const writer of writers) await writer.expectAll(database);
+    }
+    await nodes.stopAll();
+  });
 
-      await nodes.stop("n2");
-      await using _second = closing(
-        await startNode({ name: "n2", path: nodes.pathOf("n2"), nodes: nodes.founders }),
-      );
-      await nodes.whenWhole();
-      await database.transaction((tx) => tx.put("new", value));
-      expect(await database.kv.get("new")).toStrictEqual(value);
-    });
+  test("a node of each joins a cluster of the other, and gets all data", async () => {
+    for (const [at, founder] of [releasedServer, undefined].entries()) {
+      await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
+      const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
+      await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
 
-    test("what the release would misread stays off beside it, and then keeps it out", async () => {
-      const names = ["n1", "n2"];
-      await using nodes = await RunningNodes.start(folder, names, releasedServer);
-      const startNewer = (name: string): Promise<RunningNode> =>
-        startNode({ ...KNOWS_MORE, name, path: nodes.pathOf(name), nodes: nodes.founders });
-      await nodes.whenWhole();
-      await nodes.stop("n1");
-      const first = await startNewer("n1");
-      await nodes.whenWhole();
-      const enable = (): Promise<void> =>
-        whoeverLeads(async () => {
-          await lead(first, nodes);
-          await first.node.enable(FEATURE);
-        });
+      await nodes.join("n2", founder === undefined ? releasedServer : undefined);
 
-      await expect(enable()).rejects.toMatchObject({
+      await nodes.whenWhole();
+      await writer.until(writer.written + 10);
+      await writer.stop();
+      await using database = await connect(nodes.urlOf("n2"), {
+        timeoutMs: PATIENCE_MS,
+        spreadReads: true,
+      });
+      await writer.expectAll(database);
+      await nodes.stopAll();
+    }
+  });
+}
+
+function testValuesBesideFirstRelease(): void {
+  test("widths of numbers work beside the release; new types wait until it is gone", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
+    await nodes.whenWhole();
+    await nodes.stop("n1");
+    await using first = closing(
+      await startNode({ name: "n1", path: nodes.pathOf("n1"), nodes: nodes.founders }),
+    );
+    await nodes.whenWhole();
+    await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const value = new ObjectId("60a000000000000000000001");
+    const writes = [
+      () => database.kv.put("new", value),
+      () => database.kv.batch([{ type: "put", key: "new", value }]),
+      () => database.transaction((tx) => tx.put("new", value)),
+      () => database.users().create("root", { password: "secret", roles: ["admin"] }),
+    ];
+
+    await lead(first.running, nodes);
+    for (const write of writes) {
+      await expect(write()).rejects.toMatchObject({
         code: "CLUSTER_VERSION",
+        outcome: "none",
         details: { nodes: "n2" },
       });
-      await nodes.stop("n2");
-      const second = await startNewer("n2");
-      await nodes.whenWhole();
-      await enable();
-      await Promise.all([first.close(), second.close()]);
+    }
+    await database.kv.put("widths", [5n, new Double(5), new Map([["a", 1]])]);
 
-      for (const name of names) {
-        const flags = ["--node-id", name];
-        const options = { dataDir: nodes.pathOf(name), flags, program: [releasedServer] as const };
-        const { exitCode, stderr } = await ServerProcess.run(options);
-        expect([exitCode, stderr]).toEqual([1, expect.stringContaining("another version")]);
-        await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");
-      }
+    await using older = await connectReleased(nodes.urlOf("n2"), {
+      timeoutMs: PATIENCE_MS,
+      spreadReads: true,
     });
-  },
-);
+    expect(await older.kv.get("widths")).toEqual([5, 5, { a: 1 }]);
+    expect(await older.kv.get("new")).toBeUndefined();
+
+    await nodes.stop("n2");
+    await using _second = closing(
+      await startNode({ name: "n2", path: nodes.pathOf("n2"), nodes: nodes.founders }),
+    );
+    await nodes.whenWhole();
+    await database.transaction((tx) => tx.put("new", value));
+    expect(await database.kv.get("new")).toStrictEqual(value);
+  });
+}
+
+function testNewerFormats(): void {
+  test("what the release would misread stays off beside it, and then keeps it out", async () => {
+    const names = ["n1", "n2"];
+    await using nodes = await RunningNodes.start(folder, names, releasedServer);
+    const startNewer = (name: string): Promise<RunningNode> =>
+      startNode({ ...KNOWS_MORE, name, path: nodes.pathOf(name), nodes: nodes.founders });
+    await nodes.whenWhole();
+    await nodes.stop("n1");
+    const first = await startNewer("n1");
+    await nodes.whenWhole();
+    const enable = (): Promise<void> =>
+      whoeverLeads(async () => {
+        await lead(first, nodes);
+        await first.node.enable(FEATURE);
+      });
+
+    await expect(enable()).rejects.toMatchObject({
+      code: "CLUSTER_VERSION",
+      details: { nodes: "n2" },
+    });
+    await nodes.stop("n2");
+    const second = await startNewer("n2");
+    await nodes.whenWhole();
+    await enable();
+    await Promise.all([first.close(), second.close()]);
+
+    for (const name of names) {
+      const flags = ["--node-id", name];
+      const options = { dataDir: nodes.pathOf(name), flags, program: [releasedServer] as const };
+      const { exitCode, stderr } = await ServerProcess.run(options);
+      expect([exitCode, stderr]).toEqual([1, expect.stringContaining("another version")]);
+      await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");
+    }
+  });
+}
 
 /** A feature that only tests know, and a program that knows it. */
 const FEATURE = { name: "tested things", format: newestFormat(noTestHooks) + 1 };
