@@ -260,7 +260,8 @@ export class Planner {
     const choices = this.#cache;
     const { filter, sort, wanted, paths } = this.#query;
     const shape = `${Number(wanted < Infinity)}${paths?.length ?? ""} ${shapeOf(filter, sort)}`;
-    const cached = choices.get(shape);
+    // The shape of a long `$or` is cut before its sort, and its union is never cached.
+    const cached = this.#search.hasLongOr ? undefined : choices.get(shape);
     const plan = cached && this.#plans.find(({ index }) => index.name === cached.index);
     if (cached !== undefined && plan !== undefined) {
       const rows = await this.#rowsOf(plan);

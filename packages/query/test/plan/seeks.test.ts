@@ -189,6 +189,16 @@ test("each branch of a long $or seeks", () =>
     );
   }));
 
+test("a long $or does not take the plan of an earlier one that begins alike", () =>
+  withReadings(async (readings) => {
+    const $or = Array.from({ length: 70 }, (_, at) => ({ sensor: 3, at: 3 + 10 * at, site: 1 }));
+    await readings.find({ filter: { $or }, sort: { at: -1 }, limit: 1 }).toArray();
+
+    expect(
+      (await readings.find({ filter: { $or }, sort: { name: 1 }, limit: 1 }).explain()).isCached,
+    ).toBe(false);
+  }));
+
 test("a group of first and last values seeks from one group to the next", () =>
   withReadings(async (readings) => {
     const [first, last] = [{ first: { $first: "$name" } }, { last: { $last: "$name" } }];
