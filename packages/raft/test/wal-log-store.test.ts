@@ -8,7 +8,7 @@ import { type EntryBatch, lastIndexOf, packPayloads, payloadAt } from "../src/co
 import { entriesOf } from "../src/conformance/log-model.ts";
 import { LogReader } from "../src/conformance/log-store-conformance.ts";
 import { type WalLogStore } from "../src/wal/wal-log-store.ts";
-import { newStorage, openStore } from "./wal-fixture.ts";
+import { type WorldOptions, newStorage, openStore } from "./wal-fixture.ts";
 
 const FOUNDERS = { incoming: [1, 2, 3] };
 const NOTHING = { hardState: undefined, newBase: undefined, cutFrom: 0, entries: [] } as const;
@@ -327,6 +327,28 @@ test("a log whose segments grew has one length when it is closed, and all its en
     lastIndex: 300,
     damaged: [],
   });
+});
+
+test("on a full disk a log of several lengths closes as it is, and keeps its room", async () => {
+  const storage = newStorage();
+  let isFull = false;
+  const world: WorldOptions = {
+    onCall: ({ operation }) =>
+      isFull && operation === "allocate" ? { type: "error", code: "DISK_FULL" } : undefined,
+  };
+  const store = await openStore(storage, GROWING, world);
+  const log = await store.group(1, FOUNDERS);
+  for (let index = 1; index <= 300; index += 2)
+    log.write({ ...NOTHING, entries: [commands(index, 2)] });
+  await log.sync();
+  isFull = true;
+  const { end } = store.extent;
+
+  await store.close();
+
+  const again = await openStore(storage, GROWING, world);
+  expect(again.extent.end).toBe(end);
+  expect((await again.group(1)).image()).toMatchObject({ lastIndex: 300, damaged: [] });
 });
 
 test("a log that shrinks keeps its vote and its last entries, in short segments", async () => {

@@ -56,6 +56,8 @@ const LIVE_FACTOR = 3;
 const SLACK_SEGMENTS = 2;
 /** Entries that are moved are read so many bytes at a time. */
 const MOVE_BYTES: number = 1 << 20;
+/** More than a batch takes besides its payloads: its identity, and the headers and seals of two records. */
+const MOVED_HEAD_BYTES = 192;
 
 interface Group {
   readonly index: GroupIndex;
@@ -241,8 +243,14 @@ export class WalLogStore implements AsyncDisposable {
   async #dropOtherLengths(): Promise<void> {
     const from = this.#wal.sameLengthFrom;
     if (from === this.#wal.headPosition) return;
-    for (const [group, { index }] of this.#groups)
-      await this.#move(group, index, index.before(from));
+    for (const [group, { index }] of this.#groups) {
+      const placements = index.before(from);
+      let bytes = 0;
+      for (const { payloadsBytes } of placements) bytes += payloadsBytes + MOVED_HEAD_BYTES;
+      // On a full disk the copies would use up the reserve, and the log could not even close.
+      if (bytes > 0) await this.#wal.ensureSpace(bytes);
+      await this.#move(group, index, placements);
+    }
     await this.#release(this.#entriesFrom);
   }
 
