@@ -11,7 +11,7 @@ import { TestAuthority, TestServer } from "./tls-world.ts";
 const NAMES = ["n1", "n2"];
 const PASSWORD = "a long password";
 
-test("a follower passes $out to the leader under its caller's name, which only a node may give", async () => {
+test("a follower passes $out to the leader under its caller's name, which only a member may give", async () => {
   const made = await TestAuthority.make();
   const authority = made.certificate;
   const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
@@ -49,10 +49,10 @@ test("a follower passes $out to the leader under its caller's name, which only a
     const pipeline = [{ $out: username }];
     return await client.db("shop").collection("orders").aggregate(pipeline).toArray();
   };
-  /** Asks the leader's port as a follower does, but with a user's certificate or with none. */
+  /** Asks the leader's port as a follower does, but with another certificate or with none. */
   const claimToBeRoot = (certificate: object) => {
     const order = {
-      principal: { type: "user", name: "root", method: "password", address: "", connection: 0 },
+      principal: { type: "jwt", name: "root", roles: ["admin"], method: "jwt", address: "" },
       client: "",
       database: "shop",
       collection: "orders",
@@ -74,9 +74,9 @@ test("a follower passes $out to the leader under its caller's name, which only a
 
   await outAs("ada");
   await expect(outAs("eve")).rejects.toMatchObject({ codeName: "Unauthorized" });
-  const [ofNobody, ofEve] = [await claimToBeRoot({}), await claimToBeRoot(await made.user("eve"))];
+  const certificates = [{}, await made.user("ada"), await made.node("no-member")];
+  const answers = await Promise.all(certificates.map(claimToBeRoot));
 
-  expect(ofNobody.status).toBe(401);
-  expect(String(Buffer.from(ofEve.body!))).toMatch(/FORBIDDEN.*eve/s);
+  expect(answers.map(({ status }) => status)).toEqual([401, 403, 403]);
   expect((await root.collections()).map(({ name }) => name)).toEqual(["ada", "orders"]);
 });

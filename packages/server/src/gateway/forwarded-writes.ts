@@ -7,8 +7,8 @@
  *                 ◀──────────────────────────── 200 and the result; or 202 after a second, for an exchange of HTTP is short
  *   POST /cluster/write {id} ─────────────────▶ waits for another second …
  *
- * 1. The leader believes the caller's name only if the sender has a node's certificate. Any other sender acts as itself,
- *    and needs a login if the server does.
+ * 1. Where a login is needed, the sender must have the certificate of a member that holds data, and the leader believes
+ *    the caller's name. Where none is needed, the write is anonymous. Users are refused: their limits of rates do not apply here.
  * 2. The order is sent once. Where an answer is lost or the leader changes, the outcome is unknown.
  * 3. A write that nobody asks about any more is canceled.
  */
@@ -154,11 +154,17 @@ export class ForwardedWrites {
     const details = { operation: "write" };
     const origin: Origin = { connection: 0, address, identity, action: "http", details };
     try {
-      const sender = await this.#host.logins.withoutCredentials(origin);
+      const { logins } = this.#host;
+      const sender = await logins.withoutCredentials(origin);
+      if (!this.#mayForward(sender)) {
+        logins.log.accepted(origin, sender, "FORBIDDEN");
+        return { status: 403 };
+      }
       const { id, order } = QUESTION.safeParse(decodeDocument(body)).data ?? {};
       if (id === undefined) return { status: 400 };
       if (order !== undefined && !this.#running.has(id)) {
         if (this.#running.size >= WRITES_MAX || this.#host.isClosing()) return { status: 503 };
+        if (sender.type === "node") logins.log.accepted(origin, sender);
         const cancel = new CancelSource();
         const result = this.#run(orderOf(order, sender), cancel);
         this.#running.set(id, { result, cancel, silence: undefined });
@@ -172,6 +178,13 @@ export class ForwardedWrites {
 
   close(): void {
     for (const id of this.#running.keys()) this.#forget(id);
+  }
+
+  /** Rule 1. A node that was removed keeps its certificate until somebody revokes it. */
+  #mayForward({ type, name }: Principal): boolean {
+    if (type !== "node") return type === "anonymous";
+    const { members } = this.#host.cluster.status();
+    return members.some((member) => member.name === name && member.role !== "witness");
   }
 
   async #hold(id: string): Promise<HttpResponse> {
