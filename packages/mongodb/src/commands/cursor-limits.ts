@@ -10,6 +10,8 @@
  * 3. Until then a small newcomer waits. A large one is refused, since it would wait with memory that the readers need. For a
  *    large one the time is `LARGE_ABANDONED_MS`: few fit, and their readers take seconds for each document.
  * 4. What cursors hold counts as request memory, and takes at most half of it.
+ * 5. An account that stays within an equal share of the limits is never refused. The cursors of the account that holds
+ *    the most may all be busy, as those are that wait by rule 3, and would otherwise lock the others out.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import { type Environment, FreshMap, type KvsError, sleep } from "@kvs/env";
@@ -68,6 +70,7 @@ export class CursorLimits {
     const deadlineMs = clock.monotonicMs() + (mayWait ? ABANDONED_MS : 0);
     while (!cursor.isEnded && (this.#count > CURSORS_MAX || this.#bytes > this.#bytesMax)) {
       const victim = this.#victimFor(cursor, mayWait ? ABANDONED_MS : LARGE_ABANDONED_MS);
+      if (victim === undefined && this.#isWithinShare(cursor)) return;
       const nowMs = clock.monotonicMs();
       if (victim === undefined || victim.dueMs > Math.max(nowMs, deadlineMs)) throw this.#refusal();
       if (victim.dueMs > nowMs) await sleep(clock, Math.ceil(victim.dueMs - nowMs));
@@ -129,6 +132,13 @@ export class CursorLimits {
         return { cursor, dueMs: idleSinceMs + (largest === own ? abandonedMs : 0) };
     }
     return undefined;
+  }
+
+  /** Rule 5. */
+  #isWithinShare({ owner }: BoundedCursor): boolean {
+    const { bytes, cursors } = this.#byOwner.get(owner)!;
+    const accountCount = this.#byOwner.size;
+    return bytes <= this.#bytesMax / accountCount && cursors.size <= CURSORS_MAX / accountCount;
   }
 
   #refusal(): KvsError {

@@ -193,6 +193,19 @@ test("the account that holds the most memory loses a cursor to another at once",
   expect(outcomes).toMatchObject([{ id: 0n }, "CursorNotFound", { id: 0n }, { id: 0n }]);
 });
 
+test("the cursors that one account has waiting for room do not lock another account out", async () => {
+  const fixture = new Fixture();
+  const start = (owner: string, mebibytes: number): Promise<Page> =>
+    fixture.start(documents(1, "x".repeat(mebibytes << 20)), { owner, batchSize: 0 });
+  for (let count = 0; count < 2; count++) await start("ada", 15);
+  for (let count = 0; count < 12; count++) void start("ada", 3);
+  await fixture.advance(0);
+
+  const outcomes = [await start("bob", 1).catch(nameOf), await start("bob", 15).catch(nameOf)];
+
+  expect(outcomes).toMatchObject([{ id: expect.any(BigInt) }, "ExceededMemoryLimit"]);
+});
+
 test("a cursor that finds no room waits until the longest idle one counts as abandoned", async () => {
   const fixture = new Fixture();
   const start = (mebibytes: number): Promise<Page> =>
