@@ -1,5 +1,6 @@
+import { encodeDocument } from "@kvs/codec";
 import { type Clock } from "@kvs/env";
-import { type DatabaseExecutor, notLeader } from "@kvs/protocol";
+import { type DatabaseExecutor, Encoded, notLeader } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type Accounts } from "../src/access/account-view.ts";
 import { Rights } from "../src/access/rights.ts";
@@ -32,3 +33,23 @@ test.for([
     await expect(answer).rejects.toMatchObject({ code: "FORBIDDEN", outcome });
   },
 );
+
+test("a transaction ends with the right to its collection's options, also after a second create without any", async () => {
+  const accounts = { revision: 0, isLeading: true, isComplete: true, user: () => undefined };
+  const begin = async () => ({ id: "1", isOpen: true, execute: async () => undefined });
+  const caller = { principal: ANN, database: "app", client: "", end() {}, onEnd() {} };
+  const guard = new RightsGuard({ begin } as unknown as DatabaseExecutor, caller, {
+    clock: {} as Clock,
+    accounts: accounts as unknown as Accounts,
+    owner: 1,
+    rightsOf: () => new Rights([{ access: accounts.revision === 0 ? "admin" : "write" }], "app"),
+    outlasting() {},
+  });
+  const transaction = await guard.begin({});
+  for (const options of [new Encoded(encodeDocument({ validator: {} })), undefined])
+    await transaction.execute({ type: "createCollection", collection: "orders", options }, {});
+
+  accounts.revision++;
+
+  expect(() => transaction.execute({ type: "commit" }, {})).toThrow("createWithOptions");
+});

@@ -295,9 +295,7 @@ export class RightsGuard implements DatabaseExecutor {
     if (isEnd) this.#transactions.delete(watched);
     else if (REQUEST_FORMATS[type].access !== "read" && written.size < WRITTEN_MAX) {
       const bare = withoutContent(request);
-      const kind =
-        bare.type === "modify" ? `${bare.operations.length} ${bare.bypassValidation}` : type;
-      written.set("collection" in bare ? `${kind} ${bare.collection}` : type, bare);
+      written.set("collection" in bare ? `${kindOf(bare)} ${bare.collection}` : type, bare);
     }
     return this.#pass(transaction, request, context);
   }
@@ -348,6 +346,13 @@ function withoutContent(request: DataRequest): DataRequest {
   const operations = other === undefined ? [] : [{ type: other.type }];
   const { collection, bypassValidation } = request;
   return { type, collection, operations, onError: "undo", bypassValidation };
+}
+
+/** Writes of one kind need the same rights on their collection. */
+function kindOf(bare: DataRequest): string {
+  if (bare.type === "modify") return `${bare.operations.length} ${bare.bypassValidation}`;
+  const hasOptions = bare.type === "createCollection" && bare.options !== undefined;
+  return hasOptions ? "createWithOptions" : bare.type;
 }
 
 /** Copies the bytes of an answer that was given at once. */
