@@ -85,6 +85,15 @@ test("texts stay texts in a spreadsheet, unless the caller wants them verbatim",
   expect(verbatim).toMatchObject({ stdout: `_id,@x,y\r\na,=1+1,"b;=2"\r\n`, stderr: "" });
 });
 
+test("the name of a member that an export leaves out does not act on the terminal", async () => {
+  const document = JSON.stringify({ "\u001B[2J.a": 1, "\u001B[2J": { a: 2 } });
+  await lines("import", "twice", write("twice.jsonl", document));
+
+  const { stderr } = await run("export", "twice", "twice.csv");
+
+  expect(stderr).toContain(String.raw`two values for "\u001b[2J.a"`);
+});
+
 test("a document of control characters, whose JSON is six times as long, comes back from its export", async () => {
   const line = JSON.stringify({ _id: "raw", body: "\u0007\u001B".repeat(3 << 20) });
   await lines("import", "mails", write("mails.jsonl", line));

@@ -1,5 +1,6 @@
 /** Documents as CSV (RFC 4180): a column for each path that leads to a value, as `kvsctl import` reads them. */
 import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { quote } from "@kvs/env";
 import { CommandFailure, type Losses } from "../invocation.ts";
 import { toJson } from "../json/write-json.ts";
 
@@ -43,9 +44,12 @@ export class CsvWriter {
     for (const [path, value] of valuesOf(document as AnyDocument)) {
       const at = this.#columns.get(path);
       if (at === undefined) {
-        this.#losses.push(`kvsctl: ${path} was written during the export, and has no column`);
+        this.#losses.push(
+          `kvsctl: ${quote(path)} was written during the export, and has no column`,
+        );
       } else if (fields[at] === "") fields[at] = this.#field(value);
-      else this.#losses.push(`kvsctl: a document has two values for ${path}; one is left out`);
+      else
+        this.#losses.push(`kvsctl: a document has two values for ${quote(path)}; one is left out`);
     }
     return fields.join(",");
   }
