@@ -269,3 +269,10 @@ test("records that may be lost keep no request waiting; those of requests that h
 
     expect([...blocks, log.isBlocked]).toEqual([false, true, false]);
   }));
+
+test.each(["write@shop*", 'write@"*"'])(
+  "the rule %s is refused, since it would audit nothing",
+  (rule) => {
+    expect(() => parseAuditRules(rule)).toThrow(/BAD_OPTION/);
+  },
+);

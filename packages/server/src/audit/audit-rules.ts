@@ -26,7 +26,7 @@ export interface AuditTarget {
 export const RULES_CHARACTERS_MAX = 4096;
 
 const RULE =
-  /^\s*([a-z]+)(?:@("[^"]{1,64}"|[^\s/",.$\\]{1,64})(?:\/("(?:[^"\\]|\\["\\])+"|[^\s",$*]{1,255}))?)?(?:\s+by\s+("(?:[^"\\]|\\["\\])+"|[^\s",]+))?\s*(?:,|$)/;
+  /^\s*([a-z]+)(?:@(\*|"(?!\*")[^"]{1,64}"|[^\s/",.$*\\]{1,64})(?:\/("(?:[^"\\]|\\["\\])+"|[^\s",$*]{1,255}))?)?(?:\s+by\s+("(?:[^"\\]|\\["\\])+"|[^\s",]+))?\s*(?:,|$)/;
 
 /**
  * Reads rules with commas between them: `CATEGORY[@DATABASE[/COLLECTION]][ by USER]`.

@@ -300,12 +300,13 @@ export class NodeFile {
    * The directories of unused stores, left by a crash while a snapshot was installed; "" is the data directory itself.
    * Call it with the store open.
    *
-   * @throws {KvsError} `DISK_LOCKED` if another process has named another store meanwhile.
+   * @throws {KvsError} `DISK_LOCKED` if another process has named another store, or taken the folder over, meanwhile.
    */
   async otherStates(): Promise<string[]> {
     const { state } = this.#content;
     const stored = await read(this.#environment, pathOf(this.#directory));
-    if (stored !== undefined && stored.state !== state) {
+    // `open` removes the file when it takes a folder over, and may have done so before this process got the lock.
+    if (stored === undefined ? this.identity !== undefined : stored.state !== state) {
       const message = `${this.#directory} is in use by another process; stop that one first`;
       throw new KvsError("DISK_LOCKED", message, { outcome: "none" });
     }
