@@ -198,6 +198,7 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   bulkWrite: ["write", { ops: [{ insert: 0, document: {} }], nsInfo: [{ ns: "shop.orders" }] }],
   create: ["write", { create: "made", ...SHOP }],
   applyOps: ["write", { applyOps: [{ op: "c", ns: "shop.$cmd", o: { create: "restored" } }] }],
+  compact: ["root", { compact: "orders", ...SHOP }],
   collMod: ["admin", { collMod: "orders", validator: { n: 1 }, ...SHOP }],
   createIndexes: [
     "admin",

@@ -16,7 +16,7 @@ const OF_VIEW: CollectionSizes = { documentCount: 0, documentBytes: 0, indexByte
 export interface SizeSource {
   readonly rows: RowAccess;
   readonly catalogs: Catalogs;
-  /** Whether the documents of a large collection are counted. Otherwise their number is estimated, as that of entries is. */
+  /** Whether the documents and entries of a large collection are counted. An estimate can be off by a factor of two. */
   readonly isCounted: boolean;
   readonly signal: CancelSignal | undefined;
 }
@@ -45,7 +45,7 @@ async function sizesOf(source: SizeSource, view: RowView, space: number): Promis
   const indexBytes = new Map([[ID_INDEX.name, documents.keyBytes]]);
   for (const index of (await source.catalogs.entryIn(view, space)).indexes) {
     if (index.state === "dropping") continue;
-    const entries = await measure({ ...source, isCounted: false }, view, index.space);
+    const entries = await measure(source, view, index.space);
     // A collection with a collation has a real index of `_id`, beside the keys of its documents.
     const { name } = index.definition;
     indexBytes.set(name, (indexBytes.get(name) ?? 0) + entries.keyBytes + entries.valueBytes);
