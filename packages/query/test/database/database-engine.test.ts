@@ -21,8 +21,9 @@ test("what transactions ask for after their engine was closed gets the reason, e
     await closed;
     await store.close();
 
-    await expect(second!.put("new", 1)).rejects.toBe(reason);
-    await expect(third!.get("new")).rejects.toBe(reason);
-    await expect(fourth!.collection("new").insert({})).rejects.toBe(reason);
+    // Each further caller gets a copy with its own stack.
+    await expect(second!.put("new", 1)).rejects.toStrictEqual(reason);
+    await expect(third!.get("new")).rejects.toStrictEqual(reason);
+    await expect(fourth!.collection("new").insert({})).rejects.toStrictEqual(reason);
   });
 });
