@@ -22,10 +22,16 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
+/** The recording of 30e44e9 lists the elements of a typed array as members. */
+function withTypedOffsets(name: string, value: object): unknown {
+  if (name !== "offsets" || "$type" in value) return value;
+  return toPlain(Uint32Array.from(Object.values(value) as number[]));
+}
+
 test.each(RELEASES)("what nodes of $name said to each other still means the same", ({ name }) => {
   unpackFixture(`${name}/cluster`, folder);
   const text = readFileSync(join(folder, "peers.json"), "utf8");
-  const { cluster, frames } = JSON.parse(text) as PeerFrames;
+  const { cluster, frames } = JSON.parse(text, withTypedOffsets) as PeerFrames;
 
   for (const { base64, messages } of frames) {
     const decoded = decodeFrame(Uint8Array.from(Buffer.from(base64, "base64")), { cluster });
