@@ -70,19 +70,19 @@ export class AggregateInto {
     try {
       // A pipeline that is refused does not make its collection.
       const isOut = await this.#withResults(this.#documents, async ({ writer }) => writer.isOut);
-      return await (isOut ? this.#out() : this.#merge());
+      const isAtomic = this.#request.atomicity !== "document";
+      if (isAtomic || this.#readsTarget) {
+        const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
+        if (hasWritten !== undefined) return hasWritten;
+      }
+      return await (isOut ? this.#outInParts(isAtomic) : this.#merge(isAtomic));
     } finally {
       rows.end(call);
     }
   }
 
-  async #out(): Promise<boolean> {
+  async #outInParts(isAtomic: boolean): Promise<boolean> {
     const { rows } = this.#documents;
-    const isAtomic = this.#request.atomicity !== "document";
-    if (isAtomic || this.#readsTarget) {
-      const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
-      if (hasWritten !== undefined) return hasWritten;
-    }
     try {
       await rows.enable(COLLECTIONS);
     } catch (error) {
@@ -92,12 +92,7 @@ export class AggregateInto {
     return whileMoved(() => this.#replaceTarget());
   }
 
-  async #merge(): Promise<boolean> {
-    const isAtomic = this.#request.atomicity !== "document";
-    if (isAtomic || this.#readsTarget) {
-      const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
-      if (hasWritten !== undefined) return hasWritten;
-    }
+  async #merge(isAtomic: boolean): Promise<boolean> {
     if (!isAtomic) return this.#mergeInParts();
     const message =
       "the pipeline writes more than one commit holds, and nothing was changed; $merge it in parts, each with a $match";

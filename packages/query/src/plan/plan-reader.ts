@@ -78,7 +78,9 @@ export class PlanReader extends ManyFields {
   /** Matches that were counted and not given out. Of a query that skips, they are its first. */
   counted = 0;
   readonly #parts: PlanReaderParts;
-  #left: Plans;
+  #plans: Plans;
+  /** How many of the plans have been begun. */
+  #begunCount = 0;
   #plan!: IndexPlan;
   #reader!: RowReader;
   #test: ByteTest | undefined;
@@ -102,7 +104,7 @@ export class PlanReader extends ManyFields {
   constructor({ plans, entries, sieve }: Choice, parts: PlanReaderParts) {
     super();
     this.#parts = parts;
-    this.#left = plans;
+    this.#plans = plans;
     this.#seen =
       plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(parts.sortSpace) : undefined;
     this.#isAlone = plans.length === 1;
@@ -125,7 +127,9 @@ export class PlanReader extends ManyFields {
   /** Whether `next` is known to have nothing to do. */
   get isAtEnd(): boolean {
     return (
-      this.#at === this.#entries.length && this.#left.length === 0 && this.#reader.isAtEnd === true
+      this.#at === this.#entries.length &&
+      this.#begunCount === this.#plans.length &&
+      this.#reader.isAtEnd === true
     );
   }
 
@@ -198,9 +202,9 @@ export class PlanReader extends ManyFields {
 
   /** @param reader In place of one of its own. */
   #beginNext(reader?: RowReader): boolean {
-    const plan = this.#left[0];
+    const plan = this.#plans[this.#begunCount];
     if (plan === undefined) return false;
-    this.#left = this.#left.slice(1);
+    this.#begunCount++;
     this.#plan = plan;
     this.#test = plan.isExact ? undefined : this.#testOfFilter();
     this.#reader = reader ?? this.#readerOf(plan);
@@ -236,7 +240,8 @@ export class PlanReader extends ManyFields {
     }
     await this.#reader.close();
     this.#seen!.isGrowing = false;
-    this.#left = [scanOf(idIndex(view.space))];
+    this.#plans = [scanOf(idIndex(view.space))];
+    this.#begunCount = 0;
     this.#beginNext();
     return [];
   }
