@@ -8,7 +8,7 @@ export {
   clusterStatusDocument,
   parseClusterStatus,
   readClusterStatus,
-} from "./cluster-status.ts";
+} from "./wire/cluster-status.ts";
 export {
   type Collection,
   type AggregateOptions,
@@ -19,7 +19,7 @@ export {
   type FindOneOptions,
   type Stored,
   type UpdateOptions,
-} from "./collection.ts";
+} from "./api/collection.ts";
 export {
   type IndexDefinition,
   type IndexDescription,
@@ -27,7 +27,7 @@ export {
   type IndexOptions,
   type IndexOrder,
   type IndexState,
-} from "./index-options.ts";
+} from "./api/index-options.ts";
 export {
   type FieldOperators,
   type Filter,
@@ -36,7 +36,7 @@ export {
   type SortOf,
   type TypedCollection,
   type Update,
-} from "./typed-collection.ts";
+} from "./api/typed-collection.ts";
 export {
   type JsonSchema,
   REPORTED_VIOLATIONS_MAX,
@@ -45,15 +45,15 @@ export {
   type SchemaRules,
   type ValidationOptions,
   decodeRules,
-} from "./schema-rules.ts";
+} from "./requests/schema-rules.ts";
 export {
   CALLER_LIMIT_NAMES,
   type CallerLimits,
   QUERY_MEMORY_BYTES_MIN,
   checkCallerLimits,
   retryAfterMsOf,
-} from "./caller-limits.ts";
-export { ExecutorCollection } from "./executor-collection.ts";
+} from "./security/caller-limits.ts";
+export { ExecutorCollection } from "./api/executor-collection.ts";
 export {
   CHANGE_LIMITS,
   type Modification,
@@ -64,7 +64,7 @@ export {
   decodeModifyAnswer,
   encodeModifyAnswer,
   hasModified,
-} from "./modify.ts";
+} from "./requests/modify.ts";
 export {
   type BulkOperation,
   type BulkOptions,
@@ -78,17 +78,17 @@ export {
   type UpdateManyOptions,
   type UpdateOneOptions,
   type UpdateResult,
-} from "./write-options.ts";
-export { CallerStackExecutor, rejectWithCallerStack } from "./caller-stack.ts";
-export { type Cursor, type FindQuery, type Hint } from "./cursor.ts";
+} from "./api/write-options.ts";
+export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
+export { type Cursor, type FindQuery, type Hint } from "./api/cursor.ts";
 export {
   type Backups,
   type Database,
   type DatabaseStats,
   ExecutorDatabase,
   type TransactionFigures,
-} from "./database.ts";
-export { type ItemWriter, NOTHING, NUMBER } from "./answer-formats.ts";
+} from "./api/database.ts";
+export { type ItemWriter, NOTHING, NUMBER } from "./wire/answer-formats.ts";
 export {
   type Batch,
   type Batches,
@@ -100,8 +100,8 @@ export {
   type RequestContext,
   type RequestMethods,
   type TransactionExecutor,
-} from "./executor.ts";
-export { RequestCode, type RequestKind } from "./request-kind.ts";
+} from "./executors/executor.ts";
+export { RequestCode, type RequestKind } from "./requests/request-kind.ts";
 export {
   type Access,
   type AnswerTo,
@@ -120,18 +120,18 @@ export {
   type UpdateRequest,
   requestFormat,
   requestKind,
-} from "./requests.ts";
-export { NO_REQUEST, OperationCode, ResponseStatus, ScanFlag } from "./wire-code.ts";
+} from "./requests/requests.ts";
+export { NO_REQUEST, OperationCode, ResponseStatus, ScanFlag } from "./wire/wire-code.ts";
 export {
   type AggregateIntoRequest,
   type AggregateRequest,
   type Aggregation,
   aggregateRequest,
   pipelineTargets,
-} from "./aggregate.ts";
-export { type AggregateCursor } from "./aggregate-cursor.ts";
-export { type AccessRequest, type Authorize, authorized } from "./authorized.ts";
-export { Encoded, type FoundDocument, keyBytes, objectOf } from "./encoded.ts";
+} from "./requests/aggregate.ts";
+export { type AggregateCursor } from "./api/aggregate-cursor.ts";
+export { type AccessRequest, type Authorize, authorized } from "./security/authorized.ts";
+export { Encoded, type FoundDocument, keyBytes, objectOf } from "./requests/encoded.ts";
 export {
   badArgument,
   batchTooLarge,
@@ -140,7 +140,7 @@ export {
   checkSavepoint,
   describeGiven,
   refuseCallback,
-} from "./arguments.ts";
+} from "./api/arguments.ts";
 export {
   checkCountFilter,
   givenId,
@@ -148,18 +148,18 @@ export {
   isDocumentId,
   isQueryForFilter,
   listOf,
-} from "./document-input.ts";
-export { readError, toKvsError, writeError, writeGoodbye } from "./error-message.ts";
+} from "./api/document-input.ts";
+export { readError, toKvsError, writeError, writeGoodbye } from "./wire/error-message.ts";
 export type {
   Explanation,
   IndexRead,
   PipelineExplanation,
   PlanDescription,
   StageExplanation,
-} from "./explanation.ts";
-export { FrameReader } from "./frame-reader.ts";
-export { checkFrame } from "./frame-scan.ts";
-export { FrameWriter } from "./frame-writer.ts";
+} from "./api/explanation.ts";
+export { FrameReader } from "./wire/frame-reader.ts";
+export { checkFrame } from "./wire/frame-scan.ts";
+export { FrameWriter } from "./wire/frame-writer.ts";
 export {
   type Credentials,
   type Hello,
@@ -172,10 +172,10 @@ export {
   readHello,
   readWelcome,
   welcomeDocument,
-} from "./handshake.ts";
-export { afterParts, cutsAfter, modifyInParts } from "./in-parts.ts";
-export { hostedExecutor } from "./hosted-executor.ts";
-export { PassedTransaction } from "./passed-transaction.ts";
+} from "./wire/handshake.ts";
+export { afterParts, cutsAfter, modifyInParts } from "./api/in-parts.ts";
+export { hostedExecutor } from "./executors/hosted-executor.ts";
+export { PassedTransaction } from "./executors/passed-transaction.ts";
 export {
   type DatabaseProvider,
   type HostedDatabase,
@@ -192,7 +192,7 @@ export {
   type RawRange,
   type RawReads,
   type RawScanEntry,
-} from "./hosted-database.ts";
+} from "./executors/hosted-database.ts";
 export {
   type GatewayClient,
   type GatewayCluster,
@@ -204,7 +204,7 @@ export {
   type GatewayPortOptions,
   type GatewayScram,
   type GatewayUse,
-} from "./gateway-door.ts";
+} from "./executors/gateway-door.ts";
 export {
   CLUSTER_VERSION,
   type Invitation,
@@ -216,9 +216,13 @@ export {
   joinRequestDocument,
   readInvitation,
   readJoinRequest,
-} from "./join-messages.ts";
-export { type Freshness, type NumberedWrite, type RetryableWrite } from "./numbered-write.ts";
-export { type KeyBounds, keyBounds } from "./key-bounds.ts";
+} from "./wire/join-messages.ts";
+export {
+  type Freshness,
+  type NumberedWrite,
+  type RetryableWrite,
+} from "./requests/numbered-write.ts";
+export { type KeyBounds, keyBounds } from "./api/key-bounds.ts";
 export {
   ExecutorKeyValue,
   type KeyEntry,
@@ -230,7 +234,7 @@ export {
   type PutOptions,
   type ValueEntry,
   type VersionCondition,
-} from "./key-value.ts";
+} from "./api/key-value.ts";
 export {
   COLLECTION_OPTIONS,
   DELETE_OPTIONS,
@@ -241,7 +245,7 @@ export {
   SCAN_OPTIONS,
   UPDATE_OPTIONS,
   checkOperation,
-} from "./known-options.ts";
+} from "./api/known-options.ts";
 export {
   BATCH_BYTES_MAX,
   BATCH_OPERATIONS_MAX,
@@ -270,9 +274,9 @@ export {
   TRANSACTION_TIMEOUT_MS_MAX,
   TTL_MS_MAX,
   WIRE_PATH,
-} from "./limits.ts";
-export { RawView } from "./deprecated.ts";
-export { type LeaderHint, leaderAddressOf, notLeader } from "./not-leader.ts";
+} from "./wire/limits.ts";
+export { RawView } from "./api/deprecated.ts";
+export { type LeaderHint, leaderAddressOf, notLeader } from "./wire/not-leader.ts";
 export {
   CATALOG_OPTIONS,
   type GatewayCollectionOptions,
@@ -287,7 +291,7 @@ export {
   decodeOptions,
   encodeChanges,
   encodeCreateOptions,
-} from "./catalog-requests.ts";
+} from "./requests/catalog-requests.ts";
 export {
   type ChangeFeed,
   type Commit,
@@ -296,8 +300,8 @@ export {
   type DocumentCommit,
   type WatchOptions,
   encodeWatch,
-} from "./change-feed.ts";
-export { VERSIONS_PER_MS, clusterTimeOf } from "./cluster-time.ts";
+} from "./api/change-feed.ts";
+export { VERSIONS_PER_MS, clusterTimeOf } from "./api/cluster-time.ts";
 export {
   CHANGES_WAIT_MS,
   type ChangeLogStatus,
@@ -309,14 +313,14 @@ export {
   type WatchRequest,
   checkedRetention,
   readChanges,
-} from "./change-requests.ts";
-export { checkCollectionName, checkDatabaseName } from "./names.ts";
+} from "./requests/change-requests.ts";
+export { checkCollectionName, checkDatabaseName } from "./api/names.ts";
 export {
   type PrepareOptions,
   type PreparedTransaction,
   checkGlobalId,
   checkPrepareOptions,
-} from "./prepared-transaction.ts";
+} from "./api/prepared-transaction.ts";
 export { type ProtocolErrorCode, protocolError } from "./protocol-error.ts";
 export {
   QUERY_LIMITS,
@@ -327,7 +331,7 @@ export {
   noFilter,
   queryDocument,
   readQueryDocument,
-} from "./query-document.ts";
+} from "./requests/query-document.ts";
 export {
   type CollationOptions,
   type GivenMember,
@@ -337,29 +341,29 @@ export {
   givenMembers,
   plainLimit,
   sortPairs,
-} from "./query-spelling.ts";
+} from "./api/query-spelling.ts";
 export {
   type Consistency,
   type ReadOptions,
   checkReadOptions,
   freshnessOf,
   stalenessOf,
-} from "./read-options.ts";
-export { type TransactionRunner, runTransaction } from "./run-transaction.ts";
+} from "./api/read-options.ts";
+export { type TransactionRunner, runTransaction } from "./api/run-transaction.ts";
 export {
   type Isolation,
   type RetryOptions,
   type Savepoint,
   type Transaction,
   type TransactionOptions,
-} from "./transaction.ts";
+} from "./api/transaction.ts";
 export {
   checkTransactionOptions,
   readTransactionOptions,
   transactionOptionsDocument,
-} from "./transaction-options.ts";
-export { UuidSource } from "./uuid.ts";
-export type { Principal } from "./principal.ts";
+} from "./api/transaction-options.ts";
+export { UuidSource } from "./api/uuid.ts";
+export type { Principal } from "./security/principal.ts";
 export {
   SCRAM_ITERATIONS,
   SCRAM_ITERATIONS_MAX,
@@ -373,7 +377,7 @@ export {
   scramKeys,
   scramNonce,
   scramVerifier,
-} from "./scram.ts";
+} from "./security/scram.ts";
 export {
   type AccountAction,
   type AccountChange,
@@ -381,15 +385,15 @@ export {
   type Grant,
   type RoleDescription,
   type UserDescription,
-} from "./accounts.ts";
-export { type ApiKeyParts, makeApiKey, parseApiKey } from "./api-key.ts";
+} from "./security/accounts.ts";
+export { type ApiKeyParts, makeApiKey, parseApiKey } from "./security/api-key.ts";
 export {
   HELD_ROLES_MAX,
   checkAccountChange,
   normalAccountName,
   splitHeldRole,
-} from "./account-change.ts";
-export { type AccountLists } from "./account-requests.ts";
+} from "./security/account-change.ts";
+export { type AccountLists } from "./requests/account-requests.ts";
 export {
   type ApiKeyChange,
   ExecutorUsers,
@@ -398,6 +402,6 @@ export {
   type UserChange,
   type Users,
   maskClientKey,
-} from "./users.ts";
-export { requestRanges } from "./request-ranges.ts";
-export { type CompactionResult, compactStore } from "./store-requests.ts";
+} from "./api/users.ts";
+export { requestRanges } from "./wire/request-ranges.ts";
+export { type CompactionResult, compactStore } from "./requests/store-requests.ts";

@@ -3,12 +3,12 @@ import { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { readError, writeError } from "../src/error-message.ts";
-import { FrameReader } from "../src/frame-reader.ts";
-import { FrameWriter } from "../src/frame-writer.ts";
-import { helloDocument, readHello } from "../src/handshake.ts";
-import { RequestCode } from "../src/request-kind.ts";
-import { REQUEST_KINDS } from "../src/requests.ts";
+import { readError, writeError } from "../src/wire/error-message.ts";
+import { FrameReader } from "../src/wire/frame-reader.ts";
+import { FrameWriter } from "../src/wire/frame-writer.ts";
+import { helloDocument, readHello } from "../src/wire/handshake.ts";
+import { RequestCode } from "../src/requests/request-kind.ts";
+import { REQUEST_KINDS } from "../src/requests/requests.ts";
 import { fromHex, toHex } from "./hex.ts";
 
 const page = await readFile(join(import.meta.dirname, "../../../docs/formats/wire.md"), "utf8");

@@ -6,8 +6,8 @@ export {
   PATH_NAMES_MAX,
   parsePath,
   valuesAt,
-} from "./document-path.ts";
-export { compileFilter } from "./filter/compile-filter.ts";
+} from "./language/document-path.ts";
+export { compileFilter } from "./language/filter/compile-filter.ts";
 export {
   type ComparisonOperator,
   type ComparisonTest,
@@ -19,37 +19,51 @@ export {
   type RegexTest,
   type TypeName,
   type ValueTest,
-} from "./filter/filter-node.ts";
-export { parseFilter } from "./filter/parse-filter.ts";
+} from "./language/filter/filter-node.ts";
+export { parseFilter } from "./language/filter/parse-filter.ts";
 export {
   REGEX_INSTRUCTIONS_MAX,
   REGEX_PATTERN_MAX,
   REGEX_WORK_MAX,
-} from "./filter/regular-expression.ts";
-export { applyProjection } from "./projection/apply-projection.ts";
+} from "./language/filter/regular-expression.ts";
+export { applyProjection } from "./language/projection/apply-projection.ts";
 export {
   PROJECTION_FIELDS_MAX,
   type Projection,
   type ProjectionTree,
   parseProjection,
-} from "./projection/parse-projection.ts";
-export { checkIndexes } from "./indexes/check-indexes.ts";
+} from "./language/projection/parse-projection.ts";
+export { checkIndexes } from "./engine/check-indexes.ts";
 export { type IndexErrorCode } from "./indexes/index-error.ts";
-export { type QueryErrorCode } from "./query-error.ts";
-export { DocumentSorter, SORT_MAX_BYTES, type SorterOptions } from "./sort/document-sorter.ts";
-export { type SortKey, compareDocuments, compareSortKeys, sortKeyOf } from "./sort/sort-key.ts";
-export { SORT_FIELDS_MAX, type SortField, type SortSpec, parseSort } from "./sort/sort-spec.ts";
-export { type Comparator, TopK } from "./sort/top-k.ts";
-export { DatabaseEngine, type EngineParts } from "./database/database-engine.ts";
+export { type QueryErrorCode } from "./language/query-error.ts";
+export {
+  DocumentSorter,
+  SORT_MAX_BYTES,
+  type SorterOptions,
+} from "./language/sort/document-sorter.ts";
+export {
+  type SortKey,
+  compareDocuments,
+  compareSortKeys,
+  sortKeyOf,
+} from "./language/sort/sort-key.ts";
+export {
+  SORT_FIELDS_MAX,
+  type SortField,
+  type SortSpec,
+  parseSort,
+} from "./language/sort/sort-spec.ts";
+export { type Comparator, TopK } from "./language/sort/top-k.ts";
+export { DatabaseEngine, type EngineParts } from "./engine/database-engine.ts";
 export {
   type OpenOptions,
   type OpenedStore,
   enginePartsOf,
   openDatabase,
   openEngine,
-} from "./database/open-database.ts";
-export { type FollowedKey, KeyFollower } from "./database/key-follower.ts";
-export { LocalDatabase } from "./database/local-database.ts";
-export { KeyValueView } from "./deprecated.ts";
-export { type EnginePipe, type RowSource } from "./database/row-store.ts";
-export { noteStandalone, removeStandaloneNote } from "./database/server-folder.ts";
+} from "./engine/open-database.ts";
+export { type FollowedKey, KeyFollower } from "./engine/key-follower.ts";
+export { LocalDatabase } from "./engine/local-database.ts";
+export { KeyValueView } from "./engine/deprecated.ts";
+export { type EnginePipe, type RowSource } from "./rows/row-store.ts";
+export { noteStandalone, removeStandaloneNote } from "./engine/server-folder.ts";

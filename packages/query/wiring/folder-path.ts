@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { badArgument } from "@kvs/protocol";
 import { storePaths } from "@kvs/txn";
-import { checkFolder } from "../src/database/open-database.ts";
+import { checkFolder } from "../src/engine/open-database.ts";
 
 /** What `open` needs of a `URL`, whose type a program may not have. */
 export interface FileUrl {

@@ -12,5 +12,5 @@ export {
 } from "@kvs/codec";
 export { type KeySource, fileKeyProvider, keyProvider } from "@kvs/node";
 export { open } from "./open.ts";
-export { type OpenOptions, type OpenedStore, openEngine } from "../src/database/open-database.ts";
-export { type QueryErrorCode } from "../src/query-error.ts";
+export { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
+export { type QueryErrorCode } from "../src/language/query-error.ts";

@@ -8,7 +8,7 @@ import {
   chooseCacheBytes,
   openDatabase,
   readOpenOptions,
-} from "../src/database/open-database.ts";
+} from "../src/engine/open-database.ts";
 import { type FileUrl, folderOf } from "./folder-path.ts";
 import { openShared } from "./shared-store.ts";
 

@@ -11,8 +11,8 @@ import { statSync } from "node:fs";
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
 import { DEFAULT_DATABASE, type Database, ExecutorDatabase, badArgument } from "@kvs/protocol";
 import { dataKeysOf, storePaths } from "@kvs/txn";
-import { HandleExecutor } from "../src/database/handle-executor.ts";
-import { type OpenOptions, type OpenedStore, openEngine } from "../src/database/open-database.ts";
+import { HandleExecutor } from "../src/engine/handle-executor.ts";
+import { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
 import { canonicalPath } from "./folder-path.ts";
 
 /** The build of `kvsdb` writes its name and version here. */

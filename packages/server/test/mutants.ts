@@ -75,7 +75,7 @@ export const mutants = [
   {
     id: "server.limit-sorts-unbounded",
     breaks: "a sort ignores the memory of its query",
-    file: "packages/query/src/sort/external-sorter.ts",
+    file: "packages/query/src/language/sort/external-sorter.ts",
     find: "space.queryBytes ?? Infinity",
     replace: "Infinity",
     tests: { "packages/client/test/query-memory.test.ts": "a sort and a distinct stay within" },

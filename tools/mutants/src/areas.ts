@@ -120,9 +120,9 @@ export const AREAS: readonly Area[] = [
   },
   {
     name: "expiry",
-    files: ["packages/query/src/database/expiry.ts"],
-    quickTests: testsIn("query/test/database", ["expiry"]),
-    slowTests: testsIn("query/test/database", ["key-rows", "open-database"]),
+    files: ["packages/query/src/rows/expiry.ts"],
+    quickTests: testsIn("query/test/rows", ["expiry"]),
+    slowTests: testsIn("query/test", ["execution/key-rows", "engine/open-database"]),
     scenario: "storage",
   },
 ];

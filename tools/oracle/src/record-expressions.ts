@@ -1,5 +1,5 @@
 /**
- * Records MongoDB's answers to drawn expressions and stages, for packages/query/test/expression/mongodb-answers.test.ts.
+ * Records MongoDB's answers to drawn expressions and stages, for packages/query/test/language/expression/mongodb-answers.test.ts.
  *
  * The file has one line of canonical Extended JSON for the version and the two documents, then one for each case:
  * `{ e, v }` an expression and its value, absent if it is missing; `{ s, v }` a stage and its result; `code` in place

@@ -36,6 +36,10 @@ export function checkLayers(tree: SourceTree): Finding[] {
       continue;
     }
     for (const file of listSources(tree, project)) {
+      if (heightOf(project, file) === -1) {
+        const message = `lies in no layer: move it into one of ${list(layer!.folders!.flat())}`;
+        findings.push({ file, line: 1, message });
+      }
       const allowance = allowanceOf(project, layer, file);
       for (const each of findImports(tree.read(file))) {
         const message = judgeImport(each, { file, project, projects, allowance });
@@ -85,7 +89,21 @@ function judgeRelative(specifier: string, { file, project }: Place): string | un
   if (target === `${project.folder}/src/index.ts` && !isTestFile(project, file)) {
     return `imports its own index.ts: import the file that owns the name`;
   }
+  const [own, other] = [heightOf(project, file), heightOf(project, target)];
+  if (own !== undefined && other !== undefined && own >= 0 && other > own) {
+    return `imports "${specifier}" from a higher layer: move what it needs down, or this file up`;
+  }
   return undefined;
+}
+
+/** The place of a source in `Layer.folders`, -1 if it is in none of them; `undefined` if no such order applies. */
+function heightOf(project: Project, file: string): number | undefined {
+  const layers = project.kind === "package" ? LAYERS[project.name]?.folders : undefined;
+  const sources = `${project.folder}/src/`;
+  if (!file.startsWith(sources) || file === `${sources}index.ts`) return undefined;
+  return layers?.findIndex((folders) =>
+    folders.some((folder) => file.startsWith(`${sources}${folder}/`)),
+  );
 }
 
 function judgeOwnPackage(specifier: string, place: Place): string | undefined {

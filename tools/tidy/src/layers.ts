@@ -11,6 +11,11 @@ export interface Layer {
   readonly externals: readonly string[];
   /** Parts of its sources with a narrower or wider table of their own. */
   readonly areas?: readonly Area[];
+  /**
+   * The folders of its `src`, from the lowest layer up. A file imports only from its own layer and those below, and
+   * nothing but `index.ts` lies outside them. The folders of one layer may import each other.
+   */
+  readonly folders?: readonly (readonly string[])[];
   /** Whether its own code runs without Node's types: the determinism fence. */
   readonly isPure: boolean;
 }
@@ -60,6 +65,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       "@noble/hashes/sha2.js",
     ],
     areas: [wiring("env", "codec", "txn", "protocol")],
+    folders: [["language"], ["rows"], ["indexes", "plans"], ["execution"], ["engine"]],
   }),
   server: pure(["env", "codec", "txn", "raft", "query", "protocol"], {
     externals: ["zod/mini", "ipaddr.js", "jose"],

@@ -9,6 +9,7 @@ const manifests = {
   "packages/node/package.json": manifestOf("node"),
   "packages/pager/package.json": manifestOf("pager"),
   "packages/protocol/package.json": manifestOf("protocol"),
+  "packages/query/package.json": manifestOf("query"),
   "packages/raft/package.json": manifestOf("raft"),
   "packages/sim/package.json": manifestOf("sim"),
   "packages/wal/package.json": manifestOf("wal"),
@@ -21,6 +22,22 @@ function check(file: string, specifier: string): string[] {
 
 test("an import of a layer below is fine", () => {
   expect(check("packages/wal/src/wal.ts", "@kvs/codec")).toEqual([]);
+});
+
+test("a folder of query imports from its own layer and those below, not from above", () => {
+  expect(check("packages/query/src/plans/a.ts", "../rows/b.ts")).toEqual([]);
+  expect(check("packages/query/src/indexes/text/a.ts", "../../plans/b.ts")).toEqual([]);
+  expect(check("packages/query/src/index.ts", "./engine/b.ts")).toEqual([]);
+  expect(check("packages/query/test/rows/a.test.ts", "../../src/engine/b.ts")).toEqual([]);
+  expect(check("packages/query/src/language/sort/a.ts", "../../rows/b.ts")).toEqual([
+    'packages/query/src/language/sort/a.ts:1 imports "../../rows/b.ts" from a higher layer: move what it needs down, or this file up',
+  ]);
+});
+
+test("a source of query outside its layers is found", () => {
+  expect(check("packages/query/src/search/a.ts", "../engine/b.ts")).toEqual([
+    "packages/query/src/search/a.ts:1 lies in no layer: move it into one of language, rows, indexes, plans, execution, engine",
+  ]);
 });
 
 test("an import of a sibling is found", () => {
@@ -66,9 +83,9 @@ test("a library that is not on the list is found", () => {
 });
 
 test("of some libraries one entry may be imported, and no other", () => {
-  expect(check("packages/protocol/src/message.ts", "msgpackr/pack")).toEqual([]);
-  expect(check("packages/protocol/src/message.ts", "msgpackr")).toHaveLength(1);
-  expect(check("packages/protocol/src/message.ts", "zod")).toHaveLength(1);
+  expect(check("packages/protocol/src/wire/message.ts", "msgpackr/pack")).toEqual([]);
+  expect(check("packages/protocol/src/wire/message.ts", "msgpackr")).toHaveLength(1);
+  expect(check("packages/protocol/src/wire/message.ts", "zod")).toHaveLength(1);
 });
 
 test("the core of raft may import env only", () => {

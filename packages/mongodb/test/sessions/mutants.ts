@@ -8,7 +8,7 @@ export const mutants = [
   {
     id: "gateway-sessions.repeat-write",
     breaks: "a second copy of a write is executed",
-    file: "packages/query/src/database/session-rows.ts",
+    file: "packages/query/src/rows/session-rows.ts",
     find: "if (number >= this.#number) throw superseded(this.#number, number);",
     replace: "if (number > this.#number) throw superseded(this.#number, number);",
     tests: FAILOVERS,
@@ -16,7 +16,7 @@ export const mutants = [
   {
     id: "gateway-sessions.commit-without-row",
     breaks: "a new leader denies a commit of the old one",
-    file: "packages/query/src/database/session-rows.ts",
+    file: "packages/query/src/rows/session-rows.ts",
     find: "await transaction.write([], () => this.mutations({}, State.COMMITTED));",
     replace: "",
     tests: FAILOVERS,

@@ -1,19 +1,32 @@
-import { type DocumentObject, type MemberNames, decodeExact, encodeDocument } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type MemberNames,
+  decodeExact,
+  encodeDocument,
+  toPlain,
+} from "@kvs/codec";
 import { type ErrorDetails, KvsError, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
   type GatewayCollectionOptions,
+  type IndexDescription,
   type IndexState,
   type NumberedWrite,
   QUERY_LIMITS,
 } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
-import { type RowView } from "../database/row-access.ts";
-import { type RowStore } from "../database/row-store.ts";
-import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../database/rows.ts";
-import { ChoiceCache } from "../plan/choice-cache.ts";
-import { CollectionSchema } from "../schema/collection-schema.ts";
-import { type Index, type NamedDefinition, compileIndex, namesOf } from "./index-definition.ts";
+import { type RowView } from "../rows/row-access.ts";
+import { type RowStore } from "../rows/row-store.ts";
+import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
+import { ChoiceCache } from "../plans/choice-cache.ts";
+import { CollectionSchema } from "./collection-schema.ts";
+import {
+  ID_INDEX,
+  type Index,
+  type NamedDefinition,
+  compileIndex,
+  namesOf,
+} from "./index-definition.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -384,4 +397,46 @@ function stillPrepared(key: string): KvsError {
     `a prepared transaction holds ${key}, and the name, indexes and schema of a collection cannot change meanwhile; ` +
     "decide it, and try again";
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true });
+}
+
+/** The indexes of a collection as users see them. */
+export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
+  const all = [{ definition: withOwnCollation(entry, ID_INDEX), state: "ready" }, ...living(entry)];
+  return all.map(({ definition, state }) => {
+    const plain = toPlain(definition as unknown as DocumentObject) as unknown as NamedDefinition;
+    return {
+      ...plain,
+      key: Object.fromEntries(definition.key),
+      state: state as IndexDescription["state"],
+    };
+  });
+}
+
+/** A definition with the collation of its collection, if it inherits that. */
+export function withOwnCollation(
+  { options }: CatalogEntry,
+  definition: NamedDefinition,
+): NamedDefinition {
+  const collation = options?.collation;
+  return collation === undefined || definition.weights !== undefined
+    ? definition
+    : { ...definition, collation };
+}
+
+/** Without the index that keeps the ids of a collection with a collation apart. */
+export function living({ indexes }: CatalogEntry): StoredIndex[] {
+  return indexes.filter(
+    ({ state, definition }) => state !== "dropping" && definition.name !== ID_INDEX.name,
+  );
+}
+
+/** The catalogs of the collections that a transaction has created and not committed yet, by name or space. */
+export interface NewCatalogs {
+  catalogOf(collection: string | number | undefined): Catalog | undefined;
+  collationOf(collection: string | number | undefined): object | undefined;
+}
+
+/** The rows of a transaction carry its new catalogs without knowing their type. */
+export function newCatalogsOf(rows: Pick<RowView, "created">): NewCatalogs | undefined {
+  return rows.created as NewCatalogs | undefined;
 }

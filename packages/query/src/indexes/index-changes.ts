@@ -1,19 +1,16 @@
 import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES, compareBytes } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { type FurtherRows, type Mutation } from "@kvs/txn";
-import { describeIdOf, keyDetails } from "../database/document-id.ts";
-import { type RowAccess } from "../database/row-access.ts";
-import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../database/rows.ts";
-import type { PartSize } from "../database/write-parts.ts";
-import { showValue } from "../show-value.ts";
+import { describeIdOf, keyDetails } from "../rows/document-id.ts";
+import { type RowAccess } from "../rows/row-access.ts";
+import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
+import type { DocumentChange, PartSize } from "../rows/write-parts.ts";
+import { showValue } from "../language/show-value.ts";
 import { type Index, namesOf } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type Markers, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, arrayMarker, cutMarker, idKeyOfEntry } from "./index-rows.ts";
 import { haveSameMembers, indexedMembers, withIndexedMembers } from "./indexed-members.ts";
-
-/** The mutation of a document's row, with what the row held before; `undefined`: nothing. */
-export type DocumentChange = Mutation & { readonly before: Uint8Array | undefined };
 
 /** Entries between two looks at the clock. */
 const SLICE_ENTRIES = 256;

@@ -6,15 +6,15 @@ import {
   utf8Length,
 } from "@kvs/codec";
 import { type IndexDefinition, type IndexOrder, type IndexState } from "@kvs/protocol";
-import { type Collation, parseCollation } from "../collation/collation.ts";
-import { type DocumentPath, type DocumentQuestion, parsePath } from "../document-path.ts";
-import { compileFilter } from "../filter/compile-filter.ts";
-import { type FilterNode } from "../filter/filter-node.ts";
-import { parseFilter } from "../filter/parse-filter.ts";
-import { showValue } from "../show-value.ts";
+import { type Collation, parseCollation } from "../language/collation/collation.ts";
+import { type DocumentPath, type DocumentQuestion, parsePath } from "../language/document-path.ts";
+import { compileFilter } from "../language/filter/compile-filter.ts";
+import { type FilterNode } from "../language/filter/filter-node.ts";
+import { parseFilter } from "../language/filter/parse-filter.ts";
+import { showValue } from "../language/show-value.ts";
 import { indexError } from "./index-error.ts";
-import { TEXT_OPTIONS, WILDCARD, checkTextDefinition } from "../text/text-definition.ts";
-import { TextFields } from "../text/text-fields.ts";
+import { TEXT_OPTIONS, WILDCARD, checkTextDefinition } from "./text/text-definition.ts";
+import { TextFields } from "./text/text-fields.ts";
 
 /** An index of a collection, checked and compiled. */
 export interface Index {

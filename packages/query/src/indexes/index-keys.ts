@@ -8,8 +8,8 @@ import {
   isReadableKey,
   memberOf,
 } from "@kvs/codec";
-import { type DocumentPath, compilePath, indexOfName } from "../document-path.ts";
-import { showValue } from "../show-value.ts";
+import { type DocumentPath, compilePath, indexOfName } from "../language/document-path.ts";
+import { showValue } from "../language/show-value.ts";
 import { type Index, TERM_FIELD } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
 import {
@@ -21,10 +21,10 @@ import {
   endFields,
   writeFieldKey,
 } from "./index-rows.ts";
-import { SPACE_BYTES } from "../database/rows.ts";
-import { INSENSITIVE, isStopWord, termOf, wordsOf } from "../text/words.ts";
-import { addScores } from "../text/text-matcher.ts";
-import { type WeightedText } from "../text/text-fields.ts";
+import { SPACE_BYTES } from "../rows/rows.ts";
+import { INSENSITIVE, isStopWord, termOf, wordsOf } from "../language/text/words.ts";
+import { addScores } from "./text/text-matcher.ts";
+import { type WeightedText } from "./text/text-fields.ts";
 
 /**
  * Finds the entries that an index has for a document. Where paths meet arrays, the rules are MongoDB's:

@@ -7,8 +7,8 @@ import {
   readVarint,
   writeValueKey,
 } from "@kvs/codec";
-import { collate } from "../collation/collation.ts";
-import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../database/rows.ts";
+import { collate } from "../language/collation/collation.ts";
+import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../rows/rows.ts";
 import { type Index } from "./index-definition.ts";
 
 /**

@@ -10,9 +10,9 @@ import {
   decodeExactMembersInTurns,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { idOf } from "../database/document-id.ts";
-import { type DecodingMemory } from "../decoding-memory.ts";
-import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
+import { idOf } from "../rows/document-id.ts";
+import { type DecodingMemory } from "../language/decoding-memory.ts";
+import { type StoredDocument, exactInTurns, headOf } from "../language/sort/sorted-runs.ts";
 
 /** The exact members of a document that indexes read, decoded at once. */
 export function indexedMembers(document: StoredDocument, names: MemberNames | "all"): AnyDocument {

@@ -11,13 +11,13 @@ import {
   rowKey,
   rowRange,
   storedDocument,
-} from "../../src/database/rows.ts";
+} from "../../src/rows/rows.ts";
 import { type DatabaseEngine, openEngine } from "../../src/index.ts";
 import { Catalog } from "../../src/indexes/catalog.ts";
 import { IndexKeys } from "../../src/indexes/index-keys.ts";
 import { FIRST_ENTRY, arrayMarker, cutMarker } from "../../src/indexes/index-rows.ts";
-import { headOf } from "../../src/sort/sorted-runs.ts";
-import { collect } from "../database/fixture.ts";
+import { headOf } from "../../src/language/sort/sorted-runs.ts";
+import { collect } from "../fixture.ts";
 
 export type Things = Collection<Record<string, unknown>, unknown>;
 

@@ -1,7 +1,7 @@
 import { ByteSlabs, encodeDocument, encodeKey } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { type RowAccess } from "../../src/database/row-access.ts";
-import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/database/rows.ts";
+import { type RowAccess } from "../../src/rows/row-access.ts";
+import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";
 import { IndexChanges } from "../../src/indexes/index-changes.ts";
 import { compileIndex, namesOf } from "../../src/indexes/index-definition.ts";
 import { arrayMarker } from "../../src/indexes/index-rows.ts";

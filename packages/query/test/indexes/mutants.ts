@@ -1,4 +1,4 @@
-const UPKEEP = "packages/query/test/indexes/collection-upkeep.test.ts";
+const UPKEEP = "packages/query/test/engine/collection-upkeep.test.ts";
 const WHILE_WRITING = { [UPKEEP]: "indexes that are built while all kinds of writes go on" };
 
 /** Deliberate bugs of indexes, catalogs and stored answers, and the tests and seeds that notice them. */
@@ -41,7 +41,7 @@ export const mutants = [
   {
     id: "indexes.build-without-locks",
     breaks: "a build writes the entries of documents that others change meanwhile",
-    file: "packages/query/src/indexes/collection-upkeep.ts",
+    file: "packages/query/src/engine/collection-upkeep.ts",
     find: "await rows.write(keys, async (): Promise<Evaluated> => {\n      const basis",
     replace: "await rows.write([], async (): Promise<Evaluated> => {\n      const basis",
     tests: { [UPKEEP]: "a build waits for a transaction that has changed a document of its slice" },
@@ -50,7 +50,7 @@ export const mutants = [
   {
     id: "indexes.build-from-old-slice",
     breaks: "a build writes the entries of documents that have changed since it read them",
-    file: "packages/query/src/indexes/collection-upkeep.ts",
+    file: "packages/query/src/engine/collection-upkeep.ts",
     find: " && isUnwritten(read)",
     replace: "",
     tests: { [UPKEEP]: "a build has no old entry of a document that is" },
@@ -58,7 +58,7 @@ export const mutants = [
   {
     id: "indexes.build-in-doubt",
     breaks: "a build begins before the documents that precede it can be seen",
-    file: "packages/query/src/indexes/collection-upkeep.ts",
+    file: "packages/query/src/engine/collection-upkeep.ts",
     find: "if (version > this.#rows.publishedTs) {",
     replace: "if (false) {",
     tests: { [UPKEEP]: "a build has the documents that a full disk left in doubt" },
@@ -66,7 +66,7 @@ export const mutants = [
   {
     id: "indexes.expire-moved",
     breaks: "a document expires whose date was moved while expiry waited for it",
-    file: "packages/query/src/indexes/collection-upkeep.ts",
+    file: "packages/query/src/engine/collection-upkeep.ts",
     find: "entry?.version === entries[at]!.version",
     replace: "true",
     tests: { [UPKEEP]: "a document stays whose date is moved while expiry waits for it" },
@@ -92,11 +92,11 @@ export const mutants = [
   {
     id: "indexes.forget-answer",
     breaks: "a repeated write is told that it changed one document, whatever it did",
-    file: "packages/query/src/database/modify-documents.ts",
+    file: "packages/query/src/execution/modify-documents.ts",
     find: "return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer));",
     replace: "return [];",
     tests: {
-      "packages/query/test/database/modify-documents.test.ts":
+      "packages/query/test/execution/modify-documents.test.ts":
         "an answer is removed once the client has it",
     },
     seeds: { cluster: 12 },
@@ -104,17 +104,17 @@ export const mutants = [
   {
     id: "indexes.write-under-old-name",
     breaks: "a write under way lands in a collection that has been renamed",
-    file: "packages/query/src/database/space-list.ts",
+    file: "packages/query/src/indexes/space-list.ts",
     find: "if (!this.isNamed(space, name)) throw collectionMoved(name);",
     replace: "",
     tests: {
-      "packages/query/test/database/collection-service.test.ts": "writes under way land under",
+      "packages/query/test/engine/collection-service.test.ts": "writes under way land under",
     },
   },
   {
     id: "indexes.follower-keeps-name",
     breaks: "a follower reads the old collection of a name after a rename",
-    file: "packages/query/src/database/space-list.ts",
+    file: "packages/query/src/indexes/space-list.ts",
     find: "readAt === this.#rows.publishedTs",
     replace: "readAt >= 0",
     tests: { "packages/client/test/read-consistency.test.ts": "every node follows a name" },

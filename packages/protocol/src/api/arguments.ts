@@ -1,0 +1,78 @@
+import { type KvsError, describeValue } from "@kvs/env";
+import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
+import { protocolError } from "../protocol-error.ts";
+import type { Savepoint } from "./transaction.ts";
+
+/**
+ * Argument checks shared by all kinds of database, so that a mistake gets the same message embedded, on a server and in
+ * a transaction.
+ */
+
+/**
+ * The end of a message about a bad argument: the given value, and advice.
+ *
+ * @param advice Used unless the value is a promise or a function, which have their own advice.
+ */
+export function describeGiven(value: unknown, advice?: string): string {
+  const what = describeValue(value);
+  const own =
+    what === "a promise"
+      ? "await it first"
+      : what === "a function"
+        ? "the call returns a promise and takes no callback; await it"
+        : advice;
+  return own === undefined ? what : `${what}; ${own}`;
+}
+
+/**
+ * Checks an optional integer.
+ *
+ * @param max Default: the largest safe integer.
+ * @throws {KvsError} `BAD_OPTION` unless it is `undefined` or an integer in [min, max].
+ */
+export function checkInteger(
+  name: string,
+  value: number | undefined,
+  min: number,
+  max: number = Number.MAX_SAFE_INTEGER,
+): void {
+  if (value === undefined) return;
+  if (Number.isSafeInteger(value) && value >= min && value <= max) return;
+  const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
+  throw badArgument(name, `${name} is an integer ${range}, not ${describeGiven(value)}`);
+}
+
+/**
+ * Rejects a callback passed to a method without options. It would never be called.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function refuseCallback(call: string, callback: unknown): void {
+  if (typeof callback !== "function") return;
+  throw badArgument("callback", `${call} returns a promise and takes no callback; await it`);
+}
+
+/** @throws {KvsError} `BAD_OPTION` unless it is a function, or left out. */
+export function checkListener(name: string, listener: unknown): void {
+  if (listener === undefined || typeof listener === "function") return;
+  throw badArgument(name, `${name} is a function, not ${describeGiven(listener)}`);
+}
+
+/** @throws {KvsError} `BAD_OPTION` unless the value has the shape of a savepoint. */
+export function checkSavepoint(savepoint: unknown): void {
+  const { transaction, mark } = (savepoint ?? {}) as Partial<Savepoint>;
+  if (typeof transaction === "string" && Number.isSafeInteger(mark)) return;
+  const message = `rollbackTo takes what savepoint returned, not ${describeGiven(savepoint)}`;
+  throw badArgument("savepoint", message);
+}
+
+/** The error of a request with too many operations or documents. */
+export function batchTooLarge(count: number): KvsError {
+  const message = `${count} at once, of at most ${BATCH_OPERATIONS_MAX}; split them`;
+  return protocolError("BATCH_TOO_LARGE", message, { details: { count } });
+}
+
+/** `BAD_OPTION`, for the argument or option of this name. */
+export function badArgument(name: string, message: string): KvsError {
+  return protocolError("BAD_OPTION", message, { details: { option: name } });
+}

@@ -1,0 +1,68 @@
+/**
+ * Puts the application's functions into the stack of a failed call.
+ *
+ * A failure is usually found in a later turn, by code that serves many callers, so its stack has only frames of KVS.
+ * Recording a stack at each call would cost more than a get. But V8 can follow a promise to the async functions that await
+ * it (https://v8.dev/docs/stack-trace-api, "Async stack traces"). So the stack is taken again on the failure's way back,
+ * at a place from which only such promises lead to the caller.
+ */
+import { KvsError } from "@kvs/env";
+import type { Executor, RequestContext } from "../executors/executor.ts";
+import type { AnswerTo, DataRequest } from "../requests/requests.ts";
+
+/** Marks an error whose stack belongs to one caller. */
+const HAS_CALLER = Symbol("hasCaller");
+
+/**
+ * The error with the stack of this place. Throw it from a `catch` of an async function that the application awaits. The
+ * stack of any other error than a `KvsError` shows where a bug is, and stays.
+ *
+ * @param above The stack begins with the caller of this function.
+ */
+export function withCallerStack(error: unknown, above: unknown = withCallerStack): unknown {
+  if (!(error instanceof KvsError)) return error;
+  // One error can fail many calls, as when a connection breaks. All but the first get a copy.
+  const own = HAS_CALLER in error ? copyOf(error) : error;
+  Reflect.defineProperty(own, HAS_CALLER, { value: true });
+  const v8 = Error as { captureStackTrace?(target: object, above: unknown): void };
+  if (Object.isExtensible(own)) v8.captureStackTrace?.(own, above);
+  return own;
+}
+
+function copyOf(error: KvsError): KvsError {
+  const { stack: _stack, ...members } = Object.getOwnPropertyDescriptors(error);
+  const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object);
+  return Object.defineProperties(copy as KvsError, members);
+}
+
+/**
+ * An executor whose failures have the stack of the caller. An answer that has to wait costs one more promise; the calls of
+ * keys save even that with a `catch` of their own.
+ */
+export class CallerStackExecutor implements Executor {
+  readonly #inner: Executor;
+
+  constructor(inner: Executor) {
+    this.#inner = inner;
+  }
+
+  execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    try {
+      const answer = this.#inner.execute(request, context);
+      return answer instanceof Promise ? answer.catch(rejectWithCallerStack) : answer;
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+  }
+}
+
+/** A handler for `catch` of a promise that the application awaits. */
+export async function rejectWithCallerStack(error: unknown): Promise<never> {
+  // A returned promise is linked to the promise of its function by a later microtask. The second wait ends after that link.
+  await Promise.resolve();
+  await Promise.resolve();
+  throw withCallerStack(error, rejectWithCallerStack);
+}

@@ -1,0 +1,253 @@
+import {
+  type DocumentObject,
+  type DocumentValue,
+  type Key,
+  decodeDocument,
+  decodeKey,
+  encodeDocument,
+  encodeValueKey,
+  toExact,
+} from "@kvs/codec";
+import { type CancelSignal, CancelSource, isKvsError, throwIfCanceled } from "@kvs/env";
+import { badArgument, describeGiven } from "./arguments.ts";
+import { withCallerStack } from "./caller-stack.ts";
+import {
+  CHANGES_WAIT_MS,
+  type RawChange,
+  type RawChanges,
+  type WatchQuery,
+  readChanges,
+} from "../requests/change-requests.ts";
+import type { Stored } from "./collection.ts";
+import { Encoded, objectOf } from "../requests/encoded.ts";
+import type { Executor } from "../executors/executor.ts";
+import { KnownOptions } from "./known-options.ts";
+import { CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { QUERY_LIMITS, checkMember } from "../requests/query-document.ts";
+import { checkFlag } from "./write-options.ts";
+
+/**
+ * Commits as they happen: whole, in their order, each once. The loop ends with `break`, with `close`, or when its
+ * database is closed.
+ *
+ * @throws {KvsError} `HISTORY_LOST`, whose `details.oldestToken` is the oldest that works; `CHANGES_OFF`,
+ *   `CLUSTER_VERSION`; `QUERY_…` for the filter. After an error of the connection, loop over it again.
+ */
+export interface ChangeFeed<C> extends AsyncIterable<Commit<C>>, AsyncDisposable {
+  /**
+   * The token from which a feed would go on after the commits that were delivered. It also advances past commits that
+   * do not concern this feed. A feed without `from` begins with its first step or with this call.
+   */
+  token(): Promise<string>;
+  close(): Promise<void>;
+}
+
+export interface Commit<C> {
+  /** Give it as `from` to go on after this commit, on any node. Later tokens are greater texts. */
+  readonly token: string;
+  readonly version: number;
+  /** One for each key or document that the commit has changed. */
+  readonly changes: readonly C[];
+}
+
+export type DocumentCommit<T, Id = string> = Commit<DocumentChange<T, Id>>;
+
+export type DocumentChange<T, Id = string> = { readonly collection: string } & (
+  | { readonly type: "insert"; readonly id: Id; readonly value: Stored<T, Id> }
+  | {
+      readonly type: "update" | "replace";
+      readonly id: Id;
+      readonly value: Stored<T, Id>;
+      readonly previous: Stored<T, Id>;
+    }
+  | { readonly type: "delete"; readonly id: Id; readonly previous: Stored<T, Id> }
+  | { readonly type: "drop" }
+  /** It takes the place of a collection that had the name `to`. */
+  | { readonly type: "rename"; readonly to: string }
+);
+
+export type DatabaseChange =
+  | DocumentChange<Record<string, unknown>, unknown>
+  | {
+      readonly type: "put";
+      readonly key: Key;
+      readonly value: unknown;
+      readonly previous?: unknown;
+    }
+  | { readonly type: "delete"; readonly key: Key; readonly previous: unknown }
+  /** It follows the drops of the collections. */
+  | { readonly type: "dropDatabase" };
+
+export interface WatchOptions {
+  /** A token. Default: the moment at which the feed begins. */
+  readonly from?: string | undefined;
+  /** The first commit inserts all documents that match. Only for a collection, and without `from`. Default: false. */
+  readonly snapshot?: boolean | undefined;
+  /** The loop throws its reason. */
+  readonly signal?: CancelSignal | undefined;
+}
+
+const WATCH_OPTIONS: KnownOptions<WatchOptions> = new KnownOptions("watch", {
+  from: true,
+  snapshot: true,
+  signal: true,
+});
+
+interface OpenCommit extends Commit<object> {
+  readonly changes: object[];
+}
+
+/** The collection of a feed. */
+interface Watched {
+  readonly name: string;
+  readonly filter: object | undefined;
+  /** The documents that match now. */
+  readonly find: () => AsyncIterable<{ readonly _id: unknown }>;
+}
+
+/** Implements `ChangeFeed` over an executor. */
+export class ExecutorFeed<C> implements ChangeFeed<C> {
+  readonly #executor: Executor;
+  readonly #watched: Watched | undefined;
+  readonly #query: Encoded | undefined;
+  readonly #signal: CancelSignal | undefined;
+  readonly #closing = new CancelSource();
+  #needsSnapshot: boolean;
+  #token: string | undefined;
+
+  /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
+  constructor(executor: Executor, options: WatchOptions | undefined, watched?: Watched) {
+    const { from, snapshot = false, signal } = WATCH_OPTIONS.read(options);
+    checkFlag("snapshot", snapshot);
+    if (from !== undefined && typeof from !== "string")
+      throw badArgument("from", `from is the token of a commit, not ${describeGiven(from)}`);
+    if (snapshot && (from !== undefined || watched === undefined))
+      throw badArgument("snapshot", "snapshot is for a collection, and goes without from");
+    const filter = watched?.filter;
+    if (filter !== undefined) checkMember("filter", filter);
+    this.#query = filter === undefined ? filter : encodeWatch({ pipeline: [{ $match: filter }] });
+    this.#executor = executor;
+    this.#watched = watched;
+    this.#signal = signal;
+    this.#needsSnapshot = snapshot;
+    this.#token = from;
+  }
+
+  async token(): Promise<string> {
+    if (this.#token !== undefined) return this.#token;
+    const { token } = await this.#ask(undefined, 0);
+    return (this.#token ??= token);
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Commit<C>, void, undefined> {
+    try {
+      for await (const commit of this.#commits()) {
+        if (this.#isOver()) return;
+        this.#needsSnapshot = false;
+        this.#token = commit.token;
+        yield commit as Commit<C>;
+      }
+    } catch (error) {
+      if (this.#token === undefined || !isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED"))
+        throw withCallerStack(error);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#closing.cancel();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Puts together the commits that come in several answers. */
+  async *#commits(): AsyncGenerator<Commit<object>, void, undefined> {
+    if (this.#needsSnapshot) yield await this.#snapshot(this.#watched!);
+    const open: OpenCommit[] = [];
+    for (let from = await this.token(); !this.#isOver();) {
+      const answer = await this.#askUnlessOver(from);
+      if (answer === undefined) continue;
+      for (const raw of answer.changes) {
+        const { token, version } = raw;
+        if (open.at(-1)?.token !== token) open.push({ token, version, changes: [] });
+        open.at(-1)!.changes.push(changeOf(raw));
+      }
+      from = answer.token;
+      const goesOn = answer.isPartial && open.at(-1)?.version === answer.version;
+      yield* open.splice(0, goesOn ? open.length - 1 : open.length);
+      if (!answer.isPartial) this.#token = from;
+    }
+  }
+
+  /** A find sees some moment between two tokens. With the changes between them, its result is that of the second. */
+  async #snapshot(watched: Watched): Promise<Commit<object>> {
+    const values = new Map<string, { readonly _id: unknown }>();
+    let answer = await this.#ask(undefined, 0);
+    for await (const value of watched.find()) values.set(nameOf(value._id), value);
+    const end = (await this.#ask(undefined, 0)).token;
+    while (answer.token < end || answer.isPartial) {
+      answer = await this.#ask(answer.token, 0);
+      for (const change of answer.changes.map(changeOf) as DocumentChange<object, unknown>[]) {
+        if (!("id" in change)) return this.#snapshot(watched); // it was dropped or renamed
+        if (change.type === "delete") values.delete(nameOf(change.id));
+        else values.set(nameOf(change.id), change.value);
+      }
+    }
+    const inserted = { type: "insert", collection: watched.name };
+    const changes = Array.from(values.values(), (value) => ({ ...inserted, id: value._id, value }));
+    return { token: answer.token, version: answer.version, changes };
+  }
+
+  #isOver(): boolean {
+    throwIfCanceled(this.#signal);
+    return this.#closing.signal.aborted;
+  }
+
+  /** A server is not told: its answer comes within `CHANGES_WAIT_MS`, and is dropped. */
+  async #askUnlessOver(from: string): Promise<RawChanges | undefined> {
+    const { promise: over, resolve } = Promise.withResolvers<undefined>();
+    const asking = new CancelSource();
+    const end = (): void => {
+      resolve(undefined);
+      asking.cancel();
+    };
+    const signals = [this.#closing.signal, this.#signal];
+    for (const signal of signals) signal?.addEventListener("abort", end);
+    try {
+      return await Promise.race([over, this.#ask(from, CHANGES_WAIT_MS, asking.signal)]);
+    } finally {
+      for (const signal of signals) signal?.removeEventListener("abort", end);
+    }
+  }
+
+  #ask(from: string | undefined, waitMs: number, signal?: CancelSignal): Promise<RawChanges> {
+    const collection = this.#watched?.name;
+    const fields = { from, waitMs, itemsMax: CURSOR_BATCH_DEFAULT, selection: this.#query };
+    const withKeys = collection === undefined;
+    const request = { type: "watch", collection, withKeys, ...fields } as const;
+    return readChanges(this.#executor, request, signal);
+  }
+}
+
+/** @throws {KvsError} `CODEC_…`. */
+export function encodeWatch(query: WatchQuery): Encoded {
+  return new Encoded(encodeDocument(query as never, QUERY_LIMITS));
+}
+
+function changeOf({ type, collection, to, key, value, previous }: RawChange): object {
+  const decode = (data: Uint8Array): DocumentValue =>
+    key === undefined ? objectOf({ data }) : decodeDocument(data);
+  const values = {
+    ...(value && { value: decode(value) }),
+    ...(previous && { previous: decode(previous) }),
+  };
+  if (key !== undefined) return { type, key: decodeKey(key), ...values };
+  const document = (values.value ?? values.previous) as DocumentObject | undefined;
+  if (document !== undefined) return { type, collection, id: document["_id"], ...values };
+  return { type, ...(collection && { collection }), ...(to && { to }) };
+}
+
+function nameOf(id: unknown): string {
+  return encodeValueKey(toExact(id)).join();
+}

@@ -1,0 +1,266 @@
+import { type DocumentObject, SeriesDecoder } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import { refuseCallback } from "./arguments.ts";
+import { withCallerStack } from "./caller-stack.ts";
+import { FOUND_LIMITS, type FoundDocument } from "../requests/encoded.ts";
+import {
+  type Batches,
+  type Executor,
+  OpenBatches,
+  type RequestContext,
+} from "../executors/executor.ts";
+import type { Explanation } from "./explanation.ts";
+import { FIND_QUERY } from "./known-options.ts";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
+import { protocolError } from "../protocol-error.ts";
+import { noFilter } from "../requests/query-document.ts";
+import type { CollationOptions, ProjectionSpec, Sort, SortDirection } from "./query-spelling.ts";
+import type { Projected } from "./typed-collection.ts";
+
+/** A query in MongoDB's syntax. */
+export interface FindQuery {
+  /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
+  readonly filter?: object;
+  readonly sort?: Sort;
+  readonly skip?: number;
+  /** 0 is no limit, and -5 is 5. */
+  readonly limit?: number;
+  readonly projection?: ProjectionSpec;
+  /** How filter and sort compare texts. Default: by their bytes. */
+  readonly collation?: CollationOptions;
+  /** Variables for `$expr`, projections and pipelines of updates. Their values are expressions that read no field. */
+  readonly let?: object;
+  /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
+  readonly hint?: Hint;
+  /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */
+  readonly maxTimeMS?: number;
+  /** Names the query in the log of slow queries. */
+  readonly comment?: unknown;
+}
+
+export type Hint =
+  | string
+  | Readonly<Record<string, 1 | -1 | "hashed">>
+  | readonly (readonly [string, 1 | -1 | "hashed"])[];
+
+/**
+ * The documents that a query finds, as of the moment of the first step. Use it once: as an async
+ * iterable, or through one of the methods; a second use is `BAD_OPTION`.
+ *
+ * On a server, a cursor fails with `CURSOR_EXPIRED` after 30 idle minutes, and with `CONNECTION_LOST` if its connection
+ * breaks. Leaving the loop releases its resources.
+ */
+export interface Cursor<T> extends AsyncIterable<T> {
+  toArray(): Promise<T[]>;
+  first(): Promise<T | undefined>;
+  /** The number of results, after skip and limit. */
+  count(): Promise<number>;
+  /**
+   * Runs the query, drops its results, and tells how they were found.
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  explain(): Promise<Explanation>;
+  /**
+   * Sets `FindQuery.filter`. Like the methods that follow, it replaces what the query had, and comes before the cursor is used.
+   *
+   * @example
+   * ```ts
+   * await people.find().filter({ born: { $gte: 1900 } }).sort({ born: -1 }).limit(10).toArray();
+   * ```
+   */
+  filter(filter: object): this;
+  /** Sets `FindQuery.sort`. */
+  sort(sort: Sort): this;
+  sort(field: string, direction: SortDirection): this;
+  /** Sets `FindQuery.skip`. */
+  skip(count: number): this;
+  /** Sets `FindQuery.limit`. */
+  limit(count: number): this;
+  /** Sets `FindQuery.projection`. The type of the results has what the projection leaves, or is the type argument. */
+  project<Found, const Given extends ProjectionSpec>(
+    this: AsyncIterable<Found>,
+    projection: Given,
+  ): Cursor<Projected<Found, Given>>;
+  project<Result extends object>(projection: ProjectionSpec): Cursor<Result>;
+  /** Sets `FindQuery.collation`. */
+  collation(collation: CollationOptions): this;
+  /** Sets `FindQuery.hint`. */
+  hint(hint: Hint): this;
+  /** Sets `FindQuery.maxTimeMS`. */
+  maxTimeMS(maxTimeMS: number): this;
+  /** Sets `FindQuery.comment`. */
+  comment(comment: unknown): this;
+}
+
+/** How often a read restarts on another node while its caller has seen no results. */
+const RESTARTS_MAX = 5;
+/** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
+const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTING_DOWN"]);
+
+/** Implements `Cursor` over an executor. */
+export class ExecutorCursor<T> implements Cursor<T> {
+  readonly #executor: Executor;
+  readonly #collection: string;
+  readonly #context: RequestContext;
+  #query: FindQuery;
+  #isUsed = false;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "cursor");
+  }
+
+  constructor(executor: Executor, collection: string, query: FindQuery, context: RequestContext) {
+    this.#executor = executor;
+    this.#collection = collection;
+    this.#query = query;
+    this.#context = context;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
+    this.#use();
+    for await (const documents of stepsOf(this.#find(this.#query))) {
+      yield* documents as readonly T[];
+    }
+  }
+
+  async toArray(callback?: unknown): Promise<T[]> {
+    refuseCallback("toArray", callback);
+    this.#use();
+    return (await readAll(() => this.#find(this.#query))) as T[];
+  }
+
+  async first(callback?: unknown): Promise<T | undefined> {
+    refuseCallback("first", callback);
+    this.#use();
+    const { limit = 1 } = FIND_QUERY.read(this.#query);
+    // The database refuses an invalid limit, so it is passed on unchanged.
+    const isEnough = Number.isSafeInteger(limit);
+    const query = isEnough ? { ...this.#query, limit: 1 } : this.#query;
+    for await (const [document] of stepsOf(this.#find(query))) return document as T;
+    return undefined;
+  }
+
+  async count(callback?: unknown): Promise<number> {
+    refuseCallback("count", callback);
+    this.#use();
+    const request = { type: "count", collection: this.#collection, query: this.#query } as const;
+    return this.#executor.execute(request, this.#context);
+  }
+
+  async explain(): Promise<Explanation> {
+    this.#use();
+    const request = { type: "explain", collection: this.#collection, query: this.#query } as const;
+    return this.#executor.execute(request, this.#context);
+  }
+
+  filter(filter: object): this {
+    // A forgotten variable must not stand for all documents.
+    if (filter === undefined) throw noFilter("filter", filter);
+    return this.#set({ filter });
+  }
+
+  sort(sort: Sort, direction?: SortDirection): this {
+    return this.#set({ sort: direction === undefined ? sort : [[sort as string, direction]] });
+  }
+
+  skip(skip: number): this {
+    return this.#set({ skip });
+  }
+
+  limit(limit: number): this {
+    return this.#set({ limit });
+  }
+
+  project<Result>(projection: ProjectionSpec): Cursor<Result> {
+    return this.#set({ projection }) as unknown as Cursor<Result>;
+  }
+
+  collation(collation: CollationOptions): this {
+    return this.#set({ collation });
+  }
+
+  hint(hint: Hint): this {
+    return this.#set({ hint });
+  }
+
+  maxTimeMS(maxTimeMS: number): this {
+    return this.#set({ maxTimeMS });
+  }
+
+  comment(comment: unknown): this {
+    return this.#set({ comment });
+  }
+
+  #set(options: FindQuery): this {
+    this.#requireUnused();
+    this.#query = { ...FIND_QUERY.read(this.#query), ...options };
+    return this;
+  }
+
+  /** @throws {KvsError} `BAD_OPTION` the second time. */
+  #use(): void {
+    this.#requireUnused();
+    this.#isUsed = true;
+  }
+
+  #requireUnused(): void {
+    if (this.#isUsed) throw protocolError("BAD_OPTION", "a cursor is used once; call find again");
+  }
+
+  /** Returns at once: after an `await`, later calls would be sent before the first step. */
+  #find(query: FindQuery): Batches<FoundDocument> {
+    const request = { type: "find", collection: this.#collection, query } as const;
+    return new OpenBatches(this.#executor.execute(request, this.#context));
+  }
+}
+
+/** Items of a later step, where all are read: short documents take a fifth less time than in steps of 500. */
+const READ_ALL_ITEMS = 2000;
+
+/** All documents of a long answer. Restarts if the node goes away, since the caller has seen no results yet. */
+export async function readAll(open: () => Batches<FoundDocument>): Promise<DocumentObject[]> {
+  for (let restarts = 0; ; restarts++) {
+    const all: DocumentObject[] = [];
+    const found = open();
+    const decoder = new SeriesDecoder(FOUND_LIMITS);
+    try {
+      for (let itemsMax = CURSOR_BATCH_DEFAULT; ; itemsMax = READ_ALL_ITEMS) {
+        const { items, isEnd } = await found.next(itemsMax, CURSOR_BATCH_BYTES);
+        if (!isEnd) await found.readAhead?.(READ_ALL_ITEMS);
+        for (const item of items) all.push(decoded(item, decoder));
+        if (isEnd) return all;
+      }
+    } catch (error) {
+      const isGone = isKvsError(error) && IS_CURSOR_GONE.has(error.code);
+      if (!isGone || found.isRepeatable !== true || restarts === RESTARTS_MAX)
+        throw withCallerStack(error);
+    } finally {
+      await found.close();
+    }
+  }
+}
+
+/** The results of a query, in batches of at least one document. */
+export async function* stepsOf(
+  found: Batches<FoundDocument>,
+): AsyncGenerator<readonly DocumentObject[], void, undefined> {
+  const decoder = new SeriesDecoder(FOUND_LIMITS);
+  try {
+    for (let isEnd = false; !isEnd;) {
+      const batch = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      if (batch.items.length > 0) yield batch.items.map((item) => decoded(item, decoder));
+      isEnd = batch.isEnd;
+    }
+  } catch (error) {
+    throw withCallerStack(error);
+  } finally {
+    await found.close();
+  }
+}
+
+/** As `objectOf`, for one of many documents. */
+function decoded({ id, data, whole }: FoundDocument, decoder: SeriesDecoder): DocumentObject {
+  return whole ?? (decoder.decode(data, id === undefined ? {} : { _id: id }) as DocumentObject);
+}

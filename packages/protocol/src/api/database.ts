@@ -1,0 +1,368 @@
+import { type DocumentValue, toPlain } from "@kvs/codec";
+import { type Clock, type Random, quote } from "@kvs/env";
+import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
+import {
+  type CollectionChanges,
+  type CollectionDescription,
+  type CreateCollectionOptions,
+  RENAME_OPTIONS,
+  type RenameOptions,
+  encodeChanges,
+  encodeCreateOptions,
+} from "../requests/catalog-requests.ts";
+import {
+  type ChangeFeed,
+  type DatabaseChange,
+  ExecutorFeed,
+  type WatchOptions,
+} from "./change-feed.ts";
+import {
+  type ChangeLogStatus,
+  type ChangeRetention,
+  checkedRetention,
+} from "../requests/change-requests.ts";
+import { openCollection } from "./collection-setup.ts";
+import type { Collection } from "./collection.ts";
+import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
+import type { HasCollections } from "./typed-collection.ts";
+import {
+  type BeginOptions,
+  type DatabaseExecutor,
+  type Executor,
+  PLAIN,
+} from "../executors/executor.ts";
+import type { HostedDatabase } from "../executors/hosted-database.ts";
+import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
+import { CURSOR_BATCH_BYTES } from "../wire/limits.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
+import { checkCollectionName } from "./names.ts";
+import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
+import { protocolError } from "../protocol-error.ts";
+import { RawView } from "./deprecated.ts";
+import { type TransactionRunner, runTransaction } from "./run-transaction.ts";
+import { checkTransactionOptions } from "./transaction-options.ts";
+import {
+  ExecutorTransaction,
+  type Isolation,
+  type RetryOptions,
+  type Transaction,
+  type TransactionOptions,
+} from "./transaction.ts";
+import type { Users } from "./users.ts";
+import { checkFlag } from "./write-options.ts";
+
+/**
+ * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
+ * of `@kvs/query`), on a server and on a cluster (`connect` of `@kvs/client`).
+ *
+ * 1. An acknowledged write is durable, and every later read sees it.
+ * 2. A single write, and a batch, is all or nothing.
+ * 3. Absent is `undefined`, not an error. Operating errors are `KvsError`; its `outcome` tells whether
+ *    the write happened. It may be `unknown` where a server or a connection failed meanwhile: read
+ *    before you repeat it.
+ */
+export interface Database extends AsyncDisposable, HasCollections {
+  /** 1 to 64 characters: letters, digits, `_`, `-`. Made by the first write. */
+  readonly name: string;
+  readonly kv: KeyValue;
+  /**
+   * Creates an empty collection. Only one with options needs this: any other is made by its first write.
+   *
+   * @returns `false` if it was there with the same options.
+   * @throws {KvsError} `COLLECTION_EXISTS` if it has other options; `QUERY_…`, `BAD_OPTION`, `CLUSTER_VERSION`.
+   */
+  createCollection(name: string, options?: CreateCollectionOptions): Promise<boolean>;
+  /** The collections that the caller may see, sorted by name. With a name: that one, or none. */
+  collections(name?: string): Promise<CollectionDescription[]>;
+  /**
+   * Changes the validator of a collection, or when an index expires documents. Stored documents are not checked.
+   *
+   * @returns Whether something differed.
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `INDEX_BAD_DEFINITION`; as `createCollection`.
+   */
+  changeCollection(name: string, changes: CollectionChanges): Promise<boolean>;
+  /**
+   * Gives a collection another name, in one commit whatever its size. It keeps documents, indexes and options.
+   *
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`, `CLUSTER_VERSION`; `TXN_LOCK_TIMEOUT` while a
+   *   prepared transaction uses either collection.
+   */
+  renameCollection(name: string, newName: string, options?: RenameOptions): Promise<void>;
+  /**
+   * Removes all keys, in batches, and then all collections, as `Collection.drop` does. After a crash, call it again.
+   *
+   * @returns Whether there was anything.
+   */
+  dropDatabase(): Promise<boolean>;
+  /** Names of the databases of the store that have a collection or a key and that the caller may see, sorted. */
+  databases(): Promise<string[]>;
+  /** The commits that change its keys and collections: docs/changes.md. @throws {KvsError} `BAD_OPTION`. */
+  watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
+  /** Of the store, and so of all its databases. */
+  changeRetention(): Promise<ChangeLogStatus>;
+  /** Sets it for the store. What is left out gets its default. @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`. */
+  setChangeRetention(retention: ChangeRetention): Promise<void>;
+  /**
+   * Begins a transaction; end it with `commit` or `rollback`, or leave its `await using` block.
+   *
+   * @throws {KvsError} `TXN_TOO_MANY`, and on a server `TOO_MANY_TRANSACTIONS` (retryable); `BAD_OPTION`.
+   */
+  begin(options?: Isolation | TransactionOptions): Promise<Transaction>;
+  /**
+   * Runs a body in a transaction and commits it. After a conflict it rolls back, pauses and retries until the deadline,
+   * so the body must be safe to repeat. If the body throws, the transaction is rolled back and the error is rethrown. A
+   * commit with an unknown outcome is not retried. If the body ends with `prepare`, nothing is committed here.
+   *
+   * @returns What the body returned.
+   */
+  transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R>;
+  /**
+   * Commits a prepared transaction of any session and any database of the store. Repeating the call gives the same
+   * answer.
+   *
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`: nothing was prepared under this id. `TXN_PREPARED_DECIDED`: it
+   *   was rolled back before. With the outcome `unknown`: repeat it.
+   */
+  commitPrepared(globalId: string): Promise<{ readonly version: number }>;
+  /** Rolls back a transaction that was prepared. @throws {KvsError} as `commitPrepared`. */
+  rollbackPrepared(globalId: string): Promise<void>;
+  /** The transactions of the store that are prepared and not decided, the oldest first. */
+  inDoubt(): Promise<readonly PreparedTransaction[]>;
+  /** Takes a checkpoint now, which shortens recovery after a crash. Checkpoints also run automatically. */
+  checkpoint(): Promise<void>;
+  /**
+   * Gives unused disk space back now, for all databases of the store. Readers and writers go on. A store also does this by
+   * itself, a while after much was deleted. In a cluster it waits for the leader, and the other nodes follow.
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `CONNECTION_LOST`; errors of
+   *   the disk. What was done until then stays, and the call can be repeated.
+   */
+  compact(): Promise<CompactionResult>;
+  stats(): Promise<DatabaseStats>;
+  /** Copies of the store that holds this database, including its other databases. */
+  backup(): Backups;
+  /** Waits for pending requests, then closes files and connections. A second call does nothing. */
+  close(): Promise<void>;
+}
+
+/** Copies of a store while it is used. */
+export interface Backups {
+  /**
+   * Streams a copy, which can be read once. It holds all writes acknowledged before its first chunk was requested, and
+   * a prefix of the later ones. Save it to a file, and `kvsctl restore` turns that into a data directory. Leaving the
+   * loop cancels the copy. A copy is complete only if the loop ran to its end; discard any other.
+   *
+   * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable): begin again; `CONNECTION_LOST`, `CURSOR_EXPIRED` after an idle
+   *   minute; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `PAGER_CORRUPT_PAGE`: the store is
+   *   damaged; errors of the disk.
+   */
+  copy(): AsyncIterable<Uint8Array>;
+}
+
+/** Statistics of a database. Counts may lag behind by the writes under way. */
+export interface DatabaseStats {
+  readonly name: string;
+  /** Names of the collections, sorted. */
+  readonly collections: readonly string[];
+  /** The newest version that readers see. */
+  readonly version: number;
+  /** Bytes of all files, log included; for a database in memory, of its virtual files. */
+  readonly diskBytes: number;
+  /** Bytes of the page cache in use. */
+  readonly memoryBytes: number;
+  /** Bytes of log that recovery would read. */
+  readonly logBytes: number;
+  readonly openCursors: number;
+  /** Covers all databases of the same store. */
+  readonly transactions: TransactionFigures;
+}
+
+/** Statistics of a store's transactions. Counters start when the store opens. */
+export interface TransactionFigures {
+  readonly open: number;
+  /** Milliseconds since the oldest open one began; 0 if there is none. */
+  readonly oldestMs: number;
+  /** Keys that are locked, and calls that wait for one. */
+  readonly locks: number;
+  readonly waits: number;
+  readonly committed: number;
+  readonly rolledBack: number;
+  readonly conflicts: number;
+  readonly deadlocks: number;
+  /** Prepared transactions that wait for a decision. */
+  readonly inDoubt: number;
+  /** Milliseconds since the oldest of them was prepared; 0 if there is none. */
+  readonly inDoubtOldestMs: number;
+  /** Memory that the writes of open transactions take, where it is counted. */
+  readonly writeBytes?: number;
+}
+
+export interface ExecutorDatabaseParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly executor: DatabaseExecutor;
+  close(): Promise<void>;
+}
+
+/** Implements `Database` over an executor. */
+export class ExecutorDatabase extends RawView<DatabaseExecutor> implements HostedDatabase {
+  readonly name: string;
+  readonly kv: KeyValue;
+  readonly #parts: ExecutorDatabaseParts;
+  readonly #calls: Executor;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "db");
+  }
+
+  constructor(name: string, parts: ExecutorDatabaseParts) {
+    super(parts.executor);
+    this.name = name;
+    this.kv = new ExecutorKeyValue(parts.executor);
+    this.#parts = parts;
+    this.#calls = new CallerStackExecutor(parts.executor);
+  }
+
+  /** The overloads of `HasCollections` differ only in their types. */
+  collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
+    return openCollection(this.executor, name, options);
+  }
+
+  async createCollection(collection: string, given?: CreateCollectionOptions): Promise<boolean> {
+    checkCollectionName(collection);
+    const options = encodeCreateOptions(given);
+    const answer = await this.#calls.execute(
+      { type: "createCollection", collection, options },
+      PLAIN,
+    );
+    if (answer !== "different") return answer === "created";
+    const message = `collection ${quote(collection)} exists with other options; use changeCollection, or drop it first`;
+    throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
+  }
+
+  async collections(name?: string): Promise<CollectionDescription[]> {
+    if (name !== undefined) checkCollectionName(name);
+    const found = await this.#calls.execute({ type: "collections", name }, PLAIN);
+    return toPlain(found as unknown as DocumentValue) as unknown as CollectionDescription[];
+  }
+
+  async changeCollection(collection: string, given: CollectionChanges): Promise<boolean> {
+    checkCollectionName(collection);
+    const changes = encodeChanges(given);
+    return this.#calls.execute({ type: "changeCollection", collection, changes }, PLAIN);
+  }
+
+  async renameCollection(collection: string, to: string, options?: RenameOptions): Promise<void> {
+    const { dropTarget = false } = RENAME_OPTIONS.read(options);
+    checkFlag("dropTarget", dropTarget);
+    checkCollectionName(collection);
+    checkCollectionName(to);
+    await this.#calls.execute({ type: "renameCollection", collection, to, dropTarget }, PLAIN);
+  }
+
+  async dropDatabase(): Promise<boolean> {
+    return this.#calls.execute({ type: "dropDatabase" }, PLAIN);
+  }
+
+  async databases(): Promise<string[]> {
+    return [...(await this.#calls.execute({ type: "databases" }, PLAIN))];
+  }
+
+  watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {
+    return new ExecutorFeed(this.executor, options);
+  }
+
+  async changeRetention(): Promise<ChangeLogStatus> {
+    return this.#calls.execute({ type: "changeRetention" }, PLAIN);
+  }
+
+  async setChangeRetention(given: ChangeRetention): Promise<void> {
+    const retention = checkedRetention(given);
+    await this.#calls.execute({ type: "setChangeRetention", retention }, PLAIN);
+  }
+
+  async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {
+    try {
+      return new ExecutorTransaction(await this.executor.begin(checkTransactionOptions(options)));
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+  }
+
+  transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
+    const { clock, random } = this.#parts;
+    // A program may replace `begin`, and then sees every attempt.
+    const begin: TransactionRunner["begin"] = (given, retryOf) =>
+      retryOf === undefined || this.begin !== ExecutorDatabase.prototype.begin
+        ? this.begin(given)
+        : this.#beginAgain({ ...checkTransactionOptions(given), retryOf });
+    return runTransaction({ clock, random, begin }, body, options);
+  }
+
+  async #beginAgain(options: BeginOptions): Promise<Transaction> {
+    return new ExecutorTransaction(await this.executor.begin(options));
+  }
+
+  async commitPrepared(globalId: string): Promise<{ readonly version: number }> {
+    checkGlobalId(globalId);
+    const request = { type: "decidePrepared", globalId, isCommit: true } as const;
+    return { version: await this.#calls.execute(request, PLAIN) };
+  }
+
+  async rollbackPrepared(globalId: string): Promise<void> {
+    checkGlobalId(globalId);
+    await this.#calls.execute({ type: "decidePrepared", globalId, isCommit: false }, PLAIN);
+  }
+
+  async inDoubt(): Promise<readonly PreparedTransaction[]> {
+    return this.#calls.execute({ type: "inDoubt" }, PLAIN);
+  }
+
+  async checkpoint(): Promise<void> {
+    await this.#calls.execute({ type: "checkpoint" }, PLAIN);
+  }
+
+  compact(): Promise<CompactionResult> {
+    return compactStore(this.executor, PLAIN);
+  }
+
+  async stats(): Promise<DatabaseStats> {
+    return this.#calls.execute({ type: "stats" }, PLAIN);
+  }
+
+  backup(): Backups {
+    const executor = this.#calls;
+    return {
+      async *copy() {
+        const chunks = await executor.execute({ type: "copy" }, PLAIN);
+        try {
+          for (let isEnd = false; !isEnd;) {
+            const batch = await chunks.next(1, CURSOR_BATCH_BYTES);
+            yield* batch.items;
+            isEnd = batch.isEnd;
+          }
+        } catch (error) {
+          throw withCallerStack(error);
+        } finally {
+          await chunks.close();
+        }
+      },
+    };
+  }
+
+  /** @throws {KvsError} `BAD_OPTION`: only a database that was connected to has users. */
+  users(): Users {
+    const message =
+      "a database that was opened in this process has no users: whoever can open its files can do " +
+      "everything. Start a server on them, and write connect in place of open";
+    throw protocolError("BAD_OPTION", message);
+  }
+
+  close(): Promise<void> {
+    return this.#parts.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,112 @@
+import { badArgument, describeGiven } from "./arguments.ts";
+import { KnownOptions } from "./known-options.ts";
+import { protocolError } from "../protocol-error.ts";
+import { queryDocument } from "../requests/query-document.ts";
+
+/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`. */
+export type IndexOrder = 1 | -1 | "hashed" | "text";
+
+/**
+ * The fields of an index, the most significant first: `{ country: 1, size: -1 }`, `"email"`, or a list or `Map` of
+ * pairs. Use pairs where a name could be an integer, which JavaScript moves to the front of an object.
+ */
+export type IndexFields =
+  | string
+  | Readonly<Record<string, IndexOrder>>
+  | ReadonlyMap<string, IndexOrder>
+  | readonly (string | readonly [string, IndexOrder])[];
+
+export interface IndexOptions {
+  /** Default: the paths and orders, joined by `_`. */
+  readonly name?: string;
+  /** Refuses two documents with the same key. A missing field counts as null. Default: false. */
+  readonly unique?: boolean;
+  /** Leaves out documents that have none of the fields. Default: false. */
+  readonly sparse?: boolean;
+  /** Leaves out documents that do not match this filter. */
+  readonly partialFilter?: object;
+  /** MongoDB's name for `partialFilter`. */
+  readonly partialFilterExpression?: object;
+  /** Removes a document so long after the date in the field, or the earliest date in its array. */
+  readonly expireAfterSeconds?: number;
+  /** How texts compare. Default: by code point. */
+  readonly collation?: object;
+  /** Writes maintain it, and queries do not use it. `changeCollection` changes this. Default: false. */
+  readonly hidden?: boolean;
+  /** Of a text index: how much a word counts in each field, from 1 to 99,999. Default: 1. */
+  readonly weights?: Readonly<Record<string, number>>;
+  /** Of a text index: `english` or `none`. Default: `english`. */
+  readonly default_language?: string;
+  /** Of a text index: the member in which a document names its own language. Default: `language`. */
+  readonly language_override?: string;
+  /** Has no effect: every index is built while writes go on. */
+  readonly background?: boolean;
+}
+
+/** An index as plain data. */
+export interface IndexDefinition extends Omit<
+  IndexOptions,
+  "partialFilterExpression" | "background"
+> {
+  readonly key: readonly (readonly [string, IndexOrder])[];
+}
+
+/** Writes maintain an index from `building` on; queries use it when it is `ready`; `dropping` frees its space. */
+export type IndexState = "building" | "ready" | "dropping";
+
+/** An index of a collection. */
+export interface IndexDescription extends Omit<IndexDefinition, "name" | "key"> {
+  readonly name: string;
+  readonly key: Readonly<Record<string, IndexOrder>>;
+  readonly state: "building" | "ready";
+}
+
+const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex", {
+  name: true,
+  unique: true,
+  sparse: true,
+  partialFilter: true,
+  partialFilterExpression: true,
+  expireAfterSeconds: true,
+  collation: true,
+  hidden: true,
+  weights: true,
+  default_language: true,
+  language_override: true,
+  background: true,
+});
+
+/**
+ * The definition for the arguments of `createIndex`. The database checks its content.
+ *
+ * @throws {KvsError} `BAD_OPTION`; `QUERY_BAD_OPERAND` for `undefined` within the filter.
+ */
+export function indexDefinition(
+  fields: IndexFields,
+  options: IndexOptions | undefined,
+): IndexDefinition {
+  const {
+    partialFilterExpression,
+    background: _background,
+    ...given
+  } = INDEX_OPTIONS.read(options);
+  if (partialFilterExpression !== undefined && given.partialFilter !== undefined) {
+    throw protocolError("BAD_OPTION", "give partialFilter or partialFilterExpression, not both");
+  }
+  const filter = given.partialFilter ?? partialFilterExpression;
+  if (filter === undefined) return { ...given, key: pairsOf(fields) };
+  queryDocument({ filter });
+  return { ...given, partialFilter: filter, key: pairsOf(fields) };
+}
+
+function pairsOf(fields: IndexFields): IndexDefinition["key"] {
+  if (typeof fields === "string") return [[fields, 1]];
+  if (typeof fields !== "object" || fields === null) {
+    throw badArgument(
+      "fields",
+      `createIndex takes fields such as {email: 1}, not ${describeGiven(fields)}`,
+    );
+  }
+  if (!(Symbol.iterator in fields)) return Object.entries(fields);
+  return Array.from(fields, (field) => (typeof field === "string" ? [field, 1] : field));
+}

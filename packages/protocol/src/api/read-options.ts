@@ -1,0 +1,70 @@
+import { badArgument, checkInteger, describeGiven } from "./arguments.ts";
+import { READ_OPTIONS } from "./known-options.ts";
+import type { Freshness } from "../requests/numbered-write.ts";
+
+/**
+ * How fresh the data of a read in a cluster are.
+ *
+ * - `linearizable`: it sees every write that was acknowledged before it began, from any client.
+ * - `bounded`: it may miss what was written within the last `maxStalenessMs`.
+ * - `local`: it sees the data of the node that answers, however stale.
+ *
+ * In all of them a client sees its own writes, and never goes back to older data than it has seen.
+ */
+export type Consistency = "linearizable" | "bounded" | "local";
+
+/** Without replication every read is `linearizable`, whatever the options say. */
+export interface ReadOptions {
+  /** Default: the client's option, else `linearizable`. */
+  readonly consistency?: Consistency | undefined;
+  /** For `bounded`: 1 to 2^31 - 1. Default: 5000. */
+  readonly maxStalenessMs?: number | undefined;
+}
+
+const STALENESS_MS = 5000;
+const STALENESS_MS_MAX: number = 2 ** 31 - 1;
+
+/**
+ * Checks the options of a read. null counts as absent, which is safe: omitting them cannot widen the result.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function checkReadOptions(options: ReadOptions | null | undefined): void {
+  if (options === undefined || options === null) return;
+  stalenessOf(READ_OPTIONS.read(options));
+}
+
+/**
+ * The age of data that a read allows, in milliseconds; `undefined` if it allows none.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function stalenessOf(options: ReadOptions): number | undefined {
+  const { consistency = "linearizable", maxStalenessMs = STALENESS_MS } = options;
+  checkInteger("maxStalenessMs", maxStalenessMs, 1, STALENESS_MS_MAX);
+  switch (consistency) {
+    case "linearizable":
+      return undefined;
+    case "bounded":
+      return maxStalenessMs;
+    case "local":
+      return Infinity;
+    default: {
+      const allowed = `"linearizable", "bounded" or "local"`;
+      throw badArgument(
+        "consistency",
+        `consistency is ${allowed}, not ${describeGiven(consistency)}`,
+      );
+    }
+  }
+}
+
+/** How new the data of a read have to be; `undefined` if it is linearizable. */
+export function freshnessOf(
+  consistency: (ReadOptions & { readonly minVersion?: number }) | undefined,
+): Freshness | undefined {
+  if (consistency === undefined) return undefined;
+  const maxStalenessMs = stalenessOf(consistency);
+  if (maxStalenessMs === undefined) return undefined;
+  return { maxStalenessMs, minVersion: consistency.minVersion ?? 0 };
+}

@@ -1,0 +1,215 @@
+import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import { checkSavepoint } from "./arguments.ts";
+import { CallerStackExecutor } from "./caller-stack.ts";
+import type { Collection } from "./collection.ts";
+import type { HasCollections } from "./typed-collection.ts";
+import { ExecutorCollection } from "./executor-collection.ts";
+import { type Executor, PLAIN, type TransactionExecutor } from "../executors/executor.ts";
+import { Encoded } from "../requests/encoded.ts";
+import type { HostedTransaction, RawEntry } from "../executors/hosted-database.ts";
+import {
+  ExecutorKeyValue,
+  type KeyOperation,
+  type KeyRangeOptions,
+  type KeyScan,
+  type KeyValue,
+  type ValueEntry,
+} from "./key-value.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
+import { checkCollectionName } from "./names.ts";
+import type { NumberedWrite } from "../requests/numbered-write.ts";
+import { type PrepareOptions, checkGlobalId, checkPrepareOptions } from "./prepared-transaction.ts";
+import { RawView } from "./deprecated.ts";
+import type { ReadOptions } from "./read-options.ts";
+
+/**
+ * What a transaction sees of others.
+ *
+ * - `read-committed`: each call sees what was committed before it. Writes of one key wait for each
+ *   other; two calls may see different things.
+ * - `snapshot`: all reads see one snapshot. A key that another wrote since cannot be written.
+ * - `serializable`: as if all had run one after the other, in an order that agrees with real time.
+ */
+export type Isolation = "read-committed" | "snapshot" | "serializable";
+
+export interface TransactionOptions {
+  /** Default: `serializable`. */
+  readonly isolation?: Isolation;
+  /** Whether a write locks its key at once, or at commit. Default: `pessimistic`. */
+  readonly mode?: "pessimistic" | "optimistic";
+  /** A read-only transaction never waits, and never fails because of other transactions. Default: false. */
+  readonly readOnly?: boolean;
+  /** The idle time in milliseconds after which it is rolled back, 1 to 3,600,000. Default: 60,000. */
+  readonly timeoutMs?: number;
+}
+
+/** How `transaction` retries after a conflict. */
+export interface RetryOptions extends TransactionOptions {
+  /** No new attempt begins after this many milliseconds. Default: 30,000. */
+  readonly deadlineMs?: number;
+  /** The most attempts. Default: as many as the deadline allows. */
+  readonly attempts?: number;
+}
+
+/** A moment of a transaction to go back to with `rollbackTo`. */
+export interface Savepoint {
+  readonly transaction: string;
+  readonly mark: number;
+}
+
+/**
+ * Reads and writes that take effect at one moment, or not at all: the same calls as `kv` and collections have, within
+ * the transaction. A write is visible to the transaction's own reads at once, and to others after `commit`.
+ *
+ * A call that conflicts with another transaction throws a retryable error, `TXN_CONFLICT`, `TXN_DEADLOCK` or
+ * `TXN_LOCK_TIMEOUT`, and the transaction is rolled back: begin it again, or let `transaction` do it. Versions of what
+ * the transaction wrote itself are 0 until it is committed.
+ */
+export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyValue, "scan"> {
+  readonly id: string;
+  /** The keys within the transaction, with the interface of `db.kv`: for code that takes either. */
+  readonly kv: KeyValue;
+  get<V = DocumentValue>(key: Key): Promise<V | undefined>;
+  getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined>;
+  /** As `get`, and no other transaction writes the key before this transaction ends. */
+  getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined>;
+  put(
+    key: Key,
+    value: unknown,
+    options?: { readonly ttlMs?: number; readonly ifVersion?: number },
+  ): Promise<void>;
+  delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean>;
+  batch(operations: readonly KeyOperation[]): Promise<void>;
+  savepoint(): Promise<Savepoint>;
+  /** Undoes the writes since the savepoint; locks stay. */
+  rollbackTo(savepoint: Savepoint): Promise<void>;
+  /**
+   * @returns The version of everything it wrote.
+   * @throws {KvsError} `TXN_CONFLICT` (retryable): nothing happened. With the outcome `unknown`: read
+   *   before you repeat it.
+   */
+  commit(): Promise<{ readonly version: number }>;
+  /**
+   * The first phase of a two-phase commit. Afterwards nothing can prevent the commit: the writes are durable, and the
+   * keys stay locked until any client calls `commitPrepared` or `rollbackPrepared`, even if this session or the server
+   * ends. The call always ends this transaction; if it fails, the transaction is rolled back.
+   *
+   * @param globalId 1 to 200 bytes, unique in the store: reusing an id is an error.
+   * @throws {KvsError} `BAD_OPTION`: it is still open. `TXN_PREPARED_EXISTS`, `TXN_VALUE_TOO_LARGE`,
+   *   `TXN_PREPARE_UNSUPPORTED`; `TXN_TOO_MANY_PREPARED`, and as `commit` (retryable). With the outcome
+   *   `unknown`: look for the id in `inDoubt`.
+   */
+  prepare(globalId: string, options?: PrepareOptions): Promise<void>;
+  /** Ends it without any effect. Leaving an `await using` block does the same. */
+  rollback(): Promise<void>;
+}
+
+/** Implements `Transaction` over an executor. */
+export class ExecutorTransaction extends RawView<TransactionExecutor> implements HostedTransaction {
+  readonly #kv: ExecutorKeyValue;
+  readonly #calls: Executor;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "tx");
+  }
+
+  constructor(executor: TransactionExecutor) {
+    super(executor);
+    this.#kv = new ExecutorKeyValue(executor);
+    this.#calls = new CallerStackExecutor(executor);
+  }
+
+  get kv(): KeyValue {
+    return this.#kv;
+  }
+
+  get id(): string {
+    return this.executor.id;
+  }
+
+  get isOpen(): boolean {
+    return this.executor.isOpen;
+  }
+
+  get isAwaited(): boolean {
+    return this.executor.isAwaited;
+  }
+
+  get<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<V | undefined> {
+    return this.#kv.get<V>(key, options);
+  }
+
+  getEntry<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<ValueEntry<V> | undefined> {
+    return this.#kv.getEntry<V>(key, options);
+  }
+
+  async getForUpdateRaw(key: Uint8Array): Promise<RawEntry | undefined> {
+    return this.executor.execute({ type: "getForUpdate", key: new Encoded(key) }, PLAIN);
+  }
+
+  async getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined> {
+    const entry = await this.#calls.execute({ type: "getForUpdate", key }, PLAIN);
+    return entry === undefined ? undefined : (decodeDocument(entry.value) as V);
+  }
+
+  scan<V = DocumentValue, K = Key>(range?: KeyRangeOptions): KeyScan<V, K> {
+    return this.#kv.scan<V, K>(range);
+  }
+
+  async put(
+    key: Key,
+    value: unknown,
+    options?: { readonly ttlMs?: number; readonly ifVersion?: number },
+  ): Promise<void> {
+    await this.#kv.put(key, value, options);
+  }
+
+  delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean> {
+    return this.#kv.delete(key, options);
+  }
+
+  async batch(operations: readonly KeyOperation[], callback?: unknown): Promise<void> {
+    await this.#kv.batch(operations, callback);
+  }
+
+  /** The options only give types: a transaction changes no schema and no index. */
+  collection<T extends object, Id = string>(name: string): Collection<T, Id> {
+    checkCollectionName(name);
+    return new ExecutorCollection<T, Id>(this.executor, name, true);
+  }
+
+  async savepoint(): Promise<Savepoint> {
+    const mark = await this.#calls.execute({ type: "savepoint" }, PLAIN);
+    return { transaction: this.id, mark };
+  }
+
+  async rollbackTo(savepoint: Savepoint): Promise<void> {
+    checkSavepoint(savepoint);
+    const { transaction, mark } = savepoint;
+    if (transaction !== this.id) {
+      const message = `transaction ${this.id} has no such savepoint, or left it before; begin another`;
+      const details = { transaction: this.id };
+      throw new KvsError("TXN_ENDED", message, { outcome: "none", details });
+    }
+    await this.#calls.execute({ type: "rollbackTo", mark }, PLAIN);
+  }
+
+  async commit(write?: NumberedWrite): Promise<{ readonly version: number }> {
+    return { version: await this.#calls.execute({ type: "commit" }, { write }) };
+  }
+
+  async prepare(globalId: string, options?: PrepareOptions): Promise<void> {
+    checkGlobalId(globalId);
+    const coordinator = checkPrepareOptions(options);
+    await this.#calls.execute({ type: "prepare", globalId, coordinator }, PLAIN);
+  }
+
+  async rollback(): Promise<void> {
+    await this.#calls.execute({ type: "rollback" }, PLAIN);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.rollback();
+  }
+}

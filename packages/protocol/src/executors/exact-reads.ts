@@ -1,0 +1,40 @@
+import { type DocumentObject, decodeExact, decodeExactInto } from "@kvs/codec";
+import { FOUND_LIMITS, type FoundDocument } from "../requests/encoded.ts";
+import { type Batches, type Executor, OpenBatches } from "./executor.ts";
+import type { AnswerTo } from "../requests/requests.ts";
+
+/** Passes requests on, and decodes the documents that they find to exact values: see `DocumentReadOptions.exact`. */
+export function exactReads(inner: Executor): Executor {
+  return {
+    execute(request, context) {
+      type Answer = AnswerTo<typeof request>;
+      const answer = inner.execute(request, { ...context, decodes: false });
+      if (request.type === "fetch" || request.type === "fetchEnvelope") {
+        const found = Promise.resolve(answer as FoundDocument | undefined);
+        return found.then((document) => (document && exact(document)) as Answer);
+      }
+      if (!["find", "distinct", "aggregate"].includes(request.type)) return answer;
+      return exactBatches(new OpenBatches(answer as Batches<FoundDocument>)) as Answer;
+    },
+  };
+}
+
+function exactBatches(batches: OpenBatches<FoundDocument>): Batches<FoundDocument> {
+  return {
+    async next(itemsMax, bytesMax) {
+      const { items, isEnd } = await batches.next(itemsMax, bytesMax);
+      return { items: items.map(exact), isEnd };
+    },
+    close: () => batches.close(),
+    get isRepeatable() {
+      return batches.isRepeatable;
+    },
+  };
+}
+
+/** The document, with its exact value as `whole`. */
+export function exact({ id, data }: FoundDocument): FoundDocument {
+  const whole =
+    id === undefined ? decodeExact(data, FOUND_LIMITS) : decodeExactInto(data, { _id: id });
+  return { data, whole: whole as DocumentObject };
+}

@@ -1,0 +1,172 @@
+import type { CancelSignal } from "@kvs/env";
+import type { NumberedWrite, RetryableWrite } from "../requests/numbered-write.ts";
+import type { Principal } from "../security/principal.ts";
+import type { ReadOptions } from "../api/read-options.ts";
+import type {
+  AnswerTo,
+  Answers,
+  DataRequest,
+  RequestOf,
+  RequestType,
+} from "../requests/requests.ts";
+import type { TransactionOptions } from "../api/transaction.ts";
+
+/** A method for each of some requests, by its type. */
+export type RequestMethods<T extends RequestType> = {
+  readonly [Type in T]: (
+    request: RequestOf<Type>,
+    context: RequestContext,
+  ) => Answers[Type] | Promise<Answers[Type]>;
+};
+
+/** The context of a request. An absent member imposes no requirement. */
+export interface RequestContext {
+  /** The caller. Absent for embedded calls. */
+  readonly principal?: Principal | undefined;
+  /** When the caller stops waiting for the answer, by `Clock.monotonicMs`. */
+  readonly deadlineMs?: number | undefined;
+  /** The id of the transaction that a server executes the request in. */
+  readonly transaction?: string | undefined;
+  /** How fresh the data of a read must be. */
+  readonly consistency?: ReadConsistency | undefined;
+  /** The number of a write that may be retried, so that it is executed once. */
+  readonly write?: NumberedWrite | undefined;
+  /**
+   * The same for a `modify` outside a transaction, or a `commit`, that a gateway asks for. With it a database, too,
+   * answers `commit`: with the version of that transaction, or with 0 if it was not committed and now never will be.
+   */
+  readonly retryable?: RetryableWrite | undefined;
+  /** Of a repeated write that took effect under this version: it is answered as it was then, and not executed. */
+  readonly executedAt?: number | undefined;
+  /** The most memory that a query may take. A sort goes on in a file; what cannot is refused. */
+  readonly memoryBytes?: number | undefined;
+  /** Cancels a read whose answer is no longer awaited. */
+  readonly signal?: CancelSignal | undefined;
+  /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */
+  readonly decodes?: boolean;
+  /**
+   * Called by a write that takes several turns to begin. The caller's later requests wait until the returned function
+   * is called; further calls of it do nothing.
+   */
+  readonly hold?: (() => () => void) | undefined;
+}
+
+/** The context of a request that needs nothing special. */
+export const PLAIN: RequestContext = {};
+
+export interface ReadConsistency extends ReadOptions {
+  /** The data are not older than this version. */
+  readonly minVersion?: number;
+}
+
+/**
+ * Executes requests.
+ *
+ * 1. A write is durable once its promise fulfils. Every failure is a `KvsError` with an accurate outcome, or a bug.
+ * 2. A write started earlier in the same turn, or in an earlier one, takes effect before a later one.
+ * 3. The bytes of a synchronous answer are views, valid until the executor is used again. The caller owns the bytes of
+ *    an asynchronous answer.
+ */
+export interface Executor {
+  execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>>;
+}
+
+/** A database that answers requests. */
+export interface DatabaseExecutor extends Executor {
+  /** @throws {KvsError} as `Database.begin`. */
+  begin(options: BeginOptions): Promise<TransactionExecutor>;
+}
+
+export interface BeginOptions extends TransactionOptions {
+  /**
+   * The id of an open transaction of the same store, which is continued in this database. It is committed once each of its
+   * executors was asked to commit, and all get the same answer; any of them rolls it back. It has no form on the wire.
+   */
+  readonly joins?: string;
+  /**
+   * The id of the failed attempt that this transaction repeats. It keeps that attempt's age, and after two conflicts it
+   * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
+   */
+  readonly retryOf?: string | undefined;
+}
+
+/** Answers requests within a transaction, and about it. */
+export interface TransactionExecutor extends Executor {
+  readonly id: string;
+  /** Whether it was neither committed nor rolled back, by its caller or for a reason of its own. */
+  readonly isOpen: boolean;
+  /** Whether others wait for its locks. */
+  readonly isAwaited: boolean;
+}
+
+/** A long answer, read in batches from one snapshot. */
+export interface Batches<T> {
+  /**
+   * The next items: at most `itemsMax`, maybe none yet, and none after the one whose bytes reach `bytesMax`. Not called again before
+   * the promise settled, nor after `isEnd` or an error.
+   */
+  next(itemsMax: number, bytesMax: number): Promise<Batch<T>>;
+  /**
+   * Releases its resources, and settles within a turn or two. May be called at any time, even during a step, and more
+   * than once.
+   */
+  close(): Promise<void>;
+  /**
+   * Has a server begin the next step while the caller works on this one; resolves once it is asked. For a caller that
+   * will read to the end.
+   */
+  readAhead?(itemsMax: number): Promise<void> | undefined;
+  /** Whether the request may be restarted if its node goes away. Default: false. */
+  readonly isRepeatable?: boolean;
+}
+
+export interface Batch<T> {
+  readonly items: readonly T[];
+  /** Whether there are no more. */
+  readonly isEnd: boolean;
+  /** Bytes of stored documents that a query in this process holds until the next step, whatever it gives of them. */
+  readonly heldBytes?: number;
+}
+
+/** Wraps a promise of batches, so that callers can use them before it resolves. */
+export class OpenBatches<T> implements Batches<T> {
+  #batches: Batches<T> | undefined;
+  readonly #opening: Promise<Batches<T>> | undefined;
+  #isClosed = false;
+
+  constructor(batches: Batches<T> | Promise<Batches<T>>) {
+    if (!(batches instanceof Promise)) {
+      this.#batches = batches;
+      return;
+    }
+    this.#opening = batches;
+    batches.then(
+      (opened) => {
+        this.#batches = opened;
+        if (this.#isClosed) void opened.close();
+      },
+      () => undefined, // `next` reports the failure
+    );
+  }
+
+  get isRepeatable(): boolean {
+    return this.#batches?.isRepeatable === true;
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<T>> {
+    const batches = this.#batches ?? (await this.#opening!);
+    return batches.next(itemsMax, bytesMax);
+  }
+
+  readAhead(itemsMax: number): Promise<void> | undefined {
+    return this.#batches?.readAhead?.(itemsMax);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#batches?.close();
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * The requests of a pipeline. Each lists the collections that its pipeline reaches, so that checks of rights and the
+ * audit log need not decode it. The database refuses a pipeline that reaches any other.
+ */
+import { type DocumentValue, encodeDocument, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import { DOCUMENTS, FLAG } from "../wire/answer-formats.ts";
+import type { FindQuery } from "../api/cursor.ts";
+import { Encoded } from "./encoded.ts";
+import type { FrameReader } from "../wire/frame-reader.ts";
+import type { FrameWriter } from "../wire/frame-writer.ts";
+import type { Atomicity } from "./modify.ts";
+import { QUERY_LIMITS, checkMember } from "./query-document.ts";
+import { RequestCode, kind } from "./request-kind.ts";
+import type { Access, RequestFormat } from "./requests.ts";
+
+/** Other collections that one pipeline reads. Each takes a check of rights at every step of its cursor. */
+const READS_MAX = 64;
+
+/** A pipeline with its options. */
+export interface Aggregation extends Pick<
+  FindQuery,
+  "collation" | "hint" | "maxTimeMS" | "comment"
+> {
+  readonly pipeline: readonly object[];
+  /** Variables for all stages. Their values are expressions that read no field. */
+  readonly let?: object;
+  /** Whether `$out` and `$merge` ignore the schema and the validator of their collection. It needs an admin's right. */
+  readonly bypassValidation?: boolean;
+  /** Whether `$out` and `$merge` give a document without an `_id` an `ObjectId`, as MongoDB does, and not a text. */
+  readonly makesObjectIds?: boolean;
+  /** Runs the pipeline without its `$out` or `$merge`. The answer is one document, a `PipelineExplanation`. */
+  readonly explain?: boolean;
+}
+
+interface PipelineFields {
+  /** Empty where a pipeline begins with `$documents` and has no collection: that needs the right to read all. */
+  readonly collection: string;
+  /** An encoded `Aggregation`. */
+  readonly pipeline: Encoded;
+  /** The other collections that it reads. */
+  readonly reads: readonly string[];
+}
+
+export interface AggregateRequest extends PipelineFields {
+  readonly type: "aggregate";
+}
+
+export interface AggregateIntoRequest extends PipelineFields {
+  readonly type: "aggregateInto";
+  /** The collection of its `$out` or `$merge`. */
+  readonly into: string;
+  /** The database goes by this, not by the member of `pipeline`. */
+  readonly bypassValidation?: boolean | undefined;
+  /** As in `ModifyRequest`: with `document`, `$merge` takes several commits. The wire lacks it. */
+  readonly atomicity?: Atomicity | undefined;
+}
+
+/**
+ * The request for a pipeline: a write if it ends in `$out` or `$merge`. The database checks the stages.
+ *
+ * @throws {KvsError} `QUERY_BAD_OPERAND` for `undefined` within it; `QUERY_TOO_DEEP`, `QUERY_TOO_LARGE`, `CODEC_…`.
+ */
+export function aggregateRequest(
+  collection: string,
+  aggregation: Aggregation,
+): AggregateRequest | AggregateIntoRequest {
+  for (const [name, member] of Object.entries(aggregation)) checkMember(name, member);
+  const pipeline = new Encoded(encodeDocument(aggregation as never, QUERY_LIMITS));
+  const names = new Set<string>();
+  addReads(aggregation.pipeline, names);
+  names.delete(collection);
+  if (names.size > READS_MAX) {
+    const message = `a pipeline reads more than the ${READS_MAX} other collections allowed; split it`;
+    throw new KvsError("QUERY_TOO_LARGE", message, { outcome: "none" });
+  }
+  const fields = { collection, pipeline, reads: [...names] };
+  const last = Array.isArray(aggregation.pipeline) ? aggregation.pipeline.at(-1) : undefined;
+  const merge = at(last, "$merge");
+  const into = nameIn(at(last, "$out") ?? at(merge, "into") ?? merge);
+  if (into === undefined || aggregation.explain === true) return { type: "aggregate", ...fields };
+  return {
+    type: "aggregateInto",
+    ...fields,
+    into,
+    bypassValidation: aggregation.bypassValidation === true,
+  };
+}
+
+/** A collection that a request reaches, and the access to it that the request needs. */
+interface PipelineTarget {
+  readonly collection: string;
+  readonly access: Access;
+}
+
+/** All that a pipeline reaches, its own collection first. */
+export function pipelineTargets(
+  request: AggregateRequest | AggregateIntoRequest,
+): PipelineTarget[] {
+  const read = [request.collection, ...request.reads];
+  const targets = read.map((collection): PipelineTarget => ({ collection, access: "read" }));
+  if (request.type === "aggregate") return targets;
+  targets.push({ collection: request.into, access: "write" });
+  if (request.bypassValidation === true)
+    targets.push({ collection: request.into, access: "admin" });
+  return targets;
+}
+
+/** Recursion ends: the pipeline has been encoded. */
+function addReads(pipeline: unknown, names: Set<string>): void {
+  for (const stage of Array.isArray(pipeline) ? pipeline : []) {
+    const join = at(stage, "$lookup") ?? at(stage, "$graphLookup");
+    const union = at(stage, "$unionWith");
+    const name = nameIn(at(join, "from") ?? union);
+    if (name !== undefined) names.add(name);
+    addReads(at(join ?? union, "pipeline"), names);
+    const facets = at(stage, "$facet");
+    if (isDocument(facets)) for (const [, facet] of entriesOf(facets)) addReads(facet, names);
+  }
+}
+
+/** Of `"name"` and `{ coll: "name" }`. */
+function nameIn(place: unknown): string | undefined {
+  const name = at(place, "coll") ?? place;
+  return typeof name === "string" ? name : undefined;
+}
+
+function at(value: unknown, name: string): DocumentValue | undefined {
+  return isDocument(value) ? memberOf(value, name) : undefined;
+}
+
+export const AGGREGATE_FORMATS: {
+  readonly [T in "aggregate" | "aggregateInto"]: RequestFormat<T>;
+} = {
+  aggregate: {
+    kind: kind(RequestCode.AGGREGATE, "aggregate"),
+    access: "read",
+    scope: "data",
+    fields: 3,
+    write: writePipeline,
+    read: (reader) => ({ type: "aggregate", ...readPipeline(reader) }),
+    answer: DOCUMENTS,
+  },
+  aggregateInto: {
+    kind: kind(RequestCode.AGGREGATE_INTO, "aggregate-into", "write"),
+    access: "write",
+    scope: "data",
+    fields: 5,
+    write(frame, request) {
+      writePipeline(frame, request);
+      frame.text(request.into);
+      frame.bool(request.bypassValidation === true);
+    },
+    read: (reader) => ({
+      type: "aggregateInto",
+      ...readPipeline(reader),
+      into: reader.text(),
+      bypassValidation: reader.bool(),
+    }),
+    isLong: true,
+    answer: FLAG,
+  },
+};
+
+function writePipeline(frame: FrameWriter, fields: PipelineFields): void {
+  frame.text(fields.collection);
+  frame.bytes(fields.pipeline.bytes);
+  frame.array(fields.reads.length);
+  for (const name of fields.reads) frame.text(name);
+}
+
+function readPipeline(reader: FrameReader): PipelineFields {
+  const collection = reader.text();
+  const pipeline = new Encoded(reader.bytes());
+  const length = reader.array();
+  if (length > READS_MAX) throw reader.badField("a pipeline reads too many collections");
+  return { collection, pipeline, reads: Array.from({ length }, () => reader.text()) };
+}

@@ -1,0 +1,274 @@
+/** The requests that create, list, change and rename collections, and that list and drop databases. */
+import {
+  type DocumentLimits,
+  type DocumentObject,
+  type DocumentValue,
+  decodeExact,
+  encodeDocument,
+} from "@kvs/codec";
+import { type AnswerFormat, FLAG, TEXT } from "../wire/answer-formats.ts";
+import { Encoded } from "./encoded.ts";
+import { KnownOptions } from "../api/known-options.ts";
+import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
+import { checkMember } from "./query-document.ts";
+import type { CollationOptions } from "../api/query-spelling.ts";
+import { readValue, writeTextIfAny } from "./request-fields.ts";
+import { RequestCode, kind } from "./request-kind.ts";
+import type { RequestFormat } from "./requests.ts";
+import type { ValidationOptions } from "./schema-rules.ts";
+
+/** A filter that documents must match, and how strictly. */
+export interface ValidatorOptions extends Pick<ValidationOptions, "validationAction"> {
+  /** `{}` demands nothing. */
+  readonly validator?: object;
+  /** As that of a schema; `off` keeps the validator and checks nothing. */
+  readonly validationLevel?: "strict" | "moderate" | "off";
+}
+
+export interface CreateCollectionOptions extends ValidatorOptions {
+  /** How its queries, updates, new indexes and ids compare texts, unless they name a collation. It never changes. */
+  readonly collation?: CollationOptions;
+}
+
+/** What makes a collection a view. The gateway for MongoDB sets them, checks them, and reads through them. */
+export interface ViewOptions {
+  /** A collection or view of the same database. */
+  readonly viewOn?: string;
+  readonly pipeline?: readonly object[];
+}
+
+/** The options that only the gateway for MongoDB sets. */
+export interface GatewayCollectionOptions extends ViewOptions {
+  /** The name under which it lists the index of `_id` as clustered. Every collection is stored in the order of its ids. */
+  readonly clusteredName?: string;
+  /** The UUID that the collection had in the MongoDB from which it was restored, as 32 hexadecimal digits. */
+  readonly uuid?: string;
+}
+
+/** What is left out stays as it is. */
+export interface CollectionChanges extends ValidatorOptions {
+  /** An index, by its name or its fields, and the options that it has from now on. */
+  readonly index?: {
+    readonly name?: string;
+    readonly keyPattern?: object;
+    readonly expireAfterSeconds?: number;
+    readonly hidden?: boolean;
+  };
+}
+
+export interface RenameOptions {
+  /** Drops a collection that has the new name, in the same commit. Default: false. */
+  readonly dropTarget?: boolean;
+}
+
+export interface CollectionDescription {
+  readonly name: string;
+  /** No other collection of the store has it. A collection keeps it when it is renamed. */
+  readonly id: number;
+  /** Those that were set. The collation lacks what is its default. */
+  readonly options: ValidatorOptions & GatewayCollectionOptions & { readonly collation?: object };
+  /** Present if the request asked for sizes, unless the caller may not learn them. */
+  readonly sizes?: CollectionSizes | undefined;
+}
+
+/** Bytes of keys and values, before compression and without the free room in pages. Those of many rows are extrapolated. */
+export interface CollectionSizes {
+  readonly documentCount: number;
+  readonly documentBytes: number;
+  /** By name. `_id_` comes first: it stands for the keys under which the documents are stored. A view has none. */
+  readonly indexBytes: ReadonlyMap<string, number>;
+}
+
+export type CatalogRequest =
+  | {
+      readonly type: "createCollection";
+      readonly collection: string;
+      /** What `encodeCreateOptions` gives. */
+      readonly options: Encoded | undefined;
+    }
+  // With a `name`, the list has that collection or is empty.
+  | {
+      readonly type: "collections";
+      readonly name?: string | undefined;
+      /**
+       * Asks for `CollectionDescription.sizes`. `counted` reads a collection to count its documents, and `estimated` reads
+       * only the first of them. Gateways set it; it has no form on the wire.
+       */
+      readonly sizes?: "counted" | "estimated" | undefined;
+    }
+  | {
+      readonly type: "renameCollection";
+      readonly collection: string;
+      /** The new name, in the same database. */
+      readonly to: string;
+      readonly dropTarget: boolean;
+    }
+  // `changes` is what `encodeChanges` gives.
+  | { readonly type: "changeCollection"; readonly collection: string; readonly changes: Encoded }
+  | { readonly type: "dropDatabase" }
+  | { readonly type: "databases" };
+
+export interface CatalogAnswers {
+  /** `same` and `different`: it was there, with these or with other options, and nothing has changed. */
+  readonly createCollection: "created" | "same" | "different";
+  /** Sorted by name. The options are exact values. */
+  readonly collections: readonly CollectionDescription[];
+  /** Always true. The errors `COLLECTION_NOT_FOUND` and `COLLECTION_EXISTS` tell why not. */
+  readonly renameCollection: boolean;
+  /** Whether something differed. */
+  readonly changeCollection: boolean;
+  /** Whether there was a collection or a key. */
+  readonly dropDatabase: boolean;
+  /** The names of those with a collection or a key, sorted. */
+  readonly databases: readonly string[];
+}
+
+/** Twice what a schema may take, so that the database can name that limit. */
+const OPTIONS_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX, maxBytes: 256 << 10 };
+/** Of a list: half a million collections without options. */
+const LIST_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX + 2, maxBytes: 48 << 20 };
+
+const VALIDATOR = { validator: true, validationLevel: true, validationAction: true } as const;
+const VIEW = { viewOn: true, pipeline: true } as const;
+
+const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions("createCollection", {
+  ...VALIDATOR,
+  collation: true,
+});
+const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("changeCollection", {
+  ...VALIDATOR,
+  index: true,
+});
+
+/** What the requests `createCollection` and `changeCollection` take. */
+export const CATALOG_OPTIONS: {
+  readonly create: KnownOptions<CreateCollectionOptions & GatewayCollectionOptions>;
+  readonly change: KnownOptions<CollectionChanges & ViewOptions>;
+} = {
+  create: new KnownOptions("createCollection", {
+    ...VALIDATOR,
+    ...VIEW,
+    collation: true,
+    clusteredName: true,
+    uuid: true,
+  }),
+  change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, index: true }),
+};
+
+export const RENAME_OPTIONS: KnownOptions<RenameOptions> = new KnownOptions("renameCollection", {
+  dropTarget: true,
+});
+
+/** `undefined` if there are none. The database checks their content. @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
+export function encodeCreateOptions(
+  given: CreateCollectionOptions | undefined,
+): Encoded | undefined {
+  const options = CREATE_OPTIONS.read(given);
+  return Object.values(options).some((each) => each !== undefined)
+    ? encodeCatalogOptions(options)
+    : undefined;
+}
+
+/** @throws {KvsError} as `encodeCreateOptions`. */
+export function encodeChanges(given: CollectionChanges): Encoded {
+  return encodeCatalogOptions(CHANGE_OPTIONS.read(given));
+}
+
+/** Options or changes, with those of views. @throws {KvsError} `QUERY_…`, `CODEC_…`. */
+export function encodeCatalogOptions(options: object): Encoded {
+  for (const [name, member] of Object.entries(options)) checkMember(name, member);
+  return new Encoded(encodeDocument(options as DocumentObject, OPTIONS_LIMITS));
+}
+
+/** The exact values of encoded options or changes. @throws {KvsError} `BAD_OPTION`, `CODEC_…`. */
+export function decodeOptions<T extends object>({ bytes }: Encoded, known: KnownOptions<T>): T {
+  return known.read(decodeExact(bytes, OPTIONS_LIMITS) as T);
+}
+
+function listFormat<T>(): AnswerFormat<readonly T[]> {
+  return {
+    type: "value",
+    fields: 1,
+    write: (frame, list) => frame.document(list as DocumentValue, LIST_LIMITS),
+    read: (reader) => decodeExact(reader.bytes(), LIST_LIMITS) as T[],
+  };
+}
+
+export const CATALOG_FORMATS: { readonly [T in CatalogRequest["type"]]: RequestFormat<T> } = {
+  createCollection: {
+    kind: kind(RequestCode.CREATE_COLLECTION, "create-collection", "write"),
+    access: "write", // an insert makes one, too
+    scope: "database",
+    fields: 2,
+    write(frame, { collection, options }) {
+      frame.text(collection);
+      frame.bytesIfAny(options?.bytes);
+    },
+    read(reader) {
+      const [collection, bytes] = [reader.text(), reader.bytesIfAny()];
+      return { type: "createCollection", collection, options: bytes && new Encoded(bytes) };
+    },
+    answer: TEXT as unknown as AnswerFormat<CatalogAnswers["createCollection"]>,
+  },
+  collections: {
+    kind: kind(RequestCode.COLLECTIONS, "collections"),
+    access: "read",
+    scope: "data",
+    fields: 1,
+    write: (frame, { name }) => writeTextIfAny(frame, name),
+    read: (reader) => ({ type: "collections", name: reader.textIfAny() }),
+    answer: listFormat(),
+  },
+  renameCollection: {
+    kind: kind(RequestCode.RENAME_COLLECTION, "rename-collection", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 3,
+    write(frame, { collection, to, dropTarget }) {
+      frame.text(collection);
+      frame.text(to);
+      frame.bool(dropTarget);
+    },
+    read: (reader) => ({
+      type: "renameCollection",
+      collection: reader.text(),
+      to: reader.text(),
+      dropTarget: reader.bool(),
+    }),
+    answer: FLAG,
+  },
+  changeCollection: {
+    kind: kind(RequestCode.CHANGE_COLLECTION, "change-collection", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 2,
+    write(frame, { collection, changes }) {
+      frame.text(collection);
+      frame.bytes(changes.bytes);
+    },
+    read: (reader) => ({
+      type: "changeCollection",
+      collection: reader.text(),
+      changes: readValue(reader),
+    }),
+    answer: FLAG,
+  },
+  dropDatabase: {
+    kind: kind(RequestCode.DROP_DATABASE, "drop-database", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "dropDatabase" }),
+    answer: FLAG,
+  },
+  databases: {
+    kind: kind(RequestCode.DATABASES, "databases"),
+    access: "read",
+    scope: "data",
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "databases" }),
+    answer: listFormat(),
+  },
+};

@@ -1,0 +1,273 @@
+/**
+ * The requests of the change log. A reader asks again and again for what follows its token, and the database keeps
+ * nothing in between. So any node can answer the next request, and rights are checked for each.
+ */
+import { type CancelSignal, isKvsError } from "@kvs/env";
+import type { Aggregation } from "./aggregate.ts";
+import { type AnswerFormat, FLAG, NOTHING } from "../wire/answer-formats.ts";
+import { checkInteger } from "../api/arguments.ts";
+import { Encoded } from "./encoded.ts";
+import type { Executor, RequestContext } from "../executors/executor.ts";
+import type { FrameReader } from "../wire/frame-reader.ts";
+import type { FrameWriter } from "../wire/frame-writer.ts";
+import { KnownOptions } from "../api/known-options.ts";
+import { protocolError } from "../protocol-error.ts";
+import { writeTextIfAny } from "./request-fields.ts";
+import { RequestCode, kind } from "./request-kind.ts";
+import type { RequestFormat } from "./requests.ts";
+
+/** The longest that a request waits for a commit. A server or a client that closes waits for its answer. */
+export const CHANGES_WAIT_MS = 1000;
+
+/** What a store keeps of its changes. */
+export interface ChangeRetention {
+  /** `auto`, the default: the first `watch` turns the log on, and it turns off when nobody reads it any more. */
+  readonly mode?: "auto" | "on" | "off";
+  /** At least 1000. Default: a day. */
+  readonly maxAgeMs?: number;
+  /** At least 64 KiB. Default: 256 MiB. */
+  readonly maxBytes?: number;
+}
+
+export interface ChangeLogStatus extends Required<ChangeRetention> {
+  readonly isOn: boolean;
+  /** About what the log holds. */
+  readonly bytes: number;
+}
+
+/** Which changes a reader wants, and in what form. */
+export interface WatchQuery extends Pick<Aggregation, "pipeline" | "let" | "collation"> {
+  /** With it, changes become MongoDB's events and pass the pipeline. Without it, the pipeline only selects documents. */
+  readonly stream?: StreamOptions;
+}
+
+export interface StreamOptions {
+  readonly fullDocument: string;
+  readonly fullDocumentBeforeChange: string;
+  /** Commits before this version are left out. A request without a token begins there. */
+  readonly fromVersion?: number | undefined;
+  /** Whether the token of an `invalidate` may be given. */
+  readonly startsAfter: boolean;
+}
+
+interface WatchFields {
+  /** Without one, the answer has only the token of this moment. */
+  readonly from: string | undefined;
+  readonly waitMs: number;
+  readonly itemsMax: number;
+  /** An encoded `WatchQuery`. */
+  readonly selection: Encoded | undefined;
+}
+
+export type WatchRequest =
+  // Without a collection: all of the database.
+  | ({
+      readonly type: "watch";
+      readonly collection: string | undefined;
+      readonly withKeys: boolean;
+    } & WatchFields)
+  // The collections of all databases.
+  | ({ readonly type: "watchAll" } & WatchFields);
+
+export type ChangeRequest =
+  | WatchRequest
+  // `collection` is what the caller is going to watch: its right to that counts.
+  | { readonly type: "startChanges"; readonly collection: string | undefined }
+  | { readonly type: "changeRetention" }
+  | { readonly type: "setChangeRetention"; readonly retention: ChangeRetention };
+
+export interface RawChange {
+  /** Of its commit. */
+  readonly token: string;
+  readonly version: number;
+  readonly type: string;
+  readonly collection?: string | undefined;
+  readonly to?: string | undefined;
+  readonly key?: Uint8Array | undefined;
+  /** Encoded: a value, a document with its `_id`, or the event of a stream. */
+  readonly value?: Uint8Array | undefined;
+  readonly previous?: Uint8Array | undefined;
+}
+
+export interface RawChanges {
+  readonly changes: readonly RawChange[];
+  /** Where the next request goes on, and the version of that commit. */
+  readonly token: string;
+  readonly version: number;
+  /** Whether the token lies within its commit. */
+  readonly isPartial: boolean;
+  /** Whether a stream was invalidated. */
+  readonly isEnd: boolean;
+}
+
+export interface ChangeAnswers {
+  readonly watch: RawChanges;
+  readonly watchAll: RawChanges;
+  readonly startChanges: undefined;
+  readonly changeRetention: ChangeLogStatus;
+  /** Always true. */
+  readonly setChangeRetention: boolean;
+}
+
+/** Reads changes, and turns the log on if it is off. @throws {KvsError} `HISTORY_LOST`, `CHANGES_OFF`, `CLUSTER_VERSION`. */
+export async function readChanges(
+  executor: Executor,
+  request: WatchRequest,
+  signal: CancelSignal | undefined,
+): Promise<RawChanges> {
+  // Whatever the client's default is: a node that is behind would not know the token.
+  const context: RequestContext = { signal, consistency: { consistency: "linearizable" } };
+  try {
+    return await executor.execute(request, context);
+  } catch (error) {
+    if (!isKvsError(error, "CHANGES_OFF")) throw error;
+  }
+  const collection = request.type === "watch" ? request.collection : undefined;
+  await executor.execute({ type: "startChanges", collection }, context);
+  return executor.execute(request, context);
+}
+
+const RETENTION: KnownOptions<ChangeRetention> = new KnownOptions("setChangeRetention", {
+  mode: true,
+  maxAgeMs: true,
+  maxBytes: true,
+});
+
+/** With its defaults. @throws {KvsError} `BAD_OPTION`. */
+export function checkedRetention(given?: ChangeRetention): Required<ChangeRetention> {
+  const { mode = "auto", maxAgeMs = 86_400_000, maxBytes = 256 << 20 } = RETENTION.read(given);
+  if (!["auto", "on", "off"].includes(mode))
+    throw protocolError("BAD_OPTION", 'mode is "auto", "on" or "off"');
+  checkInteger("maxAgeMs", maxAgeMs, 1000);
+  checkInteger("maxBytes", maxBytes, 64 << 10);
+  return { mode, maxAgeMs, maxBytes };
+}
+
+const CHANGE_ELEMENTS = 8;
+
+const CHANGES: AnswerFormat<RawChanges> = {
+  type: "value",
+  fields: 5,
+  write(frame, { changes, token, version, isPartial, isEnd }) {
+    frame.text(token);
+    frame.uint(version);
+    frame.bool(isPartial);
+    frame.bool(isEnd);
+    frame.array(changes.length * CHANGE_ELEMENTS);
+    for (const change of changes) {
+      frame.text(change.token);
+      frame.uint(change.version);
+      frame.text(change.type);
+      for (const name of [change.collection, change.to]) writeTextIfAny(frame, name);
+      for (const bytes of [change.key, change.value, change.previous]) frame.bytesIfAny(bytes);
+    }
+  },
+  read: (reader) => ({
+    token: reader.text(),
+    version: reader.uint(),
+    isPartial: reader.bool(),
+    isEnd: reader.bool(),
+    changes: Array.from({ length: reader.array() / CHANGE_ELEMENTS }, () => ({
+      token: reader.text(),
+      version: reader.uint(),
+      type: reader.text(),
+      collection: reader.textIfAny(),
+      to: reader.textIfAny(),
+      key: reader.bytesIfAny(),
+      value: reader.bytesIfAny(),
+      previous: reader.bytesIfAny(),
+    })),
+  }),
+};
+
+function writeWatch(frame: FrameWriter, { from, waitMs, itemsMax, selection }: WatchFields): void {
+  writeTextIfAny(frame, from);
+  frame.uint(waitMs);
+  frame.uint(itemsMax);
+  frame.bytesIfAny(selection?.bytes);
+}
+
+function readWatch(reader: FrameReader): WatchFields {
+  const fields = { from: reader.textIfAny(), waitMs: reader.uint(), itemsMax: reader.uint() };
+  const bytes = reader.bytesIfAny();
+  return { ...fields, selection: bytes && new Encoded(bytes) };
+}
+
+function writeRetention(frame: FrameWriter, retention: Required<ChangeRetention>): void {
+  frame.text(retention.mode);
+  frame.uint(retention.maxAgeMs);
+  frame.uint(retention.maxBytes);
+}
+
+/** Its executor checks the mode, as that of a program's own call. */
+function readRetention(reader: FrameReader): Required<ChangeRetention> {
+  return { mode: reader.text() as "on", maxAgeMs: reader.uint(), maxBytes: reader.uint() };
+}
+
+export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFormat<T> } = {
+  watch: {
+    kind: kind(RequestCode.WATCH, "watch"),
+    access: "read",
+    scope: "data",
+    fields: 6,
+    write(frame, request) {
+      writeTextIfAny(frame, request.collection);
+      frame.bool(request.withKeys);
+      writeWatch(frame, request);
+    },
+    read: (reader) => ({
+      type: "watch",
+      collection: reader.textIfAny(),
+      withKeys: reader.bool(),
+      ...readWatch(reader),
+    }),
+    isLong: true,
+    answer: CHANGES,
+  },
+  watchAll: {
+    kind: kind(RequestCode.WATCH_ALL, "watch-all"),
+    access: "read",
+    scope: "data",
+    fields: 4,
+    write: writeWatch,
+    read: (reader) => ({ type: "watchAll", ...readWatch(reader) }),
+    isLong: true,
+    answer: CHANGES,
+  },
+  startChanges: {
+    kind: kind(RequestCode.START_CHANGES, "start-changes"),
+    access: "read",
+    scope: "database",
+    fields: 1,
+    write: (frame, { collection }) => writeTextIfAny(frame, collection),
+    read: (reader) => ({ type: "startChanges", collection: reader.textIfAny() }),
+    answer: NOTHING,
+  },
+  changeRetention: {
+    kind: kind(RequestCode.CHANGE_RETENTION, "change-retention"),
+    access: "read",
+    scope: "database",
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "changeRetention" }),
+    answer: {
+      type: "value",
+      fields: 5,
+      write(frame, { isOn, bytes, ...retention }) {
+        writeRetention(frame, retention);
+        frame.bool(isOn);
+        frame.uint(bytes);
+      },
+      read: (reader) => ({ ...readRetention(reader), isOn: reader.bool(), bytes: reader.uint() }),
+    },
+  },
+  setChangeRetention: {
+    kind: kind(RequestCode.SET_CHANGE_RETENTION, "set-change-retention", "write"),
+    access: "admin",
+    scope: "database",
+    fields: 3,
+    write: (frame, { retention }) => writeRetention(frame, checkedRetention(retention)),
+    read: (reader) => ({ type: "setChangeRetention", retention: readRetention(reader) }),
+    answer: FLAG,
+  },
+};

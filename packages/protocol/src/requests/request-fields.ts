@@ -1,0 +1,171 @@
+/** Writes and reads the fields that several requests have. */
+import {
+  type DocumentValue,
+  KEY_MAX_BYTES,
+  type Key,
+  SHORT_DOCUMENT_BYTES,
+  checkKey,
+  decodeExact,
+} from "@kvs/codec";
+import { batchTooLarge } from "../api/arguments.ts";
+import { Encoded } from "./encoded.ts";
+import type { FrameReader } from "../wire/frame-reader.ts";
+import type { FrameWriter } from "../wire/frame-writer.ts";
+import { BATCH_OPERATIONS_MAX, TTL_MS_MAX } from "../wire/limits.ts";
+import { protocolError } from "../protocol-error.ts";
+import { QUERY_LIMITS, decodeQuery, queryDocument } from "./query-document.ts";
+import type { BatchOperation, QueryFields } from "./requests.ts";
+import { OperationCode } from "../wire/wire-code.ts";
+
+export function writeQuery(frame: FrameWriter, { collection, query }: QueryFields): void {
+  frame.text(collection);
+  if (query instanceof Encoded) frame.bytes(query.bytes);
+  else frame.document(queryDocument(query), QUERY_LIMITS);
+}
+
+export function readQuery(reader: FrameReader): QueryFields {
+  const collection = reader.text();
+  const bytes = reader.bytes();
+  const isLong = bytes.length > SHORT_DOCUMENT_BYTES;
+  return { collection, query: isLong ? new Encoded(bytes) : decodeQuery(bytes) };
+}
+
+export function writeTextIfAny(frame: FrameWriter, text: string | undefined): void {
+  if (text === undefined) frame.nil();
+  else frame.text(text);
+}
+
+export function writePlace(
+  frame: FrameWriter,
+  { collection, id }: { readonly collection: string; readonly id: DocumentValue },
+): void {
+  frame.text(collection);
+  writeId(frame, id);
+}
+
+/** A text as it is; any other `_id` as the bytes of a document, which the first release refuses. */
+export function writeId(frame: FrameWriter, id: DocumentValue): void {
+  if (typeof id === "string") frame.text(id);
+  else frame.document(id);
+}
+
+/** The exact value. No `_id` that can be stored takes more than a few kilobytes. */
+export function readId(reader: FrameReader): DocumentValue {
+  return reader.isBytes
+    ? decodeExact(reader.bytes(), { maxBytes: SHORT_DOCUMENT_BYTES })
+    : reader.text();
+}
+
+export function writeKey(frame: FrameWriter, key: Key | Encoded): void {
+  if (key instanceof Encoded) frame.bytes(key.bytes);
+  else frame.key(key);
+}
+
+/** @param id For a document that has none. */
+export function writeValue(frame: FrameWriter, value: unknown, id?: string): void {
+  if (value instanceof Encoded) frame.bytes(value.bytes);
+  else if (id === undefined) frame.document(value as DocumentValue);
+  else frame.document(value as DocumentValue, { added: { name: "_id", value: id } });
+}
+
+export function writeOperation(frame: FrameWriter, operation: BatchOperation): void {
+  if (operation.type === "delete") {
+    frame.array(2);
+    frame.uint(OperationCode.DELETE);
+    writeKey(frame, operation.key);
+    return;
+  }
+  frame.array(operation.ttlMs === undefined ? 3 : 4);
+  frame.uint(OperationCode.PUT);
+  writeKey(frame, operation.key);
+  writeValue(frame, operation.value);
+  if (operation.ttlMs !== undefined) frame.uint(operation.ttlMs);
+}
+
+export function readOperation(reader: FrameReader): BatchOperation {
+  const fields = reader.array();
+  if (fields < 2) throw reader.badField("an operation of a batch has too few fields");
+  const code = reader.uint();
+  if (code === OperationCode.DELETE) {
+    const key = readKey(reader);
+    skipFields(reader, fields - 2);
+    return { type: "delete", key };
+  }
+  if (code !== OperationCode.PUT || fields < 3) {
+    throw reader.badField("an operation of a batch is no put and no delete");
+  }
+  const key = readKey(reader);
+  const value = readValue(reader);
+  const ttlMs = fields > 3 ? readTtl(reader) : undefined;
+  skipFields(reader, fields - 4);
+  return { type: "put", key, value, ttlMs };
+}
+
+/** Fields of later versions. */
+function skipFields(reader: FrameReader, count: number): void {
+  for (let at = 0; at < count; at++) reader.skip();
+}
+
+/** A decoder that can be paused at each `yield`. */
+export type ReadSteps<T> = Generator<void, T, undefined>;
+
+/** Items of a list between two pauses: about a millisecond. */
+const STEP_ITEMS = 4096;
+
+export function* readList<T>(
+  reader: FrameReader,
+  readItem: (reader: FrameReader) => T,
+): ReadSteps<T[]> {
+  const count = reader.array();
+  if (count > BATCH_OPERATIONS_MAX) throw batchTooLarge(count);
+  const items: T[] = [];
+  for (let at = 0; at < count; at++) {
+    if (at > 0 && at % STEP_ITEMS === 0) yield;
+    items.push(readItem(reader));
+  }
+  return items;
+}
+
+/** Both readers of a format, made from the one that pauses. */
+export function inSteps<const T>(readInSteps: (reader: FrameReader) => ReadSteps<T>): {
+  read: (reader: FrameReader) => T;
+  readInSteps: typeof readInSteps;
+} {
+  const read = (reader: FrameReader): T => {
+    const steps = readInSteps(reader);
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    return step.value;
+  };
+  return { read, readInSteps };
+}
+
+export function readValue(reader: FrameReader): Encoded {
+  return new Encoded(reader.bytes());
+}
+
+/** Reads a key without validating its encoding: an invalid key is simply never found. */
+export function readKey(reader: FrameReader): Encoded {
+  const key = reader.bytes();
+  if (key.length === 0) throw reader.badField("a key has no bytes");
+  if (key.length <= KEY_MAX_BYTES) return new Encoded(key);
+  throw protocolError(
+    "PROTOCOL_BAD_REQUEST",
+    `an encoded key of ${key.length} bytes exceeds the ${KEY_MAX_BYTES} allowed`,
+    { details: { keyBytes: key.length, id: reader.id } },
+  );
+}
+
+/** Reads and validates a key that will be stored, since scans must be able to decode it. */
+export function readNewKey(reader: FrameReader): Encoded {
+  const key = readKey(reader);
+  checkKey(key.bytes);
+  return key;
+}
+
+export function readTtl(reader: FrameReader): number | undefined {
+  const ttlMs = reader.uintIfAny();
+  if (ttlMs === undefined || (ttlMs >= 1 && ttlMs <= TTL_MS_MAX)) return ttlMs;
+  const message = `ttlMs is 1 to ${TTL_MS_MAX}, not ${ttlMs}`;
+  throw protocolError("BAD_OPTION", message, { details: { ttlMs } });
+}

@@ -1,0 +1,160 @@
+/** What a collection demands of its documents, and how that travels. */
+import {
+  type DocumentObject,
+  type DocumentValue,
+  decodeExact,
+  encodeDocument,
+  isDocument,
+  toPlain,
+} from "@kvs/codec";
+import { KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
+import type { AnswerFormat } from "../wire/answer-formats.ts";
+import { badArgument, describeGiven } from "../api/arguments.ts";
+import { Encoded } from "./encoded.ts";
+import { type Executor, PLAIN } from "../executors/executor.ts";
+import { readId, writeId } from "./request-fields.ts";
+import { deriveSchema, isStandardSchema } from "../api/standard-schema.ts";
+
+/** A JSON Schema, or MongoDB's `$jsonSchema`. */
+export type JsonSchema = object;
+
+export interface ValidationOptions {
+  /** `moderate` lets a document that breaks the schema already be changed in any way. Default: `strict`. */
+  readonly validationLevel?: "strict" | "moderate";
+  /** `warn` writes the document all the same, and logs the rule. Default: `error`. */
+  readonly validationAction?: "error" | "warn";
+}
+
+/** The schema of a collection, as it is stored. */
+export interface SchemaRules extends Required<ValidationOptions> {
+  readonly schema: JsonSchema;
+}
+
+/** The documents that break a schema. */
+export interface SchemaReport<Id = string> {
+  readonly checkedCount: number;
+  readonly invalidCount: number;
+  /** The first `REPORTED_VIOLATIONS_MAX` in the order of their ids, each with the first rule that it breaks. */
+  readonly violations: readonly ReportedViolation<Id>[];
+}
+
+export interface ReportedViolation<Id = string> {
+  readonly id: Id;
+  /** Dotted, as in a filter; empty for the document itself. */
+  readonly path: string;
+  readonly rule: string;
+  /** Names path, rule and value. */
+  readonly message: string;
+}
+
+/** So many fit a screen or two, and an answer of 200 kB at most. */
+export const REPORTED_VIOLATIONS_MAX = 100;
+
+/** The report on a part of a collection. */
+export interface SchemaCheck extends SchemaReport<DocumentValue> {
+  /** Where the next part begins; `undefined` after the last. */
+  readonly next: Uint8Array | undefined;
+}
+
+/**
+ * Encodes `SchemaRules`. Equal arguments give equal bytes. The database checks the schema itself.
+ *
+ * @throws {KvsError} `BAD_OPTION`, `CODEC_…`.
+ */
+export function encodeRules(given: JsonSchema, options: ValidationOptions): Encoded {
+  const { validationLevel = "strict", validationAction = "error" } = options;
+  const schema = isStandardSchema(given) ? deriveSchema(given) : given;
+  const rules = { schema, validationLevel, validationAction };
+  checkRules(rules);
+  return new Encoded(encodeDocument(rules as DocumentObject));
+}
+
+/** Twice what a schema may take, so that the database can name that limit. */
+const RULES_MAX_BYTES: number = 256 << 10;
+
+/** The schema is an exact value. @throws {KvsError} `BAD_OPTION`, `CODEC_…`. */
+export function decodeRules(bytes: Uint8Array): SchemaRules {
+  const rules = (decodeExact(bytes, { maxBytes: RULES_MAX_BYTES }) ?? {}) as unknown as SchemaRules;
+  checkRules(rules);
+  return rules;
+}
+
+function checkRules({ schema, validationLevel, validationAction }: SchemaRules): void {
+  if (!isDocument(schema)) {
+    throw badArgument(
+      "schema",
+      `a schema is a zod schema or a JSON Schema, not ${describeGiven(schema)}`,
+    );
+  }
+  checkChoice("validationLevel", validationLevel, ["strict", "moderate"]);
+  checkChoice("validationAction", validationAction, ["error", "warn"]);
+}
+
+function checkChoice(name: string, given: string, choices: readonly [string, string]): void {
+  if (choices.includes(given)) return;
+  throw badArgument(
+    name,
+    `${name} is "${choices[0]}" or "${choices[1]}", not ${describeGiven(given)}`,
+  );
+}
+
+/** Checks a collection part by part, so that no request lasts long and a change of the leader loses nothing. */
+export async function checkAgainst<Id>(
+  executor: Executor,
+  collection: string,
+  rules: Encoded,
+): Promise<SchemaReport<Id>> {
+  const report = { checkedCount: 0, invalidCount: 0, violations: [] as ReportedViolation<Id>[] };
+  let from: Uint8Array | undefined;
+  do {
+    const part = await executor.execute({ type: "checkSchema", collection, rules, from }, PLAIN);
+    report.checkedCount += part.checkedCount;
+    report.invalidCount += part.invalidCount;
+    for (const each of part.violations.slice(
+      0,
+      REPORTED_VIOLATIONS_MAX - report.violations.length,
+    )) {
+      report.violations.push({ ...each, id: toPlain(each.id) as Id });
+    }
+    from = part.next;
+  } while (from !== undefined);
+  return report;
+}
+
+/** The error of one step of a call, with what is known of the effect of the whole call. */
+export function withOutcome(error: unknown, outcome: Outcome, when: string): unknown {
+  if (!isKvsError(error) || error.outcome === outcome) return error;
+  const { code, retryable, details } = error;
+  const message = `${when}: ${withoutCode(error)}`;
+  return new KvsError(code, message, { outcome, retryable, details, cause: error });
+}
+
+/** checked, invalid, next, [id, path, rule, message …] */
+export const SCHEMA_CHECK: AnswerFormat<SchemaCheck> = {
+  type: "value",
+  fields: 4,
+  write(frame, { checkedCount, invalidCount, next, violations }) {
+    frame.uint(checkedCount);
+    frame.uint(invalidCount);
+    frame.bytesIfAny(next);
+    frame.array(4 * violations.length);
+    for (const { id, path, rule, message } of violations) {
+      writeId(frame, id);
+      for (const text of [path, rule, message]) frame.text(text);
+    }
+  },
+  read(reader) {
+    const [checkedCount, invalidCount, next] = [
+      reader.uint(),
+      reader.uint(),
+      reader.bytesIfAny()?.slice(),
+    ];
+    const violations = Array.from({ length: reader.array() >> 2 }, () => ({
+      id: readId(reader),
+      path: reader.text(),
+      rule: reader.text(),
+      message: reader.text(),
+    }));
+    return { checkedCount, invalidCount, next, violations };
+  },
+};

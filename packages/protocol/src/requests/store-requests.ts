@@ -1,0 +1,90 @@
+/**
+ * The requests about the files of a store. A compaction may take longer than any request may, so it is answered like a
+ * cursor: steps without an item while it works, then one item.
+ */
+import { throwIfCanceled } from "@kvs/env";
+import { CHUNKS, type ItemFormat, NOTHING } from "../wire/answer-formats.ts";
+import type { Executor, RequestContext } from "../executors/executor.ts";
+import { CURSOR_BATCH_BYTES } from "../wire/limits.ts";
+import { protocolError } from "../protocol-error.ts";
+import { RequestCode, kind } from "./request-kind.ts";
+import { writeTextIfAny } from "./request-fields.ts";
+import type { RequestFormat } from "./requests.ts";
+
+/** What a compaction did. */
+export interface CompactionResult {
+  /** By how many bytes the files of the store are shorter; on a server, those of `node`. */
+  readonly bytesFreed: number;
+  /** The node that has compacted its files. `undefined` for a database in this process. */
+  readonly node: string | undefined;
+  /** The other nodes of a cluster, if they were asked to do the same. They do it in the background. */
+  readonly askedNodes: readonly string[];
+}
+
+const COMPACTED: ItemFormat<CompactionResult> = {
+  type: "batches",
+  elements: 3,
+  write(frame, { bytesFreed, node, askedNodes }) {
+    frame.uint(bytesFreed);
+    writeTextIfAny(frame, node);
+    frame.array(askedNodes.length);
+    for (const name of askedNodes) frame.text(name);
+  },
+  read(reader) {
+    const [bytesFreed, node] = [reader.uint(), reader.textIfAny()];
+    const askedNodes: string[] = [];
+    for (let left = reader.array(); left > 0; left--) askedNodes.push(reader.text());
+    return { bytesFreed, node, askedNodes };
+  },
+};
+
+export const STORE_FORMATS: {
+  readonly [T in "checkpoint" | "copy" | "compact"]: RequestFormat<T>;
+} = {
+  checkpoint: {
+    kind: kind(RequestCode.CHECKPOINT, "checkpoint"),
+    access: "admin",
+    scope: "database",
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "checkpoint" }),
+    answer: NOTHING,
+  },
+  copy: {
+    kind: kind(RequestCode.COPY, "copy"),
+    access: "admin",
+    scope: "database",
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "copy" }),
+    answer: CHUNKS,
+  },
+  compact: {
+    kind: kind(RequestCode.COMPACT, "compact"),
+    access: "admin",
+    scope: "database",
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "compact" }),
+    answer: COMPACTED,
+  },
+};
+
+/** Compacts the store behind an executor, and waits for the end. If the context is canceled, the compaction goes on. */
+export async function compactStore(
+  executor: Executor,
+  context: RequestContext,
+): Promise<CompactionResult> {
+  const steps = await executor.execute({ type: "compact" }, context);
+  try {
+    for (;;) {
+      const { items, isEnd } = await steps.next(1, CURSOR_BATCH_BYTES);
+      if (items[0] !== undefined) return items[0];
+      if (isEnd)
+        throw protocolError("CURSOR_EXPIRED", "the compaction ended without a result; repeat it");
+      throwIfCanceled(context.signal);
+    }
+  } finally {
+    await steps.close();
+  }
+}

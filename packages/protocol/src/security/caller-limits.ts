@@ -1,0 +1,67 @@
+import { KvsError } from "@kvs/env";
+import { protocolError } from "../protocol-error.ts";
+
+/**
+ * What one user, API key or address may use of each node. Every value is an integer of at least 0. An absent one means
+ * the server's default, and 0 means no limit.
+ */
+export interface CallerLimits {
+  /** Requests in a second, over all of its connections. */
+  readonly requestsPerSecond?: number;
+  /** Bytes of requests and answers together in a second. */
+  readonly bytesPerSecond?: number;
+  /** Connections that are open at once. */
+  readonly connections?: number;
+  /** Memory that one query may take. A larger sort goes on in a temporary file. */
+  readonly queryMemoryBytes?: number;
+}
+
+/** The names of the members of `CallerLimits`. */
+export const CALLER_LIMIT_NAMES: readonly (keyof CallerLimits)[] = [
+  "requestsPerSecond",
+  "bytesPerSecond",
+  "connections",
+  "queryMemoryBytes",
+];
+
+/** The least memory of a query: what a sort holds before it writes anything to a file. */
+export const QUERY_MEMORY_BYTES_MIN: number = 1 << 20;
+
+/**
+ * Returns a copy of the limits without absent members.
+ *
+ * @throws {KvsError} `BAD_OPTION` for an unknown name or a wrong value.
+ */
+export function checkCallerLimits(given: unknown): CallerLimits {
+  const names = CALLER_LIMIT_NAMES.join(", ");
+  if (typeof given !== "object" || given === null || Array.isArray(given)) {
+    throw protocolError("BAD_OPTION", `limits are an object with some of ${names}`);
+  }
+  const limits: { -readonly [Name in keyof CallerLimits]: number } = {};
+  for (const [key, value] of Object.entries(given) as [string, unknown][]) {
+    const name = CALLER_LIMIT_NAMES.find((each) => each === key);
+    if (name === undefined) {
+      const message = `there is no limit ${JSON.stringify(key.slice(0, 64))}; there are ${names}`;
+      throw protocolError("BAD_OPTION", message);
+    }
+    if (value === undefined) continue;
+    const least = name === "queryMemoryBytes" ? QUERY_MEMORY_BYTES_MIN : 1;
+    if (
+      typeof value !== "number" ||
+      !Number.isSafeInteger(value) ||
+      (value < least && value !== 0)
+    ) {
+      const message = `the limit ${name} is an integer of at least ${least}, or 0 for no limit`;
+      throw protocolError("BAD_OPTION", message);
+    }
+    limits[name] = value;
+  }
+  return limits;
+}
+
+/** The time to wait that a `RATE_LIMITED` names; `undefined` for any other error. */
+export function retryAfterMsOf(error: unknown): number | undefined {
+  if (!(error instanceof KvsError) || error.code !== "RATE_LIMITED") return undefined;
+  const { retryAfterMs } = error.details;
+  return typeof retryAfterMs === "number" && retryAfterMs >= 0 ? retryAfterMs : 0;
+}

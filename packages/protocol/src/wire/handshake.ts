@@ -1,0 +1,252 @@
+import type { DocumentObject } from "@kvs/codec";
+import type { CompressionMethod } from "@kvs/env";
+import * as z from "zod/mini";
+import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "./limits.ts";
+import { MessageSchema, countSchema, objectSchema } from "./message.ts";
+import { checkDatabaseName } from "../api/names.ts";
+import type { Principal } from "../security/principal.ts";
+import { protocolError } from "../protocol-error.ts";
+
+/** The document of a HELLO, a client's first message. Members that are unknown are ignored. */
+export interface Hello {
+  /** Versions of the protocol that the client speaks. */
+  readonly versions: readonly number[];
+  readonly database: string;
+  /** Name and version of the client's software, for logs. */
+  readonly client: string;
+  /** Whether the client wants notes of the data's version with its answers. Default: false. */
+  readonly takesNotes?: boolean;
+  /** Whether the client repeats what is refused with `RATE_LIMITED` in order, under the same ids. Default: false. */
+  readonly repeatsInOrder?: boolean;
+  /** The methods of compression that the client knows, 16 at most. Default: none. */
+  readonly compression?: readonly string[];
+  /** Ids of this client's earlier connections to the server that are dead, 16 at most. Default: none. */
+  readonly replaces?: readonly string[];
+  /** Ids of connections that may be dead. The answer lists those that the server has paused. Default: none. */
+  readonly suspects?: readonly string[];
+  /** Absent: the client is anonymous, or its certificate says who it is. */
+  readonly credentials?: Credentials | undefined;
+}
+
+/** How a client proves who it is. docs/formats/wire.md has the steps of each method. */
+export interface Credentials {
+  /** `password`, `proof`, `key`, `jwt` or `token`. Later versions may know more. */
+  readonly method: string;
+  /** A message of SCRAM, an API key or a JWT. */
+  readonly text: string;
+  /** With `password`: a token of an earlier welcome, which spares the proof while it is valid. */
+  readonly token?: string | undefined;
+  /** With `proof`: whether the connection is private enough for a token. */
+  readonly takesToken?: boolean | undefined;
+  /** With `password`: creates this user as the first administrator. */
+  readonly setup?: Setup | undefined;
+}
+
+/** The one-time code of a server without accounts, and a `ScramVerifier` with its bytes in base64. */
+export interface Setup {
+  readonly code: string;
+  readonly salt: string;
+  readonly iterations: number;
+  readonly storedKey: string;
+  readonly serverKey: string;
+}
+
+/** Who a server takes a client for. */
+export interface Identity extends Pick<Principal, "type" | "name" | "method"> {
+  /** Its roles when it logged in. */
+  readonly roles: readonly string[];
+}
+
+/** What a welcome says about a login. */
+export interface Login extends Identity {
+  /** The last message of SCRAM. */
+  readonly signature?: string | undefined;
+  /** Stands for the password on every node, for a while. */
+  readonly token?: string | undefined;
+  /** How long the token or the JWT lasts. */
+  readonly expiresInMs?: number | undefined;
+}
+
+/** The document of the server's response to HELLO. */
+export interface Welcome {
+  /** The version that both will speak. */
+  readonly version: number;
+  /** Name of the node. */
+  readonly nodeId: string;
+  /** Whether the database supports sessions, so that writes may be sent again. Default: false. */
+  readonly hasSessions?: boolean;
+  /** The server's id for this connection. Any client that knows it can end the connection in a later HELLO. */
+  readonly connectionId?: string;
+  /** The `suspects` that are alive: their requests wait until the server has capacity. */
+  readonly held?: readonly string[];
+  /** The method with which both sides compress from the next frame on. Absent: neither does. */
+  readonly compression?: CompressionMethod | undefined;
+  /** SCRAM's challenge. The connection is not open yet: the client sends another HELLO, with its proof. */
+  readonly challenge?: string | undefined;
+  /** Absent if the client is anonymous to the server. */
+  readonly login?: Login | undefined;
+}
+
+/** The document of a HELLO. */
+export function helloDocument(hello: Hello): DocumentObject {
+  const { versions, database, client, takesNotes = false, replaces = [], suspects = [] } = hello;
+  return {
+    versions,
+    database,
+    client,
+    credentials: hello.credentials === undefined ? null : definedMembers(hello.credentials),
+    ...(takesNotes ? { takesNotes } : {}),
+    ...(hello.repeatsInOrder === true ? { repeatsInOrder: true } : {}),
+    ...(hello.compression === undefined ? {} : { compression: hello.compression }),
+    ...(replaces.length > 0 ? { replaces } : {}),
+    ...(suspects.length > 0 ? { suspects } : {}),
+  };
+}
+
+/** The document of the answer. */
+export function welcomeDocument(welcome: Welcome): DocumentObject {
+  const { version, nodeId, hasSessions = false, connectionId, held = [] } = welcome;
+  return {
+    version,
+    nodeId,
+    ...(hasSessions ? { hasSessions } : {}),
+    ...(connectionId === undefined ? {} : { connectionId }),
+    ...(held.length > 0 ? { held } : {}),
+    ...(welcome.compression === undefined ? {} : { compression: welcome.compression }),
+    ...(welcome.challenge === undefined ? {} : { challenge: welcome.challenge }),
+    ...(welcome.login === undefined ? {} : { login: definedMembers(welcome.login) }),
+  };
+}
+
+function definedMembers(message: Credentials | Login): DocumentObject {
+  return Object.fromEntries(Object.entries(message).filter(([, value]) => value !== undefined));
+}
+
+/** Characters of a client's name that are kept. */
+const CLIENT_NAME_MAX = 128;
+/** The most connection ids in each list of a handshake. */
+const IDS_MAX = 16;
+const HANDSHAKE = { maxBytes: HELLO_BYTES_MAX, code: "PROTOCOL_HANDSHAKE" } as const;
+
+/** Treats an unexpected value as absent, since a later version may send one. */
+function ifKnown<T>(schema: z.ZodMiniType<T>): z.ZodMiniOptional<z.ZodMiniType<T | undefined>> {
+  return z.optional(z.catch(z.optional(schema), undefined));
+}
+
+/** A list of connection ids, or of other names. Unexpected values are ignored here too. */
+const ids = z.optional(
+  z.pipe(
+    z.unknown(),
+    z.transform((value): string[] | undefined => {
+      const texts = Array.isArray(value) ? value.filter((id) => typeof id === "string") : [];
+      return texts.length === 0 ? undefined : texts.slice(0, IDS_MAX);
+    }),
+  ),
+);
+
+const CREDENTIALS = objectSchema<Credentials>({
+  method: z.string(),
+  text: z.string(),
+  token: z.optional(z.string()),
+  takesToken: z.optional(z.boolean()),
+  setup: z.optional(
+    objectSchema<Setup>({
+      code: z.string(),
+      salt: z.string(),
+      iterations: countSchema,
+      storedKey: z.string(),
+      serverKey: z.string(),
+    }),
+  ),
+});
+
+/** Never taken for absent, and never described: the value may be a secret. */
+const MALFORMED_CREDENTIALS: Credentials = { method: "malformed", text: "" };
+
+const LOGIN = objectSchema<Login>({
+  // Later versions may know more of both, which are only shown.
+  type: z.custom<Login["type"]>((value) => typeof value === "string"),
+  method: z.custom<Login["method"]>((value) => typeof value === "string"),
+  name: z.string(),
+  roles: z.array(z.string()),
+  signature: z.optional(z.string()),
+  token: z.optional(z.string()),
+  expiresInMs: z.optional(countSchema),
+});
+
+const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
+  versions: z.pipe(
+    z.array(z.unknown()),
+    z.transform((versions) => versions.filter((version) => typeof version === "number")),
+  ),
+  database: z.string(),
+  client: z.pipe(
+    z.string(),
+    z.transform((name) => name.slice(0, CLIENT_NAME_MAX)),
+  ),
+  takesNotes: ifKnown(z.literal(true)),
+  repeatsInOrder: ifKnown(z.literal(true)),
+  compression: ids,
+  replaces: ids,
+  suspects: ids,
+  credentials: z.optional(
+    z.pipe(
+      z.catch(z.nullish(CREDENTIALS), MALFORMED_CREDENTIALS),
+      z.transform((credentials) => credentials ?? undefined),
+    ),
+  ),
+});
+
+const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
+  version: z.number(),
+  nodeId: z.string(),
+  hasSessions: ifKnown(z.literal(true)),
+  connectionId: ifKnown(z.string()),
+  held: ids,
+  compression: ifKnown(z.enum(["fast", "zstd"])),
+  challenge: z.optional(z.string()),
+  login: z.optional(LOGIN),
+});
+
+/**
+ * Reads the document of a HELLO.
+ *
+ * @throws {KvsError} `PROTOCOL_HANDSHAKE` if it is malformed; `BAD_DATABASE_NAME`; `CODEC_…`.
+ */
+export function readHello(bytes: Uint8Array): Hello {
+  const hello = HELLO.read(bytes);
+  checkDatabaseName(hello.database);
+  return hello;
+}
+
+/**
+ * Reads the document of the answer to a HELLO.
+ *
+ * @throws {KvsError} `PROTOCOL_HANDSHAKE` if it is malformed; `PROTOCOL_VERSION` if the server chose a version that
+ *   this side does not speak; `CODEC_…`.
+ */
+export function readWelcome(bytes: Uint8Array): Welcome {
+  const welcome = WELCOME.read(bytes);
+  if (welcome.version !== PROTOCOL_VERSION) throw noCommonVersion([welcome.version]);
+  return welcome;
+}
+
+/**
+ * The version to speak with a client.
+ *
+ * @throws {KvsError} `PROTOCOL_VERSION` if there is none in common.
+ */
+export function chooseVersion(hello: Hello): number {
+  if (hello.versions.includes(PROTOCOL_VERSION)) return PROTOCOL_VERSION;
+  throw noCommonVersion(hello.versions);
+}
+
+function noCommonVersion(theirs: readonly number[]): Error {
+  const list = theirs.slice(0, 8).join(", ");
+  return protocolError(
+    "PROTOCOL_VERSION",
+    `this side speaks version ${PROTOCOL_VERSION} of the protocol, the other ${list}; ` +
+      "bring the older of the two up to date",
+    { details: { version: PROTOCOL_VERSION, theirs: list } },
+  );
+}

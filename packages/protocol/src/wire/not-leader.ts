@@ -1,0 +1,30 @@
+import type { KvsError } from "@kvs/env";
+import { type ProtocolErrorCode, protocolError } from "../protocol-error.ts";
+
+/** The node that a redirect points to. */
+export interface LeaderHint {
+  readonly name: string;
+  /** Host and port. */
+  readonly address: string;
+}
+
+/**
+ * The error of a request that only the leader executes, on another node.
+ *
+ * @param leader The leader as this node knows it; `undefined` while it knows none.
+ */
+export function notLeader(leader: LeaderHint | undefined): KvsError<ProtocolErrorCode> {
+  if (leader === undefined) {
+    const message = "no node leads the cluster at the moment; try again when one is elected";
+    return protocolError("NOT_LEADER", message);
+  }
+  const { name, address } = leader;
+  const message = `this node does not lead the cluster; ask ${name} at ${address}`;
+  return protocolError("NOT_LEADER", message, { details: { leader: address, leaderName: name } });
+}
+
+/** The leader's address in a `NOT_LEADER`; `undefined` if it has none, or for another error. */
+export function leaderAddressOf(error: KvsError): string | undefined {
+  const { leader } = error.details;
+  return error.code === "NOT_LEADER" && typeof leader === "string" ? leader : undefined;
+}

@@ -1,0 +1,310 @@
+/**
+ * Writes the change log. It stands in the pipe, which every commit passes: single writes, transactions, prepared ones,
+ * expiry. So it also sees a write that was evaluated before the log was on.
+ *
+ *   batch ─▶ off: as it is ──────────────────────────────────────────────────────────▶ pipe
+ *         └▶ on:  queue ─▶ its changes, with the values before ─▶ parts, if they are long ─▶ batch + head ─▶ pipe
+ *
+ * 1. The head is a row of the batch that it describes. Parts go before it, and mean nothing without it.
+ * 2. Batches enter the pipe one by one, and it keeps their order. So heads become visible in the order of their
+ *    offsets, and a reader that has seen one never finds an earlier one later.
+ * 3. While the state row exists, every batch with changes has a head. One that cannot have one deletes that row: a
+ *    delete on a full disk, and a commit that is longer than the whole log may be.
+ * 4. `isOn` is true whenever the state row may exist.
+ * 5. The log's copies count against the memory for requests, so that further requests wait. The log itself never waits
+ *    for memory: those who have it may be in its queue.
+ */
+import { encodeDocument } from "@kvs/codec";
+import {
+  type Clock,
+  KvsError,
+  type MemoryBudget,
+  Mutex,
+  TurnBudget,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env";
+import {
+  BATCH_BYTES_MAX,
+  type BatchWriter,
+  type CommitPipe,
+  type Mutation,
+  type Transactions,
+  encodeDistinctInTurns,
+} from "@kvs/txn";
+import { type EnginePipe, type RowSource } from "../../rows/row-store.ts";
+import { BatchChanges, type ReadBatch, mutationsIn, readBatch } from "./batch-changes.ts";
+import { CHUNK_BYTES, CommitWriter } from "./commit-writer.ts";
+import {
+  type Rows,
+  STATE_KEY,
+  Tag,
+  firstRow,
+  headRow,
+  headsFrom,
+  logKey,
+  offsetOf,
+  readHead,
+  readState,
+} from "../../rows/change-log-rows.ts";
+
+/** Of the log's length: what the overwritten writes of one commit may take. More would cost all readers their history. */
+const STEPS_SHARE = 1 / 4;
+/** A row of the log on its way to the disk: as a row, in a batch, and in the record of a log. */
+const ROW_COPIES = 3;
+/** Shorter copies are bounded by the number of requests. */
+const UNCHARGED_BYTES: number = 64 << 10;
+/** About what a row takes beside its changes. */
+const ROW_BYTES = 40;
+/** Of the batches in the queue, as in that of the store. */
+const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
+const TURN_OFF: Mutation = { type: "delete", key: STATE_KEY };
+
+type Proposed = ReturnType<CommitPipe["propose"]>;
+/** Sends a batch on its caller's way. */
+type Send = (batch: Uint8Array, writer: BatchWriter | undefined) => Proposed;
+/** Wrapped, because the next batch need not wait for the decision. */
+interface Sent {
+  readonly decided: Proposed;
+}
+
+export interface ChangeLogParts {
+  readonly clock: Clock;
+  readonly source: RowSource;
+  readonly readNewest: Transactions["readNewest"];
+  readonly pipe: EnginePipe;
+  readonly unloggedDatabase: string | undefined;
+  /** For requests; `undefined` in a process without a limit. */
+  readonly memory: MemoryBudget | undefined;
+}
+
+export class ChangeLog {
+  /** The way in for all writes of the engine. */
+  readonly pipe: EnginePipe;
+  isOn = false;
+  /** The offset of the next head. */
+  end = 0;
+  /** The most bytes that one commit may add to the log. */
+  maxBytes: number = Infinity;
+  /** Called when the log has grown, or has turned itself off. */
+  onChange: (() => void) | undefined;
+  readonly #parts: ChangeLogParts;
+  readonly #turns: TurnBudget;
+  readonly #queue = new Mutex();
+  #waitingBytes = 0;
+  #changes: BatchChanges | undefined;
+
+  constructor(parts: ChangeLogParts) {
+    const { pipe } = parts;
+    this.#parts = parts;
+    this.#turns = TurnBudget.of(parts.clock);
+    const through = (via: CommitPipe): CommitPipe => ({
+      propose: (batch, origin, writer) =>
+        this.isOn || this.#queue.isHeld
+          ? this.#enqueue((bytes, told) => via.propose(bytes, origin, told), batch, writer)
+          : via.propose(batch, origin, writer),
+    });
+    this.pipe = {
+      ...through(pipe),
+      tellsPlaces: pipe.tellsPlaces === true,
+      isLogging: () => this.isOn,
+      // The log reads the value before each write, so the writes of a key must wait for each other.
+      takesBlind: (batch) => !this.isOn && !this.#queue.isHeld && pipe.takesBlind?.(batch) === true,
+      proposeBlind: (batch, origin, writer) => pipe.proposeBlind!(batch, origin, writer),
+      requireNew: (write) => pipe.requireNew?.(write),
+      ...(pipe.numbered && { numbered: (write) => through(pipe.numbered!(write)) }),
+      ...(pipe.nowMs && { nowMs: () => pipe.nowMs!() }),
+      ...(pipe.sync && { sync: () => this.idle()?.then(() => pipe.sync!()) ?? pipe.sync!() }),
+    };
+  }
+
+  /** Waits until the batches in the queue are proposed or refused. `undefined` if there are none. */
+  idle(): Promise<void> | undefined {
+    return this.#queue.isHeld ? this.#queue.run(() => undefined) : undefined;
+  }
+
+  /** Goes on where the last writer stopped. Call it before the first write. */
+  async load(rows: Rows): Promise<void> {
+    const head = await firstRow(rows, { ...headsFrom(0), reverse: true });
+    const parts = { gte: logKey(Tag.PART), lt: logKey(Tag.PART + 1), reverse: true };
+    const part = await firstRow(rows, parts);
+    if (head !== undefined) this.end = offsetOf(head.key) + readHead(head).bytes;
+    if (part !== undefined) this.end = Math.max(this.end, offsetOf(part.key) + 1);
+    this.isOn = (await readState(rows)) !== undefined;
+  }
+
+  /** Turns the log on unless it is, and adds a commit without changes. */
+  turnOn(usedMs: number): Promise<void> {
+    return this.#queue.run(async () => {
+      const { source } = this.#parts;
+      const state = await readState({ read: (key) => source.read(key, { isNewest: true }) });
+      const [offset, wasOn] = [this.end, this.isOn];
+      const value = encodeDocument({ start: state?.start ?? offset, usedMs });
+      const head = headRow({
+        offset,
+        count: 0,
+        staged: 0,
+        bytes: ROW_BYTES,
+        tail: new Uint8Array(0),
+      });
+      this.end += ROW_BYTES;
+      this.isOn = true;
+      if (state === undefined) this.#changes = undefined;
+      try {
+        await this.#write([{ type: "put", key: STATE_KEY, value }, head]);
+      } catch (error) {
+        if (isKvsError(error) && error.outcome === "none") this.isOn = wasOn;
+        throw error;
+      }
+    });
+  }
+
+  turnOff(): Promise<void> {
+    return this.#queue.run(async () => {
+      await this.#write([TURN_OFF]);
+      this.#noteOff();
+    });
+  }
+
+  #noteOff(): void {
+    this.isOn = false;
+    this.#changes = undefined;
+    this.onChange?.();
+  }
+
+  async #enqueue(send: Send, batch: Uint8Array, writer: BatchWriter | undefined): Proposed {
+    if (this.#waitingBytes + batch.length > WAITING_BYTES_MAX) {
+      const message = "too many writes wait for the change log; repeat this one later";
+      throw new KvsError("TXN_OVERLOADED", message, { outcome: "none", retryable: true });
+    }
+    this.#waitingBytes += batch.length;
+    const sending = this.#queue.run(async () =>
+      this.isOn ? this.#sendOrGiveUp(send, batch, writer) : { decided: send(batch, writer) },
+    );
+    return (await sending.finally(() => (this.#waitingBytes -= batch.length))).decided;
+  }
+
+  /** Rule 3. */
+  async #sendOrGiveUp(
+    send: Send,
+    bytes: Uint8Array,
+    writer: BatchWriter | undefined,
+  ): Promise<Sent> {
+    const batch = await readBatch(bytes, this.#turns);
+    let head: Mutation | "none" | "too-long" | undefined;
+    try {
+      head = await this.#record(batch, writer).catch(notProposed);
+      if (head === "none" && batch.names.length === 0) return { decided: send(bytes, writer) };
+      if (head !== "too-long")
+        return await this.#send(send, batch, head === "none" ? [] : [head], writer);
+    } catch (error) {
+      const isFull = isKvsError(error, "DISK_FULL", "WAL_DISK_FULL") && error.outcome === "none";
+      if (!isFull || batch.hasPuts) throw error;
+    }
+    const { decided } = await this.#sendWith(send, batch, [TURN_OFF], writer);
+    await decided;
+    this.#noteOff();
+    return { decided };
+  }
+
+  /** Holds up the queue for as long as the next batch depends on what becomes of this one. */
+  async #send(
+    send: Send,
+    batch: ReadBatch,
+    rows: readonly Mutation[],
+    writer: BatchWriter | undefined,
+  ): Promise<Sent> {
+    const { pipe } = this.#parts;
+    const placed = Promise.withResolvers<void>();
+    const onPlaced = (): void => {
+      placed.resolve();
+      writer?.onPlaced();
+    };
+    const { decided } = await this.#sendWith(send, batch, rows, { onPlaced, link: writer?.link });
+    this.onChange?.();
+    if (batch.names.length > 0) {
+      const changes = this.#changes!;
+      this.#changes = undefined; // after a failure nobody knows the names
+      await decided;
+      changes.follow(batch.names);
+      this.#changes = changes;
+    } else if (!batch.hasPuts && (pipe.tellsPlaces === true || pipe.waitsForSpace === true))
+      await Promise.race([placed.promise, decided]); // a second try keeps its place
+    return { decided };
+  }
+
+  /** Stores the parts of a batch, if it needs any, and gives its head. */
+  async #record(
+    batch: ReadBatch,
+    writer: BatchWriter | undefined,
+  ): Promise<Mutation | "none" | "too-long"> {
+    const changes = (this.#changes ??= await this.#loadNames());
+    const offset = this.end;
+    const commit = new CommitWriter(offset, this.#turns, (piece) => {
+      this.end += piece.value.length;
+      return this.#write([piece]);
+    });
+    const history = writer?.history?.bind(writer);
+    for await (const change of changes.changesIn(batch, history, this.maxBytes * STEPS_SHARE)) {
+      const adding = commit.add(change, this.maxBytes - ROW_BYTES);
+      if (!(await this.#charged(change.previous?.length ?? 0, adding))) return "too-long";
+    }
+    if (commit.count === 0) return "none";
+    if (batch.bytes.length + 2 * CHUNK_BYTES > BATCH_BYTES_MAX) await commit.endPart();
+    const { count, staged, tail } = commit;
+    this.end += tail.length + ROW_BYTES;
+    return headRow({ offset, count, staged, bytes: this.end - offset, tail });
+  }
+
+  async #loadNames(): Promise<BatchChanges> {
+    const { source, readNewest, pipe, unloggedDatabase } = this.#parts;
+    await pipe.sync?.(); // a full disk may have left a change of them in doubt
+    return new BatchChanges(readNewest, this.#turns, unloggedDatabase).load(source);
+  }
+
+  async #write(mutations: readonly Mutation[]): Promise<void> {
+    const bytes = await this.#encode(mutations);
+    await this.#charged(ROW_COPIES * bytes.length, this.#parts.pipe.propose(bytes));
+  }
+
+  /** Rule 5. */
+  #charged<T>(bytes: number, work: Promise<T>): Promise<T> {
+    const { memory } = this.#parts;
+    if (memory === undefined || bytes <= UNCHARGED_BYTES) return work;
+    memory.charge(bytes);
+    return work.finally(() => memory.give(bytes));
+  }
+
+  /** Sends a copy of the batch, without its marks and with further rows. */
+  async #sendWith(
+    send: Send,
+    batch: ReadBatch,
+    rows: readonly Mutation[],
+    writer: BatchWriter | undefined,
+  ): Promise<Sent> {
+    const copy = await this.#charged(batch.bytes.length, this.#encode(rows, batch));
+    return { decided: this.#charged(copy.length, send(copy, writer)) };
+  }
+
+  #encode(rows: readonly Mutation[], batch?: ReadBatch): Promise<Uint8Array> {
+    const size = { count: rows.length + (batch?.count ?? 0), bytes: batch?.bytes.length ?? 0 };
+    for (const each of rows)
+      size.bytes += each.key.length + 8 + (each.type === "put" ? each.value.length : 0);
+    return encodeDistinctInTurns(batch ? withRows(batch, rows) : rows, size, this.#turns);
+  }
+}
+
+function* withRows(batch: ReadBatch, rows: readonly Mutation[]): Iterable<Mutation> {
+  yield* mutationsIn(batch);
+  yield* rows;
+}
+
+/** Whatever has become of its parts, the batch itself was not proposed. */
+function notProposed(cause: unknown): never {
+  if (!isKvsError(cause) || cause.outcome === "none") throw cause;
+  throw new KvsError(cause.code, withoutCode(cause), {
+    outcome: "none",
+    retryable: true,
+    cause,
+  });
+}

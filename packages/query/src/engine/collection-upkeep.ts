@@ -1,0 +1,330 @@
+import { ByteWriter, DATE_MAX_MS, toDate } from "@kvs/codec";
+import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Entry,
+  type Evaluated,
+  type KeyInterval,
+  type Mutation,
+  type ScanRange,
+  UNORDERED,
+} from "@kvs/txn";
+import { mutationsFor } from "../execution/mutations-for.ts";
+import { type RowStore } from "../rows/row-store.ts";
+import { keyOfRow, rowKey, rowRange } from "../rows/rows.ts";
+import { behindKey } from "../plans/range-reader.ts";
+import { type BuildFailure, type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
+import { IndexChanges } from "../indexes/index-changes.ts";
+import { type Index, namesOf } from "../indexes/index-definition.ts";
+import { progressKey, rowKeyOfEntry, writeFieldKey } from "../indexes/index-rows.ts";
+import { type DocumentChange } from "../rows/write-parts.ts";
+
+/** The rows of one step. Their documents are locked for one commit: some 10 ms. */
+const SLICE_ROWS = 1000;
+const SLICE_BYTES: number = 1 << 20;
+/** A slice without locks has so many times the rows. With 4, sorting its entries makes turns longer than 10 ms. */
+const UNLOCKED_TIMES = 2;
+/** Slices that are locked after one without locks has failed. On a busy collection each try is wasted work. */
+const LOCKED_SLICES = 32;
+/** In simulations, so that a small collection takes many steps. */
+const SHORT_SLICE_ROWS = 5;
+/** How often expired documents are looked for. */
+const EXPIRY_MS = 1000;
+/** The pause after a catalog was found that is not durable. */
+const DOUBT_MS = 10;
+/** Failed builds that a catalog remembers. */
+const FAILURES_MAX = 8;
+/** The errors of a commit with too many entries, or too many bytes. */
+const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"] as const;
+
+/**
+ * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
+ * dropped ones and of a dropped collection, removing expired documents.
+ * All that it knows is in the store, so any leader goes on where the last stopped.
+ *
+ *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──all rows removed──▶ gone
+ *       └───────────dropIndex, or a document does not fit─────▲
+ *
+ * 1. From `building` on, every write keeps the entries of the documents that it changes.
+ * 2. The build began after that, so it finds every document that no such write has made. A slice has the entries of its
+ *    documents as they are when it is applied.
+ * 3. For that, a slice is proposed only if nobody has written in its range since it was read. Otherwise, and in a unique
+ *    index, it locks its documents and reads them again. So a build advances under any load.
+ */
+export class CollectionUpkeep {
+  readonly #rows: RowStore;
+  readonly #catalogs: Catalogs;
+  readonly #space: number;
+  readonly #sliceRows: number;
+  readonly #expiryPauseMs: TestHooks["expiryPauseMs"];
+  /** When the last search for expired documents came to its end. */
+  #expiredMs: number;
+  /** Slices of builds that are to be locked before the next try without locks. */
+  #lockedSlices = 0;
+  /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
+  #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
+  /** Whether the collection was dropped, and nothing is left of it. */
+  isGone = false;
+
+  constructor(rows: RowStore, catalogs: Catalogs, space: number, hooks: TestHooks) {
+    this.#sliceRows = hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
+    this.#expiryPauseMs = hooks.expiryPauseMs;
+    this.#expiredMs = rows.clock.monotonicMs();
+    this.#rows = rows;
+    this.#catalogs = catalogs;
+    this.#space = space;
+  }
+
+  /** As `Chore` takes it. */
+  async step(): Promise<number | undefined> {
+    if (this.isGone) return undefined;
+    await this.#rows.budget.wait();
+    const { indexes, version, entry } = await this.#catalogs.current(this.#space);
+    if (version > this.#rows.publishedTs) {
+      // A full disk has left the catalog in doubt, and walks do not see the rows that were written just before it.
+      await this.#rows.write([], () => [], undefined, UNORDERED); // ends when they are durable, or says why not
+      return DOUBT_MS;
+    }
+    const building = indexes.find(({ state }) => state === "building");
+    const dropping = indexes.find(({ state }) => state === "dropping");
+    // A build may be waiting for a lock, or for the room that a dropped index takes.
+    if (dropping !== undefined) await this.#remove(dropping);
+    else if (building !== undefined) await this.#buildOrFail(building);
+    if ((building ?? dropping) !== undefined) return 0;
+    return entry.isDropped ? this.#removeDocuments() : this.#expireAll(indexes);
+  }
+
+  async #expireAll(indexes: readonly Index[]): Promise<number | undefined> {
+    const expiring = indexes.filter(
+      ({ definition }) => definition.expireAfterSeconds !== undefined,
+    );
+    if (expiring.length === 0) return undefined;
+    const { clock } = this.#rows;
+    if (clock.monotonicMs() - this.#expiredMs < (this.#expiryPauseMs?.() ?? 0)) return EXPIRY_MS;
+    let isBehind = false;
+    for (const index of expiring) {
+      if (await this.#fitting((count) => this.#expire(index, count))) isBehind = true;
+    }
+    if (isBehind) return 0;
+    this.#expiredMs = clock.monotonicMs();
+    return EXPIRY_MS;
+  }
+
+  /** Few bytes of documents can have more entries than a commit holds: then it takes fewer of them. */
+  async #fitting<T>(writeSlice: (count: number) => Promise<T>): Promise<T> {
+    for (let count = this.#sliceRows; ; count = Math.ceil(count / 4)) {
+      try {
+        return await writeSlice(count);
+      } catch (error) {
+        if (count === 1 || !isKvsError(error, ...TOO_LARGE)) throw error;
+      }
+    }
+  }
+
+  async #buildOrFail(index: Index): Promise<void> {
+    try {
+      await this.#fitting((count) => this.#build(index, count));
+    } catch (error) {
+      if (!doesNotFit(error)) throw error;
+      const { code, details } = error;
+      const failure: BuildFailure = {
+        space: index.space,
+        name: index.name,
+        code,
+        message: withoutCode(error),
+        details,
+      };
+      await this.#catalogs.change(this.#space, (entry) => {
+        const failed = withState(entry, index.space, "building", "dropping");
+        return (
+          failed && {
+            ...failed,
+            failures: [...(entry.failures ?? []), failure].slice(-FAILURES_MAX),
+          }
+        );
+      });
+    }
+  }
+
+  async #build(index: Index, count: number): Promise<void> {
+    const done = await this.#rows.readForWrite(progressKey(index));
+    const { gte, lt } = rowRange(this.#space, undefined, undefined);
+    const rest = { gte: done === undefined ? gte : behindKey(rowKey(this.#space, done.value)), lt };
+    const isLocked = index.isUnique || this.#lockedSlices-- > 0;
+    if (!isLocked) this.#lockedSlices = LOCKED_SLICES; // in whatever way the try fails
+    const limit = isLocked ? count : UNLOCKED_TIMES * count;
+    const slice = await (isLocked
+      ? this.#buildLocked(index, rest, limit)
+      : this.#tryUnlocked(index, rest, limit));
+    if (slice === undefined) return;
+    if (!isLocked) this.#lockedSlices = 0;
+    // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
+    const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
+    if (slice.length === limit || bytes > SLICE_BYTES) return;
+    await this.#catalogs.change(this.#space, (entry) =>
+      withState(entry, index.space, "building", "ready"),
+    );
+  }
+
+  /**
+   * Entries need no locks either: each belongs to one document, and no query reads the index yet.
+   *
+   * @returns The slice; `undefined` if nothing was written. A document that does not fit may be gone by now.
+   */
+  #tryUnlocked(index: Index, rest: KeyInterval, limit: number): Promise<Entry[] | undefined> {
+    const rows = this.#rows;
+    const build = async (
+      isUnwritten: (range: KeyInterval) => boolean,
+    ): Promise<Entry[] | undefined> => {
+      const slice = await this.#slice(rest, limit);
+      if (slice.length === 0) return slice;
+      const entries = new IndexChanges(rows, [index], namesOf([index]));
+      await entries.find(
+        slice.map(({ key, value }) => ({ type: "put", key, value, before: undefined })),
+      );
+      const last = slice.at(-1)!.key;
+      const mutations = [progressAt(index, last), ...(await entries.mutations())];
+      const catalog = await this.#catalogs.current(this.#space);
+      const read = { gte: rest.gte, lt: behindKey(last) };
+      const basis = {
+        key: catalog.key,
+        version: catalog.version,
+        get isCurrent() {
+          return catalog.isCurrent && isUnwritten(read);
+        },
+      };
+      const evaluate = (): Evaluated =>
+        maintains(catalog, index) && basis.isCurrent ? { basis, mutations } : [];
+      return (await rows.write([], evaluate, undefined, UNORDERED)) === undefined
+        ? undefined
+        : slice;
+    };
+    return rows.transactions.watching(build).catch((error: unknown) => {
+      if (!doesNotFit(error)) throw error;
+      return undefined;
+    });
+  }
+
+  async #buildLocked(index: Index, rest: KeyInterval, limit: number): Promise<Entry[]> {
+    const rows = this.#rows;
+    const slice = await this.#slice(rest, limit);
+    if (slice.length === 0) return slice;
+    const keys = slice.map(({ key }) => key);
+    await rows.write(keys, async (): Promise<Evaluated> => {
+      const basis = await this.#catalogs.current(this.#space);
+      if (!maintains(basis, index)) return [];
+      const documents: DocumentChange[] = [];
+      for (const key of keys) {
+        const reading = rows.readForWrite(key);
+        const row = reading instanceof Promise ? await reading : reading;
+        if (row !== undefined)
+          documents.push({ type: "put", key, value: row.value, before: undefined });
+      }
+      const further = new IndexChanges(rows, [index], namesOf([index]));
+      await further.find(documents);
+      return { basis, mutations: [progressAt(index, keys.at(-1)!)], further };
+    });
+    return slice;
+  }
+
+  async #remove({ space }: Index): Promise<void> {
+    if (await this.#removeSlice(space)) return;
+    await this.#catalogs.change(this.#space, (entry) => ({
+      ...entry,
+      indexes: entry.indexes.filter((each) => each.space !== space),
+    }));
+  }
+
+  async #removeDocuments(): Promise<number | undefined> {
+    const space = this.#space;
+    if (await this.#removeSlice(space)) return 0;
+    const entries = new Map([[space, undefined]]);
+    await this.#catalogs.changeAll({ spaces: [space], keys: [] }, async () => ({ entries }));
+    this.isGone = true;
+    return undefined;
+  }
+
+  /** Nobody else writes the rows of a dropped space, so they need no locks. Returns whether there were any. */
+  async #removeSlice(space: number): Promise<boolean> {
+    const { gte, lt } = rowRange(space, undefined, undefined);
+    const slice = await this.#slice({
+      gte: this.#removed?.space === space ? this.#removed.key : gte,
+      lt,
+    });
+    if (slice.length === 0) return false;
+    const mutations = slice.map(({ key }): Mutation => ({ type: "delete", key }));
+    await this.#rows.write([], () => mutations, undefined, UNORDERED);
+    this.#removed = { space, key: slice.at(-1)!.key };
+    return true;
+  }
+
+  /** Removes a slice of the documents that have expired. Returns whether there were any. */
+  async #expire(index: Index, count: number): Promise<boolean> {
+    const rows = this.#rows;
+    const nowMs = (rows.valueSource ?? rows).nowMs();
+    const latestMs = Math.floor(nowMs - 1000 * index.definition.expireAfterSeconds!);
+    const entries = await this.#slice(datesUpTo(index, latestMs), count);
+    if (entries.length === 0) return false;
+    const keys = entries.map((entry) => rowKeyOfEntry(this.#space, entry));
+    await rows.write(keys, async (): Promise<Evaluated> => {
+      const { maintained } = await this.#catalogs.current(this.#space);
+      const now = maintained.find(({ space }) => space === index.space);
+      if (now?.definition.expireAfterSeconds !== index.definition.expireAfterSeconds) return [];
+      const changes = new Map<string, DocumentChange>();
+      let bytes = 0;
+      for (const [at, key] of keys.entries()) {
+        // The document is locked now. It has expired if its entry is still there.
+        const entry = await rows.readForWrite(entries[at]!.key);
+        const row =
+          entry?.version === entries[at]!.version ? await rows.readForWrite(key) : undefined;
+        if (row !== undefined) changes.set(key.join(), { type: "delete", key, before: row.value });
+        if ((bytes += row?.value.length ?? 0) > SLICE_BYTES) break;
+      }
+      return mutationsFor({ space: this.#space, rows, catalogs: this.#catalogs }, [
+        ...changes.values(),
+      ]);
+    });
+    return true;
+  }
+
+  async #slice(range: ScanRange, limit = SLICE_ROWS): Promise<Entry[]> {
+    const slice: Entry[] = [];
+    let bytes = 0;
+    for await (const batch of this.#rows.scan({ ...range, limit })) {
+      for (let at = 0; at < batch.count; at++) {
+        const value = batch.value(at);
+        slice.push({ key: batch.key(at), value, version: batch.version(at) });
+        if ((bytes += value.length) > SLICE_BYTES) return slice;
+      }
+      await this.#rows.budget.wait();
+    }
+    return slice;
+  }
+}
+
+function maintains({ maintained }: Catalog, index: Index): boolean {
+  return maintained.some(({ space }) => space === index.space);
+}
+
+/** Notes that a build has done the documents up to this row. */
+function progressAt(index: Index, row: Uint8Array): Mutation {
+  return { type: "put", key: progressKey(index), value: keyOfRow(row) };
+}
+
+/** Whether an error says that documents cannot have their entries, at all or in one commit. */
+function doesNotFit(error: unknown): error is KvsError {
+  return isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "MEMORY_LIMIT", ...TOO_LARGE);
+}
+
+/** The entries of an index of one field that hold a date up to this time. */
+function datesUpTo(index: Index, latestMs: number): ScanRange {
+  const keyOf = (ms: number): Uint8Array => {
+    const writer = new ByteWriter({ initialBytes: 32 });
+    writer.u32be(index.space);
+    writeFieldKey(writer, index, 0, toDate(ms));
+    return writer.view();
+  };
+  const ends = [keyOf(-DATE_MAX_MS), keyOf(latestMs)];
+  const [first, last] = index.fields[0]!.order === -1 ? ends.toReversed() : ends;
+  // No id key begins with ff.
+  return { gte: first!, lt: Uint8Array.of(...last!, 0xff) };
+}

@@ -1,0 +1,237 @@
+import { type Feature } from "@kvs/codec";
+import { type Environment, type KvsError, MemoryBudget } from "@kvs/env";
+import {
+  type CompactionResult,
+  type DatabaseProvider,
+  type HostedDatabase,
+  type LocalReplica,
+  type TransactionFigures,
+  checkDatabaseName,
+  protocolError,
+} from "@kvs/protocol";
+import { type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
+import { userCallSite } from "./call-site.ts";
+import { ChangeLog } from "./changes/change-log.ts";
+import { LogKeeper } from "./changes/log-keeper.ts";
+import { Watchers } from "./changes/watchers.ts";
+import { DecodingMemory } from "../language/decoding-memory.ts";
+import { IndexService } from "./index-service.ts";
+import { Expiry } from "../rows/expiry.ts";
+import { LocalDatabase } from "./local-database.ts";
+import { type EnginePipe, type RowSource, RowStore } from "../rows/row-store.ts";
+import { SpaceList } from "../indexes/space-list.ts";
+import { StoredAnswers } from "../rows/stored-answers.ts";
+
+/** What sorts may hold where the environment has no budget. */
+const MEMORY_BYTES: number = 64 << 20;
+
+/** What databases live in: a store of rows, and the way in for changes. */
+export interface EngineParts {
+  readonly rows: RowSource;
+  readonly pipe: EnginePipe;
+  /** The tree for prepared transactions; without it nothing is prepared. */
+  readonly preparedTree?: number;
+  /** Nothing is written, not even to remove what has expired. Default: false. */
+  readonly isReadOnly?: boolean;
+  /** A database whose changes stay out of the change log. */
+  readonly unloggedDatabase?: string;
+  /**
+   * Resolves once everybody who keeps the data knows a feature, for good: call it before anything of that feature is
+   * written, and before locks are taken. Absent: no feature can be turned on.
+   *
+   * @throws {KvsError} `CLUSTER_VERSION`, `NOT_LEADER`; errors of the disk.
+   */
+  enable?(feature: Feature): Promise<void>;
+  /** For sorts that have no room in memory; without it they are refused. */
+  readonly temporaryFile?: () => Promise<TemporaryFile>;
+  checkpoint(): Promise<void>;
+  /** Gives disk space back. Absent: there is none to give. */
+  readonly compact?: () => Promise<CompactionResult>;
+  /** The store as `Store.hotCopy` gives it. */
+  copy(): AsyncIterable<Uint8Array>;
+  stats(): StoreStats;
+  /** Bytes on disk, log included. */
+  diskBytes(): Promise<number>;
+}
+
+/**
+ * The databases of one store. It evaluates writes and sends them through the commit pipe; it does
+ * not own the store: close this first, then the store.
+ */
+export class DatabaseEngine implements DatabaseProvider {
+  readonly replica: LocalReplica;
+  readonly #environment: Environment;
+  readonly #parts: EngineParts;
+  readonly #transactions: Transactions;
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+  readonly #expiry: Expiry;
+  readonly #answers: StoredAnswers;
+  readonly #indexes: IndexService;
+  readonly #log: ChangeLog;
+  readonly #keeper: LogKeeper;
+  readonly #watchers: Watchers;
+
+  private constructor(
+    environment: Environment,
+    parts: EngineParts,
+    transactions: Transactions,
+    log: ChangeLog,
+  ) {
+    const { clock, random } = environment;
+    const [{ rows }, { pipe }] = [parts, log];
+    this.#environment = environment;
+    this.#parts = parts;
+    this.#transactions = transactions;
+    const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
+    const { memory = sortMemory } = environment;
+    const decoding = environment.memory && new DecodingMemory(environment.memory);
+    const sortSpace = { memory, decoding, temporaryFile: parts.temporaryFile, whenLost };
+    const enable = (feature: Feature): Promise<void> => this.enable(feature);
+    const { trace, slowQueryMs: thresholdMs } = environment;
+    const slowQueries = thresholdMs === undefined ? undefined : { trace, thresholdMs };
+    const rowParts = {
+      clock,
+      random,
+      timeZones: environment.timeZones,
+      valueSource: environment.valueSource,
+      rows,
+      transactions,
+      sortSpace,
+      slowQueries,
+      pipe,
+      enable,
+    };
+    this.#rows = new RowStore({ ...rowParts, trace });
+    this.#spaces = new SpaceList(this.#rows, parts.isReadOnly);
+    this.#expiry = new Expiry(this.#rows);
+    this.#answers = new StoredAnswers(this.#rows);
+    this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
+    this.#log = log;
+    this.#keeper = new LogKeeper(this.#rows, log);
+    this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
+    this.replica = {
+      get version() {
+        return rows.publishedTs;
+      },
+      get currentAtMs() {
+        return clock.wallMs();
+      },
+      knowsCollection: (database, collection) => this.#spaces.knows(database, collection),
+      expectWatch: () => this.#keeper.expectReader(),
+      noteWatch: () => this.#keeper.turnOn(),
+    };
+  }
+
+  /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
+  static async open(environment: Environment, parts: EngineParts): Promise<DatabaseEngine> {
+    const { rows: source, pipe, preparedTree, unloggedDatabase } = parts;
+    const readNewest: Transactions["readNewest"] = (key) => transactions.readNewest(key);
+    const log = new ChangeLog({
+      clock: environment.clock,
+      source,
+      readNewest,
+      pipe,
+      unloggedDatabase,
+      memory: environment.memory,
+    });
+    const prepared = preparedTree === undefined ? {} : { preparedTree };
+    let engine: DatabaseEngine | undefined = undefined;
+    const transactions = await Transactions.open(environment, {
+      source,
+      pipe: log.pipe,
+      ...(pipe.tellsPlaces === true && { callSite: userCallSite }), // a server runs no code of users
+      readsNewest: true,
+      describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
+      ...prepared,
+    });
+    engine = new DatabaseEngine(environment, parts, transactions, log);
+    if (parts.isReadOnly === true) return engine;
+    try {
+      for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
+        await part.start();
+    } catch (error) {
+      await engine.close();
+      throw error;
+    }
+    return engine;
+  }
+
+  /** @throws {KvsError} `BAD_DATABASE_NAME`. */
+  open(name: string): Promise<HostedDatabase> {
+    return Promise.resolve(this.database(name));
+  }
+
+  /**
+   * The database of this name, which its first write makes.
+   *
+   * @param closed What closing it does besides.
+   * @throws {KvsError} `BAD_DATABASE_NAME`.
+   */
+  database(name: string, closed: () => Promise<void> = nothing): LocalDatabase {
+    checkDatabaseName(name);
+    const { clock, random } = this.#environment;
+    return new LocalDatabase(name, {
+      clock,
+      random,
+      transactions: this.#transactions,
+      engine: this.#parts,
+      rows: this.#rows,
+      spaces: this.#spaces,
+      expiry: this.#expiry,
+      answers: this.#answers,
+      indexes: this.#indexes,
+      keeper: this.#keeper,
+      watchers: this.#watchers,
+      closed,
+    });
+  }
+
+  /** As `EngineParts.enable`. */
+  async enable(feature: Feature): Promise<void> {
+    if (this.#parts.enable !== undefined) return this.#parts.enable(feature);
+    throw protocolError("CLUSTER_VERSION", `${feature.name} cannot be turned on in this store`);
+  }
+
+  transactionFigures(): TransactionFigures {
+    return this.#transactions.stats();
+  }
+
+  /** The transactions of all databases. */
+  get transactions(): Transactions {
+    return this.#transactions;
+  }
+
+  /** Names of the databases that something was written into, sorted. */
+  databases(): Promise<string[]> {
+    return this.#spaces.databases();
+  }
+
+  /** The database that a row of the main tree belongs to, if it is a key or document and this engine has used its space. */
+  databaseOf(row: Uint8Array): string | undefined {
+    return this.#spaces.databaseOf(row);
+  }
+
+  #describe(row: Uint8Array, tree: number): string | undefined {
+    return tree === this.#parts.preparedTree ? undefined : this.#spaces.describe(row);
+  }
+
+  /**
+   * Rolls transactions back, waits for the writes that have begun, and stops the work in the background.
+   *
+   * @param reason What the callers of these transactions are told. Default: `TXN_ENDED`.
+   */
+  async close(reason?: KvsError): Promise<void> {
+    this.#transactions.close(reason);
+    this.#spaces.close(reason);
+    this.#watchers.close();
+    await this.#transactions.underWay.idle();
+    await this.#log.idle(); // a transaction is under way only until it is in that queue
+    const chores = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
+    await Promise.all(chores.map((each) => each.stop()));
+  }
+}
+
+function nothing(): Promise<void> {
+  return Promise.resolve();
+}

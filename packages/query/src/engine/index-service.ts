@@ -1,0 +1,331 @@
+import {
+  type DocumentObject,
+  INDEXES,
+  SHORT_DOCUMENT_BYTES,
+  compareValues,
+  decodeExact,
+  entriesOf,
+  isDocument,
+  isEncodedObject,
+  toPlain,
+} from "@kvs/codec";
+import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import {
+  type Answers,
+  type CollectionChanges,
+  type RequestContext,
+  type RequestOf,
+  checkCollectionName,
+  protocolError,
+} from "@kvs/protocol";
+import { Chore } from "../rows/chore.ts";
+import { type RowStore } from "../rows/row-store.ts";
+import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
+import { showValue } from "../language/show-value.ts";
+import {
+  type CatalogEntry,
+  type Catalogs,
+  type StoredIndex,
+  living,
+  withOwnCollation,
+  withState,
+} from "../indexes/catalog.ts";
+import { CollectionUpkeep } from "./collection-upkeep.ts";
+import {
+  ID_INDEX,
+  type NamedDefinition,
+  checkDefinition,
+  haveSameRows,
+} from "../indexes/index-definition.ts";
+import { indexError } from "../indexes/index-error.ts";
+
+/** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
+const INDEXES_MAX = 64;
+/** How long `awaitIndex` waits: well below the timeout of a request. */
+const AWAIT_MS = 1000;
+/** The pause between two looks of `untilDropsEnd`. */
+const DROP_LOOK_MS = 20;
+
+/** Creates and drops the indexes of all collections of a store, and has them kept up. */
+export class IndexService {
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+  readonly #catalogs: Catalogs;
+  readonly #hooks: TestHooks;
+  /** By the space of the collection. */
+  readonly #chores = new Map<number, Chore>();
+  /** Calls of `awaitIndex`. */
+  readonly #waiting = new Set<() => void>();
+  #isStopped = false;
+
+  constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
+    this.#hooks = hooks;
+    this.#rows = rows;
+    this.#spaces = spaces;
+    this.#catalogs = spaces.catalogs;
+  }
+
+  /** Goes on with what was left undone. */
+  async start(): Promise<void> {
+    this.#catalogs.onChanged = (space) => {
+      this.#keepUp(space);
+      for (const wake of this.#waiting) wake();
+    };
+    for (const space of await this.#catalogs.spaces()) this.#keepUp(space);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    for (const wake of this.#waiting) wake();
+    await Promise.all(Array.from(this.#chores.values(), (chore) => chore.stop()));
+  }
+
+  /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
+  async untilDropsEnd(): Promise<void> {
+    for (const [space, chore] of Array.from(this.#chores)) {
+      while (!this.#isStopped && this.#chores.has(space) && chore.failure === undefined) {
+        const { entry } = await this.#catalogs.current(space);
+        if (entry.isDropped !== true && entry.indexes.every(({ state }) => state !== "dropping"))
+          break;
+        await sleep(this.#rows.clock, DROP_LOOK_MS);
+      }
+    }
+  }
+
+  /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */
+  create(
+    database: string,
+    request: RequestOf<"createIndex">,
+    context: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    return whileMoved(() => this.#create(database, request, context));
+  }
+
+  async #create(
+    database: string,
+    request: RequestOf<"createIndex">,
+    { write, executedAt }: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    const { collection } = request;
+    const asked = askedIndex(request);
+    const space = await this.#spaces.ensure(database, "collection", collection);
+    if (asked === undefined) return { name: ID_INDEX.name, id: undefined };
+    const { entry } = await this.#catalogs.current(space);
+    const definition = asked(entry);
+    const { name } = definition;
+    if (executedAt !== undefined) return { name, id: earlierId(entry, definition) };
+    let index = sameAs(entry, definition);
+    if (index === undefined) {
+      await this.#rows.enable(INDEXES);
+      const fresh: StoredIndex = {
+        space: await this.#spaces.takeNumber(),
+        state: "building",
+        definition,
+      };
+      const add = (found: CatalogEntry): CatalogEntry | undefined => {
+        this.#spaces.requireNamed(space, collection);
+        index = sameAs(found, definition);
+        return index === undefined ? withIndex(found, fresh) : undefined;
+      };
+      await this.#catalogs.change(space, add, write);
+      index ??= fresh;
+    }
+    return { name, id: index.state === "ready" ? undefined : index.space };
+  }
+
+  /** @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`. */
+  async await(database: string, { collection, id }: RequestOf<"awaitIndex">): Promise<boolean> {
+    checkCollectionName(collection);
+    const space = await this.#spaces.find(database, "collection", collection);
+    if (this.#isStopped) {
+      const message = "the database is closed; the index is built when it is opened again";
+      throw new KvsError("TXN_CLOSED", message, { outcome: "none" });
+    }
+    if (space === undefined) throw dropped();
+    const { promise: changed, resolve } = Promise.withResolvers<void>();
+    this.#waiting.add(resolve);
+    const timer = this.#rows.clock.schedule(AWAIT_MS, resolve);
+    try {
+      if (await this.#isReady(space, id)) return true;
+      await changed;
+      return !this.#isStopped && (await this.#isReady(space, id));
+    } finally {
+      timer.cancel();
+      this.#waiting.delete(resolve);
+    }
+  }
+
+  async drop(
+    database: string,
+    { collection, name }: RequestOf<"dropIndex">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    checkCollectionName(collection);
+    if (name === ID_INDEX.name) {
+      throw protocolError(
+        "BAD_OPTION",
+        "the index of _id is the collection itself, and cannot be dropped",
+        { details: { mongoCode: 72 } },
+      );
+    }
+    return whileMoved(async () => {
+      const space = await this.#spaces.find(database, "collection", collection);
+      if (space === undefined) return false;
+      const without = (entry: CatalogEntry): CatalogEntry | undefined => {
+        this.#spaces.requireNamed(space, collection);
+        const index = living(entry).find(({ definition }) => definition.name === name);
+        return index && withState(entry, index.space, index.state, "dropping");
+      };
+      return this.#catalogs.change(space, without, write);
+    });
+  }
+
+  async #isReady(space: number, id: number): Promise<boolean> {
+    const { entry } = await this.#catalogs.current(space);
+    const state = entry.indexes.find((index) => index.space === id)?.state;
+    if (state === "ready") return true;
+    if (state !== "building") {
+      const failure = entry.failures?.find((each) => each.space === id);
+      if (failure === undefined) throw dropped();
+      throw new KvsError(failure.code, failure.message, {
+        outcome: "none",
+        details: failure.details,
+      });
+    }
+    // The build goes on once there is room, or the disk works again; its caller is not left waiting for that.
+    const stuck = this.#chores.get(space)?.failure;
+    if (
+      isKvsError(stuck) &&
+      (stuck.code === "DISK_FULL" || (!stuck.retryable && stuck.outcome === "none"))
+    )
+      throw stuck;
+    return false;
+  }
+
+  #keepUp(space: number): void {
+    if (this.#isStopped) return;
+    let chore = this.#chores.get(space);
+    if (chore === undefined) {
+      const upkeep = new CollectionUpkeep(this.#rows, this.#catalogs, space, this.#hooks);
+      chore = new Chore(this.#rows.clock, async () => {
+        const delayMs = await upkeep.step();
+        if (upkeep.isGone && this.#chores.delete(space)) this.#catalogs.forget(space);
+        return delayMs;
+      });
+      this.#chores.set(space, chore);
+    }
+    chore.wake();
+  }
+}
+
+/**
+ * Checks a request for an index.
+ *
+ * @returns What gives its definition for a collection, whose collation it may inherit; `undefined` for the index of `_id`.
+ * @throws {KvsError} `INDEX_BAD_DEFINITION`.
+ */
+export function askedIndex(
+  request: RequestOf<"createIndex">,
+): ((entry: CatalogEntry) => NamedDefinition) | undefined {
+  const {
+    collection,
+    definition: { bytes },
+  } = request;
+  checkCollectionName(collection);
+  const given = decodeExact(bytes, { maxBytes: SHORT_DOCUMENT_BYTES });
+  if (!isEncodedObject(bytes))
+    throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
+  const asked = checkDefinition(given as DocumentObject);
+  if (isOfId(asked) && asked.hidden === true)
+    throw indexError("INDEX_BAD_DEFINITION", "the index of _id cannot be hidden", {
+      mongoCode: 197,
+    });
+  if (isOfId(asked)) return undefined;
+  const hasCollation = (given as DocumentObject)["collation"] !== undefined;
+  return (entry) => (hasCollation ? asked : withOwnCollation(entry, asked));
+}
+
+/** Of the index that an earlier copy of a request has made; 0 if it is gone. */
+function earlierId(entry: CatalogEntry, definition: NamedDefinition): number {
+  const failure = entry.failures?.findLast(({ name }) => name === definition.name);
+  return (sameAs(entry, definition) ?? failure)?.space ?? 0;
+}
+
+/** The entry with another `expireAfterSeconds` or `hidden` for one index. @throws {KvsError} `INDEX_BAD_DEFINITION`, `BAD_OPTION`. */
+export function withChangedIndex(
+  entry: CatalogEntry,
+  given: CollectionChanges["index"],
+): CatalogEntry {
+  const { name, keyPattern, expireAfterSeconds, hidden, ...others } = given ?? {};
+  const isWhole =
+    (name === undefined ? isDocument(keyPattern) : keyPattern === undefined) &&
+    (expireAfterSeconds ?? hidden) !== undefined;
+  if (!isWhole || Object.keys(others).length > 0) {
+    const message = "index has name or keyPattern, and expireAfterSeconds or hidden";
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
+  }
+  const key = isDocument(keyPattern) ? entriesOf(keyPattern) : undefined;
+  const [index, other] = living(entry).filter(({ definition }) =>
+    key === undefined
+      ? definition.name === name
+      : compareValues(definition.key as never, key) === 0,
+  );
+  if (index === undefined || other !== undefined) {
+    const [problem, mongoCode] = other ? ["several indexes fit", 181] : ["no index fits", 27];
+    const message = `${problem}; give a name that indexes() lists`;
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode } });
+  }
+  const changes = entriesOf(toPlain({ expireAfterSeconds, hidden }) as DocumentObject);
+  const definition = checkDefinition({
+    ...index.definition,
+    ...Object.fromEntries(changes),
+  } as never);
+  return {
+    ...entry,
+    indexes: entry.indexes.map((each) => (each === index ? { ...each, definition } : each)),
+  };
+}
+
+/** Documents are stored in the order of their ids, and no two have the same. */
+function isOfId(definition: NamedDefinition): boolean {
+  return haveSameRows({ ...definition, unique: false }, { ...ID_INDEX, unique: false });
+}
+
+/** The index that is there already. @throws {KvsError} `INDEX_CONFLICT`. */
+export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
+  if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
+  const named = living(entry).find(({ definition }) => definition.name === wanted.name);
+  const index = named ?? living(entry).find(({ definition }) => haveSameRows(definition, wanted));
+  const text = wanted.weights && living(entry).find(({ definition }) => definition.weights);
+  if (text !== undefined && !haveSameRows(text.definition, wanted))
+    throw conflict(text.definition, "text fields, and can have only one such index", 85);
+  if (index === undefined) return undefined;
+  const { definition } = index;
+  if (named === undefined) throw conflict(definition, "the same fields and options", 85);
+  if (!haveSameRows(definition, wanted)) throw conflict(definition, "other fields or options", 86);
+  if (definition.expireAfterSeconds !== wanted.expireAfterSeconds)
+    throw conflict(definition, "another expireAfterSeconds", 85);
+  if (definition.hidden !== wanted.hidden) throw conflict(definition, "another hidden", 85);
+  return index;
+}
+
+export function withIndex(entry: CatalogEntry, index: StoredIndex): CatalogEntry {
+  if (living(entry).length + 1 < INDEXES_MAX)
+    return { ...entry, indexes: [...entry.indexes, index] };
+  throw indexError(
+    "INDEX_BAD_DEFINITION",
+    `the collection has ${INDEXES_MAX} indexes; drop one first`,
+    { mongoCode: 67 },
+  );
+}
+
+function conflict({ name }: NamedDefinition, what: string, mongoCode: number): Error {
+  const message = `the collection has an index ${showValue(name)} with ${what}; use it, or drop it first`;
+  return indexError("INDEX_CONFLICT", message, { index: name, mongoCode });
+}
+
+function dropped(): Error {
+  return indexError("INDEX_DROPPED", "the index was dropped before it was built", {
+    mongoCode: 276,
+  });
+}

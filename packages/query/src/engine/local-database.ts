@@ -1,0 +1,281 @@
+import { type Clock, type Random, assert } from "@kvs/env";
+import {
+  type Answers,
+  type Batch,
+  type Batches,
+  type DatabaseExecutor,
+  type DatabaseStats,
+  ExecutorDatabase,
+  type PreparedTransaction,
+  type RequestContext,
+  type RequestMethods,
+  type RequestOf,
+  type TransactionExecutor,
+  type BeginOptions,
+  type WatchRequest,
+  checkGlobalId,
+  protocolError,
+} from "@kvs/protocol";
+import { type Transactions } from "@kvs/txn";
+import { AggregateInto } from "./aggregate-into.ts";
+import { type LogKeeper } from "./changes/log-keeper.ts";
+import { type Watchers } from "./changes/watchers.ts";
+import { type IndexService } from "./index-service.ts";
+import { setSchema } from "./schema-requests.ts";
+import { CollectionService } from "./collection-service.ts";
+import { CompactionSteps } from "./compaction.ts";
+import { type EngineParts } from "./database-engine.ts";
+import { DocumentRows } from "../execution/document-rows.ts";
+import { type Expiry } from "../rows/expiry.ts";
+import { KeyRows } from "../execution/key-rows.ts";
+import { LocalTransaction } from "./local-transaction.ts";
+import { RowExecutor } from "./row-executor.ts";
+import { type RowStore } from "../rows/row-store.ts";
+import { type SpaceList } from "../indexes/space-list.ts";
+import { type StoredAnswers } from "../rows/stored-answers.ts";
+
+export interface LocalDatabaseParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly transactions: Transactions;
+  readonly engine: EngineParts;
+  readonly rows: RowStore;
+  readonly spaces: SpaceList;
+  readonly expiry: Expiry;
+  readonly answers: StoredAnswers;
+  readonly indexes: IndexService;
+  readonly keeper: LogKeeper;
+  readonly watchers: Watchers;
+  /** What `close` does besides. */
+  readonly closed: () => Promise<void>;
+}
+
+/** A database in this process. */
+export class LocalDatabase extends ExecutorDatabase {
+  constructor(name: string, parts: LocalDatabaseParts) {
+    const { clock, random, closed } = parts;
+    super(name, { clock, random, executor: new LocalExecutor(name, parts), close: closed });
+  }
+}
+
+type OwnRequests =
+  | "createIndex"
+  | "awaitIndex"
+  | "dropIndex"
+  | "setSchema"
+  | "createCollection"
+  | "changeCollection"
+  | "renameCollection"
+  | "dropDatabase"
+  | "startChanges"
+  | "changeRetention"
+  | "setChangeRetention"
+  | "commit"
+  | "inDoubt"
+  | "decidePrepared"
+  | "stats"
+  | "checkpoint"
+  | "compact"
+  | "copy";
+
+/** Answers requests from the rows of a store in this process. */
+class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMethods<OwnRequests> {
+  readonly #name: string;
+  readonly #parts: LocalDatabaseParts;
+  readonly #collections: CollectionService;
+
+  constructor(name: string, parts: LocalDatabaseParts) {
+    const { rows, spaces, expiry, answers } = parts;
+    const keys = new KeyRows(name, rows, spaces, expiry);
+    super({ database: name, rows, spaces, keys, answers, snapshot: () => rows.snapshot() });
+    this.#name = name;
+    this.#parts = parts;
+    this.#collections = new CollectionService(name, rows, spaces);
+  }
+
+  async begin(options: BeginOptions): Promise<TransactionExecutor> {
+    const { rows, spaces, answers, transactions } = this.#parts;
+    const transaction = transactions.begin({ ...options, database: this.#name });
+    const reserving = options.joins === undefined ? transactions.reserve(transaction) : undefined;
+    if (reserving !== undefined) await reserving;
+    return new LocalTransaction(this.#name, {
+      answers,
+      rows,
+      spaces,
+      keys: this.keys,
+      transaction,
+      prepared: () => transactions.prepared,
+    });
+  }
+
+  createIndex(
+    request: RequestOf<"createIndex">,
+    context: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    return this.#parts.indexes.create(this.#name, request, context);
+  }
+
+  awaitIndex(request: RequestOf<"awaitIndex">): Promise<boolean> {
+    return this.#parts.indexes.await(this.#name, request);
+  }
+
+  dropIndex(request: RequestOf<"dropIndex">, context: RequestContext): Promise<boolean> {
+    return this.#parts.indexes.drop(this.#name, request, context);
+  }
+
+  setSchema(request: RequestOf<"setSchema">, context: RequestContext): Promise<boolean> {
+    const { rows, spaces } = this.#parts;
+    return setSchema({ database: this.#name, rows, spaces }, request, context);
+  }
+
+  /** See `RequestContext.retryable`. */
+  async commit(_request: RequestOf<"commit">, { retryable }: RequestContext): Promise<number> {
+    if (retryable === undefined)
+      throw protocolError("PROTOCOL_BAD_REQUEST", "a commit needs a transaction");
+    return this.#parts.answers.sessions.rowOf(retryable).settleCommit();
+  }
+
+  createCollection(
+    request: RequestOf<"createCollection">,
+    { write }: RequestContext,
+  ): Promise<Answers["createCollection"]> {
+    return this.#collections.create(request, write);
+  }
+
+  changeCollection(
+    request: RequestOf<"changeCollection">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    return this.#collections.change(request, write);
+  }
+
+  renameCollection(
+    request: RequestOf<"renameCollection">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    return this.#collections.rename(request, write);
+  }
+
+  override aggregateInto(
+    request: RequestOf<"aggregateInto">,
+    context: RequestContext,
+  ): Promise<boolean> {
+    const { rows, spaces, answers } = this.#parts;
+    const documents = new DocumentRows({ database: this.#name, rows, spaces });
+    const parts = { documents, answers, collections: this.#collections };
+    return new AggregateInto(parts, request, context).run();
+  }
+
+  override drop({ collection }: RequestOf<"drop">, { write }: RequestContext): Promise<boolean> {
+    return this.#collections.drop([collection], write);
+  }
+
+  dropDatabase(_request: RequestOf<"dropDatabase">, { write }: RequestContext): Promise<boolean> {
+    return this.#collections.dropDatabase(write);
+  }
+
+  override watch(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
+    this.#parts.keeper.noteUse();
+    return this.#parts.watchers.watch(this.#name, request, context);
+  }
+
+  async startChanges(): Promise<undefined> {
+    await this.#parts.keeper.turnOn();
+  }
+
+  changeRetention(): Promise<Answers["changeRetention"]> {
+    return this.#parts.keeper.status();
+  }
+
+  setChangeRetention(
+    { retention }: RequestOf<"setChangeRetention">,
+    { write }: RequestContext,
+  ): Promise<boolean> {
+    return this.#parts.keeper.set(retention, write);
+  }
+
+  async inDoubt(): Promise<readonly PreparedTransaction[]> {
+    return this.#parts.transactions.prepared.inDoubt();
+  }
+
+  async decidePrepared({ globalId, isCommit }: RequestOf<"decidePrepared">): Promise<number> {
+    checkGlobalId(globalId);
+    const { prepared } = this.#parts.transactions;
+    if (!isCommit) {
+      await prepared.requireKnown(globalId); // whoever mistypes an id learns of it
+      await prepared.rollback(globalId);
+      return 0;
+    }
+    const decided = await prepared.commit(globalId);
+    assert(decided.outcome === "committed", "what cannot be committed is an error");
+    return decided.version;
+  }
+
+  async checkpoint(): Promise<undefined> {
+    await this.#parts.engine.checkpoint();
+  }
+
+  compact(): Answers["compact"] {
+    const { clock, engine, indexes } = this.#parts;
+    return new CompactionSteps(clock, async () => {
+      await indexes.untilDropsEnd();
+      return engine.compact?.() ?? { bytesFreed: 0, node: undefined, askedNodes: [] };
+    });
+  }
+
+  copy(): Answers["copy"] {
+    const { clock, engine } = this.#parts;
+    return new CopiedChunks(clock, engine.copy());
+  }
+
+  async stats(): Promise<DatabaseStats> {
+    const { engine, rows, spaces, transactions } = this.#parts;
+    const { memoryBytes, logBytes } = engine.stats();
+    return {
+      name: this.#name,
+      collections: await spaces.collections(this.#name),
+      version: rows.publishedTs,
+      diskBytes: await engine.diskBytes(),
+      memoryBytes,
+      logBytes,
+      openCursors: rows.openWalks,
+      transactions: transactions.stats(),
+    };
+  }
+}
+
+/** A copy may begin with a checkpoint of minutes: so long a step waits for a chunk before it says that there is none yet. */
+const CHUNK_WAIT_MS = 1000;
+
+/** The chunks of a copy of the store, one a step. */
+export class CopiedChunks implements Batches<Uint8Array> {
+  readonly #clock: Clock;
+  readonly #chunks: AsyncIterator<Uint8Array>;
+  /** The next chunk, once it was asked for. */
+  #next: Promise<IteratorResult<Uint8Array>> | undefined;
+
+  constructor(clock: Clock, chunks: AsyncIterable<Uint8Array>) {
+    this.#clock = clock;
+    this.#chunks = chunks[Symbol.asyncIterator]();
+  }
+
+  async next(): Promise<Batch<Uint8Array>> {
+    this.#next ??= this.#chunks.next();
+    const { promise: waited, resolve } = Promise.withResolvers<undefined>();
+    const timer = this.#clock.schedule(CHUNK_WAIT_MS, () => resolve(undefined));
+    try {
+      const next = await Promise.race([this.#next, waited]);
+      if (next === undefined) return { items: [], isEnd: false };
+      this.#next = undefined;
+      if (next.done === true) return { items: [], isEnd: true };
+      return { items: [next.value.slice()], isEnd: false }; // else the next chunk would replace it
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#next?.catch(() => undefined); // nobody asks for it any more
+    await this.#chunks.return?.();
+  }
+}

@@ -1,0 +1,292 @@
+import {
+  type AnswerTo,
+  type Answers,
+  type Batches,
+  type DataRequest,
+  Encoded,
+  REQUEST_FORMATS,
+  type RequestContext,
+  type RequestMethods,
+  type RequestOf,
+  type RetryableWrite,
+  type TransactionExecutor,
+  keyBytes,
+} from "@kvs/protocol";
+import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
+import { type KeyRows } from "../execution/key-rows.ts";
+import { NewCollections } from "./new-collections.ts";
+import { RowExecutor, type RowExecutorParts } from "./row-executor.ts";
+import { type RowStore } from "../rows/row-store.ts";
+import { type SpaceList } from "../indexes/space-list.ts";
+import { TransactionRows } from "../rows/transaction-rows.ts";
+
+export interface LocalTransactionParts {
+  readonly rows: RowStore;
+  readonly spaces: SpaceList;
+  /** Those of the database. */
+  readonly keys: KeyRows;
+  readonly answers: RowExecutorParts["answers"];
+  readonly transaction: Transaction;
+  /** @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
+  readonly prepared: () => PreparedTransactions;
+}
+
+const OWN_REQUESTS = [
+  "getForUpdate",
+  "createCollection",
+  "createIndex",
+  "savepoint",
+  "rollbackTo",
+  "prepare",
+  "commit",
+  "rollback",
+] as const;
+type OwnRequests = (typeof OWN_REQUESTS)[number];
+
+/**
+ * A transaction of a database in this process: its keys and documents, over the rows' transaction.
+ *
+ * Calls take effect in their order, awaited or not. Only reads overlap, and a rollback goes first unless a commit or
+ * prepare was called for.
+ */
+export class LocalTransaction
+  extends RowExecutor
+  implements TransactionExecutor, RequestMethods<OwnRequests>
+{
+  readonly #transaction: Transaction;
+  readonly #rows: TransactionRows;
+  #created: NewCollections | undefined;
+  readonly #prepared: () => PreparedTransactions;
+  readonly #store: RowStore;
+  readonly #parts: RowExecutorParts;
+  readonly #calls = new CallQueue();
+
+  constructor(database: string, parts: LocalTransactionParts) {
+    const rows = new TransactionRows(parts.rows, parts.transaction);
+    const { spaces, answers } = parts;
+    const within = { database, rows, spaces, answers, keys: parts.keys.within(rows) };
+    super(within);
+    this.#parts = within;
+    this.#rows = rows;
+    this.#transaction = parts.transaction;
+    this.#prepared = parts.prepared;
+    this.#store = parts.rows;
+  }
+
+  get id(): string {
+    return this.#transaction.id;
+  }
+
+  get isOpen(): boolean {
+    return this.#transaction.isOpen && !this.#transaction.isCommitDue;
+  }
+
+  get isAwaited(): boolean {
+    return this.#transaction.isAwaited;
+  }
+
+  override execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    const { type } = request;
+    const isOrdered = context.transaction !== undefined; // a server has a queue of its own
+    const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
+    if (isOrdered || goesFirst) return super.execute(request, context);
+    const isRead = !isAboutTransaction(request) && REQUEST_FORMATS[type].access === "read";
+    if (isRead && REQUEST_FORMATS[type].answer.type === "batches") {
+      return this.#inOrder(super.execute(request, context) as Batches<unknown>) as AnswerTo<R>;
+    }
+    if (type === "commit" || type === "prepare") this.#transaction.isCommitDue = true;
+    if (!this.#calls.isFree(isRead)) return this.#executeLater(request, context, isRead);
+    return this.#executeNow(request, context, isRead);
+  }
+
+  /** Only a call that has not taken effect when it returns enters the queue. */
+  #executeNow<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+    isRead: boolean,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    const { writeCount } = this.#rows;
+    const answer = super.execute(request, context);
+    const isDone = this.#rows.writeCount > writeCount || !this.#transaction.isOpen;
+    if (isDone || !(answer instanceof Promise)) return answer;
+    this.#calls.enter(isRead);
+    return this.#leaveAfter(answer);
+  }
+
+  /** Opening a scan or cursor reads nothing yet, so each of its steps takes a place among the calls. */
+  #inOrder<T>(batches: Batches<T>): Batches<T> {
+    return {
+      next: async (itemsMax, bytesMax) => {
+        if (this.#calls.isFree(true)) this.#calls.enter(true);
+        else await this.#calls.enterLater(true);
+        return this.#leaveAfter(batches.next(itemsMax, bytesMax));
+      },
+      close: () => batches.close(),
+    };
+  }
+
+  async #leaveAfter<T>(answer: Promise<T>): Promise<T> {
+    const call = this.#holdOffClose();
+    try {
+      return await answer;
+    } finally {
+      if (call !== undefined) this.#rows.end(call);
+      this.#calls.leave();
+    }
+  }
+
+  /** Keys and values are encoded at once, for the caller may change them. Only the rows are reached later. */
+  async #executeLater<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+    isRead: boolean,
+  ): Promise<AnswerTo<R>> {
+    const call = this.#holdOffClose();
+    const admitted = this.#calls.enterLater(isRead);
+    try {
+      if (isAboutTransaction(request)) {
+        const key = request.type === "getForUpdate" && { key: new Encoded(keyBytes(request.key)) };
+        await admitted;
+        return await super.execute<R>({ ...request, ...key }, context);
+      }
+      const rows = this.#rows.after(admitted);
+      const executor = new RowExecutor({ ...this.#parts, rows, keys: this.keys.within(rows) });
+      return await executor.execute(request, context);
+    } finally {
+      await admitted;
+      if (call !== undefined) this.#rows.end(call);
+      this.#calls.leave();
+    }
+  }
+
+  /** Closing the database waits for a commit or prepare from its call on. */
+  #holdOffClose(): WriteCall | undefined {
+    return this.#transaction.isCommitDue ? this.#rows.begin() : undefined;
+  }
+
+  getForUpdate({ key }: RequestOf<"getForUpdate">): Promise<Answers["getForUpdate"]> {
+    return this.keys.getForUpdate(keyBytes(key), this.#rows);
+  }
+
+  createCollection(request: RequestOf<"createCollection">): Promise<Answers["createCollection"]> {
+    return this.#newCollections().create(request);
+  }
+
+  createIndex(request: RequestOf<"createIndex">): Promise<Answers["createIndex"]> {
+    return this.#newCollections().createIndex(request);
+  }
+
+  override collections(
+    request: RequestOf<"collections">,
+    context: RequestContext,
+  ): Promise<Answers["collections"]> {
+    const own = request.name === undefined ? undefined : this.#created?.describe(request.name);
+    return own === undefined ? super.collections(request, context) : Promise.resolve([own]);
+  }
+
+  #newCollections(): NewCollections {
+    const { database, spaces } = this.#parts;
+    const [store, transaction, rows] = [this.#store, this.#transaction, this.#rows];
+    this.#created ??= new NewCollections({ database, spaces, store, transaction, rows });
+    rows.created = this.#created;
+    return this.#created;
+  }
+
+  savepoint(): number {
+    return this.#transaction.savepoint().mark;
+  }
+
+  rollbackTo({ mark }: RequestOf<"rollbackTo">): undefined {
+    this.#transaction.rollbackTo({ transaction: this.id, mark });
+  }
+
+  async commit(
+    _request: RequestOf<"commit">,
+    { write, retryable }: RequestContext,
+  ): Promise<number> {
+    if (retryable !== undefined) await this.#noteCommit(retryable);
+    const via = this.#store.viaOf(write);
+    const { version } = await (this.#created?.commit(via) ?? this.#transaction.commit(via));
+    return version;
+  }
+
+  /** One that has only read needs no row, and with one its reads could conflict. */
+  async #noteCommit(retryable: RetryableWrite): Promise<void> {
+    try {
+      if (this.savepoint() > 0 || this.#transaction.hasWritesDue)
+        await this.#parts.answers.sessions.rowOf(retryable).noteCommit(this.#rows);
+    } catch (error) {
+      await this.#transaction.rollback(); // as a commit that fails
+      throw error;
+    }
+  }
+
+  async prepare({ globalId, coordinator }: RequestOf<"prepare">): Promise<undefined> {
+    try {
+      this.#created?.refusePrepare();
+      await this.#prepared().prepare(this.#transaction, globalId, coordinator);
+    } catch (error) {
+      await this.#transaction.rollback(); // as a commit that fails
+      throw error;
+    }
+  }
+
+  async rollback(): Promise<undefined> {
+    await this.#transaction.rollback();
+  }
+}
+
+function isAboutTransaction({ type }: DataRequest): boolean {
+  return (OWN_REQUESTS as readonly string[]).includes(type);
+}
+
+interface WaitingCall {
+  readonly isRead: boolean;
+  readonly admit: () => void;
+  next?: WaitingCall;
+}
+
+/** Admits calls in their order: reads together, every other call alone. */
+class CallQueue {
+  #runningCount = 0;
+  #isReading = false;
+  #first: WaitingCall | undefined;
+  #last: WaitingCall | undefined;
+
+  /** Whether a call may `enter` now. */
+  isFree(isRead: boolean): boolean {
+    return this.#first === undefined && this.#fits(isRead);
+  }
+
+  enter(isRead: boolean): void {
+    this.#runningCount++;
+    this.#isReading = isRead;
+  }
+
+  /** Resolves when the call has entered. */
+  enterLater(isRead: boolean): Promise<void> {
+    return new Promise((admit) => {
+      const call = { isRead, admit };
+      if (this.#first === undefined) this.#first = call;
+      else this.#last!.next = call;
+      this.#last = call;
+    });
+  }
+
+  leave(): void {
+    this.#runningCount--;
+    while (this.#first !== undefined && this.#fits(this.#first.isRead)) {
+      const { isRead, admit, next } = this.#first;
+      this.#first = next;
+      this.enter(isRead);
+      admit();
+    }
+  }
+
+  #fits(isRead: boolean): boolean {
+    return this.#runningCount === 0 || (isRead && this.#isReading);
+  }
+}

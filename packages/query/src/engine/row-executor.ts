@@ -1,0 +1,316 @@
+import {
+  type DocumentValue,
+  SHORT_DOCUMENT_BYTES,
+  checkDocument,
+  checkDocumentInTurns,
+  decodeKey,
+  encodeDocument,
+} from "@kvs/codec";
+import {
+  type AnswerTo,
+  type Answers,
+  BATCH_OPERATIONS_MAX,
+  type BatchOperation,
+  type DataRequest,
+  Encoded,
+  type Executor,
+  type PutRequest,
+  type RawOperation,
+  type RequestContext,
+  type RequestMethods,
+  type RequestOf,
+  type RequestType,
+  type WatchRequest,
+  batchTooLarge,
+  checkCollectionName,
+  keyBytes,
+  protocolError,
+} from "@kvs/protocol";
+import { type Snapshot } from "@kvs/txn";
+import { PipelineResults } from "../execution/aggregate/aggregate.ts";
+import { checkSchema, readSchema } from "./schema-requests.ts";
+import { withSizes } from "../indexes/collection-sizes.ts";
+import { DocumentRows } from "../execution/document-rows.ts";
+import { ModifyDocuments } from "../execution/modify-documents.ts";
+import { QUERIES } from "../execution/queries.ts";
+import { type KeyRows } from "../execution/key-rows.ts";
+import { RawWalk } from "../execution/raw-walk.ts";
+import { KEYS_AT_ONCE_MAX, type RowAccess } from "../rows/row-access.ts";
+import { type SpaceList } from "../indexes/space-list.ts";
+import { type StoredAnswers } from "../rows/stored-answers.ts";
+
+/** Requests that mean the same for a database and within a transaction, beside `QUERIES`. */
+export type ContentRequestType =
+  | "get"
+  | "put"
+  | "delete"
+  | "batch"
+  | "scan"
+  | "insert"
+  | "fetch"
+  | "fetchEnvelope"
+  | "update"
+  | "remove"
+  | "drop"
+  | "watch"
+  | "watchAll"
+  | "collections"
+  | "databases"
+  | "modify"
+  | "aggregate"
+  | "aggregateInto"
+  | "indexes"
+  | "schema"
+  | "checkSchema";
+
+export interface RowExecutorParts {
+  readonly database: string;
+  readonly rows: RowAccess;
+  readonly spaces: SpaceList;
+  readonly keys: KeyRows;
+  readonly answers: StoredAnswers;
+  /** Takes the moment that a walk over keys sees; not needed where all of `rows` is of one moment. */
+  readonly snapshot?: () => Snapshot;
+}
+
+/** Answers requests about keys and documents from rows: those of a store, or as a transaction sees them. */
+export class RowExecutor implements Executor, RequestMethods<ContentRequestType> {
+  protected readonly keys: KeyRows;
+  readonly #parts: RowExecutorParts;
+  readonly #documents: DocumentRows;
+
+  constructor(parts: RowExecutorParts) {
+    this.keys = parts.keys;
+    this.#parts = parts;
+    this.#documents = new DocumentRows(parts);
+  }
+
+  execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (request.type === "get") return this.get(request) as AnswerTo<R>; // a call by name is not inlined
+    const methods = this as unknown as Partial<RequestMethods<RequestType>>;
+    const method: ((request: never, context: RequestContext) => unknown) | undefined =
+      methods[request.type];
+    if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
+    if (!("query" in request)) throw misplaced(request.type);
+    const source = this.#documents.source(request.collection, context.memoryBytes);
+    return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
+  }
+
+  get({ key }: RequestOf<"get">): Answers["get"] | Promise<Answers["get"]> {
+    return this.keys.get(keyBytes(key));
+  }
+
+  /** What is long is checked over several turns, unless the caller cannot hold what it asks for next: then order counts. */
+  put(request: PutRequest, context: RequestContext): number | Promise<number> {
+    const { value, ifVersion, ttlMs } = request;
+    const options = { ifVersion, ttlMs, write: context.write };
+    if (!(value instanceof Encoded)) {
+      const encoded = encodeDocument(value as DocumentValue);
+      return this.keys.put(keyBytes(request.key), encoded, options);
+    }
+    const key = keyBytes(request.key);
+    if (value.bytes.length > SHORT_DOCUMENT_BYTES && context.hold !== undefined) {
+      const put = async (): Promise<number> => this.keys.put(key, value.bytes, options);
+      return this.#whenChecked(
+        context,
+        checkDocumentInTurns(value.bytes, this.#parts.rows.budget),
+        put,
+      );
+    }
+    checkDocument(value.bytes); // what is to be stored must be a document
+    return this.keys.put(key, value.bytes, options);
+  }
+
+  delete({ key, ifVersion }: RequestOf<"delete">, { write }: RequestContext): Promise<boolean> {
+    return this.keys.delete(keyBytes(key), { ifVersion, write });
+  }
+
+  batch({ operations }: RequestOf<"batch">, context: RequestContext): Promise<number> {
+    if (operations.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(operations.length);
+    if (!isLongBatch(operations) || context.hold === undefined) {
+      return this.keys.batch(
+        operations.map((each) => encodeOperation(each)),
+        context.write,
+      );
+    }
+    const encoded: RawOperation[] = [];
+    const checked = this.#checkInTurns(operations, encoded);
+    if (operations.length > KEYS_AT_ONCE_MAX) {
+      const release = context.hold();
+      return checked
+        .then(() => this.keys.batchInTurns(encoded, context.write, release))
+        .finally(release);
+    }
+    return this.#whenChecked(context, checked, () => this.keys.batch(encoded, context.write));
+  }
+
+  scan({ range }: RequestOf<"scan">): Answers["scan"] {
+    return new RawWalk(this.#parts, range);
+  }
+
+  insert(request: RequestOf<"insert">, context: RequestContext): Promise<Answers["insert"]> {
+    return this.#documents.insert(request, context);
+  }
+
+  fetch({ collection, id }: RequestOf<"fetch">): Promise<Answers["fetch"]> {
+    return this.#documents.fetch(collection, id);
+  }
+
+  fetchEnvelope(
+    request: RequestOf<"fetchEnvelope">,
+    context: RequestContext,
+  ): Promise<Answers["fetchEnvelope"]> {
+    return this.#documents.fetchEnvelope(request, context);
+  }
+
+  update(request: RequestOf<"update">, context: RequestContext): Promise<boolean> {
+    return this.#documents.update(request, context);
+  }
+
+  remove(request: RequestOf<"remove">, context: RequestContext): Promise<boolean> {
+    return this.#documents.remove(request, context);
+  }
+
+  /** A database has its own. */
+  async drop(_request: RequestOf<"drop">, _context: RequestContext): Promise<boolean> {
+    const message = "a collection is not dropped within a transaction; drop it outside";
+    throw protocolError("BAD_OPTION", message);
+  }
+
+  /** A database has its own. */
+  async watch(_request: WatchRequest, _context: RequestContext): Promise<Answers["watch"]> {
+    throw protocolError(
+      "BAD_OPTION",
+      "changes are not watched within a transaction; do it outside",
+    );
+  }
+
+  watchAll(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
+    return this.watch(request, context);
+  }
+
+  /** As they are now, also within a transaction. */
+  collections(
+    { name, sizes }: RequestOf<"collections">,
+    { signal }: RequestContext,
+  ): Promise<Answers["collections"]> {
+    if (name !== undefined) checkCollectionName(name);
+    const { database, rows, spaces } = this.#parts;
+    const listed = spaces.describeCollections(database, name);
+    if (sizes === undefined) return listed;
+    const source = { rows, catalogs: spaces.catalogs, isCounted: sizes === "counted", signal };
+    return listed.then((collections) => withSizes(source, collections));
+  }
+
+  databases(): Promise<Answers["databases"]> {
+    return this.#parts.spaces.databasesInUse();
+  }
+
+  modify(request: RequestOf<"modify">, context: RequestContext): Promise<Answers["modify"]> {
+    return new ModifyDocuments(this.#documents, this.#parts.answers, request, context).run();
+  }
+
+  aggregate(request: RequestOf<"aggregate">, context: RequestContext): Answers["aggregate"] {
+    return new PipelineResults(this.#documents, request, context);
+  }
+
+  /** A database has its own. */
+  async aggregateInto(
+    _request: RequestOf<"aggregateInto">,
+    _context: RequestContext,
+  ): Promise<boolean> {
+    const message = "$out and $merge do not run within a transaction; run the pipeline outside";
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 263 } });
+  }
+
+  indexes({ collection }: RequestOf<"indexes">): Promise<Answers["indexes"]> {
+    return this.#documents.indexes(collection);
+  }
+
+  schema({ collection }: RequestOf<"schema">): Promise<Answers["schema"]> {
+    return readSchema(this.#documents.source(collection));
+  }
+
+  checkSchema(request: RequestOf<"checkSchema">): Promise<Answers["checkSchema"]> {
+    return checkSchema(this.#documents.source(request.collection), request);
+  }
+
+  async #checkInTurns(
+    operations: readonly BatchOperation[],
+    checked: RawOperation[],
+  ): Promise<void> {
+    const { budget } = this.#parts.rows;
+    let bytes = 0;
+    for (const operation of operations) {
+      if (checked.length % SLICE_OPERATIONS === 0 || bytes > SLICE_BYTES) {
+        bytes = 0;
+        await budget.wait();
+      }
+      const length = encodedLength(operation);
+      bytes += length;
+      const isLong = length > SHORT_DOCUMENT_BYTES;
+      if (isLong) await checkDocumentInTurns((operation as LongPut).value.bytes, budget);
+      checked.push(encodeOperation(operation, isLong));
+    }
+  }
+
+  /** Writes once what takes several turns to check is checked. Nothing of the same caller overtakes it. */
+  async #whenChecked(
+    { hold }: RequestContext,
+    checked: Promise<void>,
+    write: () => Promise<number>,
+  ): Promise<number> {
+    const release = hold?.();
+    try {
+      await checked;
+      const written = write();
+      release?.();
+      return await written;
+    } finally {
+      release?.();
+    }
+  }
+}
+
+/** Operations of a batch that are checked within one turn: some 2 ms. */
+const CHECKED_AT_ONCE_MAX = 1024;
+/** Those that are checked between two looks at the clock, and their bytes. */
+const SLICE_OPERATIONS = 64;
+const SLICE_BYTES: number = 256 << 10;
+
+/** Whether an encoded batch takes more than a turn. The caller of another one has encoded none of it, and waits. */
+function isLongBatch(operations: readonly BatchOperation[]): boolean {
+  if (!(operations[0]?.key instanceof Encoded)) return false;
+  if (operations.length > CHECKED_AT_ONCE_MAX) return true;
+  return operations.reduce((bytes, each) => bytes + encodedLength(each), 0) > SLICE_BYTES;
+}
+
+interface LongPut {
+  readonly value: Encoded;
+}
+
+function encodedLength(operation: BatchOperation): number {
+  if (operation.type === "delete" || !(operation.value instanceof Encoded)) return 0;
+  return operation.value.bytes.length;
+}
+
+/** @throws {KvsError} `CODEC_…` unless what is to be stored is a key and a document. */
+function encodeOperation(operation: BatchOperation, isChecked = false): RawOperation {
+  const key = keyBytes(operation.key);
+  if (operation.type === "delete") return { type: "delete", key };
+  const { value, ttlMs } = operation;
+  if (!(value instanceof Encoded)) {
+    return { type: "put", key, value: encodeDocument(value as DocumentValue), ttlMs };
+  }
+  if (operation.key instanceof Encoded) decodeKey(key);
+  if (!isChecked) checkDocument(value.bytes);
+  return { type: "put", key, value: value.bytes, ttlMs };
+}
+
+function misplaced(type: string): Error {
+  const message = `a request of type ${JSON.stringify(type)} has no place here`;
+  return protocolError("PROTOCOL_BAD_REQUEST", message);
+}

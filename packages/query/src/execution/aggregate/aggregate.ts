@@ -1,0 +1,184 @@
+/** Answers the request `aggregate`: docs/aggregation.md. */
+import { type DocumentValue, decodeExactInTurns, entriesOf, isDocument, toPlain } from "@kvs/codec";
+import {
+  type AggregateIntoRequest,
+  type AggregateRequest,
+  type Aggregation,
+  type Batch,
+  type Batches,
+  type FoundDocument,
+  type PipelineExplanation,
+  QUERY_LIMITS,
+  QUERY_VALUES_MAX,
+  type RequestContext,
+  checkInteger,
+  protocolError,
+} from "@kvs/protocol";
+import { parseCollation } from "../../language/collation/collation.ts";
+import { type DocumentRows } from "../document-rows.ts";
+import { queryError } from "../../language/query-error.ts";
+import { type StoredDocument, bytesOfAll } from "../../language/sort/sorted-runs.ts";
+import { PipelineRun } from "./pipeline-run.ts";
+import { type Pipeline, compilePipeline } from "./pipeline.ts";
+import { NO_INPUT, StageCall, type Surroundings, givenStages } from "./stage.ts";
+import { type Writer, compileWriter } from "./write-stages.ts";
+
+/** The results of a pipeline, which begins with the first step. */
+export class PipelineResults implements Batches<FoundDocument> {
+  readonly #run: PipelineRun;
+  readonly #steps: AsyncGenerator<readonly StoredDocument[], void, undefined>;
+  readonly #decodes: boolean;
+  /** Documents of the latest step, and how many of them were given out. */
+  #found: readonly StoredDocument[] = [];
+  #used = 0;
+
+  constructor(documents: DocumentRows, request: AggregateRequest, context: RequestContext) {
+    this.#run = new PipelineRun(documents, context.memoryBytes);
+    this.#steps = resultsOf(request, this.#run);
+    this.#decodes = context.decodes === true;
+    documents.rows.sortSpace.whenLost?.(this, closerOf(this.#run));
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+    const items: FoundDocument[] = [];
+    this.#run.meter.start();
+    try {
+      for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
+        if (this.#used < this.#found.length) {
+          items.push(this.#found[this.#used++]!);
+          bytes += items.at(-1)!.data.length;
+          continue;
+        }
+        if (this.#decodes && items.length > 0) break; // whoever leaves the loop soon has not waited for more
+        const step = await this.#steps.next();
+        if (step.done === true) return { items, isEnd: true };
+        [this.#found, this.#used] = [step.value, 0];
+      }
+      const heldBytes = Math.max(this.#run.heldBytes, bytesOfAll(this.#found));
+      return { items, isEnd: false, heldBytes };
+    } finally {
+      this.#run.meter.stop();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#run.cancel();
+    this.#found = [];
+    await this.#steps.return().catch(() => undefined); // a step under way reports its own failure
+  }
+}
+
+/** In a function of its own, so that it does not hold the cursor whose loss it waits for. */
+function closerOf(run: PipelineRun): () => void {
+  return () => void run.close().catch(() => undefined);
+}
+
+async function* resultsOf(
+  request: AggregateRequest,
+  run: PipelineRun,
+): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+  try {
+    const { pipeline, writer, aggregation } = await begin(request, run);
+    if (aggregation.explain === true)
+      yield [await run.encode((await explain(pipeline, run)) as never, "explain")];
+    else if (writer === undefined) yield* pipeline.stage(NO_INPUT);
+    else throw badRequest("a pipeline that ends in $out or $merge is sent as aggregate-into");
+  } finally {
+    await run.close();
+  }
+}
+
+async function explain(
+  { stage, query, reports }: Pipeline,
+  run: PipelineRun,
+): Promise<PipelineExplanation> {
+  const explanation = query?.explaining();
+  let documentsReturned = 0;
+  for await (const documents of stage(NO_INPUT)) documentsReturned += documents.length;
+  const { timeMs } = run.meter;
+  const ofQuery = explanation?.();
+  return {
+    ...(ofQuery && { query: ofQuery }),
+    stages: reports,
+    documentsReturned,
+    timeMs,
+  };
+}
+
+interface Begun {
+  readonly aggregation: Aggregation;
+  readonly pipeline: Pipeline;
+  readonly writer: Writer | undefined;
+}
+
+/** Takes the moment that the pipeline sees, and then compiles it. */
+export async function begin(
+  request: AggregateRequest | AggregateIntoRequest,
+  run: PipelineRun,
+): Promise<Begun> {
+  const { collection, reads } = request;
+  await run.open(collection === "" ? reads : [collection, ...reads]);
+  const aggregation = await decodeAggregation(request.pipeline.bytes, run);
+  const { hint, comment, maxTimeMS = 0 } = aggregation;
+  run.maxTimeMS = toPlain(maxTimeMS) as number;
+  checkInteger("maxTimeMS", run.maxTimeMS, 0);
+  const within = surroundingsOf(
+    aggregation,
+    run,
+    collection === "" ? undefined : run.firstCollation,
+  );
+  const stages = givenStages(aggregation.pipeline as never, "pipeline");
+  const last = stages.at(-1);
+  const writes = last?.name === "$out" || last?.name === "$merge";
+  const writer = writes ? compileWriter(new StageCall(stages.pop()!, within)) : undefined;
+  if (collection === "" && stages[0]?.name !== "$documents")
+    throw queryError(
+      "QUERY_BAD_OPERAND",
+      "a pipeline without a collection begins with $documents",
+      { mongoCode: 73 },
+    );
+  const source = { collection, comment, ...(hint !== undefined && { hint }) };
+  return { aggregation, writer, pipeline: await compilePipeline(stages, within, source) };
+}
+
+export async function decodeAggregation(bytes: Uint8Array, run: PipelineRun): Promise<Aggregation> {
+  const given = await decodeExactInTurns(
+    bytes,
+    { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX },
+    run,
+  );
+  if (given === undefined)
+    throw queryError(
+      "QUERY_TOO_LARGE",
+      `a pipeline has more than the ${QUERY_VALUES_MAX} values allowed; split it`,
+    );
+  if (!isDocument(given)) throw badRequest("a pipeline is sent as an object with its options");
+  return Object.fromEntries(entriesOf(given)) as unknown as Aggregation;
+}
+
+/** @param own The collation of the pipeline's collection. */
+export function surroundingsOf(
+  aggregation: Aggregation,
+  run: PipelineRun,
+  own: object | undefined,
+): Surroundings {
+  const variables = new Map<string, DocumentValue>();
+  const within: Surroundings = {
+    run,
+    collation: parseCollation(aggregation.collation ?? own),
+    scope: { ...run.scope, variables },
+    parents: [],
+    compile: async (stages, inner, collection) =>
+      (await compilePipeline(stages, inner, collection === undefined ? undefined : { collection }))
+        .stage,
+  };
+  const call = new StageCall({ name: "let", operand: null, at: "let" }, within);
+  for (const [name, expression] of call.variables(aggregation.let as never)) {
+    variables.set(name, call.constant(expression, `the variable ${name}`, 4_890_500)!);
+  }
+  return within;
+}
+
+function badRequest(message: string): Error {
+  return protocolError("PROTOCOL_BAD_REQUEST", message);
+}

@@ -1,0 +1,93 @@
+/** Puts documents together from encoded parts, without decoding them. */
+import {
+  ByteWriter,
+  DOCUMENT_MAX_BYTES,
+  MemberNames,
+  MemberWalk,
+  appendMembers,
+  concatBytes,
+  encodeDocument,
+  isEncodedObject,
+  rewriteCount,
+  takeMember,
+} from "@kvs/codec";
+import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
+import { type Reservation } from "./pipeline-memory.ts";
+import { resultTooLarge } from "./pipeline-run.ts";
+
+/** A path that leads through objects only. Setting it replaces whatever else is in its way, as MongoDB's stages do. */
+export class EncodedPath {
+  readonly #steps: readonly { readonly name: Uint8Array; readonly names: MemberNames }[];
+  readonly #names: readonly string[];
+
+  constructor(names: readonly string[]) {
+    this.#names = names;
+    this.#steps = names.map((name) => ({
+      name: encodeDocument(name),
+      names: new MemberNames(new Set([name])),
+    }));
+  }
+
+  valueIn(document: Uint8Array): Uint8Array | undefined {
+    let value = document;
+    for (const { names } of this.#steps) {
+      const walk = isEncodedObject(value) ? new MemberWalk(value, names) : undefined;
+      if (walk?.find() !== "found") return undefined;
+      value = value.subarray(walk.from, walk.to);
+    }
+    return value;
+  }
+
+  /** What gives copies of the document with other values at the path. */
+  setterFor(document: Uint8Array): (value: Uint8Array) => Uint8Array {
+    const [before, after]: [Uint8Array[], Uint8Array[]] = [[], []];
+    let value: Uint8Array | undefined = document;
+    for (const { name, names } of this.#steps) {
+      const object: Uint8Array = value && isEncodedObject(value) ? value : encodeDocument({});
+      const walk = new MemberWalk(object, names);
+      value = walk.find() === "found" ? object.subarray(walk.from, walk.to) : undefined;
+      before.push(value ? object.subarray(0, walk.from) : appendMembers(object, 1, [name]));
+      if (value !== undefined) after.unshift(object.subarray(walk.to));
+    }
+    return (other) => concatBytes([...before, other, ...after]);
+  }
+
+  /** @param document It has a short value at the path. */
+  removedFrom(document: Uint8Array): Uint8Array {
+    const parent = new EncodedPath(this.#names.slice(0, -1));
+    return parent.setterFor(document)(
+      takeMember(parent.valueIn(document)!, this.#names.at(-1)!).rest,
+    );
+  }
+}
+
+/** An array of documents that is to become part of one. */
+export class EncodedList {
+  readonly #writer = new ByteWriter({ initialBytes: 256 });
+  readonly #memory: Reservation;
+  readonly #at: string;
+  #count = 0;
+
+  constructor(memory: Reservation, at: string) {
+    this.#memory = memory;
+    this.#at = at;
+    this.#writer.bytes(encodeDocument([]));
+  }
+
+  /** @throws {KvsError} `QUERY_RESULT_TOO_LARGE`, `MEMORY_LIMIT`. */
+  add(documents: readonly StoredDocument[]): this {
+    for (const document of documents) {
+      const bytes = wholeBytes(document);
+      if (this.#writer.position + bytes.length > DOCUMENT_MAX_BYTES) throw resultTooLarge(this.#at);
+      this.#memory.add(2 * bytes.length); // a writer doubles as it grows
+      this.#writer.bytes(bytes);
+      this.#count++;
+    }
+    return this;
+  }
+
+  finish(): Uint8Array {
+    rewriteCount(this.#writer, 0, this.#count);
+    return this.#writer.view();
+  }
+}

@@ -1,0 +1,69 @@
+/** What the stage after a pipeline's query needs of its input. The query may leave the rest out. */
+import {
+  type AnyDocument,
+  type DocumentValue,
+  compareValues,
+  entriesIn,
+  memberOf,
+} from "@kvs/codec";
+import { type Need } from "../../plans/document-search.ts";
+import { type Groups } from "../../plans/plan-search.ts";
+import { flagOf } from "./stage-effects.ts";
+import { type StageCall } from "./stage.ts";
+import { sampleSize } from "./stream-stages.ts";
+
+/** @param call A stage that has been compiled. */
+export function needOf(call: StageCall | undefined): Need {
+  if (call?.name === "$sample")
+    return { sample: { size: sampleSize(call), random: call.run.scope.random } };
+  if (call?.name === "$project") return { paths: includedBy(call) };
+  if (call?.name !== "$group" && call?.name !== "$sortByCount") return "whole";
+  const { fields, name } = call;
+  return {
+    paths: fields === "all" ? undefined : [...fields],
+    groups: name === "$group" ? groupsOf(call) : undefined,
+  };
+}
+
+/** Of a `$group` by one field whose accumulators are all `$first` or `$last`, or all `$top` or `$bottom` of one order. */
+function groupsOf(call: StageCall): Groups | undefined {
+  const members = new Map(entriesIn(call.operand));
+  const path = pathOf(members.get("_id")!);
+  members.delete("_id");
+  if (path === undefined) return undefined;
+  const accumulators = [...members.values()].map((given) => entriesIn(given)[0]!);
+  const names = accumulators.map(([name]) => name);
+  if (names.every((name) => name === "$first" || name === "$last"))
+    return { path, wantsFirst: names.length > 0, wantsLast: names.includes("$last") };
+  if (!names.every((name) => name === "$top" || name === "$bottom")) return undefined;
+  const orders = accumulators.map(([, operand]) => memberOf(operand as AnyDocument, "sortBy")!);
+  if (orders.some((order) => compareValues(order, orders[0]) !== 0)) return undefined;
+  return {
+    path,
+    order: call.order(orders[0]),
+    wantsFirst: true,
+    wantsLast: names.includes("$bottom"),
+  };
+}
+
+/**
+ * The paths of a `$project` that includes one field, and perhaps `_id`. Of several, an index would give another order than
+ * the documents do.
+ */
+function includedBy({ operand }: StageCall): readonly string[] | undefined {
+  const members = new Map(entriesIn(operand));
+  const id = members.has("_id") ? flagOf(members.get("_id")!) : true;
+  members.delete("_id");
+  const [only, other] = members;
+  if (id === undefined || only === undefined || other !== undefined || flagOf(only[1]) !== true)
+    return undefined;
+  return id ? ["_id", only[0]] : [only[0]];
+}
+
+/** The path in `"$path"` and in `{ name: "$path" }`. Both take a missing value for null, as an index does. */
+function pathOf(id: DocumentValue): string | undefined {
+  const [only, other] = entriesIn(id);
+  const value =
+    only !== undefined && other === undefined && !only[0].startsWith("$") ? only[1] : id;
+  return typeof value === "string" && /^\$[^$]/u.test(value) ? value.slice(1) : undefined;
+}

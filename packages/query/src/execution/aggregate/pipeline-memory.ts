@@ -1,0 +1,90 @@
+import { KvsError, type MemoryBudget } from "@kvs/env";
+import { type SortSpace } from "../../language/sort/external-sorter.ts";
+
+/** What a pipeline may hold when there is no room, too: the batches between a few stages. */
+const FLOOR_BYTES: number = 2 << 20;
+/** The limit in a process that has set none. Node.js allows a heap of 2 GB or more. */
+const UNLIMITED_BYTES: number = 1 << 30;
+/** What can go to disk leaves the rest of the budget to what cannot, as sorts do. */
+const SHARE_OF_ALL = 0.75;
+
+/**
+ * The memory of one pipeline, beside that of its sorts. It never waits for room: a pipeline holds some already, so two
+ * could wait for each other. A stage goes to disk where `tryAdd` fails, or the pipeline ends with `MEMORY_LIMIT`.
+ */
+export class PipelineMemory {
+  readonly #budget: MemoryBudget;
+  readonly #maxBytes: number;
+  readonly #isShared: boolean;
+  #heldBytes = 0;
+  #isClosed = false;
+
+  constructor({ memory, decoding }: SortSpace) {
+    this.#budget = memory;
+    this.#maxBytes = decoding?.maxBytes ?? UNLIMITED_BYTES;
+    this.#isShared = decoding !== undefined;
+  }
+
+  /** @param at The place of the stage, for messages. */
+  reserve(at: string): Reservation {
+    let bytes = 0;
+    const tryAdd = (more: number, isNeeded: boolean): boolean => {
+      if (more > 0 && !this.#hasRoom(more, isNeeded)) return false;
+      bytes += more;
+      this.#change(more);
+      return true;
+    };
+    return {
+      tryAdd: (more) => tryAdd(more, false),
+      add: (more) => {
+        if (!tryAdd(more, true)) throw this.#noRoom(at, more);
+      },
+      release: () => void tryAdd(-bytes, true),
+    };
+  }
+
+  /** Gives everything back. Reservations have no effect afterwards. */
+  close(): void {
+    this.#change(-this.#heldBytes);
+    this.#isClosed = true;
+  }
+
+  #hasRoom(bytes: number, isNeeded: boolean): boolean {
+    const { usedBytes, limitBytes } = this.#budget;
+    const held = this.#heldBytes + bytes;
+    if (held <= (isNeeded ? FLOOR_BYTES : FLOOR_BYTES / 2)) return true;
+    if (isNeeded)
+      return held <= this.#maxBytes && (!this.#isShared || usedBytes + bytes <= limitBytes);
+    return (
+      held <= Math.min(this.#maxBytes, limitBytes) / 2 &&
+      usedBytes + bytes <= limitBytes * SHARE_OF_ALL
+    );
+  }
+
+  #change(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#heldBytes += bytes;
+    if (bytes > 0) this.#budget.charge(bytes);
+    else if (bytes < 0) this.#budget.give(-bytes);
+  }
+
+  #noRoom(at: string, bytes: number): KvsError {
+    const limitBytes = this.#maxBytes;
+    const isOwn = this.#heldBytes + bytes > limitBytes;
+    const problem = isOwn
+      ? `the pipeline holds more than the ${limitBytes} bytes of memory allowed; collect fewer or smaller values`
+      : "other requests hold the memory that the pipeline needs; try again later";
+    const details = { limitBytes, mongoCode: 146 };
+    return new KvsError("MEMORY_LIMIT", `at ${at}: ${problem}`, { outcome: "none", details });
+  }
+}
+
+/** The memory of one stage. Amounts are integers; a negative one gives memory back. */
+export interface Reservation {
+  /** For what has another way, such as the disk. */
+  tryAdd(bytes: number): boolean;
+  /** @throws {KvsError} `MEMORY_LIMIT`. */
+  add(bytes: number): void;
+  /** Gives all back. It may be used again. */
+  release(): void;
+}

@@ -1,0 +1,265 @@
+/** The query that the leading stages of a pipeline become. In a join it runs once for each outer document. */
+import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { type Explanation, type FindQuery, type SortDirection } from "@kvs/protocol";
+import { type DocumentSource } from "../../plans/collection-view.ts";
+import { QueryExecution } from "../query-execution.ts";
+import { type QueryPlan, narrowed, parseConditions } from "../../plans/query-plan.ts";
+import { rowRange } from "../../rows/rows.ts";
+import { isArray } from "../../language/expression/evaluation.ts";
+import { type Need } from "../../plans/document-search.ts";
+import { comparisonOf, withComparisons } from "../../plans/expression-bounds.ts";
+import { conditionsOf } from "../../plans/field-bounds.ts";
+import { type Taker } from "../../plans/plan-reader.ts";
+import { sortKeyOf } from "../../language/sort/sort-key.ts";
+import { type SortField, isByScore } from "../../language/sort/sort-spec.ts";
+import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type JoinKey, JoinTable } from "./join-table.ts";
+import {
+  type GivenStage,
+  JOIN_STAGE,
+  StageCall,
+  type Stream,
+  type Surroundings,
+  mapped,
+  planWithin,
+} from "./stage.ts";
+import { type Sorting, countOf, cutting, filterOf, filtering, sorted } from "./stream-stages.ts";
+
+/** The collection that a pipeline begins with. */
+export interface PipelineSource extends Pick<FindQuery, "hint" | "comment"> {
+  readonly collection: string;
+}
+
+/** A query through an index that examines at most so many documents in vain is as good as a table. */
+const WASTED_DOCUMENTS_MAX = 64;
+/** Paths for which a join's table is made. Each takes memory for every document. */
+const TABLE_PATHS_MAX = 4;
+
+/** Takes the leading stages out of the list: filters and one sort in any order, then skips and limits. */
+export function takeQuery(
+  stages: GivenStage[],
+  within: Surroundings,
+  { collection, ...options }: PipelineSource,
+): PipelineQuery {
+  const isNext = (name: string): boolean => stages[0]?.name === name;
+  const take = (): StageCall => new StageCall(stages.shift()!, within);
+  const filters: object[] = [];
+  let sort: ReturnType<typeof pairOf>[] = [];
+  let joinPath: string | undefined;
+  for (;;) {
+    if (isNext("$match")) filters.push(filterOf(take()));
+    else if (isNext(JOIN_STAGE) && joinPath === undefined) joinPath = joinPathOf(take());
+    else if (isNext("$sort") && sort.length === 0) sort = pairsOf(take());
+    else break;
+  }
+  let [skip, end] = [0, Number.MAX_SAFE_INTEGER];
+  while (isNext("$skip") || isNext("$limit")) {
+    const call = take();
+    const position = Math.min(end, skip + countOf(call));
+    if (call.name === "$skip") skip = position;
+    else end = position;
+  }
+  const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
+  const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
+  const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
+  plan.text?.scoreFor(stages.map(({ operand }) => operand));
+  return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
+}
+
+function pairsOf(call: StageCall): ReturnType<typeof pairOf>[] {
+  return call.order(call.operand).map(pairOf);
+}
+
+function pairOf(field: SortField): readonly [string, SortDirection] {
+  return isByScore(field) ? ["score", { $meta: "textScore" }] : [field.path.text, field.direction];
+}
+
+/** The path that `JOIN_STAGE` tests. */
+export function joinPathOf(call: StageCall): string {
+  if (call.within.join?.values === undefined)
+    throw call.malformed(
+      "this stage stands only in a $lookup with foreignField; remove it",
+      40_324,
+    );
+  return call.outputPath(call.operand, "foreignField").join(".");
+}
+
+/** The filter for one of the values at a path. `$in` would take a regular expression as a pattern, and an object with `$` as an operator. */
+export function joinFilter({ path, values }: JoinKey): AnyDocument {
+  const isSpecial = (value: DocumentValue): boolean =>
+    values.length === 1 || bsonTypeOf(value) === "regex" || bsonTypeOf(value) === "object";
+  const tests: DocumentValue[] = values.filter(isSpecial).map(($eq) => ({ $eq }));
+  if (tests.length < values.length)
+    tests.push({ $in: values.filter((value) => !isSpecial(value)) });
+  const filters = tests.map((test) => new Map([[path, test]]));
+  return filters.length === 1 ? filters[0]! : { $or: filters };
+}
+
+/**
+ * Reads the documents of a pipeline's collection. The planner gets all conditions, the sort and the limit, with the values
+ * that a join has for its current document.
+ *
+ * Where no index serves a join, each run would read the collection again. So the runs count what they examine in vain.
+ * Once that is about the size of the collection, the collection is read into a `JoinTable`, if it has room. A later run
+ * takes its candidates from there, unless they are more than an earlier run had to examine.
+ */
+export class PipelineQuery {
+  /** What the next stage reads of each document. */
+  need: Need = "whole";
+  readonly #within: Surroundings;
+  readonly #source: DocumentSource;
+  readonly #plan: QueryPlan;
+  /** Where a document must have one of the values of the join. */
+  readonly #joinPath: string | undefined;
+  #explains = false;
+  #latest: QueryExecution | undefined;
+  #table: JoinTable | "no room" | undefined;
+  /** Documents that runs have examined in vain; infinite once a run has scanned them all. */
+  #wasted = 0;
+  /** Documents that the latest run with such waste has examined. */
+  #examined = 0;
+  #collectionRows: number | undefined;
+
+  constructor(within: Surroundings, source: DocumentSource, plan: QueryPlan, joinPath?: string) {
+    this.#within = within;
+    this.#source = source;
+    this.#plan = plan;
+    this.#joinPath = joinPath;
+  }
+
+  /** Call it before the query runs. @returns What tells afterwards how it ran. */
+  explaining(): () => Explanation | undefined {
+    this.#explains = true;
+    return () => this.#latest?.explanation;
+  }
+
+  /** One run, which begins when the stream is read. */
+  found(): Stream {
+    let taker: Taker | undefined;
+    return {
+      [Symbol.asyncIterator]: () => this.#found(taker),
+      offerTo: (offered) => void (taker = offered),
+    };
+  }
+
+  /** One run that only counts. */
+  async count(): Promise<number> {
+    const fromTable = await this.#fromTable();
+    let count = 0;
+    if (fromTable !== undefined) {
+      for await (const documents of fromTable) count += documents.length;
+      return count;
+    }
+    const execution = this.#execute();
+    return execution.count().finally(() => this.#note(execution));
+  }
+
+  async *#found(taker: Taker | undefined): AsyncGenerator<readonly StoredDocument[]> {
+    const fromTable = this.#wasted > 0 ? await this.#fromTable() : undefined;
+    if (fromTable !== undefined) {
+      yield* fromTable;
+      return;
+    }
+    const execution = this.#execute();
+    if (taker !== undefined) execution.offerTo(taker);
+    try {
+      yield* execution.found(this.need);
+    } finally {
+      this.#note(execution);
+    }
+  }
+
+  #currentPlan(): QueryPlan {
+    const key = this.#joinKey();
+    if (key === undefined) return this.#plan;
+    return narrowed(this.#plan, planWithin(this.#within, { filter: joinFilter(key) }));
+  }
+
+  #joinKey(): JoinKey | undefined {
+    const path = this.#joinPath;
+    return path === undefined ? undefined : { path, values: this.#within.join!.values! };
+  }
+
+  #execute(): QueryExecution {
+    const execution = new QueryExecution(this.#currentPlan(), this.#source, false);
+    if (this.#explains) execution.prepareExplanation();
+    return (this.#latest = this.#within.run.counting(execution));
+  }
+
+  #note(execution: QueryExecution): void {
+    const { join } = this.#within;
+    const { keysExamined, documentsExamined, documentsReturned } = execution.meter;
+    this.#report(keysExamined, documentsExamined);
+    if (join === undefined) return;
+    const { isScan } = execution;
+    join.call.report.method = isScan ? "scan" : "index";
+    const wasted = documentsExamined - documentsReturned - this.#plan.skip;
+    if (!isScan && wasted <= WASTED_DOCUMENTS_MAX) return;
+    this.#examined = documentsExamined;
+    this.#wasted += isScan && documentsReturned < this.#plan.limit ? Infinity : Math.max(0, wasted);
+  }
+
+  #report(keys: number, documents: number): void {
+    const { outermost: report } = this.#within;
+    if (report === undefined) return;
+    report.keysExamined = (report.keysExamined ?? 0) + keys;
+    report.documentsExamined = (report.documentsExamined ?? 0) + documents;
+  }
+
+  /** The results of this run, if the table gives them with less work than a query. */
+  async #fromTable(): Promise<Stream | undefined> {
+    if (this.#wasted === 0 || this.#table === "no room" || this.#plan.text !== undefined)
+      return undefined;
+    const keys = this.#keys();
+    if (keys.length === 0) return undefined;
+    if (this.#table === undefined && this.#wasted >= (await this.#rows()))
+      this.#table = await this.#newTable(keys);
+    if (!(this.#table instanceof JoinTable)) return undefined;
+    const candidates = await this.#table.candidates(keys, this.#examined);
+    if (candidates === undefined) return undefined;
+    this.#within.join!.call.report.method = "hash";
+    // Where the values of the join are the only key, the table has tested them.
+    return this.#resultsAmong(candidates, keys.length === 1 ? this.#plan : this.#currentPlan());
+  }
+
+  #resultsAmong(candidates: readonly StoredDocument[], plan: QueryPlan): Stream {
+    const { run } = this.#within;
+    const all = mapped([candidates], run, (document) => document);
+    const matches = conditionsOf(plan.filter).length === 0 ? all : filtering(run, plan)(all);
+    const { sort, skip, limit, names } = plan;
+    const keyOf = (document: StoredDocument): ReturnType<Sorting["keyOf"]> =>
+      run.read(document, names, (members) => sortKeyOf(members, sort));
+    const inOrder =
+      sort.length === 0 ? matches : sorted(matches, run, { sort, keyOf, limit: skip + limit });
+    return cutting(skip, limit)(inOrder);
+  }
+
+  /** The equalities of this run. The filter `$eq` finds all that the expression `$eq` does, unless the value is an array. */
+  #keys(): JoinKey[] {
+    const { filter, collation, scope } = this.#plan;
+    const keys = conditionsOf(withComparisons(filter, collation, scope)).flatMap((node) => {
+      const found = comparisonOf(node);
+      if (found?.operator !== "$eq" && found?.operator !== "$in") return [];
+      const values = found.operator === "$in" ? found.values : [found.value ?? null];
+      return values.some(isArray) ? [] : [{ path: found.path, values }];
+    });
+    const key = this.#joinKey();
+    return key === undefined ? keys : [key, ...keys];
+  }
+
+  async #rows(): Promise<number> {
+    if (this.#collectionRows !== undefined) return this.#collectionRows;
+    const view = await this.#source.open();
+    const rows = await view?.rows.estimate(rowRange(view.space, undefined, undefined));
+    return (this.#collectionRows = rows ?? 0);
+  }
+
+  async #newTable(keys: readonly JoinKey[]): Promise<JoinTable | "no room"> {
+    const within = this.#within;
+    const table = new JoinTable(within, keys.map(({ path }) => path).slice(0, TABLE_PATHS_MAX));
+    const all = new QueryExecution(planWithin(within, {}), this.#source, false);
+    const hasRoom = await table.fill(all.found(), within.join!.call.at);
+    this.#report(0, all.meter.documentsExamined);
+    return hasRoom ? table : "no room";
+  }
+}

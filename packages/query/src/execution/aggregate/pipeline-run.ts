@@ -1,0 +1,285 @@
+import {
+  type AnyDocument,
+  DOCUMENT_MAX_BYTES,
+  type DocumentValue,
+  type MemberNames,
+  MemberWalk,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  checkDocument,
+  checkDocumentInTurns,
+  decodeExactInto,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
+  decodedSizeInTurns,
+  encodeDocument,
+} from "@kvs/codec";
+import { KvsError, isKvsError } from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
+import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
+import { rowKeyOfId } from "../../rows/document-id.ts";
+import { type DocumentRows } from "../document-rows.ts";
+import { type RowView } from "../../rows/row-access.ts";
+import { QueryMeter } from "../../plans/query-meter.ts";
+import { queryError } from "../../language/query-error.ts";
+import {
+  ExternalSorter,
+  type SortSpace,
+  limitedSpace,
+  sizeOf,
+} from "../../language/sort/external-sorter.ts";
+import { type SortSpec } from "../../language/sort/sort-spec.ts";
+import { type StoredDocument, exactInTurns, headOf } from "../../language/sort/sorted-runs.ts";
+import { type UpdateContext, finish } from "../../language/update/effort.ts";
+import { writeInTurns } from "../../language/update/pipeline-update.ts";
+import { Rewrite } from "../../language/update/rewrite.ts";
+import { PipelineMemory } from "./pipeline-memory.ts";
+import { scoreOf, withScore } from "../../language/text/text-score.ts";
+
+/** A value, or a promise of it if something had to be waited for. */
+export type Soon<T> = T | Promise<T>;
+
+/** Sorts that are under way at once, as in the branches of a `$facet`. Each takes a megabyte even when there is no room. */
+const SORTS_MAX = 32;
+/** A longer result is encoded over several turns. */
+const AT_ONCE = { maxBytes: 256 << 10 };
+
+/**
+ * What all stages of one pipeline share, those of its sub-pipelines too: snapshot, time and memory.
+ *
+ * 1. It reads only the collections that `open` was given: rights were checked for those.
+ * 2. `close` gives everything back at any moment, also what stages hold that never end. Their next pause then fails.
+ */
+export class PipelineRun implements Turns {
+  readonly memory: PipelineMemory;
+  readonly meter: QueryMeter;
+  readonly scope: UpdateContext;
+  /** 0 for no limit. */
+  maxTimeMS = 0;
+  /** Stages that have been compiled. */
+  stageCount = 0;
+  /** The own collation of the first collection that `open` was given. */
+  firstCollation: object | undefined;
+  readonly #documents: DocumentRows;
+  readonly #memoryBytes: number | undefined;
+  readonly #space: SortSpace;
+  readonly #sources = new Map<string, DocumentSource>();
+  readonly #sorters = new Set<ExternalSorter>();
+  /** Its first query, and the latest of a sub-pipeline. */
+  readonly #queries: { readonly heldBytes: number }[] = [];
+  #view: RowView | undefined;
+  #isClosed = false;
+
+  /** @param memoryBytes As `RequestContext.memoryBytes`. */
+  constructor(documents: DocumentRows, memoryBytes: number | undefined) {
+    const { rows } = documents;
+    const { random, timeZones } = rows;
+    this.#documents = documents;
+    this.#memoryBytes = memoryBytes;
+    this.#space = limitedSpace(rows.sortSpace, memoryBytes);
+    this.memory = new PipelineMemory(this.#space);
+    this.meter = new QueryMeter(rows.clock);
+    const nowMs = Math.floor((rows.valueSource ?? rows).nowMs());
+    this.scope = { nowMs, random, timeZones, turns: this };
+  }
+
+  get database(): string {
+    return this.#documents.database;
+  }
+
+  /** Of the stored documents that its queries hold between two steps. */
+  get heldBytes(): number {
+    return this.#queries.reduce((bytes, { heldBytes }) => bytes + heldBytes, 0);
+  }
+
+  /** Has `heldBytes` count a query that begins. */
+  counting<T extends { readonly heldBytes: number }>(query: T): T {
+    this.#queries[Math.min(this.#queries.length, 1)] = query;
+    return query;
+  }
+
+  /** Takes the moment that the pipeline sees. @throws {KvsError} `QUERY_BAD_NAME`. */
+  async open(collections: readonly string[]): Promise<void> {
+    const documents = this.#documents;
+    const find = async (): Promise<(number | undefined)[]> => {
+      const found = [];
+      for (const name of collections) found.push(await documents.space(name));
+      return found;
+    };
+    let spaces = await find();
+    // A collection may be made or renamed just before the moment.
+    for (let before; before?.join() !== spaces.join(); [before, spaces] = [spaces, await find()]) {
+      this.#view?.close();
+      this.#view = await documents.rows.view();
+    }
+    const view = this.#view!;
+    // `readFirst` of a transaction would show what it writes later.
+    const readFirst = view.timestamp === undefined ? () => undefined : view.readFirst.bind(view);
+    const shared = { ...view, readFirst, close: () => undefined };
+    for (const [at, name] of collections.entries()) {
+      const space = spaces[at];
+      const collection =
+        space === undefined ? undefined : new CollectionView(space, shared, documents.catalogs);
+      this.#sources.set(name, this.#sourceOf(name, collection));
+    }
+    if (spaces[0] !== undefined)
+      this.firstCollation = await documents.source(collections[0]!).collation?.();
+  }
+
+  #sourceOf(name: string, collection: CollectionView | undefined): DocumentSource {
+    return {
+      ...this.#documents.source(name, this.#memoryBytes),
+      turns: this,
+      collation: () => undefined, // the pipeline has one for all its collections
+      expressionScope: () => this.scope,
+      open: async () => this.#whileOpen(collection),
+      byId: async (id) => {
+        const view = this.#whileOpen(collection);
+        const key = view && rowKeyOfId(view.space, id);
+        return key && view?.documentAt(key);
+      },
+    };
+  }
+
+  #whileOpen<T>(value: T): T {
+    if (this.#isClosed)
+      throw new KvsError("CANCELED", "the pipeline was given up", { outcome: "none" });
+    return value;
+  }
+
+  /** @throws {KvsError} `PROTOCOL_BAD_REQUEST` for a collection that the request has not named. */
+  source(collection: string): DocumentSource {
+    const source = this.#sources.get(collection);
+    if (source !== undefined) return source;
+    const name = JSON.stringify(collection.slice(0, 128));
+    const message = `the pipeline reads the collection ${name}, which its request does not list`;
+    throw protocolError("PROTOCOL_BAD_REQUEST", message);
+  }
+
+  /** For a filter that is only tested on documents. */
+  get noSource(): DocumentSource {
+    return this.#sourceOf("pipeline", undefined);
+  }
+
+  /** Lets others have their turn. @throws {KvsError} `CANCELED`, `QUERY_TIME_LIMIT`. */
+  wait(): Promise<void> | undefined {
+    this.#whileOpen(this.meter).check(this.maxTimeMS);
+    return this.#documents.rows.budget.wait();
+  }
+
+  /**
+   * Calls `use` with the exact members of a document. It may wait for turns, and must not call `read` itself.
+   *
+   * @param names `undefined` for all.
+   * @throws {KvsError} `MEMORY_LIMIT`.
+   */
+  read<T>(
+    document: StoredDocument,
+    names: MemberNames | undefined,
+    use: (members: AnyDocument) => Soon<T>,
+  ): Soon<T> {
+    const { data } = document;
+    if (data.length > SHORT_DOCUMENT_BYTES) return this.#readInTurns(document, names, use);
+    const head = headOf(document);
+    const members = names ? decodeExactMembers(data, names, head) : decodeExactInto(data, head);
+    return use(withScore(members, scoreOf(document)));
+  }
+
+  async #readInTurns<T>(
+    document: StoredDocument,
+    names: MemberNames | undefined,
+    use: (members: AnyDocument) => Soon<T>,
+  ): Promise<T> {
+    const { data } = document;
+    const { decoding } = this.#space;
+    const body = async (): Promise<T> =>
+      use(
+        withScore(
+          await (names === undefined
+            ? exactInTurns(document, this)
+            : decodeExactMembersInTurns(data, names, this, headOf(document))),
+          scoreOf(document),
+        ),
+      );
+    if (decoding === undefined) return body();
+    if (names === undefined) return decoding.run(await decodedSizeInTurns(data, this), body);
+    let bytes = 0;
+    for (const walk = new MemberWalk(data, names); await walk.findInTurns(this);)
+      bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), this);
+    return decoding.run(bytes, body);
+  }
+
+  /** @throws {KvsError} `QUERY_RESULT_TOO_LARGE`, `CODEC_TOO_DEEP`. */
+  encode(value: DocumentValue, at: string): Soon<StoredDocument> {
+    try {
+      return { id: undefined, data: encodeDocument(value, AT_ONCE) };
+    } catch (error) {
+      if (!isKvsError(error, "CODEC_TOO_LARGE")) throw error;
+      return this.#encodeInTurns(value, at);
+    }
+  }
+
+  async #encodeInTurns(value: DocumentValue, at: string): Promise<StoredDocument> {
+    const memory = this.memory.reserve(at);
+    try {
+      const bytes = sizeOf(value);
+      const expectedBytes = Math.min(bytes, DOCUMENT_MAX_BYTES);
+      memory.add(bytes + expectedBytes);
+      const rewrite = new Rewrite(this.scope, expectedBytes);
+      await finish(writeInTurns(rewrite, value, 0));
+      return { id: undefined, data: rewrite.take() };
+    } catch (error) {
+      throw isKvsError(error, "UPDATE_TOO_LARGE") ? resultTooLarge(at) : error;
+    } finally {
+      memory.release();
+    }
+  }
+
+  /** A document that was put together from encoded parts. @throws {KvsError} as `encode`. */
+  checked(data: Uint8Array, at: string): Soon<StoredDocument> {
+    if (data.length > DOCUMENT_MAX_BYTES) throw resultTooLarge(at);
+    const document = { id: undefined, data };
+    if (data.length > SHORT_DOCUMENT_BYTES)
+      return checkDocumentInTurns(data, this).then(() => document);
+    checkDocument(data);
+    return document;
+  }
+
+  /** A sorter that ends with `endSort`, or with the pipeline. @throws {KvsError} `QUERY_TOO_LARGE`. */
+  beginSort(sort: SortSpec, limit: number = Infinity): ExternalSorter {
+    if (this.#whileOpen(this.#sorters).size >= SORTS_MAX) {
+      const message = `more than ${SORTS_MAX} stages of a pipeline sort at once; use fewer facets`;
+      throw queryError("QUERY_TOO_LARGE", message);
+    }
+    const options = { sort, skip: 0, limit, space: this.#space, turns: this, isSelective: true };
+    const sorter = new ExternalSorter(options);
+    this.#sorters.add(sorter);
+    return sorter;
+  }
+
+  async endSort(sorter: ExternalSorter | undefined): Promise<void> {
+    if (sorter === undefined) return;
+    this.#sorters.delete(sorter);
+    await sorter.close();
+  }
+
+  /** Makes the next pause fail. What a step under way uses stays until `close`. */
+  cancel(): void {
+    this.#isClosed = true;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.memory.close();
+    this.#view?.close();
+    this.#view = undefined;
+    for (const sorter of this.#sorters) await this.endSort(sorter);
+  }
+}
+
+export function resultTooLarge(at: string): Error {
+  const message =
+    `at ${at}: a result exceeds the ${DOCUMENT_MAX_BYTES} bytes of a document; ` +
+    "collect fewer or smaller values, or follow a $lookup with $unwind";
+  return queryError("QUERY_RESULT_TOO_LARGE", message, { mongoCode: 10_334 });
+}

@@ -1,0 +1,218 @@
+/** Compiles a list of stages. It is rewritten first, and then those at its start that a query can answer go to the planner. */
+import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { closestName, quote } from "@kvs/env";
+import { type StageExplanation } from "@kvs/protocol";
+import { readExpression } from "../../language/expression/expression-compiler.ts";
+import { errorAt } from "../../language/expression/operator.ts";
+import { queryError } from "../../language/query-error.ts";
+import { BUCKET_STAGES } from "./buckets.ts";
+import { GAP_STAGES } from "./gap-stages.ts";
+import { GROUP_STAGES, countName } from "./group.ts";
+import { needOf } from "./input-needs.ts";
+import { JOINING_STAGES } from "./joining-stages.ts";
+import { type PipelineQuery, type PipelineSource, takeQuery } from "./pipeline-query.ts";
+import { rewriteStages } from "./rewrite-stages.ts";
+import {
+  type GivenStage,
+  JOIN_STAGE,
+  type Stage,
+  StageCall,
+  type Stages,
+  type Stream,
+  type Surroundings,
+} from "./stage.ts";
+import { STREAM_STAGES } from "./stream-stages.ts";
+import { WINDOW_STAGES } from "./windows.ts";
+import { bytesOfAll } from "../../language/sort/sorted-runs.ts";
+
+/** As in MongoDB, but those of sub-pipelines count. */
+const STAGES_MAX = 1000;
+/** Sub-pipelines within each other, as in MongoDB. */
+const NESTING_MAX = 20;
+
+const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
+  Object.entries({
+    ...STREAM_STAGES,
+    ...GROUP_STAGES,
+    ...BUCKET_STAGES,
+    ...JOINING_STAGES,
+    ...WINDOW_STAGES,
+    ...GAP_STAGES,
+  }),
+);
+
+/** What MongoDB has and KVS refuses, with what to do instead. */
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
+  (
+    [
+      ["$changeStream", "use watch; the gateway for MongoDB takes it as the first stage"],
+      ["$changeStreamSplitLargeEvent", "leave out large members with $project"],
+      ["$geoNear", "there are no geographic indexes"],
+      [
+        "$search $searchMeta $vectorSearch $rankFusion $scoreFusion $score $listSearchIndexes",
+        "there is no search",
+      ],
+      [
+        "$collStats $indexStats $planCacheStats $queryStats $querySettings $currentOp $listSessions $listLocalSessions " +
+          "$listCatalog $listClusterCatalog $listSampledQueries $shardedDataDistribution",
+        "ask for stats, indexes or the metrics of the server",
+      ],
+    ] as const
+  ).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
+);
+
+/** Stages whose operands hold filters or pipelines, which have limits of their own. */
+const HOLDS_QUERIES: ReadonlySet<string> = new Set(["$match", ...Object.keys(JOINING_STAGES)]);
+
+export interface Pipeline {
+  readonly stage: Stage;
+  /** The query that the leading stages became. Absent if the pipeline reads no collection. */
+  readonly query: PipelineQuery | undefined;
+  /** Of the stages after the query. They are filled in while it runs. */
+  readonly reports: readonly StageExplanation[];
+}
+
+/**
+ * Checks and compiles stages, and lets others have their turns in between.
+ *
+ * @param source Without one, the pipeline takes the input of its stage.
+ * @throws {KvsError} `QUERY_…`.
+ */
+export async function compilePipeline(
+  given: readonly GivenStage[],
+  within: Surroundings,
+  source?: PipelineSource,
+): Promise<Pipeline> {
+  checkPlaces(given, within);
+  const left = rewriteStages(given);
+  const query =
+    source === undefined || left[0]?.name === "$documents"
+      ? undefined
+      : takeQuery(left, within, source);
+  const calls: StageCall[] = [];
+  const stages: Stage[] = [];
+  for (const [position, { name, operand, at }] of left.entries()) {
+    await within.run.wait();
+    const checked = HOLDS_QUERIES.has(name) ? operand : readExpression(operand, at);
+    calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
+    stages.push(await STAGES.get(name)!(calls.at(-1)!));
+  }
+  if (query !== undefined) query.need = needOf(calls[0]);
+  const counted = query && calls[0] && counting(calls[0], query);
+  if (counted !== undefined) stages[0] = counted;
+  const stage: Stage = (input) =>
+    stages.reduce(
+      (stream, each, position) => accounted(each(stream), calls[position]!),
+      query === undefined || counted !== undefined ? input : query.found(),
+    );
+  return { stage, query, reports: calls.map(({ report }) => report) };
+}
+
+/** MongoDB's numbers for `$out` and `$merge` within these stages. */
+const WRITER_CODES: Readonly<Record<string, number>> = {
+  $facet: 40_600,
+  $lookup: 51_047,
+  $unionWith: 31_441,
+};
+
+function checkPlaces(given: readonly GivenStage[], { run, parents }: Surroundings): void {
+  run.stageCount += given.filter(({ name }) => name !== JOIN_STAGE).length;
+  if (run.stageCount > STAGES_MAX)
+    throw queryError(
+      "QUERY_TOO_LARGE",
+      `a pipeline has more than the ${STAGES_MAX} stages allowed; split it`,
+      { mongoCode: 7_749_501 },
+    );
+  if (parents.length > NESTING_MAX) {
+    const message = `sub-pipelines nest deeper than the ${NESTING_MAX} levels allowed; split the pipeline`;
+    throw queryError("QUERY_TOO_DEEP", message, { mongoCode: 232 });
+  }
+  for (const [position, stage] of given.entries()) checkPlace(stage, position, parents);
+}
+
+function checkPlace({ name, at }: GivenStage, position: number, parents: readonly string[]): void {
+  if (name === "$out" || name === "$merge")
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      `${name} is the last stage of the outermost pipeline; move it`,
+      WRITER_CODES[parents.at(-1) ?? ""] ?? 40_601,
+    );
+  if (parents.includes("$facet") && (name === "$facet" || name === "$documents"))
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      `${name} cannot stand within $facet; move it out`,
+      40_600,
+    );
+  if (name === "$documents" && position > 0)
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      "$documents is the first stage; use it within $unionWith",
+      40_602,
+    );
+  if (!STAGES.has(name)) throw unknownStage(name, at);
+}
+
+/** @throws {KvsError} `QUERY_UNKNOWN_OPERATOR` unless MongoDB has a stage of this name. */
+export function checkStageName({ name, at }: GivenStage): void {
+  const isKnown = STAGES.has(name) || UNSUPPORTED.has(name) || name === "$out" || name === "$merge";
+  if (!isKnown) throw unknownStage(name, at);
+}
+
+function unknownStage(name: string, at: string): Error {
+  const instead = UNSUPPORTED.get(name);
+  if (instead !== undefined)
+    return errorAt("QUERY_UNSUPPORTED", at, `${name} is not supported: ${instead}`, 238);
+  const nearest = closestName(name.slice(0, 100), [...STAGES.keys(), "$out", "$merge"]);
+  const advice = nearest === undefined ? "see docs/aggregation.md" : `did you mean ${nearest}?`;
+  return errorAt("QUERY_UNKNOWN_OPERATOR", at, `${quote(name)} is no stage; ${advice}`, 40_324);
+}
+
+/** The query's own count, in place of a checked `$count`, or of a `$group` that only counts all documents. */
+function counting(call: StageCall, query: PipelineQuery): Stage | undefined {
+  const members =
+    call.name === "$count" ? [[countName(call), { $sum: 1 }] as const] : countedBy(call);
+  if (members === undefined) return undefined;
+  call.report.method = "count";
+  return async function* () {
+    const count = await query.count();
+    if (count === 0) return;
+    const result = members.map(([name, given]) => [name, name === "_id" ? given : count] as const);
+    yield [await call.run.encode(documentOf(result), call.at)];
+  };
+}
+
+function countedBy({ name, operand }: StageCall): (readonly [string, DocumentValue])[] | undefined {
+  if (name !== "$group" || !isDocument(operand)) return undefined;
+  const id = memberOf(operand, "_id")!;
+  const isConstant =
+    id === null || typeof id === "number" || (typeof id === "string" && !id.startsWith("$"));
+  const fields = entriesOf(operand).filter(([field]) => field !== "_id");
+  return isConstant && fields.every(counts) ? [["_id", id], ...fields] : undefined;
+}
+
+function counts([, given]: readonly [string, DocumentValue]): boolean {
+  return (
+    isDocument(given) && (memberOf(given, "$sum") === 1 || memberOf(given, "$count") !== undefined)
+  );
+}
+
+/** Counts what a stage gives, and holds the memory of each batch until the next is asked for. */
+async function* accounted(stream: Stream, { run, report, at }: StageCall): Stream {
+  // Without a pause, the first step of the last stage calls those of all others: a thousand overflow the stack.
+  await Promise.resolve();
+  const memory = run.memory.reserve(at);
+  try {
+    for await (const documents of stream) {
+      memory.add(bytesOfAll(documents));
+      report.documentsReturned += documents.length;
+      yield documents;
+      memory.release();
+      await run.wait();
+    }
+  } finally {
+    memory.release();
+  }
+}

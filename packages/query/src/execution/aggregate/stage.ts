@@ -1,0 +1,402 @@
+/**
+ * What stages are written with. Documents pass from stage to stage encoded, in batches. So the memory between stages is
+ * known exactly, a stage decodes only the members that it reads, and joins copy bytes.
+ */
+import {
+  type AnyDocument,
+  Decimal128,
+  type DocumentValue,
+  MemberNames,
+  encodeValueKey,
+  compareValues,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec";
+import { quote } from "@kvs/env";
+import { type FindQuery, type StageExplanation } from "@kvs/protocol";
+import { type Collation, collate } from "../../language/collation/collation.ts";
+import { type Conditions, type QueryPlan, planOf } from "../../plans/query-plan.ts";
+import {
+  type NumberValue,
+  exactLong,
+  isNumber,
+  roundDouble,
+  toDouble,
+} from "../../language/expression/arithmetic.ts";
+import {
+  Evaluation,
+  type ExpressionScope,
+  type Value,
+  isNullish,
+} from "../../language/expression/evaluation.ts";
+import {
+  ExpressionCompiler,
+  type ExpressionOptions,
+  fieldNames,
+  readExpression,
+} from "../../language/expression/expression-compiler.ts";
+import { Call, describe, errorAt } from "../../language/expression/operator.ts";
+import { type Taker } from "../../plans/plan-reader.ts";
+import { sizeOf } from "../../language/sort/external-sorter.ts";
+import { type SortSpec, parseSort } from "../../language/sort/sort-spec.ts";
+import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type PipelineRun, type Soon } from "./pipeline-run.ts";
+import { scoreOf, withScore } from "../../language/text/text-score.ts";
+
+/** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
+export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
+  /** Of the query at the start of a pipeline. Call it before reading. */
+  readonly offerTo?: (taker: Taker) => void;
+}
+
+/** A compiled stage or pipeline. In a sub-pipeline it is called again for each document, after the last stream has ended. */
+export type Stage = (input: Stream) => Stream;
+
+/** Compilers of stages, by name. */
+export type Stages = Readonly<Record<string, (call: StageCall) => Soon<Stage>>>;
+
+/** A stage as it was written. */
+export interface GivenStage {
+  readonly name: string;
+  readonly operand: DocumentValue;
+  readonly at: string;
+}
+
+/**
+ * The stage that tests the `foreignField` of a `$lookup`, which is its operand, for the values of the current document.
+ * A `$lookup` puts it before its pipeline. The gateway writes it itself, after the stages of a view.
+ */
+export const JOIN_STAGE = "$_join";
+
+type Report = { -readonly [Name in keyof StageExplanation]: StageExplanation[Name] };
+
+/** A stage that runs a sub-pipeline for each of its documents. */
+export interface Join {
+  readonly call: StageCall;
+  /** What `JOIN_STAGE` looks for now; `undefined` in a join without a `foreignField`. */
+  values: readonly DocumentValue[] | undefined;
+}
+
+/** Where a pipeline stands. */
+export interface Surroundings {
+  readonly run: PipelineRun;
+  readonly collation: Collation | undefined;
+  /** It has every variable from the start. A join changes their values for each document. */
+  readonly scope: ExpressionScope & { readonly variables: Map<string, DocumentValue> };
+  /** The stages whose sub-pipeline this is, the outermost first. */
+  readonly parents: readonly string[];
+  /** The innermost join among those stages. */
+  readonly join?: Join | undefined;
+  /** The report of the outermost among those stages. It counts what the queries within it examine. */
+  readonly outermost?: Report | undefined;
+  /** Compiles a sub-pipeline: of a collection, or else of the input of its stage. */
+  readonly compile: (
+    stages: readonly GivenStage[],
+    within: Surroundings,
+    collection?: string,
+  ) => Promise<Stage>;
+}
+
+/** One use of a stage. */
+export class StageCall extends Call {
+  readonly within: Surroundings;
+  readonly run: PipelineRun;
+  /** The stages after it. */
+  readonly following: readonly GivenStage[];
+  readonly report: Report;
+  readonly #compiler: ExpressionCompiler;
+  #names: MemberNames | "all" | undefined;
+  /** All constants of a stage share one limit of work. */
+  #constants: Evaluation | undefined;
+
+  constructor(given: GivenStage, within: Surroundings, following: readonly GivenStage[] = []) {
+    const compiler = new ExpressionCompiler(expressionOptions(within));
+    super(given.name, given.operand, given.at, compiler);
+    this.#compiler = compiler;
+    this.within = within;
+    this.run = within.run;
+    this.following = following;
+    this.report = { name: given.name, documentsReturned: 0 };
+  }
+
+  /** The top-level members that the expressions of this stage read. */
+  get fields(): ReadonlySet<string> | "all" {
+    return this.#compiler.fields;
+  }
+
+  /** Calls `use` with the members that the expressions of this stage read. As `PipelineRun.read`. */
+  read<T>(document: StoredDocument, use: (evaluation: Evaluation) => Soon<T>): Soon<T> {
+    const { fields } = this;
+    const names = (this.#names ??= fields === "all" ? fields : new MemberNames(fields));
+    return this.run.read(document, names === "all" ? undefined : names, (root) =>
+      use(new Evaluation(root, this.within.scope)),
+    );
+  }
+
+  /** The names of a path that `read` is to decode. */
+  path(given: Value, what: string, mongoCode?: number): readonly string[] {
+    const names = this.outputPath(given, what, mongoCode);
+    this.compile(`$${names[0]}`, what);
+    return names;
+  }
+
+  /** @param mongoCode That of a value that is no text. */
+  outputPath(given: Value, what: string, mongoCode = 14): readonly string[] {
+    if (typeof given === "string") return fieldNames(given, this.at);
+    throw this.malformed(
+      `${what} is ${describe(given)}; give the name of a field`,
+      isNullish(given) && mongoCode === 14 ? 40_414 : mongoCode,
+    );
+  }
+
+  /** A sort whose fields `read` decodes. Stages take only 1 and -1. */
+  order(given: Value): SortSpec {
+    const fields = isDocument(given) ? entriesOf(given) : [];
+    if (fields.length === 0)
+      throw this.malformed(
+        "there is no field to sort by; write {field: 1}",
+        isDocument(given) ? 15_976 : this.name === "$sort" ? 15_973 : 14,
+      );
+    const pairs = fields.map(([name, direction]) => {
+      this.path(name, "a field of the sort");
+      if (isDocument(direction) && memberOf(direction, "$meta") !== undefined)
+        return [name, direction];
+      const sign = isNumber(direction) ? wholeOf(direction) : 0;
+      if (Math.abs(sign) === 1) return [name, sign];
+      throw this.malformed(
+        `the direction of ${quote(name)} is ${describe(direction)}; give 1 or -1`,
+        isNumber(direction) ? 15_975 : 15_974,
+      );
+    });
+    return parseSort(pairs, this.within.collation, this.name === "$sort");
+  }
+
+  /** A number of any type that is an integer of at least `min`. */
+  count(given: Value, min: number, mongoCode: number): number {
+    const count = exactLong(given);
+    if (count !== undefined && count >= min) return Number(count);
+    throw this.malformed(
+      `${describe(given)} is no integer of at least ${min}; give one`,
+      mongoCode,
+    );
+  }
+
+  /** The value of an expression that reads no field. */
+  constant(expression: DocumentValue, what: string, mongoCode?: number): Value {
+    const compiler = new ExpressionCompiler(expressionOptions(this.within));
+    const evaluate = compiler.compile(readExpression(expression, this.at), this.at);
+    if (compiler.fields === "all" || compiler.fields.size > 0)
+      throw this.malformed(`${what} reads a field; give a constant`, mongoCode);
+    const evaluation = (this.#constants ??= new Evaluation({}, this.within.scope));
+    const value = evaluation.weigh(evaluate(evaluation));
+    this.run.memory.reserve(this.at).add(heapBytes(value));
+    return value;
+  }
+
+  /** The name in `"name"` or `{ db, coll }`. @throws {KvsError} `QUERY_UNSUPPORTED` for another database. */
+  collection(given: Value, mongoCode = 9): string {
+    const [name, database] = isDocument(given)
+      ? [memberOf(given, "coll"), memberOf(given, "db")]
+      : [given, undefined];
+    if (
+      isDocument(given) &&
+      entriesOf(given).some(([member]) => member !== "db" && member !== "coll")
+    )
+      throw this.malformed(
+        "a collection has the members db and coll; leave the others out",
+        40_415,
+      );
+    if (!isNullish(database) && typeof database !== "string")
+      throw this.malformed(`db is ${describe(database)}; give its name`, 14);
+    if (typeof name !== "string")
+      throw this.malformed(
+        `the collection is ${describe(name)}; give its name`,
+        isDocument(given) ? 14 : mongoCode,
+      );
+    if (isNullish(database) || database === "" || database === this.run.database) return name;
+    const problem = "a pipeline cannot reach another database; leave db out";
+    throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 238);
+  }
+
+  /** The surroundings of a sub-pipeline or of expressions with more variables. `enter` gives them their values. */
+  inner(variables: Iterable<string> = []): Surroundings {
+    const { within } = this;
+    const all = new Map(within.scope.variables);
+    for (const name of variables) all.set(name, null);
+    const scope = { ...within.scope, variables: all };
+    const outermost = within.outermost ?? this.report;
+    return { ...within, scope, outermost, parents: [...within.parents, this.name] };
+  }
+
+  enter(inner: Surroundings, variables: Iterable<readonly [string, Value]> = []): void {
+    const all = inner.scope.variables as Map<string, Value>;
+    for (const [name, value] of this.within.scope.variables) all.set(name, value);
+    for (const [name, value] of variables) all.set(name, value);
+  }
+
+  /** The names and expressions of a `let`. */
+  variables(given: Value): [string, DocumentValue][] {
+    if (isNullish(given)) return [];
+    if (!isDocument(given)) throw this.malformed(`let is ${describe(given)}; give an object`, 14);
+    const variables = entriesOf(readExpression(given, this.at) as AnyDocument);
+    const bad = variables.find(([name]) => !/^[a-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name));
+    if (bad === undefined) return variables;
+    throw this.malformed(
+      `${quote(bad[0])} is no name of a variable; begin it with a small letter`,
+      9,
+    );
+  }
+}
+
+/** The integer that MongoDB takes a number for: it rounds a decimal, and cuts a double. */
+export function wholeOf(value: NumberValue): number {
+  return roundDouble(toDouble(value), value instanceof Decimal128 ? "even" : "zero");
+}
+
+export function expressionOptions({ collation, scope }: Surroundings): ExpressionOptions {
+  return { collation, variables: [...scope.variables.keys()] };
+}
+
+/** Checks the form of a list of stages. */
+export function givenStages(pipeline: Value, at: string, noStageCode = 14): GivenStage[] {
+  if (!Array.isArray(pipeline))
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      `${describe(pipeline)} is no pipeline; give a list of stages`,
+      14,
+    );
+  return pipeline.map((stage: DocumentValue, position) => {
+    const [only, other] = isDocument(stage) ? entriesOf(stage) : [];
+    if (only !== undefined && other === undefined)
+      return { name: only[0], operand: only[1], at: `${at}[${position}].${only[0]}` };
+    const problem = "a stage is an object with one member, such as { $match: … }";
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      `${at}[${position}]`,
+      problem,
+      isDocument(stage) ? 40_323 : noStageCode,
+    );
+  });
+}
+
+/** The plan of a query that has the collation and the variables of a pipeline. @param known As in `planOf`. */
+export function planWithin(
+  { collation, scope }: Surroundings,
+  query: FindQuery,
+  known?: Conditions,
+): QueryPlan {
+  const names = [...scope.variables.keys()];
+  const plan = planOf(
+    {
+      ...query,
+      ...(collation && { collation: collation.options as never }),
+      ...(names.length > 0 && { let: Object.fromEntries(names.map((name) => [name, null])) }),
+    },
+    known,
+  );
+  Object.assign(plan.scope, scope);
+  return plan;
+}
+
+/** Bytes at which a batch is passed on: each of a thousand stages may hold one. */
+const BATCH_BYTES: number = 64 << 10;
+const BATCH_DOCUMENTS = 256;
+
+/** The documents that a stage has made and not passed on. */
+export class Output {
+  #documents: StoredDocument[] = [];
+  #bytes = 0;
+
+  get isEmpty(): boolean {
+    return this.#documents.length === 0;
+  }
+
+  /** @returns Whether it is time to pass them on. */
+  add(document: StoredDocument): boolean {
+    this.#bytes += document.data.length;
+    return this.#documents.push(document) >= BATCH_DOCUMENTS || this.#bytes >= BATCH_BYTES;
+  }
+
+  take(): StoredDocument[] {
+    const documents = this.#documents;
+    this.#documents = [];
+    this.#bytes = 0;
+    return documents;
+  }
+}
+
+/** A stream of what each item becomes; `undefined` drops it. An item passes its text score on. */
+export async function* mapped<T>(
+  input: AsyncIterable<Iterable<T>> | readonly Iterable<T>[],
+  run: PipelineRun,
+  map: (item: T) => Soon<StoredDocument | undefined>,
+): Stream {
+  const output = new Output();
+  for await (const items of input) {
+    try {
+      for (const item of items) {
+        const mapping = map(item);
+        const result = mapping instanceof Promise ? await mapping : mapping;
+        if (result !== undefined && output.add(withScore(result, scoreOf(item))))
+          yield output.take();
+        const pause = run.wait();
+        if (pause !== undefined) await pause;
+      }
+    } catch (error) {
+      if (!output.isEmpty) yield output.take(); // a later `$limit` may end the stream before the failure
+      throw error;
+    }
+    if (!output.isEmpty) yield output.take();
+  }
+}
+
+/** Calls `visit` for each document of a stream. */
+export async function visitAll(
+  input: Stream,
+  run: PipelineRun,
+  visit: (document: StoredDocument) => Soon<unknown>,
+): Promise<void> {
+  for await (const documents of input) {
+    for (const document of documents) {
+      const visiting = visit(document);
+      if (visiting instanceof Promise) await visiting;
+      const pause = run.wait();
+      if (pause !== undefined) await pause;
+    }
+  }
+}
+
+/** The input of a pipeline that reads by itself. */
+export const NO_INPUT: Stream = { async *[Symbol.asyncIterator]() {} };
+
+/** Bytes that become characters in one call. */
+const CALL_BYTES = 4096;
+
+/** A key for a `Map`, equal exactly for values that compare as equal. */
+export function keyOf(given: DocumentValue, collation: Collation | undefined): string | number {
+  const value = collate(given, collation);
+  if (typeof value === "number") return value;
+  if (typeof value === "string" && !value.startsWith("\0")) return value;
+  if (isNumber(value) && compareValues(toDouble(value), value) === 0) return toDouble(value);
+  const bytes = encodeValueKey(value);
+  let key = "\0";
+  for (let at = 0; at < bytes.length; at += CALL_BYTES)
+    key += Reflect.apply(
+      String.fromCharCode,
+      undefined,
+      bytes.subarray(at, at + CALL_BYTES),
+    ) as string;
+  return key;
+}
+
+/** About what a held value takes. */
+export function heapBytes(value: Value): number {
+  return value === undefined ? 0 : 32 + sizeOf(value);
+}
+
+/** About what a `Map` takes for an entry with this key. */
+export function keyBytes(key: string | number): number {
+  return typeof key === "string" ? 64 + key.length : 48;
+}

@@ -1,0 +1,294 @@
+/** The stages that filter, change, cut and order documents. */
+import {
+  type AnyDocument,
+  type DocumentValue,
+  MemberWalk,
+  compareBytes,
+  documentOf,
+  encodeDocument,
+  isDocument,
+  isEncodedArray,
+} from "@kvs/codec";
+import { QueryExecution } from "../query-execution.ts";
+import { type QueryPlan } from "../../plans/query-plan.ts";
+import { parsePath } from "../../language/document-path.ts";
+import { exactLong, isNumber } from "../../language/expression/arithmetic.ts";
+import { Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
+import { describe } from "../../language/expression/operator.ts";
+import { compileReshape } from "../../language/expression/reshape.ts";
+import { type ExternalSorter } from "../../language/sort/external-sorter.ts";
+import { type SortKey, sortKeyOf } from "../../language/sort/sort-key.ts";
+import { type SortField, type SortSpec, withScores } from "../../language/sort/sort-spec.ts";
+import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
+import { EncodedPath } from "./encoded-parts.ts";
+import { type PipelineRun, type Soon } from "./pipeline-run.ts";
+import {
+  type GivenStage,
+  type Stage,
+  type StageCall,
+  type Stages,
+  type Stream,
+  expressionOptions,
+  heapBytes,
+  mapped,
+  planWithin,
+  visitAll,
+  wholeOf,
+} from "./stage.ts";
+import { scoreOf, withScore } from "../../language/text/text-score.ts";
+
+/** The stages that make one document of each. */
+const RESHAPES: readonly string[] = [
+  "$set",
+  "$addFields",
+  "$unset",
+  "$project",
+  "$replaceRoot",
+  "$replaceWith",
+];
+
+export const STREAM_STAGES: Stages = {
+  ...Object.fromEntries(RESHAPES.map((name) => [name, reshape])),
+  $match: (call) => matching(call, filterOf(call)),
+  $skip: (call) => cutting(countOf(call), Infinity),
+  $limit: (call) => cutting(0, countOf(call)),
+  $sort: sort,
+  $sample: sample,
+  $unwind: unwind,
+  $redact: redact,
+  $documents: documents,
+};
+
+/** The field of a sort by a computed key. */
+export const BY_KEY: SortField = { path: parsePath("key"), direction: 1 };
+
+export function filterOf(call: StageCall, given: Value = call.operand): AnyDocument {
+  if (isDocument(given)) return given;
+  throw call.malformed(`the filter is ${describe(given)}; give an object`, 15_959);
+}
+
+/** The operand of `$skip` or `$limit`. */
+export function countOf(call: StageCall): number {
+  if (call.name === "$skip") return call.count(call.operand, 0, 5_107_200);
+  return call.count(call.operand, 1, exactLong(call.operand) === 0n ? 15_958 : 5_107_201);
+}
+
+export function matching(call: StageCall, filter: AnyDocument): Stage {
+  return filtering(call.run, planWithoutText(call, filter));
+}
+
+export function planWithoutText(call: StageCall, filter: AnyDocument): QueryPlan {
+  const plan = planWithin(call.within, { filter });
+  if (plan.text !== undefined)
+    throw call.malformed("$text stands only in a $match that is the first stage; move it", 17_313);
+  return plan;
+}
+
+/** Keeps the documents that the filter of a plan matches. */
+export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
+  const execution = new QueryExecution(plan, run.noSource, false);
+  return async function* (input) {
+    for await (const some of input) {
+      const found = await execution.matching(some);
+      if (found.length > 0) yield found;
+    }
+  };
+}
+
+function reshape(call: StageCall): Stage {
+  const { name, operand, at, within, run } = call;
+  const place = at.slice(0, -name.length - 1);
+  const apply = compileReshape({ [name]: operand }, place, expressionOptions(within));
+  const change = (root: AnyDocument): Soon<StoredDocument> =>
+    run.encode(apply(root, within.scope), at);
+  return (input) => mapped(input, run, (document) => run.read(document, undefined, change));
+}
+
+export function cutting(skip: number, limit: number): Stage {
+  return async function* (input) {
+    let seen = 0;
+    for await (const some of input) {
+      const kept = some.slice(Math.max(0, skip - seen), skip + limit - seen);
+      seen += some.length;
+      if (kept.length > 0) yield kept;
+      if (seen >= skip + limit) return;
+    }
+  };
+}
+
+/** How a stage sorts. */
+export interface Sorting {
+  readonly sort: SortSpec;
+  readonly keyOf: (document: StoredDocument) => Soon<SortKey>;
+  /** How many of the first documents are wanted. */
+  readonly limit?: number;
+}
+
+/** The documents in order, from the disk if they do not fit in memory. Equal ones keep their order. */
+export async function* sorted(input: Stream, run: PipelineRun, sorting: Sorting): Stream {
+  let sorter: ExternalSorter | undefined;
+  const add = (document: StoredDocument, key: SortKey): Promise<void> | undefined =>
+    (sorter ??= run.beginSort(sorting.sort, sorting.limit)).add(document, key);
+  try {
+    await visitAll(input, run, (document) => {
+      const key = sorting.keyOf(document);
+      return key instanceof Promise ? key.then((late) => add(document, late)) : add(document, key);
+    });
+    if (sorter !== undefined) yield* mapped(sorter.sorted(), run, (each) => each); // in smaller batches
+  } finally {
+    await run.endSort(sorter);
+  }
+}
+
+/** The documents in the order of a sort that `call.order` gave. */
+export function sortedBy(call: StageCall, order: SortSpec): Stage {
+  const keyOf = (document: StoredDocument): Soon<SortKey> =>
+    call.read(document, ({ root }) =>
+      withScores(sortKeyOf(root as AnyDocument, order), order, document),
+    );
+  const limit = wantedBy(call.following);
+  return (input) => sorted(input, call.run, { sort: order, keyOf, limit });
+}
+
+function sort(call: StageCall): Stage {
+  return sortedBy(call, call.order(call.operand));
+}
+
+/** How many documents these stages read at most. They check their operands themselves. */
+function wantedBy(stages: readonly GivenStage[]): number {
+  let skipped = 0;
+  for (const { name, operand } of stages) {
+    if (name === "$limit") return skipped + Number(exactLong(operand));
+    if (name !== "$skip") break;
+    skipped += Number(exactLong(operand));
+  }
+  return Infinity;
+}
+
+function sample(call: StageCall): Stage {
+  const { run } = call;
+  const limit = sampleSize(call);
+  const keyOf = (): SortKey => [run.scope.random.nextFloat()];
+  return (input) => sorted(input, run, { sort: [BY_KEY], keyOf, limit });
+}
+
+export function sampleSize(call: StageCall): number {
+  const size = call.members(["size"]).get("size");
+  const count = isNumber(size) ? wholeOf(size) : 0;
+  if (count > 0) return count;
+  throw call.malformed(
+    `the size is ${describe(size)}; give 1 or more`,
+    isNumber(size) ? 28_747 : 28_746,
+  );
+}
+
+/** The operand of `$unwind` in its long form. */
+export function unwindOptions(operand: DocumentValue): AnyDocument {
+  return isDocument(operand) ? operand : { path: operand };
+}
+
+function unwind(call: StageCall): Stage {
+  const members =
+    typeof call.operand === "string"
+      ? new Map([["path", call.operand]])
+      : call.members(["path"], ["includeArrayIndex", "preserveNullAndEmptyArrays"]);
+  const [path, index, preserves = false] = [
+    "path",
+    "includeArrayIndex",
+    "preserveNullAndEmptyArrays",
+  ].map((name) => members.get(name));
+  if (typeof path !== "string" || !path.startsWith("$"))
+    throw call.malformed(
+      'the path does not begin with $; write it as "$field"',
+      typeof path === "string" ? 28_818 : 28_808,
+    );
+  if (typeof preserves !== "boolean")
+    throw call.malformed("preserveNullAndEmptyArrays is no boolean; give true or false", 28_809);
+  const field = new EncodedPath(call.outputPath(path.slice(1), "the path"));
+  const indexField =
+    index === undefined
+      ? undefined
+      : new EncodedPath(call.outputPath(index, "includeArrayIndex", 28_810));
+  const indexed = ([data, position]: Unwound): Soon<StoredDocument> =>
+    indexField === undefined
+      ? { id: undefined, data }
+      : call.run.checked(indexField.setterFor(data)(encodeDocument(position)), call.at);
+  async function* elements(input: Stream): AsyncIterable<Iterable<Unwound>> {
+    for await (const some of input) yield unwound(some, field, preserves === true);
+  }
+  return (input) => mapped(elements(input), call.run, indexed);
+}
+
+/** A document with one element in the place of its array, and the position of that. */
+type Unwound = readonly [document: Uint8Array, position: bigint | null];
+
+const NULL = encodeDocument(null);
+
+function* unwound(
+  some: readonly StoredDocument[],
+  field: EncodedPath,
+  preserves: boolean,
+): Iterable<Unwound> {
+  for (const stored of some) {
+    const document = wholeBytes(stored);
+    const scored = (each: Unwound): Unwound => withScore(each, scoreOf(stored));
+    const value = field.valueIn(document) ?? NULL;
+    if (!isEncodedArray(value)) {
+      if (preserves || compareBytes(value, NULL) !== 0) yield scored([document, null]);
+      continue;
+    }
+    const walk = new MemberWalk(value);
+    if (walk.count === 0 && preserves) yield scored([field.removedFrom(document), null]);
+    const withElement = field.setterFor(document);
+    for (let position = 0n; walk.find() === "found"; position++)
+      yield scored([withElement(value.subarray(walk.from, walk.to)), position]);
+  }
+}
+
+/** The values of `$$KEEP`, `$$PRUNE` and `$$DESCEND`. */
+const VERDICTS = ["keep", "prune", "descend"];
+
+function redact(call: StageCall): Stage {
+  const { run, at, within } = call;
+  const names = ["CURRENT", ...VERDICTS.map((verdict) => verdict.toUpperCase())];
+  const { evaluate, slot, steps } = call.compiler.bind(names, call.operand, at);
+  const redacted = (value: DocumentValue, evaluation: Evaluation): Value => {
+    evaluation.spend(1);
+    if (isArray(value))
+      return value.map((each) => redacted(each, evaluation)).filter((each) => each !== undefined);
+    if (!isDocument(value)) return value;
+    for (const [offset, bound] of [value, ...VERDICTS].entries())
+      evaluation.slots[slot + offset] = bound;
+    evaluation.spend(steps);
+    const verdict = evaluate(evaluation);
+    if (verdict === "keep") return value;
+    if (verdict === "prune") return undefined;
+    if (verdict !== "descend") throw call.needs("$$KEEP, $$PRUNE or $$DESCEND", verdict, 17_053);
+    const members = evaluation
+      .entries(value)
+      .map(([name, member]) => [name, redacted(member, evaluation)] as const);
+    return documentOf(
+      members.filter((member): member is [string, DocumentValue] => member[1] !== undefined),
+    );
+  };
+  const change = (root: AnyDocument): Soon<StoredDocument | undefined> => {
+    const left = redacted(root, new Evaluation(root, within.scope));
+    return left === undefined ? undefined : run.encode(left, at);
+  };
+  return (input) => mapped(input, run, (document) => run.read(document, undefined, change));
+}
+
+function documents(call: StageCall): Stage {
+  const evaluate = call.compiler.compile(call.operand, call.at);
+  const memory = call.run.memory.reserve(call.at);
+  return async function* () {
+    const evaluation = new Evaluation({}, call.within.scope);
+    const list = call.array(evaluation.weigh(evaluate(evaluation)), 5_858_203);
+    memory.release(); // of the call before, in a sub-pipeline
+    memory.add(heapBytes(list));
+    yield* mapped([list], call.run, (value) => {
+      if (!isDocument(value)) throw call.needs("an array of objects", value, 40_228);
+      return call.run.encode(value, call.at);
+    });
+  };
+}

@@ -1,0 +1,132 @@
+import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
+import { type Evaluated, type Mutation } from "@kvs/txn";
+import { replacedMark } from "../rows/change-log-rows.ts";
+import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
+import { IndexChanges } from "../indexes/index-changes.ts";
+import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
+import { type RowAccess } from "../rows/row-access.ts";
+import { decodeDocumentRow } from "../rows/rows.ts";
+import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
+
+/** A collection that is written. */
+export interface CollectionRows {
+  readonly space: number;
+  readonly rows: RowAccess;
+  readonly catalogs: Catalogs;
+  /** Throws if the space has lost the name by which the write found it. Absent for work on the space itself. */
+  readonly requireNamed?: () => void;
+  readonly bypassesValidation?: boolean;
+  /** Whether the documents are known not to need `NEW_VALUES`. */
+  readonly hasOnlyOldTypes?: boolean;
+  /** Whether the change log is to tell the new documents as replacements. */
+  readonly marksReplaced?: boolean;
+  /** Counts the changes, if they are a part of a longer write. */
+  readonly part?: PartSize | undefined;
+}
+
+/** More documents are looked through over several turns. */
+const AT_ONCE_MAX = 1024;
+
+/**
+ * All rows that change with some documents: what `evaluate` of `RowAccess.write` returns. Every write of a document ends
+ * here, so indexes cannot disagree with the documents, and no write escapes the schema.
+ *
+ * @param changes Of documents whose keys the write has locked.
+ * @returns No promise where the collection has no index or schema, and nothing has to be turned on.
+ * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges`.
+ */
+export function mutationsFor(
+  target: CollectionRows,
+  changes: readonly DocumentChange[],
+): Evaluated | Promise<Evaluated> {
+  if (changes.length === 0) {
+    target.requireNamed?.();
+    return changes;
+  }
+  const enabling = target.hasOnlyOldTypes === true ? undefined : enableValues(target.rows, changes);
+  if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
+  return withCatalog(target, changes);
+}
+
+function withCatalog(
+  target: CollectionRows,
+  changes: readonly DocumentChange[],
+): Evaluated | Promise<Evaluated> {
+  const catalog =
+    newCatalogsOf(target.rows)?.catalogOf(target.space) ?? target.catalogs.current(target.space);
+  if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
+  target.requireNamed?.();
+  const derive = (): Evaluated | Promise<Evaluated> =>
+    catalog.maintained.length === 0
+      ? withoutIndexes(target, catalog, changes)
+      : withIndexes(target, catalog, changes);
+  if (catalog.rules.length === 0 || target.bypassesValidation === true) return derive();
+  return enforce(target, catalog, changes).then(derive);
+}
+
+async function enforce(
+  { rows, catalogs }: CollectionRows,
+  { rules }: Catalog,
+  changes: readonly DocumentChange[],
+): Promise<void> {
+  for (const each of rules) await each.enforce(changes, rows, catalogs.trace);
+}
+
+function withoutIndexes(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): Evaluated {
+  if (target.part !== undefined) for (const change of changes) target.part.addDocument(change);
+  return { basis: catalog, mutations: marked(target, changes) };
+}
+
+async function withIndexes(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): Promise<Evaluated> {
+  const further = new IndexChanges(target.rows, catalog.maintained, catalog.members);
+  await further.find(changes, target.part);
+  return {
+    basis: catalog,
+    mutations: marked(target, changes),
+    further: further.keys.length === 0 ? undefined : further,
+  };
+}
+
+function marked(target: CollectionRows, changes: readonly DocumentChange[]): readonly Mutation[] {
+  if (target.marksReplaced !== true) return changes;
+  const replaced = changes.filter(({ type, before }) => type === "put" && before !== undefined);
+  const noted = changes.map((change) => ({ ...change, note: REPLACEMENT_NOTE }));
+  return [...noted, ...replaced.map(({ key }) => replacedMark(key))];
+}
+
+/** Turns `NEW_VALUES` on if a document needs it. */
+function enableValues(
+  rows: RowAccess,
+  changes: readonly DocumentChange[],
+): Promise<void> | undefined {
+  if (rows.isEnabled(NEW_VALUES)) return undefined;
+  if (changes.length > AT_ONCE_MAX) return enableInTurns(rows, changes);
+  for (const change of changes) {
+    if (change.type !== "put") continue;
+    if (change.value.length > SHORT_DOCUMENT_BYTES) return enableInTurns(rows, changes);
+    const { hasId, data } = decodeDocumentRow(change.value);
+    if (hasId || usesNewTypes(data)) return rows.enable(NEW_VALUES);
+  }
+  return undefined;
+}
+
+async function enableInTurns(rows: RowAccess, changes: readonly DocumentChange[]): Promise<void> {
+  for (const [at, change] of changes.entries()) {
+    if (change.type !== "put") continue;
+    if (at % 64 === 0) await rows.budget.wait();
+    const { hasId, data } = decodeDocumentRow(change.value);
+    const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+    if (hasId || (isShort ? usesNewTypes(data) : await usesNewTypesInTurns(data, rows.budget))) {
+      return rows.enable(NEW_VALUES);
+    }
+  }
+  return undefined;
+}

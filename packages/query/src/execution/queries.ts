@@ -1,0 +1,311 @@
+import {
+  type DocumentObject,
+  type DocumentValue,
+  MemberNames,
+  MemberWalk,
+  SHORT_DOCUMENT_BYTES,
+  appendMembers,
+  compareValues,
+  decodeExact,
+  decodeExactListedInTurns,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
+  decodeObjectInto,
+  encodeDocument,
+} from "@kvs/codec";
+import { type CancelSignal, type Clock } from "@kvs/env";
+import {
+  type Answers,
+  type Batch,
+  type Batches,
+  type DataRequest,
+  Encoded,
+  type FoundDocument,
+  type QueryFields,
+  type RequestContext,
+  type RequestOf,
+} from "@kvs/protocol";
+import { collate } from "../language/collation/collation.ts";
+import {
+  type DocumentPath,
+  indexOfName,
+  parsePath,
+  readMember,
+} from "../language/document-path.ts";
+import { isArray, isObject } from "../language/filter/value-kind.ts";
+import { applyProjection } from "../language/projection/apply-projection.ts";
+import type { Projection } from "../language/projection/parse-projection.ts";
+import { projectStored } from "../language/projection/project-in-turns.ts";
+import { queryError } from "../language/query-error.ts";
+import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter.ts";
+import { type StoredDocument, bytesOfAll, headOf } from "../language/sort/sorted-runs.ts";
+import { type DocumentSource } from "../plans/collection-view.ts";
+import { describeIdOf } from "../rows/document-id.ts";
+import { OneById, isOneById } from "./one-by-id.ts";
+import { QueryExecution } from "./query-execution.ts";
+
+type Queries = {
+  readonly [T in Extract<DataRequest, QueryFields>["type"]]: (
+    request: RequestOf<T>,
+    source: DocumentSource,
+    context: RequestContext,
+  ) => Answers[T] | Promise<Answers[T]>;
+};
+
+/** Answers each request that has a query, from the documents of its collection. */
+export const QUERIES: Queries = {
+  find({ query }, source, { decodes = false }) {
+    const general = (): FoundDocuments => {
+      const execution = new QueryExecution(query, source, decodes);
+      return new FoundDocuments(execution, execution.found("projected"), source, decodes);
+    };
+    const isById = query instanceof Encoded && isOneById(query.bytes);
+    return isById ? new OneById(query.bytes, source, general) : general();
+  },
+  distinct({ field, query }, source) {
+    const path = parsePath(field, "field");
+    const execution = new QueryExecution(query, source, false);
+    return new FoundDocuments(
+      execution,
+      distinctValues(execution, path, source.sortSpace),
+      source,
+      false,
+    );
+  },
+  count: ({ query }, source, { signal }) =>
+    whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
+      execution.count(),
+    ),
+  explain: ({ query }, source, { signal }) =>
+    whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
+      execution.explain(),
+    ),
+};
+
+type Steps = AsyncGenerator<readonly StoredDocument[], void, undefined>;
+
+/** What a query finds, some at a time: as it is stored, and decoded only where it must be. */
+class FoundDocuments implements Batches<FoundDocument> {
+  readonly #execution: QueryExecution;
+  readonly #decodes: boolean;
+  readonly #steps: Steps;
+  readonly #source: DocumentSource;
+  /** Documents of the latest step, and how many of them were given out. */
+  #found: readonly StoredDocument[] = [];
+  #used = 0;
+  #isClosed = false;
+  /** Whether the steps have ended, and given back what they held. */
+  #isDone = false;
+
+  /** @param decodes Whether the reader decodes them. */
+  constructor(execution: QueryExecution, steps: Steps, source: DocumentSource, decodes: boolean) {
+    this.#source = source;
+    this.#execution = execution;
+    this.#steps = steps;
+    this.#decodes = decodes;
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+    const items: FoundDocument[] = [];
+    if (this.#isClosed) return { items, isEnd: true };
+    for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
+      if (this.#used === this.#found.length) {
+        // Steps are short at first: whoever leaves the loop soon has not waited for more.
+        if (this.#decodes && items.length > 0) break;
+        const step = await this.#steps.next();
+        this.#isDone = step.done === true;
+        if (step.done === true) return { items, isEnd: true };
+        this.#found = step.value;
+        this.#used = 0;
+        continue;
+      }
+      const projected = this.#project(this.#found[this.#used++]!);
+      const document = projected instanceof Promise ? await projected : projected;
+      items.push(document);
+      bytes += document.data.length;
+    }
+    const heldBytes = Math.max(this.#execution.heldBytes, bytesOfAll(this.#found));
+    return { items, isEnd: false, heldBytes };
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#execution.cancel();
+    this.#found = [];
+    this.#used = 0;
+    if (this.#isDone) return;
+    await this.#steps.return().catch(() => undefined); // a step under way reports its own failure
+  }
+
+  #project(document: StoredDocument): FoundDocument | Promise<FoundDocument> {
+    const { projection } = this.#execution.plan;
+    if (projection === undefined) return document;
+    const { data } = document;
+    if (this.#decodes && projection.computed === undefined) {
+      return {
+        data,
+        whole: applyProjection(
+          projection,
+          document.whole ?? decodeObjectInto(data, headOf(document)),
+        ),
+      };
+    }
+    if (projection.computed !== undefined) return this.#compute(projection, document);
+    const bytes = projectStored(projection, document, this.#execution);
+    return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
+  }
+
+  /** Neither the time nor the length of the result follows from the document's length. */
+  async #compute(projection: Projection, document: StoredDocument): Promise<FoundDocument> {
+    const execution = this.#execution;
+    const { clock, sortSpace } = this.#source;
+    const project = async (): Promise<Uint8Array> => projectStored(projection, document, execution);
+    const pause = execution.wait();
+    if (pause !== undefined) await pause;
+    const isShort = document.data.length <= SHORT_DOCUMENT_BYTES;
+    const data = await (isShort ? project() : execution.withDecoded([document.data], project));
+    const bytes = sortSpace.decoding?.takeForGrowth(data.length - document.data.length) ?? 0;
+    if (bytes > 0) afterTurns(clock, TURNS_KEPT, () => sortSpace.decoding!.give(bytes));
+    return { data };
+  }
+}
+
+/** After so many turns the connection counts a result among its answers. */
+const TURNS_KEPT = 4;
+
+function afterTurns(clock: Clock, turns: number, action: () => void): void {
+  clock.defer(turns === 1 ? action : () => afterTurns(clock, turns - 1, action));
+}
+
+/** Runs a query to its end, which comes soon after the signal says that nobody waits. */
+async function whileAwaited<T>(
+  execution: QueryExecution,
+  signal: CancelSignal | undefined,
+  run: (execution: QueryExecution) => Promise<T>,
+): Promise<T> {
+  const cancel = (): void => execution.cancel();
+  if (signal?.aborted === true) cancel();
+  signal?.addEventListener("abort", cancel);
+  try {
+    return await run(execution);
+  } finally {
+    signal?.removeEventListener("abort", cancel);
+  }
+}
+
+/**
+ * The different values at a path, each as the member `v` of a document. There may be more than fit in memory, so they
+ * are sorted, on disk if need be, and equal neighbours are dropped. Most fields have few values: a small set keeps
+ * their repetitions out of the sort.
+ */
+async function* distinctValues(
+  execution: QueryExecution,
+  path: DocumentPath,
+  space: SortSpace,
+): Steps {
+  const sort = [{ path, direction: 1 }] as const;
+  const sorter = new ExternalSorter({ sort, skip: 0, limit: Infinity, space, turns: execution });
+  const names = new MemberNames(new Set(path.names.slice(0, 1)), new Set(path.names));
+  const seen = new Set<DocumentValue>();
+  let added = 0;
+  const add = async (members: DocumentObject): Promise<void> => {
+    for (const v of elementsAt(members, path.names, 0)) {
+      if (seen.has(v)) continue;
+      if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
+      await sorter.add({ id: undefined, data: encodeDocument({ v }) }, [
+        collate(v, execution.plan.collation),
+      ]);
+      if (++added % PAUSE_VALUES === 0) await execution.wait();
+    }
+  };
+  try {
+    for await (const documents of execution.found({ distinct: path.text })) {
+      for (const document of documents) {
+        const { data } = document;
+        if (data.length <= SHORT_DOCUMENT_BYTES) {
+          await add(decodeExactMembers(data, names, headOf(document)));
+        } else {
+          const field = await fieldOf(document, names, execution);
+          await execution.withDecoded([field], async () =>
+            add(await decodeExactMembersInTurns(field, names, execution, headOf(document))),
+          );
+        }
+        await execution.wait();
+      }
+    }
+    let last: DocumentValue | undefined;
+    for await (const documents of sorter.sorted()) {
+      const kept: StoredDocument[] = [];
+      for (const document of documents) {
+        const { data } = document;
+        const { v } =
+          data.length <= SHORT_DOCUMENT_BYTES
+            ? (decodeExact(data) as DocumentObject)
+            : ((await decodeExactListedInTurns(data, execution)) as DocumentObject);
+        const key = collate(v!, execution.plan.collation);
+        if (last === undefined || compareValues(last, key) !== 0) kept.push(document);
+        last = key;
+        await execution.wait();
+      }
+      yield kept;
+    }
+  } finally {
+    await sorter.close();
+  }
+}
+
+/** With texts of `SEEN_CHARACTERS`, the set stays within the megabyte that each sort reserves. */
+const SEEN_MAX = 4096;
+const SEEN_CHARACTERS = 64;
+/** Names and values within the field of one document. A value is encoded and compared within one turn. */
+const FIELD_VALUES_MAX = 100_000;
+
+function isSmall(value: DocumentValue): boolean {
+  if (typeof value === "string") return value.length <= SEEN_CHARACTERS;
+  return typeof value !== "object" || value === null;
+}
+
+/** A long document with only the member that a path begins with. @throws {KvsError} `QUERY_TOO_LARGE`. */
+async function fieldOf(
+  document: StoredDocument,
+  names: MemberNames,
+  execution: QueryExecution,
+): Promise<Uint8Array> {
+  const { data } = document;
+  const walk = new MemberWalk(data, names);
+  const empty = encodeDocument({});
+  if (!(await walk.findInTurns(execution))) return empty;
+  const field = appendMembers(empty, 1, [data.subarray(walk.memberFrom, walk.to)]);
+  if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return field;
+  const message =
+    `${JSON.stringify(walk.name())} of document ${describeIdOf(document)} holds more than the ${FIELD_VALUES_MAX} ` +
+    "values that distinct compares; exclude the document with a filter";
+  throw queryError("QUERY_TOO_LARGE", message, { valuesMax: FIELD_VALUES_MAX });
+}
+
+/**
+ * What `distinct` takes from a value, as in MongoDB. Unlike in a filter, an index names only the element at its place,
+ * and an array at the end of the path gives only its elements.
+ */
+export function elementsAt(
+  value: DocumentValue | undefined,
+  names: readonly string[],
+  at: number,
+): readonly DocumentValue[] {
+  const name = names[at];
+  if (value === undefined) return [];
+  if (name === undefined) return isArray(value) ? value : [value];
+  if (isObject(value)) return elementsAt(readMember(value, name), names, at + 1);
+  if (!isArray(value)) return [];
+  const index = indexOfName(name);
+  if (index >= 0) return elementsAt(value[index], names, at + 1);
+  return value.filter(isObject).flatMap((element) => elementsAt(element, names, at));
+}
+
+/** An object with one more member, whose value is encoded already. */
+export function objectWith(head: DocumentObject, name: string, value: Uint8Array): Uint8Array {
+  return appendMembers(encodeDocument(head), 1, [encodeDocument(name), value]);
+}
+
+/** Values sorted between two looks at the clock. */
+const PAUSE_VALUES = 2048;

@@ -1,0 +1,503 @@
+import {
+  type AnyDocument,
+  type DocumentObject,
+  MemberWalk,
+  type MemberNames,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  decodeExactInto,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
+  decodeMembers,
+  decodeObjectInto,
+  decodedSizeInTurns,
+} from "@kvs/codec";
+import { KvsError, ManyFields, assert } from "@kvs/env";
+import { Encoded, type Explanation, type FindQuery, decodeQueryInTurns } from "@kvs/protocol";
+import { PAUSE_WORK } from "../language/element-stack.ts";
+import { isChangedByPlain } from "../language/filter/filter-node.ts";
+import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../language/filter/sliced-filter.ts";
+import { NO_COLLECTION } from "../plans/describe-plan.ts";
+import { DocumentSearch, type Need } from "../plans/document-search.ts";
+import { type Step, type Taker } from "../plans/plan-reader.ts";
+import { QueryMeter } from "../plans/query-meter.ts";
+import { ExternalSorter } from "../language/sort/external-sorter.ts";
+import { type SortKey, sortKeyInTurns, sortKeyOf } from "../language/sort/sort-key.ts";
+import { type StoredDocument, exactInTurns, headOf } from "../language/sort/sorted-runs.ts";
+import { type DocumentSource } from "../plans/collection-view.ts";
+import { type QueryPlan, isPlan, planOf } from "../plans/query-plan.ts";
+import { withScores } from "../language/sort/sort-spec.ts";
+
+/** A document that matches, with what was decoded of it on the way. */
+export interface Match {
+  readonly document: StoredDocument;
+  /** The members that the filter and the sort ask for, or all of them. */
+  readonly members: AnyDocument;
+  readonly isWhole: boolean;
+  /** Of a long document in a sort: its key. Its members are not kept. */
+  readonly key?: SortKey | undefined;
+}
+
+/**
+ * One execution of a query: filters, sorts and cuts. Documents stay as they are stored; only the members that
+ * the filter and the sort ask for are decoded, and those of a long document over several turns.
+ *
+ * 1. A query that was given up ends at its next pause, `CANCELED`: some milliseconds later.
+ * 2. What it holds is given back when its generator ends, however that is.
+ */
+export class QueryExecution extends ManyFields implements Turns {
+  /** A query that came encoded is planned when it begins. */
+  #plan: QueryPlan | Encoded;
+  readonly #source: DocumentSource;
+  readonly #decodesMatches: boolean;
+  readonly #meter: QueryMeter;
+  #search: DocumentSearch | undefined;
+  #taker: Taker | undefined;
+  #explains = false;
+  #sliced: SlicedFilter | undefined;
+  #isCanceled = false;
+  #isSorting = false;
+  /** Work since the latest pause. */
+  #unpaused = 0;
+  /** Of the documents that a sort holds decoded. */
+  #wholeBytes = 0;
+  /** Matches that were read and dropped for `skip`. */
+  #skipped = 0;
+  #tested = 0;
+  #matched = 0;
+
+  /**
+   * @param decodesMatches Whether the caller decodes what is found: where most documents match, they are
+   *   then decoded as a whole at once.
+   * @throws {KvsError} `QUERY_…`, `BAD_OPTION`.
+   */
+  constructor(
+    query: FindQuery | Encoded | QueryPlan,
+    source: DocumentSource,
+    decodesMatches: boolean,
+  ) {
+    super();
+    this.#plan = query instanceof Encoded || isPlan(query) ? query : planOf(query);
+    this.#source = source;
+    this.#meter = new QueryMeter(source.clock);
+    this.#decodesMatches = decodesMatches;
+    if (!(this.#plan instanceof Encoded)) this.#fillScope();
+  }
+
+  get plan(): QueryPlan {
+    assert(!(this.#plan instanceof Encoded), "a query that has begun has a plan");
+    return this.#plan;
+  }
+
+  /** Of the stored documents that it holds between two steps. A sort counts its own as request memory. */
+  get heldBytes(): number {
+    return this.#search?.heldBytes ?? 0;
+  }
+
+  get meter(): Readonly<QueryMeter> {
+    return this.#meter;
+  }
+
+  /** Whether the plan that was chosen reads the documents from the first on. */
+  get isScan(): boolean {
+    return this.#search?.isScan === true;
+  }
+
+  /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
+  offerTo(taker: Taker): void {
+    const { text, sort, skip, limit } = this.plan;
+    if (text || sort.length > 0 || skip > 0 || limit < Infinity) return;
+    this.#taker = (bytes, at) => {
+      const isTaken = taker(bytes, at);
+      if (isTaken) this.#meter.documentsReturned++;
+      return isTaken;
+    };
+  }
+
+  /** Nobody waits for it any more. */
+  cancel(): void {
+    this.#isCanceled = true;
+  }
+
+  /** Lets others have their turn. @throws {KvsError} `CANCELED`, `QUERY_TIME_LIMIT`. */
+  wait(): Promise<void> | undefined {
+    this.#check();
+    this.#unpaused = 0;
+    return this.#source.turns.wait();
+  }
+
+  #check(): void {
+    if (this.#isCanceled) throw canceled();
+    if (!(this.#plan instanceof Encoded)) this.#meter.check(this.#plan.maxTimeMS);
+  }
+
+  /**
+   * What the query finds, some at a time.
+   *
+   * @param need What the caller reads of each document. One that an index covers has no other members.
+   */
+  async *found(need: Need = "whole"): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+    const meter = this.#meter;
+    try {
+      const search = await this.#begin(need);
+      if (search === undefined) return;
+      if (!search.isSorted) {
+        const next = async (): Promise<Step | undefined> =>
+          (await search.next()) ?? void (await search.close());
+        for await (const documents of this.#sorted(next, this.plan.skip, this.plan.limit)) {
+          yield this.#givenOut(documents, need);
+          meter.start();
+        }
+        return;
+      }
+      while (meter.documentsReturned < this.plan.limit) {
+        const stepping = search.next();
+        const step = stepping instanceof Promise ? await stepping : stepping;
+        if (step === undefined) return;
+        if (step.run !== undefined) {
+          yield* this.#sortedRun(search, step, need);
+          continue;
+        }
+        const matches = step.isDecided
+          ? step.documents
+          : (await this.#test(step.documents)).map(documentOf);
+        const kept = this.#cut(matches, search);
+        if (kept.length === 0) continue;
+        yield this.#givenOut(kept, need);
+        meter.start();
+      }
+    } finally {
+      const ending = this.#end();
+      if (ending !== undefined) await ending;
+    }
+  }
+
+  async count(): Promise<number> {
+    try {
+      const search = await this.#begin("count");
+      if (search === undefined) return 0;
+      const { skip, limit } = this.plan;
+      let found = 0;
+      while (found + search.counted < skip + limit) {
+        const step = await search.next();
+        if (step === undefined) break;
+        found += (step.isDecided ? step.documents : await this.#test(step.documents)).length;
+      }
+      const count = Math.min(Math.max(0, found + search.counted - skip), limit);
+      this.#meter.documentsReturned = count;
+      return count;
+    } finally {
+      await this.#end();
+    }
+  }
+
+  /** Runs the query, and tells how. */
+  async explain(): Promise<Explanation> {
+    this.prepareExplanation();
+    for await (const _ of this.found("projected")) await this.wait();
+    return this.explanation;
+  }
+
+  /** Before the query begins: has it keep what `explanation` tells of its plans. */
+  prepareExplanation(): void {
+    this.#explains = true;
+  }
+
+  /** How the query has run so far. */
+  get explanation(): Explanation {
+    const { keysExamined, documentsExamined, documentsReturned, timeMs } = this.#meter;
+    const {
+      plan = NO_COLLECTION,
+      rejectedPlans = [],
+      isCached = false,
+    } = this.#search?.explained ?? {};
+    return {
+      plan,
+      rejectedPlans,
+      isCached,
+      keysExamined,
+      documentsExamined,
+      documentsReturned,
+      timeMs,
+    };
+  }
+
+  /** Whether the filter holds for a document, whatever sort, skip and limit say. The query must have a plan. */
+  async matches(document: StoredDocument): Promise<boolean> {
+    if ((await this.#test([document])).length === 0) return false;
+    const { text } = this.plan;
+    return !text || (await text.matching([document], this, this.#source.sortSpace)).length > 0;
+  }
+
+  /** As `matches`, of many, for a query without `$text`: those for which the filter holds. */
+  async matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
+    return (await this.#test(documents)).map(documentOf);
+  }
+
+  async #planInTurns({ bytes }: Encoded): Promise<void> {
+    const query = await decodeQueryInTurns(bytes, this);
+    await this.wait();
+    this.#plan = planOf(query);
+    this.#fillScope();
+  }
+
+  #fillScope(): void {
+    const { scope, decoding, projection, variables } = this.plan;
+    const mayNeedIt = decoding !== "plain" || (projection?.computed ?? variables) !== undefined;
+    if (!mayNeedIt || !Number.isNaN(scope.nowMs)) return;
+    Object.assign(scope, this.#source.expressionScope());
+    if (variables !== undefined) scope.variables = variables.valuesIn(scope);
+  }
+
+  /** Takes the moment of the query, and chooses its plan. `undefined` if its limit leaves nothing to find. */
+  async #begin(need: Need): Promise<DocumentSearch | undefined> {
+    this.#meter.start();
+    if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
+    const { under } = this.plan;
+    const finding = under && this.#source.collation?.();
+    const own = finding instanceof Promise ? await finding : finding;
+    if (own !== undefined) {
+      this.#plan = under!(own);
+      this.#fillScope();
+    }
+    const search = new DocumentSearch(this.plan, need, {
+      source: this.#source,
+      meter: this.#meter,
+      turns: this,
+      taker: this.#taker,
+    });
+    this.#search = search;
+    if (this.plan.limit > 0) await search.open();
+    // Not before: a query sees the moment of its start.
+    if (this.plan.lists.length > 0) await this.#index();
+    if (this.plan.limit <= 0) return undefined;
+    await search.choose(this.#explains);
+    this.#check();
+    return search;
+  }
+
+  #end(): Promise<unknown> | undefined {
+    this.#meter.stop();
+    this.#search?.logIfSlow();
+    return this.#search?.close();
+  }
+
+  /** What skip and limit leave of the next matches, which come in their order. */
+  #cut(found: readonly StoredDocument[], search: DocumentSearch): readonly StoredDocument[] {
+    const { skip, limit } = this.plan;
+    const toSkip = skip - search.counted - this.#skipped;
+    const left = limit - this.#meter.documentsReturned;
+    this.#skipped += Math.min(toSkip, found.length);
+    return toSkip === 0 && found.length <= left ? found : found.slice(toSkip, toSkip + left);
+  }
+
+  /** The reader's time does not count, unless the reader is part of the query. */
+  #givenOut(documents: readonly StoredDocument[], need: Need): readonly StoredDocument[] {
+    this.#meter.documentsReturned += documents.length;
+    if (typeof need === "string" || !("distinct" in need)) this.#meter.stop();
+    return documents;
+  }
+
+  /** What the query gives of the run that begins with this step. */
+  async *#sortedRun(
+    search: DocumentSearch,
+    first: Step,
+    need: Need,
+  ): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+    const { skip, limit } = this.plan;
+    for await (const documents of this.#sorted(search.stepsOfRun(first), 0, skip + limit)) {
+      const kept = this.#cut(documents, search);
+      if (kept.length > 0) yield this.#givenOut(kept, need);
+      this.#meter.start();
+    }
+  }
+
+  /** The matches among the documents of some steps, in the order of the query. */
+  async *#sorted(
+    next: () => Promise<Step | undefined>,
+    skip: number,
+    limit: number,
+  ): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+    const { sort } = this.plan;
+    const space = this.#source.sortSpace;
+    this.#isSorting = true;
+    const sorter = new ExternalSorter({
+      sort,
+      skip,
+      limit,
+      space,
+      turns: this,
+      isSelective: this.plan.testCost > 0,
+    });
+    // Only this generator knows it, so it is lost when the generator is.
+    const owner = { sorter };
+    space.whenLost?.(owner, () => void sorter.close().catch(() => undefined));
+    try {
+      for (let step = await next(); step !== undefined; step = await next()) {
+        for (const match of await this.#test(step.documents)) {
+          const key = withScores(match.key ?? this.#keyOf(match), sort, match.document);
+          const spilled = sorter.add(documentOf(match), key);
+          if (spilled !== undefined) await spilled;
+        }
+      }
+      yield* sorter.sorted();
+    } finally {
+      await owner.sorter.close();
+    }
+  }
+
+  /** Plain decoding may have changed the order of names in an object, or the text of a regular expression. */
+  #keyOf({ document, members }: Match): SortKey {
+    const { sort, names, decoding } = this.plan;
+    const key = sortKeyOf(members, sort);
+    const isSure = decoding !== "plain" || !key.some((value) => isChangedByPlain(value ?? null));
+    return isSure
+      ? key
+      : sortKeyOf(decodeExactMembers(document.data, names, headOf(document)), sort);
+  }
+
+  /** Also where no document is tested: an invalid regular expression is an error whatever the collection holds. */
+  async #index(): Promise<void> {
+    const { plan } = this;
+    if (plan.lists.length === 0) return;
+    for (const list of plan.lists) await list.indexInTurns(this);
+    this.#plan = { ...plan, lists: [], testCost: costOf(plan.filter, plan.lists, plan.collation) };
+  }
+
+  async #test(documents: readonly StoredDocument[]): Promise<Match[]> {
+    if (this.plan.lists.length > 0) await this.#index();
+    const { names, testCost, decoding } = this.plan;
+    const found: Match[] = [];
+    for (const document of documents) {
+      const { data } = document;
+      const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+      let work = bytesOf(document) * testCost;
+      if (isShort && work > AT_ONCE_WORK_MAX && decoding !== "whole")
+        work = testedBytesOf(document, names) * testCost;
+      const match =
+        isShort && work <= AT_ONCE_WORK_MAX
+          ? this.#testShort(document)
+          : await this.#testLong(document);
+      if (match !== undefined) found.push(match);
+      if (names.count > 0) this.#note(match !== undefined);
+      this.#unpaused += data.length + work;
+      if (this.#unpaused >= PAUSE_WORK) await this.wait();
+    }
+    return found;
+  }
+
+  #testShort(document: StoredDocument): Match | undefined {
+    const { matches, names, decoding } = this.plan;
+    const { data } = document;
+    if (decoding !== "plain") {
+      const members =
+        decoding === "whole"
+          ? decodeExactInto(data, headOf(document))
+          : decodeExactMembers(data, names, headOf(document));
+      return matches(members) ? { document, members, isWhole: false } : undefined;
+    }
+    const isWhole = this.#decodesMatches && this.#isWorthWhole(data.length);
+    const head = headOf(document);
+    const members = isWhole ? decodeObjectInto(data, head) : decodeMembers(data, names, head);
+    return matches(members) ? { document, members, isWhole } : undefined;
+  }
+
+  /** The document counts meanwhile: the memory that was taken to read it is given back after a few turns. */
+  async #testLong(document: StoredDocument): Promise<Match | undefined> {
+    const { memory } = this.#source.sortSpace;
+    const bytes = DOCUMENT_COPIES * document.data.length;
+    memory.charge(bytes);
+    try {
+      return await this.#testInTurns(document);
+    } finally {
+      memory.give(bytes);
+    }
+  }
+
+  async #testInTurns(document: StoredDocument): Promise<Match | undefined> {
+    const { names, sort, decoding } = this.plan;
+    const { data } = document;
+    const values: Uint8Array[] = [];
+    const walk = new MemberWalk(data, names);
+    const isBounded = this.#source.sortSpace.decoding !== undefined;
+    for (
+      let left = isBounded ? names.count : 0;
+      left > 0 && (await walk.findInTurns(this));
+      left--
+    ) {
+      values.push(data.subarray(walk.from, walk.to));
+    }
+    return this.withDecoded(decoding === "whole" ? [data] : values, async () => {
+      const members =
+        decoding === "whole"
+          ? await exactInTurns(document, this)
+          : await decodeExactMembersInTurns(data, names, this, headOf(document));
+      if (!(await this.#matches(members, bytesOf(document)))) return undefined;
+      const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
+      return { document, members: {}, isWhole: false, key };
+    });
+  }
+
+  #matches(members: AnyDocument, bytes: number): boolean | Promise<boolean> {
+    const { filter, matches, testCost, collation, scope } = this.plan;
+    if (bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
+    this.#sliced ??= new SlicedFilter(this, collation, scope);
+    return this.#sliced.matches(filter, members, bytes);
+  }
+
+  /** Runs `body`, which decodes these values, once there is memory for them. @throws {KvsError} `MEMORY_LIMIT`. */
+  async withDecoded<T>(values: readonly Uint8Array[], body: () => Promise<T>): Promise<T> {
+    const { decoding } = this.#source.sortSpace;
+    if (decoding === undefined) return body();
+    let bytes = 0;
+    for (const value of values) bytes += await decodedSizeInTurns(value, this);
+    return decoding.run(bytes, body);
+  }
+
+  /**
+   * Whether to decode a document at once that is probably given out. A sort holds those few that take little
+   * memory decoded; with a limit it gives out hardly any.
+   */
+  #isWorthWhole(bytes: number): boolean {
+    if (this.plan.sort.length === 0) return this.#matched * 2 > this.#tested;
+    if (this.plan.limit !== Infinity || this.#wholeBytes > WHOLE_BYTES_MAX) return false;
+    this.#wholeBytes += bytes;
+    return true;
+  }
+
+  /** What was long ago does not count. */
+  #note(isMatch: boolean): void {
+    if (++this.#tested > 64) {
+      this.#tested /= 2;
+      this.#matched /= 2;
+    }
+    if (isMatch) this.#matched++;
+  }
+}
+
+/** What a long document takes while it is tested, in its own length: a walk holds it twice, and leaves as much garbage. */
+const DOCUMENT_COPIES = 4;
+/** Encoded bytes of documents that a sort holds decoded: some 40 MB of memory. */
+const WHOLE_BYTES_MAX: number = 4 << 20;
+
+function documentOf({ document, members, isWhole }: Match): StoredDocument {
+  return isWhole ? { ...document, whole: members as DocumentObject } : document;
+}
+
+function bytesOf({ id, data }: StoredDocument): number {
+  return (id?.length ?? 0) + data.length;
+}
+
+/** As `bytesOf`, of only the members with these names. It takes a walk through the document. */
+function testedBytesOf({ id, data }: StoredDocument, names: MemberNames): number {
+  const walk = new MemberWalk(data, names);
+  let bytes = id?.length ?? 0;
+  for (let left = names.count; left > 0 && walk.find() === "found"; left--) {
+    bytes += walk.to - walk.from;
+  }
+  return bytes;
+}
+
+function canceled(): KvsError<"CANCELED"> {
+  return new KvsError("CANCELED", "the query was given up", { outcome: "none" });
+}

@@ -1,0 +1,212 @@
+import {
+  ByteWriter,
+  type DocumentValue,
+  MemberWalk,
+  ObjectId,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  decodeExact,
+  decodeExactInTurns,
+  isDocument,
+  memberOf,
+  prependMember,
+} from "@kvs/codec";
+import {
+  CHANGE_LIMITS,
+  Encoded,
+  type FindQuery,
+  type Modification,
+  type ModifyRequest,
+  QUERY_VALUES_MAX,
+  decodeQuery,
+  decodeQueryInTurns,
+  isDocumentId,
+  protocolError,
+} from "@kvs/protocol";
+import { type Variables } from "../language/expression/variables.ts";
+import { type FilterNode } from "../language/filter/filter-node.ts";
+import { queryError } from "../language/query-error.ts";
+import {
+  type CompiledUpdate,
+  type UpdateContext,
+  type UpdateOptions,
+  compileEncodedReplacement,
+  compileUpdate,
+} from "../language/update/compile-update.ts";
+import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
+import { type QueryPlan, planOf } from "../plans/query-plan.ts";
+
+/** An update, replacement or removal of the documents that a query finds, checked and compiled. */
+export class WriteOperation {
+  readonly given: Modification;
+  /** The only `_id` that can match, if the filter names one. */
+  readonly id: DocumentValue | undefined;
+  /** Whether the document with that `_id` matches whatever it holds. */
+  readonly isById: boolean;
+  /** The query that gives a returned document its form; `undefined`: it is returned whole. */
+  readonly projecting: QueryPlan | undefined;
+  /** Whether it asks for the first document in an order, and not for any. */
+  readonly isSorted: boolean;
+  readonly #turns: Turns;
+  readonly #selection: UpdateOptions;
+  /** The same operation with a collation; `undefined` if it has its own. */
+  readonly #remake: ((collation: object) => WriteOperation) | undefined;
+  #plan: QueryPlan | undefined;
+  #update: CompiledUpdate | Promise<CompiledUpdate> | undefined;
+
+  /** @throws {KvsError} `QUERY_…`, `BAD_OPTION`. */
+  private constructor(
+    given: Modification,
+    query: FindQuery,
+    turns: Turns,
+    returns: ModifyRequest["returns"],
+  ) {
+    this.given = given;
+    this.#turns = turns;
+    this.#remake =
+      query.collation === undefined
+        ? (collation) =>
+            new WriteOperation(given, { ...query, collation } as FindQuery, turns, returns)
+        : undefined;
+    this.isSorted = query.sort !== undefined;
+    this.id = soleId(query);
+    this.isById = this.id !== undefined;
+    if (this.id !== undefined) {
+      this.#selection = { filter: idFilter(this.id) };
+      return;
+    }
+    const { projection, skip: _skip, limit: _limit, ...finding } = query;
+    const plan = planOf(given.isMany === true ? finding : { ...finding, limit: 1 });
+    this.#plan = plan;
+    this.#selection = {
+      filter: plan.filter,
+      collation: plan.collation,
+      variables: plan.variables?.names,
+    };
+    // A hinted index may lack the document.
+    this.id = plan.hint === undefined ? plan.id : undefined;
+    this.isById = this.id !== undefined && plan.filter.type === "field";
+    if (projection === undefined) return;
+    // The positional `$` needs the filter, which only the document before the write is known to match.
+    const { sort: _sort, hint: _hint, ...before } = finding;
+    const after = { ...before, filter: plan.text === undefined ? {} : { $text: { $search: "" } } };
+    const shared = { projection, ...(plan.variables && { let: plan.variables }) };
+    this.projecting = planOf({ ...(returns === "before" ? before : after), ...shared });
+  }
+
+  /** The operation on a collection that has this collation of its own, or none. */
+  under(collation: object | undefined): WriteOperation {
+    return (collation && this.#remake?.(collation)) ?? this;
+  }
+
+  /** Finds its documents: whole, and only one unless it writes many. */
+  get plan(): QueryPlan {
+    return (this.#plan ??= planOf({ filter: { _id: this.id } }));
+  }
+
+  /** What the answer calls the documents that it changes. */
+  get counted(): "deleted" | "modified" {
+    return this.given.type === "delete" ? "deleted" : "modified";
+  }
+
+  /** A promise only for a long query. */
+  static of(
+    given: Modification,
+    turns: Turns,
+    returns?: ModifyRequest["returns"],
+  ): WriteOperation | Promise<WriteOperation> {
+    const { query = {} } = given;
+    const make = (decoded: FindQuery): WriteOperation =>
+      new WriteOperation(given, decoded, turns, returns);
+    if (!(query instanceof Encoded)) return make(query);
+    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeQuery(query.bytes));
+    return decodeQueryInTurns(query.bytes, turns).then(make);
+  }
+
+  /**
+   * What becomes of each document; `undefined`: it is removed. A long update is compiled over several turns, so that
+   * waits until the write has its place.
+   *
+   * @throws {KvsError} `QUERY_…`, `UPDATE_…`, `CODEC_…`.
+   */
+  update(): CompiledUpdate | undefined | Promise<CompiledUpdate> {
+    const { type, content } = this.given;
+    if (content === undefined) return undefined;
+    this.#update ??= type === "replace" ? this.#replacement(content) : this.#operators(content);
+    return this.#update;
+  }
+
+  /** @param made What an upsert inserts. Its `_id`, if it has one, is its first member. */
+  withUpsertId(made: Uint8Array): Uint8Array {
+    const { upsertId } = this.given;
+    const walk = new MemberWalk(made);
+    if (upsertId === undefined || (walk.find() === "found" && walk.name() === "_id")) return made;
+    const writer = new ByteWriter({ initialBytes: made.length + 32 });
+    prependMember(writer, "_id", upsertId, made);
+    return writer.view();
+  }
+
+  #replacement(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
+    const compile = (): CompiledUpdate => compileEncodedReplacement(bytes, this.#selection);
+    if (bytes.length > SHORT_DOCUMENT_BYTES)
+      return splitReplacementInTurns(bytes, this.#turns).then(compile);
+    splitReplacement(bytes);
+    return compile();
+  }
+
+  #operators(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
+    const compile = (content: DocumentValue | undefined): CompiledUpdate => {
+      if (content === undefined) throw tooManyValues();
+      if (!isDocument(content))
+        throw protocolError("PROTOCOL_BAD_REQUEST", "an update is not an object");
+      const arrayFilters = memberOf(content, "arrayFilters");
+      const update = compileUpdate(memberOf(content, "change"), {
+        ...this.#selection,
+        isUpsert: this.given.upsert,
+        arrayFilters,
+      });
+      const variables = this.#plan?.variables;
+      return variables === undefined ? update : withVariables(update, variables);
+    };
+    if (bytes.length <= SHORT_DOCUMENT_BYTES) return compile(decodeExact(bytes, CHANGE_LIMITS));
+    return decodeExactInTurns(
+      bytes,
+      { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX },
+      this.#turns,
+    ).then(compile);
+  }
+}
+
+function withVariables(update: CompiledUpdate, variables: Variables): CompiledUpdate {
+  const within = (context: UpdateContext): UpdateContext => ({
+    ...context,
+    variables: variables.valuesIn(context),
+  });
+  return {
+    ignoresId: update.ignoresId,
+    apply: (document, context) => update.apply(document, within(context)),
+    upsert: (context) => update.upsert(within(context)),
+  };
+}
+
+/** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */
+function soleId(query: FindQuery): DocumentValue | undefined {
+  const filter: unknown = query.filter;
+  if (typeof filter !== "object" || filter === null || Object.keys(query).length !== 1)
+    return undefined;
+  if (Object.getPrototypeOf(filter) !== Object.prototype) return undefined;
+  const names = Object.keys(filter);
+  if (names.length !== 1 || names[0] !== "_id") return undefined;
+  const { _id: id } = filter as { _id: unknown };
+  if (isDocumentId(id)) return id.isWellFormed() ? id : undefined;
+  return id instanceof ObjectId || typeof id === "number" ? id : undefined;
+}
+
+function idFilter(value: DocumentValue): FilterNode {
+  return { type: "field", path: "_id", test: { type: "compare", operator: "$eq", value } };
+}
+
+function tooManyValues(): Error {
+  const message = `an update has more than the ${QUERY_VALUES_MAX} values allowed; split it, or replace the document`;
+  return queryError("QUERY_TOO_LARGE", message, { valuesMax: QUERY_VALUES_MAX });
+}

@@ -1,0 +1,171 @@
+import {
+  type DocumentValue,
+  SHORT_DOCUMENT_BYTES,
+  decodeExactAt,
+  decodeExactInto,
+  decodeExactListedInTurns,
+  decodedSizeInTurns,
+} from "@kvs/codec";
+import { KvsError, type Trace, isKvsError } from "@kvs/env";
+import {
+  type CreateCollectionOptions,
+  type ValidatorOptions,
+  decodeRules,
+  protocolError,
+} from "@kvs/protocol";
+import { parseCollation } from "../language/collation/collation.ts";
+import { describeIdOf, idOf } from "../rows/document-id.ts";
+import { type RowAccess } from "../rows/row-access.ts";
+import { spaceOfRow, storedDocument } from "../rows/rows.ts";
+import { parseFilter } from "../language/filter/parse-filter.ts";
+import { showValue } from "../language/show-value.ts";
+import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
+import { type SchemaViolation, compileSchema } from "../language/schema/compile-schema.ts";
+import { errInfoOf } from "../language/schema/err-info.ts";
+import { Validator, type ValidatorMeans } from "../language/schema/validator.ts";
+import { type DocumentChange } from "../rows/write-parts.ts";
+
+/**
+ * Errors of schemas. The request has no effect, and a repetition fails the same way.
+ *
+ * - `SCHEMA_VIOLATION`: the document would break the schema or validator of its collection; the message names path, rule and value.
+ *   Change the document or the schema.
+ */
+export type SchemaErrorCode = "SCHEMA_VIOLATION";
+
+/** What a check may take of the turn and of memory. */
+export type CheckMeans = Pick<RowAccess, "sortSpace"> & ValidatorMeans;
+
+type Found = SchemaViolation | undefined;
+
+type Test = (document: DocumentValue, bytes: number, means: CheckMeans) => Found | Promise<Found>;
+
+/** The compiled schema or validator of a collection, with its level and action. */
+export class CollectionSchema {
+  readonly #rules: ValidatorOptions;
+  readonly #test: Test;
+
+  private constructor(rules: ValidatorOptions, test: Test) {
+    this.#rules = rules;
+    this.#test = test;
+  }
+
+  /** @param encoded `SchemaRules`. @throws {KvsError} as `decodeRules` and `compileSchema`. */
+  static of(encoded: Uint8Array): CollectionSchema {
+    const rules = decodeRules(encoded);
+    const compiled = compileSchema(rules.schema, "schema", { allowsId: true });
+    return new CollectionSchema(rules, (document, _bytes, { budget }) =>
+      compiled.inTurns(document, budget),
+    );
+  }
+
+  /** `undefined` if the options demand nothing. */
+  static ofValidator(options: CreateCollectionOptions): CollectionSchema | undefined {
+    if (options.validator === undefined || options.validationLevel === "off") return undefined;
+    const validator = new Validator(options.validator, parseCollation(options.collation));
+    return new CollectionSchema(options, (...given) => validator.check(...given));
+  }
+
+  /**
+   * Checks the documents that a write puts. With the action `warn`, one event tells of all that break the schema.
+   *
+   * @throws {KvsError} `SCHEMA_VIOLATION`, `MEMORY_LIMIT`.
+   */
+  async enforce(
+    changes: readonly DocumentChange[],
+    means: CheckMeans,
+    trace: Trace,
+  ): Promise<void> {
+    const { validationLevel, validationAction } = this.#rules;
+    let [first, count]: [Found, number] = [undefined, 0];
+    for (const change of changes) {
+      if (change.type !== "put") continue;
+      const pause = means.budget.wait();
+      if (pause !== undefined) await pause;
+      const document = storedDocument(change.key, change.value);
+      const checking = this.check(document, means);
+      const violation = checking instanceof Promise ? await checking : checking;
+      if (violation === undefined) continue;
+      const excusing = validationLevel === "moderate" ? change.before : undefined;
+      if (excusing !== undefined && (await this.check(storedDocument(change.key, excusing), means)))
+        continue;
+      if (validationAction !== "warn") throw refusal(document, violation, this.#rules);
+      first ??= violation;
+      count++;
+    }
+    if (first === undefined) return;
+    const fields = {
+      space: spaceOfRow(changes[0]!.key),
+      documents: count,
+      rule: first.rule,
+      at: first.schemaPath,
+    };
+    trace.event("warn", "query.schema", "a write breaks the schema of its collection", fields);
+  }
+
+  /** The first rule that a document breaks. One that cannot be checked within the bounds breaks the rule `limit`. */
+  check(document: StoredDocument, means: CheckMeans): Found | Promise<Found> {
+    const { id, data } = document;
+    if (data.length > SHORT_DOCUMENT_BYTES) return this.#checkLong(document, means);
+    return this.#checkValue(
+      id === undefined ? decodeExactAt(data, 0) : decodeExactInto(data, { _id: id }),
+      data.length + (id?.length ?? 0),
+      means,
+    );
+  }
+
+  async #checkLong(document: StoredDocument, means: CheckMeans): Promise<Found> {
+    const { budget, sortSpace } = means;
+    const bytes = wholeBytes(document);
+    const check = async (): Promise<Found> =>
+      this.#checkValue(await decodeExactListedInTurns(bytes, budget), bytes.length, means);
+    if (sortSpace.decoding === undefined) return check();
+    return sortSpace.decoding.run(await decodedSizeInTurns(bytes, budget), check);
+  }
+
+  #checkValue(value: DocumentValue, bytes: number, means: CheckMeans): Found | Promise<Found> {
+    try {
+      const found = this.#test(value, bytes, means);
+      return found instanceof Promise ? found.catch(beyondBounds) : found;
+    } catch (error) {
+      return beyondBounds(error);
+    }
+  }
+}
+
+const CHOICES = {
+  validationLevel: ["strict", "moderate", "off"],
+  validationAction: ["error", "warn"],
+} as const;
+
+/** @throws {KvsError} `BAD_OPTION`; as `parseFilter`. */
+export function checkValidator(options: ValidatorOptions): void {
+  for (const name of ["validationLevel", "validationAction"] as const) {
+    const [given, choices]: [unknown, readonly unknown[]] = [options[name], CHOICES[name]];
+    if (given === undefined || choices.includes(given)) continue;
+    const message = `${name} is one of ${choices.join(", ")}, not ${showValue(given as never)}`;
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 2 } });
+  }
+  if (options.validator !== undefined) parseFilter(options.validator);
+}
+
+/** Thrown as it is, such an error would stop a report, and refuse a write that should only be warned of. */
+function beyondBounds(error: unknown): SchemaViolation {
+  if (!isKvsError(error, "QUERY_SCHEMA_LIMIT")) throw error;
+  const message = `the document cannot be checked (limit): ${error.message}`;
+  return { path: "", rule: "limit", value: undefined, message, schemaPath: "schema" };
+}
+
+function refusal(
+  document: StoredDocument,
+  violation: SchemaViolation,
+  { validator }: ValidatorOptions,
+): KvsError<SchemaErrorCode> {
+  const { message, rule, schemaPath } = violation;
+  const info = validator && { errInfo: errInfoOf(idOf(document), validator, violation) };
+  const text = `document ${describeIdOf(document)} breaks the schema of its collection: ${message}`;
+  return new KvsError("SCHEMA_VIOLATION", text, {
+    outcome: "none",
+    details: { rule, schemaPath, mongoCode: 121, ...info },
+  });
+}

@@ -1,0 +1,536 @@
+import {
+  COLLECTIONS,
+  DATABASE_NAMES,
+  type DocumentObject,
+  type Key,
+  decodeDocument,
+  decodeKey,
+  encodeDocument,
+  encodeKey,
+  keyPrefixRange,
+  readValueKey,
+} from "@kvs/codec";
+import { KvsError, isKvsError, quote } from "@kvs/env";
+import { type CollectionDescription, protocolError } from "@kvs/protocol";
+import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
+import { Catalogs } from "./catalog.ts";
+import { showValue } from "../language/show-value.ts";
+import { type RowAccess, type RowView } from "../rows/row-access.ts";
+import { type RowStore } from "../rows/row-store.ts";
+import {
+  FIRST_SPACE,
+  SPACE_CATALOG,
+  SPACE_LIST,
+  keyOfRow,
+  rowKey,
+  rowRange,
+  spaceOfRow,
+} from "../rows/rows.ts";
+
+/** What a space holds. */
+export type SpaceKind = "kv" | "collection";
+
+/** The counter of spaces: a row of the list that sorts before all others. */
+const COUNTER_ROW: Uint8Array = rowKey(SPACE_LIST, encodeKey(null));
+
+/** The names of collections that commit 30e44e9 can reach. */
+const FIRST_NAMES = /^[\w.-]{0,128}$/;
+/** The names of databases that programs of the formats 1 and 2 open. */
+const FIRST_DATABASE_NAMES = /^[\w-]+$/;
+
+/** What the list has under a name. */
+export interface Listed {
+  /** Absent after a rename or a drop has taken it. */
+  readonly space?: number | undefined;
+  /** Whether the collection does not exist, unless its space has a document. */
+  readonly isDropped?: boolean | undefined;
+  /** The version from which the name has this space, if it had another before. */
+  readonly movedAt?: Timestamp | undefined;
+  /** A copy of that in the catalog, which a read or write by `_id` would not look at. */
+  readonly collation?: object | undefined;
+  /** Whether the catalog has `viewOn`. Then the space stays empty, and whoever asks for its documents is refused. */
+  readonly isView?: boolean | undefined;
+}
+
+/** Stands in `movedAt` for the version of the row itself, which its writer cannot know. */
+export const MOVED_NOW = 0;
+
+interface Place {
+  readonly database: string;
+  readonly kind: SpaceKind;
+  readonly name: string;
+}
+
+/** A name whose space is known. It is the `WriteBasis` of the transactions that use it. */
+interface Named extends Place {
+  readonly space: number;
+  readonly key: Uint8Array;
+  readonly version: Timestamp;
+  isCurrent: boolean;
+  listed: Listed;
+  /** The newest timestamp when its row was last read. */
+  readAt: Timestamp;
+}
+
+/**
+ * The spaces of a store: one for the keys of each database, one for each of its collections. A space
+ * is made by the first write into it; its number is never given out again.
+ *
+ * The name of a collection can get another space, or none:
+ *
+ * 1. The engine that evaluates writes forgets the name before it proposes that. Whoever asks then waits for the decision.
+ * 2. Any other engine looks a name up again after each commit.
+ * 3. A read counts if its name has the same space afterwards. A write asks `requireNamed` when it has its catalog, which
+ *    the change outdates too. Both begin again otherwise.
+ * 4. A transaction commits only while its names keep their spaces. One that only reads has the names of its moment.
+ */
+export class SpaceList {
+  readonly catalogs: Catalogs;
+  readonly #rows: RowStore;
+  readonly #isFollowing: boolean;
+  readonly #known = new Map<string, Named>();
+  readonly #bySpace = new Map<number, Named>();
+  readonly #making = new Map<string, Promise<number>>();
+  /** Settles when the change of a name that is proposed is decided. */
+  readonly #changing = new Map<string, Promise<void>>();
+  #changeCount = 0;
+  #closedFor: KvsError | undefined;
+
+  /** @param isFollowing Whether another engine writes the rows. */
+  constructor(rows: RowStore, isFollowing = false) {
+    this.#rows = rows;
+    this.#isFollowing = isFollowing;
+    this.catalogs = new Catalogs(rows);
+  }
+
+  get isLogging(): boolean {
+    return this.#rows.isLogging;
+  }
+
+  /** Whether a collection is known to exist, without a read. */
+  knows(database: string, name: string): boolean {
+    const known = this.#known.get(lockKey(database, "collection", name));
+    return known !== undefined && known.listed.isDropped !== true;
+  }
+
+  /** From now on who asks in vain is told this, rather than what became of the store. */
+  close(reason: KvsError | undefined): void {
+    this.#closedFor = reason;
+  }
+
+  /**
+   * The space, `undefined` if the name has none. At once if it is known. Waits for one
+   * that is being made, so that a write never overtakes the first one.
+   */
+  find(
+    database: string,
+    kind: SpaceKind,
+    name: string,
+  ): number | undefined | Promise<number | undefined> {
+    const label = lockKey(database, kind, name);
+    const making = this.#beingMade(label);
+    if (making !== undefined) return making;
+    const known = this.#known.get(label);
+    if (known !== undefined && this.#isFresh(known)) return known.space;
+    return this.#look({ database, kind, name }).catch(this.#explain);
+  }
+
+  /**
+   * As `find`, for a read. Where there is no space yet, a transaction that relies on that must notice
+   * when others write into it.
+   */
+  findFor(
+    rows: RowAccess,
+    database: string,
+    kind: SpaceKind,
+    name: string,
+  ): number | undefined | Promise<number | undefined> {
+    if (rows.noteAbsentSpace === undefined)
+      return this.#unlessView(this.find(database, kind, name));
+    if (kind === "collection" && rows.isReadOnly === true) {
+      const reading = Promise.resolve(rows.read(listKey(database, kind, name)));
+      return reading.then((row) => spaceIn(row, name));
+    }
+    const find = (): ReturnType<SpaceList["find"]> => this.find(database, kind, name);
+    const make = (): number | Promise<number> =>
+      kind === "kv" ? this.ensure(database, kind, name) : this.reserve(database, name);
+    const found = find();
+    const space =
+      typeof found === "number"
+        ? found
+        : this.#noteAbsent(found, () => rows.noteAbsentSpace!(COUNTER_ROW, make, find));
+    if (kind === "kv") return space;
+    const again = (): ReturnType<SpaceList["find"]> => this.findFor(rows, database, kind, name);
+    return this.#reliedOn(rows, name, this.#unlessView(space), again);
+  }
+
+  /** As `ensure`, for a collection that these rows write. */
+  ensureFor(rows: RowAccess, database: string, name: string): number | Promise<number> {
+    const space = this.ensure(database, "collection", name);
+    if (rows.relyOnName === undefined) return space;
+    return this.#reliedOn(rows, name, space, () => this.ensureFor(rows, database, name));
+  }
+
+  /** The space, made if there is none. A collection exists from then on. @throws {KvsError} `COLLECTION_IS_VIEW`. */
+  ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
+    return this.#unlessView(this.#ensure(database, kind, name));
+  }
+
+  #unlessView<S extends number | undefined>(space: S | Promise<S>): S | Promise<S> {
+    if (space instanceof Promise) return space.then((found) => this.#unlessView(found));
+    const named = space === undefined ? undefined : this.#bySpace.get(space);
+    return named?.listed.isView === true ? Promise.reject(isView(named.name)) : space;
+  }
+
+  #ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
+    const label = lockKey(database, kind, name);
+    const making = this.#beingMade(label);
+    if (making !== undefined) return making;
+    const known = this.#known.get(label);
+    if (known !== undefined && known.listed.isDropped !== true) return known.space;
+    const made = this.#make({ database, kind, name }, false)
+      .catch(this.#explain)
+      .finally(() => this.#making.delete(label));
+    this.#making.set(label, made);
+    return made;
+  }
+
+  /** A space may be known meanwhile: a collection that was emptied in place has kept its own. */
+  #beingMade(label: string): Promise<number> | undefined {
+    return this.#making.size === 0 ? undefined : this.#making.get(label);
+  }
+
+  /** The space of a collection, made if there is none. That does not make the collection exist. */
+  async reserve(database: string, name: string): Promise<number> {
+    const place = { database, kind: "collection", name } as const;
+    const found = await this.find(database, place.kind, name);
+    return found ?? this.#make(place, true).catch(this.#explain);
+  }
+
+  /** Whether the collection of this space is known to have this name now. */
+  isNamed(space: number, name: string): boolean {
+    const named = this.#bySpace.get(space);
+    return named?.name === name && named.listed.isView !== true && this.#isFresh(named);
+  }
+
+  /** @throws {KvsError} `COLLECTION_MOVED` unless `isNamed`. */
+  requireNamed(space: number, name: string): void {
+    if (!this.isNamed(space, name)) throw collectionMoved(name);
+  }
+
+  /** Of a space that was just found. */
+  collationOf(space: number | undefined): object | undefined {
+    return space === undefined ? undefined : this.#bySpace.get(space)?.listed.collation;
+  }
+
+  /** The collation of the collection that has this name for these rows. */
+  collationFor(
+    rows: RowAccess,
+    database: string,
+    name: string,
+  ): object | undefined | Promise<object | undefined> {
+    if (rows.isReadOnly === true) {
+      const reading = rows.read(listKey(database, "collection", name));
+      return Promise.resolve(reading).then((row) => readListed(row).collation);
+    }
+    const space = this.find(database, "collection", name);
+    return space instanceof Promise
+      ? space.then((found) => this.collationOf(found))
+      : this.collationOf(space);
+  }
+
+  /** Rule 1. */
+  forget(database: string, names: readonly string[], decided: Promise<void>): void {
+    const labels = names.map((name) => lockKey(database, "collection", name));
+    this.#changeCount++;
+    for (const label of labels) {
+      this.#forget(this.#known.get(label));
+      this.#changing.set(label, decided);
+    }
+    void decided.then(() => {
+      for (const label of labels) {
+        if (this.#changing.get(label) === decided) this.#changing.delete(label);
+      }
+    });
+  }
+
+  /** The number of a space that is not listed here: a catalog names it. */
+  async takeNumber(): Promise<number> {
+    let space = FIRST_SPACE;
+    const evaluate = async (): Promise<readonly Mutation[]> => {
+      space = await this.#nextNumber();
+      return [{ type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) }];
+    };
+    await this.#rows.write([COUNTER_ROW], evaluate, undefined, UNORDERED);
+    return space;
+  }
+
+  async #nextNumber(): Promise<number> {
+    const counter = await this.#rows.readForWrite(COUNTER_ROW);
+    return counter === undefined ? FIRST_SPACE : readSpace(counter.value) + 1;
+  }
+
+  /** Names of a database's collections, sorted. */
+  async collections(database: string): Promise<string[]> {
+    return (await this.describeCollections(database)).map(({ name }) => name);
+  }
+
+  /** All collections of a database as of one moment, sorted; or the one of this name. */
+  async describeCollections(database: string, only?: string): Promise<CollectionDescription[]> {
+    const { from, to } = keyPrefixRange([database, "collection"]);
+    const view = this.#rows.view();
+    const all: CollectionDescription[] = [];
+    const add = async (name: string, listed: Listed): Promise<void> => {
+      if (!(await this.exists(listed, view))) return;
+      const { options = {} } = await this.catalogs.entryIn(view, listed.space!);
+      all.push({ name, id: listed.space!, options });
+    };
+    try {
+      if (only !== undefined) {
+        await add(only, readListed(await view.read(listKey(database, "collection", only))));
+      } else {
+        for await (const { parts, listed } of this.#entries(from, to, view))
+          await add(parts[2], listed);
+      }
+      return all;
+    } finally {
+      view.close();
+    }
+  }
+
+  /** Commit 30e44e9 writes into a dropped collection and leaves its row as it is. */
+  async exists({ space, isDropped }: Listed, rows: Walker = this.#rows): Promise<boolean> {
+    if (space === undefined || isDropped !== true) return space !== undefined;
+    for await (const some of rows.walk({ ...rowRange(space, undefined, undefined), limit: 1 })) {
+      if (some.length > 0) return true;
+    }
+    return false;
+  }
+
+  /** Names of the databases that have a collection or a key, sorted. */
+  async databasesInUse(): Promise<string[]> {
+    const names = new Set<string>();
+    for await (const { parts, listed } of this.#entries(undefined, undefined)) {
+      const [database, kind] = parts;
+      const asked = kind === "kv" ? { ...listed, isDropped: true } : listed;
+      if (!names.has(database) && (await this.exists(asked))) names.add(database);
+    }
+    return [...names];
+  }
+
+  /** Names of the databases that something was written into, sorted. */
+  async databases(): Promise<string[]> {
+    const names = new Set<string>();
+    for await (const { parts } of this.#entries(undefined, undefined)) names.add(parts[0]);
+    return [...names];
+  }
+
+  /** Database, kind and name of each space in a part of the list, in order, and what stands there. */
+  async *#entries(
+    from: Uint8Array | undefined,
+    to: Uint8Array | undefined,
+    source: Walker = this.#rows,
+  ): AsyncGenerator<ListEntry, void, undefined> {
+    for await (const rows of source.walk(rowRange(SPACE_LIST, from, to))) {
+      for (const row of rows) {
+        const parts = decodeKey(keyOfRow(row.key)) as ListEntry["parts"] | null;
+        if (Array.isArray(parts)) yield { parts, listed: readListed(row) };
+      }
+    }
+  }
+
+  /** The database of a key or document; `undefined` for other rows, and in a space that nobody has asked for. */
+  databaseOf(row: Uint8Array): string | undefined {
+    return this.#bySpace.get(spaceOfRow(row))?.database;
+  }
+
+  /** A row for people, such as `key "a" of database app`; `undefined` for what is not theirs. */
+  describe(row: Uint8Array): string | undefined {
+    try {
+      const [space, key] = [spaceOfRow(row), keyOfRow(row)];
+      if (space === SPACE_LIST) {
+        const [database, , name] = decodeKey(key) as ListEntry["parts"];
+        return `the name of collection ${name} of database ${database}`;
+      }
+      const named = this.#bySpace.get(space === SPACE_CATALOG ? spaceOfRow(key) : space);
+      if (named === undefined) return this.catalogs.describeIndex(space);
+      const { database, kind, name } = named;
+      if (kind === "kv") return `key ${describeKey(decodeKey(key))} of database ${database}`;
+      const part = space === SPACE_CATALOG ? "the catalog" : `document ${describeIdKey(key)}`;
+      return `${part} of collection ${name} of database ${database}`;
+    } catch {
+      return undefined; // a bound of a range is not always a key
+    }
+  }
+
+  /** Rule 2. */
+  #isFresh({ kind, readAt }: Named): boolean {
+    return !this.#isFollowing || kind === "kv" || readAt === this.#rows.publishedTs;
+  }
+
+  /** Rule 4. @param again Asks for the name again. */
+  #reliedOn<S extends number | undefined>(
+    rows: RowAccess,
+    name: string,
+    space: S | Promise<S>,
+    again: () => S | Promise<S>,
+  ): S | Promise<S> {
+    if (space instanceof Promise)
+      return space.then((found) => this.#reliedOn(rows, name, found, again));
+    if (space === undefined) return space;
+    const named = this.#bySpace.get(space);
+    if (named?.name !== name) return again();
+    rows.relyOnName?.(named);
+    return space;
+  }
+
+  #know(place: Place, key: Uint8Array, listed: Listed, readAt: Timestamp): void {
+    const label = lockKey(place.database, place.kind, place.name);
+    const known = this.#known.get(label);
+    const { space, movedAt: version = 0 } = listed;
+    if (known !== undefined && known.space === space && known.version === version) {
+      Object.assign(known, { listed, readAt });
+      return;
+    }
+    this.#forget(known);
+    if (space === undefined) return;
+    this.#forget(this.#bySpace.get(space));
+    const named = { ...place, space, key, version, isCurrent: true, listed, readAt };
+    this.#known.set(label, named);
+    this.#bySpace.set(space, named);
+  }
+
+  #forget(named: Named | undefined): void {
+    if (named === undefined) return;
+    named.isCurrent = false;
+    this.#known.delete(lockKey(named.database, named.kind, named.name));
+    this.#bySpace.delete(named.space);
+    this.catalogs.forgetSeen(named.space);
+  }
+
+  readonly #explain = (error: unknown): never => {
+    throw this.#closedFor ?? error;
+  };
+
+  async #noteAbsent(
+    found: number | undefined | Promise<number | undefined>,
+    note: () => Promise<number | undefined>,
+  ): Promise<number | undefined> {
+    return (await found) ?? (await note());
+  }
+
+  async #look(place: Place): Promise<number | undefined> {
+    const rows = this.#rows;
+    const label = lockKey(place.database, place.kind, place.name);
+    const key = this.#known.get(label)?.key ?? listKey(place.database, place.kind, place.name);
+    for (;;) {
+      const changing = this.#changing.get(label);
+      if (changing !== undefined) {
+        await changing;
+        continue;
+      }
+      const [changeCount, readAt] = [this.#changeCount, rows.publishedTs];
+      const listed = readListed(
+        await (this.#isFollowing ? rows.read(key) : rows.readForWrite(key)),
+      );
+      // A full disk has left a change in doubt. This ends when it is durable, or says why not.
+      if ((listed.movedAt ?? 0) > rows.publishedTs)
+        await rows.write([], () => [], undefined, UNORDERED);
+      if (changeCount !== this.#changeCount) continue;
+      this.#know(place, key, listed, readAt);
+      return listed.space;
+    }
+  }
+
+  async #make(place: Place, isHidden: boolean): Promise<number> {
+    const key = listKey(place.database, place.kind, place.name);
+    if (!FIRST_DATABASE_NAMES.test(place.database)) await this.#rows.enable(DATABASE_NAMES);
+    if (!FIRST_NAMES.test(place.name)) await this.#rows.enable(COLLECTIONS);
+    const evaluate = async (): Promise<readonly Mutation[]> => {
+      const listed = readListed(await this.#rows.readForWrite(key));
+      if (listed.space !== undefined && (isHidden || listed.isDropped !== true)) return [];
+      const space = listed.space ?? (await this.#nextNumber());
+      const made = { ...listed, space, isDropped: isHidden || undefined };
+      const put = { type: "put", key, value: encodeDocument(made as DocumentObject) } as const;
+      if (listed.space !== undefined) return [put];
+      return [{ type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) }, put];
+    };
+    // The write that needs the space waits for it: it must not wait for that one.
+    await this.#rows.write([COUNTER_ROW, key], evaluate, undefined, UNORDERED);
+    return (await this.#look(place)) ?? this.#make(place, isHidden);
+  }
+}
+
+/** Tries of a write whose collection is renamed or dropped under it. Each further one needs another such change. */
+const TRIES_MAX = 8;
+
+/** Begins a write again that has failed with `COLLECTION_MOVED`. The first try begins within the call. */
+export function whileMoved<T>(write: (isFirst: boolean) => Promise<T>, tries = 1): Promise<T> {
+  return write(tries === 1).catch((error: unknown) => {
+    const isRepeatable = isKvsError(error, "COLLECTION_MOVED") && error.outcome === "none";
+    if (tries === TRIES_MAX || !isRepeatable) throw error;
+    return whileMoved(write, tries + 1);
+  });
+}
+
+export function collectionMoved(name: string): KvsError {
+  const message = `collection ${quote(name)} was renamed or dropped meanwhile; try again`;
+  return protocolError("COLLECTION_MOVED", message);
+}
+
+export function isView(name: string): KvsError {
+  const message = `${quote(name)} is a view, not a collection; only MongoDB's drivers read it, and nobody writes it`;
+  return protocolError("COLLECTION_IS_VIEW", message, { details: { mongoCode: 166 } });
+}
+
+/** The row of a space in the list. */
+export function listKey(database: string, kind: SpaceKind, name: string): Uint8Array {
+  return rowKey(SPACE_LIST, encodeKey([database, kind, name]));
+}
+
+function lockKey(database: string, kind: SpaceKind, name: string): string {
+  return `${database}/${kind}/${name}`;
+}
+
+interface ListEntry {
+  readonly parts: [database: string, kind: string, name: string];
+  readonly listed: Listed;
+}
+
+type Walker = Pick<RowView, "walk">;
+
+/** @param row `undefined` if the list lacks the name. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function readListed(row: VersionedValue | undefined): Listed {
+  if (row === undefined) return {};
+  const listed = decodeDocument(row.value) as Listed;
+  if (listed.space !== undefined || listed.movedAt === undefined) readSpace(row.value);
+  return listed.movedAt === MOVED_NOW ? { ...listed, movedAt: row.version } : listed;
+}
+
+function spaceIn(row: VersionedValue | undefined, name: string): number | undefined {
+  const listed = readListed(row);
+  if (listed.isView === true) throw isView(name);
+  return listed.space;
+}
+
+/** The number of a space, from its row in the list. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function readSpace(value: Uint8Array): number {
+  const { space } = decodeDocument(value) as DocumentObject;
+  if (typeof space === "number" && Number.isInteger(space) && space >= FIRST_SPACE) return space;
+  const message = "the list of databases and collections is damaged; restore it from a copy";
+  throw new KvsError("QUERY_DAMAGED_ROW", message, { outcome: "none" });
+}
+
+const SHOWN_MAX = 100;
+
+function describeKey(key: Key): string {
+  const shown = JSON.stringify(key, (_name, value: unknown) =>
+    value instanceof Uint8Array ? `${value.length} bytes` : value,
+  );
+  return shown.length > SHOWN_MAX ? `${shown.slice(0, SHOWN_MAX)}…` : shown;
+}
+
+function describeIdKey(key: Uint8Array): string {
+  const { value } = readValueKey(key, 0, false);
+  return typeof value === "string" ? describeKey(value) : showValue(value);
+}

@@ -1,0 +1,87 @@
+import { type DocumentValue, type Turns } from "@kvs/codec";
+import { type Clock } from "@kvs/env";
+import { type ExpressionScope } from "../language/expression/compile-expression.ts";
+import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
+import { type SortSpace } from "../language/sort/external-sorter.ts";
+import { type StoredDocument } from "../language/sort/sorted-runs.ts";
+import type { QueryPlan } from "./query-plan.ts";
+import { type RowView, type SlowQueryLog } from "../rows/row-access.ts";
+import { rowFilterOf } from "./row-filter.ts";
+import { rowRange, storedDocument } from "../rows/rows.ts";
+
+/** Where a query finds its documents. */
+export interface DocumentSource {
+  /** For the log of slow queries. */
+  readonly database: string;
+  readonly collection: string;
+  readonly slowQueries: SlowQueryLog | undefined;
+  readonly clock: Clock;
+  readonly turns: Turns;
+  readonly sortSpace: SortSpace;
+  /** What `$$NOW`, `$rand` and names of time zones need. */
+  expressionScope(): ExpressionScope;
+  /** The collection's own collation, which a query without one takes. */
+  collation?(): object | undefined | Promise<object | undefined>;
+  byId(id: DocumentValue): Promise<StoredDocument | undefined>;
+  /** The collection as it is now; `undefined` if nothing was ever written into it. */
+  open(): Promise<CollectionView | undefined>;
+}
+
+/** The documents and indexes of a collection, as of one moment. Close it. */
+export class CollectionView {
+  readonly space: number;
+  readonly rows: RowView;
+  readonly #catalogs: Catalogs;
+  /** Where the catalog is read: a change of it is a conflict whatever a filter matches. */
+  readonly #unfiltered: RowView;
+
+  constructor(space: number, rows: RowView, catalogs: Catalogs, unfiltered: RowView = rows) {
+    this.#unfiltered = unfiltered;
+    this.space = space;
+    this.rows = rows;
+    this.#catalogs = catalogs;
+  }
+
+  /**
+   * The view for a query whose answer depends only on the documents that its filter matches. In a serializable transaction,
+   * what is read through it conflicts only with writes of such documents.
+   */
+  filteredBy(plan: QueryPlan): CollectionView {
+    const { rows, space } = this;
+    const filter = rows.noteFilter && rowFilterOf(plan, space);
+    const query = filter && rows.noteFilter(filter);
+    if (query === undefined) return this;
+    const filtered: RowView = {
+      ...rows,
+      read: (row) => rows.read(row, query),
+      walk: (range) => rows.walk({ ...range, query }),
+      scan: (range) => rows.scan({ ...range, query }),
+      readFirst: (range, limit) => rows.readFirst(range, limit, query),
+    };
+    return new CollectionView(space, filtered, this.#catalogs, rows);
+  }
+
+  /** The same object for as long as the catalog does not change. */
+  catalog(): Catalog | Promise<Catalog> {
+    const own = newCatalogsOf(this.rows)?.catalogOf(this.space);
+    return own ?? this.#catalogs.seenBy(this.#unfiltered, this.space);
+  }
+
+  /** @param key That of its row. */
+  documentAt(key: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined> {
+    const found = this.rows.read(key);
+    if (!(found instanceof Promise)) return found && storedDocument(key, found.value);
+    return found.then((row) => row && storedDocument(key, row.value));
+  }
+
+  /** Every document, in the order of their ids, some at a time. */
+  async *walk(): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+    for await (const rows of this.rows.walk(rowRange(this.space, undefined, undefined))) {
+      yield rows.map(({ key, value }) => storedDocument(key, value));
+    }
+  }
+
+  close(): void {
+    this.rows.close();
+  }
+}

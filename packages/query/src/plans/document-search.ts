@@ -1,0 +1,286 @@
+import { type DocumentValue, type Turns } from "@kvs/codec";
+import { type Explanation, type PlanDescription } from "@kvs/protocol";
+import { type CollectionView, type DocumentSource } from "./collection-view.ts";
+import { type QueryPlan } from "./query-plan.ts";
+import { type Projection, type ProjectionTree } from "../language/projection/parse-projection.ts";
+import { showValue } from "../language/show-value.ts";
+import { type StoredDocument } from "../language/sort/sorted-runs.ts";
+import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
+import { withComparisons } from "./expression-bounds.ts";
+import { FallbackReader } from "./fallback-reader.ts";
+import { conditionsOf } from "./field-bounds.ts";
+import { isScan } from "./index-plan.ts";
+import { PlanReader, type Step, type Taker } from "./plan-reader.ts";
+import { type PlannedQuery } from "./plan-search.ts";
+import { type Choice, Planner } from "./planner.ts";
+import { type QueryMeter } from "./query-meter.ts";
+import { shapeOf } from "./query-shape.ts";
+import { type TextQuery, noTextIndex } from "../indexes/text/text-query.ts";
+
+/**
+ * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
+ * path, or some paths. With `groups` or `sample` it does not need all documents either.
+ */
+export type Need =
+  | "whole"
+  | "projected"
+  | "count"
+  | { readonly distinct: string }
+  | Partial<Pick<PlannedQuery, "paths" | "groups" | "sample">>;
+
+export interface DocumentSearchParts {
+  readonly source: DocumentSource;
+  readonly meter: QueryMeter;
+  readonly turns: Turns;
+  readonly taker?: Taker | undefined;
+}
+
+/** Of a comment in the log. */
+const COMMENT_CHARACTERS_MAX = 200;
+
+/** The documents that may match one query, from the best plan. Call `open`, `choose`, `next` until the end, and `close`. */
+export class DocumentSearch {
+  /** Whether they come in the order of the query. */
+  isSorted = true;
+  /** Set by `choose` if it is asked to explain. */
+  explained: Pick<Explanation, "plan" | "rejectedPlans" | "isCached"> | undefined;
+  readonly #query: QueryPlan;
+  readonly #need: Need;
+  readonly #parts: DocumentSearchParts;
+  #view: CollectionView | undefined;
+  #choice: Choice | undefined;
+  #reader: PlanReader | FallbackReader | undefined;
+  /** Of a query that names one `_id`, until it is given out. */
+  #only: StoredDocument | undefined;
+  #onlyBytes = 0;
+  #steps = 0;
+  /** The step that ended a run, until it is given out. */
+  #held: Step | undefined;
+
+  constructor(query: QueryPlan, need: Need, parts: DocumentSearchParts) {
+    this.#query = query;
+    this.#need = need;
+    this.#parts = parts;
+  }
+
+  /** As `PlanReader.counted`. */
+  get counted(): number {
+    return this.#reader?.counted ?? 0;
+  }
+
+  /** As `PlanReader.heldBytes`. */
+  get heldBytes(): number {
+    return this.#reader?.heldBytes ?? this.#onlyBytes;
+  }
+
+  get isScan(): boolean {
+    const plans = this.#choice?.plans ?? [];
+    return plans.length === 1 && isScan(plans[0]!);
+  }
+
+  get #isById(): boolean {
+    return this.#query.id !== undefined && this.#query.hint === undefined;
+  }
+
+  /** Takes the moment that the query sees. */
+  async open(): Promise<void> {
+    const { source, meter } = this.#parts;
+    if (!this.#isById) {
+      this.#view = await source.open();
+      return;
+    }
+    this.#only = await source.byId(this.#query.id!);
+    this.#onlyBytes = this.#only?.data.length ?? 0;
+    meter.documentsExamined += Number(this.#only !== undefined);
+    // The sort finds what is wrong with the document, such as parallel arrays.
+    this.isSorted = this.#query.sort.length === 0;
+  }
+
+  /** @throws {KvsError} `QUERY_BAD_HINT`. */
+  async choose(explains: boolean): Promise<void> {
+    // An explanation counts the documents that do not match, too.
+    const view = explains ? this.#view : this.#view?.filteredBy(this.#query);
+    const { text, hint } = this.#query;
+    if (view === undefined) {
+      if (text !== undefined && !this.#isById) throw noTextIndex();
+      if (explains)
+        this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
+      return;
+    }
+    const { source, meter, turns, taker } = this.#parts;
+    const query = plannedQuery(this.#query, this.#need);
+    const planner = new Planner(view, query, turns);
+    const choice: Choice =
+      text === undefined
+        ? await planner.choose(hint)
+        : { plans: [await text.plan(await view.catalog(), query, turns)], isCached: false };
+    const { plans, isCached } = choice;
+    this.#choice = choice;
+    this.isSorted = plans[0]!.isSorted;
+    const Reader = choice.fallback === undefined ? PlanReader : FallbackReader;
+    this.#reader = new Reader(choice, {
+      view,
+      query,
+      examined: meter,
+      sortSpace: source.sortSpace,
+      taker,
+    });
+    if (!explains) return;
+    meter.stop();
+    const plan = describePlan({ ...choice, ...(await planner.estimate(plans)) });
+    const all =
+      (hint ?? text) === undefined ? (await planner.alternatives()).map(describePlan) : [];
+    this.explained = {
+      plan,
+      rejectedPlans: all.filter((other) => summaryOf(other) !== summaryOf(plan)),
+      isCached,
+    };
+    meter.start();
+  }
+
+  /** Lets others have their turns between two steps. @returns `undefined` at the end. */
+  next(): Step | undefined | Promise<Step | undefined> {
+    const reader = this.#reader;
+    if (this.#held !== undefined) return this.#takeHeld();
+    if (reader !== undefined) {
+      if (reader.isAtEnd) return undefined;
+      const { text } = this.#query;
+      // A turn counts from the first look at the clock, and reading a long text takes all of one.
+      const looks = this.#steps++ > 0 || text !== undefined;
+      const waiting = looks ? this.#parts.turns.wait() : undefined;
+      const step = waiting === undefined ? reader.next() : waiting.then(() => reader.next());
+      return text === undefined ? step : this.#searched(step, text);
+    }
+    const only = this.#only;
+    this.#only = undefined;
+    return only && { documents: [only], isDecided: false };
+  }
+
+  #takeHeld(): Step | undefined {
+    const step = this.#held;
+    this.#held = undefined;
+    return step;
+  }
+
+  /** In place of `next`, gives this step and the others of its `run`. */
+  stepsOfRun(first: Step): () => Promise<Step | undefined> {
+    this.#held = first;
+    return async () => {
+      this.#held = await this.next();
+      return this.#held?.run === first.run ? this.#takeHeld() : undefined;
+    };
+  }
+
+  async #searched(
+    reading: ReturnType<PlanReader["next"]>,
+    text: TextQuery,
+  ): Promise<Step | undefined> {
+    const step = await reading;
+    if (step === undefined || (text.isDecidedByPlan && !this.#reader!.isScanning)) return step;
+    const { turns, source } = this.#parts;
+    return { ...step, documents: await text.matching(step.documents, turns, source.sortSpace) };
+  }
+
+  /** A second call does nothing. */
+  close(): Promise<unknown> | undefined {
+    const view = this.#view;
+    this.#view = undefined;
+    if (view === undefined) return undefined;
+    const closing = this.#reader?.close();
+    view.close();
+    return closing;
+  }
+
+  logIfSlow(): void {
+    const { source, meter } = this.#parts;
+    const { database, collection, slowQueries } = source;
+    if (slowQueries === undefined) return;
+    meter.logIfSlow(slowQueries, () => {
+      const { filter, sort, comment } = this.#query;
+      const text =
+        typeof comment === "string" || comment === undefined
+          ? comment
+          : showValue(comment as DocumentValue);
+      const [plan, shape] = [summaryOf(this.#described()), shapeOf(filter, sort)];
+      return { database, collection, plan, shape, comment: text?.slice(0, COMMENT_CHARACTERS_MAX) };
+    });
+  }
+
+  #described(): PlanDescription {
+    if (this.#choice !== undefined) return describePlan({ ...this.#choice, rows: 0 });
+    return this.#isById ? BY_ID : NO_COLLECTION;
+  }
+}
+
+function plannedQuery(
+  {
+    filter: parsed,
+    decoding,
+    scope,
+    sort,
+    collation,
+    skip,
+    limit,
+    projection,
+    hint,
+    text,
+  }: QueryPlan,
+  need: Need,
+): PlannedQuery {
+  // A filter that takes plain values has no `$expr`.
+  const filter = decoding === "plain" ? parsed : withComparisons(parsed, collation, scope);
+  const wanted = skip + limit;
+  if (need === "count")
+    return {
+      filter,
+      sort: [],
+      collation,
+      skip,
+      wanted,
+      paths: [],
+      isDistinct: false,
+      isCount: true,
+    };
+  const all = {
+    filter,
+    sort,
+    collation,
+    skip,
+    wanted,
+    paths: undefined,
+    isDistinct: false,
+    isCount: false,
+  };
+  if (need === "whole") return all;
+  if (need === "projected") return { ...all, paths: projection && pathsOf(projection) };
+  return { ...all, ...partNeeded(all, need, (hint ?? text) === undefined) };
+}
+
+/** @param isFree Whether the query leaves the choice of its index to the planner. */
+function partNeeded(
+  { filter, sort, skip, wanted }: PlannedQuery,
+  need: Need & object,
+  isFree: boolean,
+): Partial<PlannedQuery> {
+  const isUncut = skip === 0 && wanted === Infinity;
+  const isUnsorted = isUncut && sort.length === 0;
+  if ("distinct" in need) return { paths: [need.distinct], isDistinct: isUnsorted };
+  const isAll = isUnsorted && isFree && conditionsOf(filter).length === 0;
+  return {
+    paths: need.paths,
+    groups: isUncut ? need.groups : undefined,
+    sample: isAll ? need.sample : undefined,
+  };
+}
+
+/** The paths of a projection that does nothing but keep some. */
+function pathsOf({ type, includesId, members, computed }: Projection): string[] | undefined {
+  if (type !== "include" || computed !== undefined) return undefined;
+  return [...(includesId ? ["_id"] : []), ...pathsIn(members, "")];
+}
+
+function pathsIn(tree: ProjectionTree, above: string): string[] {
+  return [...tree].flatMap(([name, branch]) =>
+    branch === "all" ? above + name : pathsIn(branch, `${above}${name}.`),
+  );
+}

@@ -1,0 +1,67 @@
+import { entriesOf, isDocument } from "@kvs/codec";
+import { type NumberValue, isNumber, toDouble } from "../language/expression/arithmetic.ts";
+import { queryError } from "../language/query-error.ts";
+import { showValue } from "../language/show-value.ts";
+import { type PlannedIndex } from "./index-plan.ts";
+
+/** The index that a caller asks for, by its name or its fields; or a scan. */
+export type Hint =
+  | { readonly type: "name"; readonly name: string }
+  | { readonly type: "key"; readonly key: readonly (readonly unknown[])[] }
+  | { readonly type: "natural"; readonly direction: number };
+
+/** As many as an index has. */
+const FIELDS_MAX = 32;
+
+/** @returns `undefined` for no hint, or an empty one. @throws {KvsError} `QUERY_BAD_HINT`. */
+export function parseHint(hint: unknown): Hint | undefined {
+  if (hint === undefined) return undefined;
+  if (typeof hint === "string") return { type: "name", name: hint };
+  const pairs: unknown = isDocument(hint) ? entriesOf(hint) : hint;
+  if (!Array.isArray(pairs) || pairs.length > FIELDS_MAX || !pairs.every(isPair)) {
+    throw badHint(
+      "a hint is the name of an index, its fields such as {email: 1}, or {$natural: 1}",
+    );
+  }
+  const key = pairs.map(
+    ([path, order]) => [path, order === "hashed" ? order : toDouble(order)] as const,
+  );
+  if (key.length === 0) return undefined;
+  const [path, direction] = key[0]!;
+  if (path !== "$natural") return { type: "key", key };
+  if (key.length === 1 && (direction === 1 || direction === -1))
+    return { type: "natural", direction };
+  throw badHint("$natural stands alone in a hint, with 1 or -1");
+}
+
+function isPair(pair: unknown): pair is [string, "hashed" | NumberValue] {
+  if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string") return false;
+  return pair[1] === "hashed" || isNumber(pair[1]);
+}
+
+/** @throws {KvsError} `QUERY_BAD_HINT` unless exactly one index fits. */
+export function hintedIndex(
+  hint: Exclude<Hint, { type: "natural" }>,
+  indexes: readonly PlannedIndex[],
+): PlannedIndex {
+  const fitting = indexes.filter(({ name, fields }) => {
+    if (hint.type === "name") return name === hint.name;
+    const { key } = hint;
+    return (
+      key.length === fields.length &&
+      fields.every(({ path, order }, at) => key[at]![0] === path.text && key[at]![1] === order)
+    );
+  });
+  // A collection with a collation has two of the name `_id_`.
+  if (new Set(fitting.map(({ name }) => name)).size === 1) return fitting[0]!;
+  const names = (fitting.length === 0 ? indexes : fitting)
+    .map(({ name }) => showValue(name))
+    .join(", ");
+  const problem =
+    fitting.length === 0 ? "no index that is ready fits the hint" : "several indexes fit the hint";
+  throw badHint(`${problem}; name one of ${names}`);
+}
+
+function badHint(message: string): Error {
+  return queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
+}

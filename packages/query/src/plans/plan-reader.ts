@@ -1,0 +1,352 @@
+import { ManyFields } from "@kvs/env";
+import { type Entry, type ScanRange } from "@kvs/txn";
+import { type CollectionView } from "./collection-view.ts";
+import { documentStart, keyOfRow, storedDocument } from "../rows/rows.ts";
+import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-rows.ts";
+import { queryError } from "../language/query-error.ts";
+import { type SortSpace } from "../language/sort/external-sorter.ts";
+import { type StoredDocument } from "../language/sort/sorted-runs.ts";
+import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
+import { coveredDocument } from "./covered-document.ts";
+import { IdSieve } from "./id-sieve.ts";
+import { type IndexPlan, type Plans, idIndex, isIdIndex, isScan, rangeAt } from "./index-plan.ts";
+import { type PlannedQuery } from "./plan-search.ts";
+import { type Choice, scanOf } from "./planner.ts";
+import {
+  type InPage,
+  type RowReader,
+  type Rows,
+  hasPrefix,
+  isWithin,
+  readerOf,
+} from "./range-reader.ts";
+import { SamplingReader } from "./sampling-reader.ts";
+import { SeenIds } from "./seen-ids.ts";
+import { SkippingReader } from "./skipping-reader.ts";
+
+/** Some of the documents that may match, perhaps none. */
+export interface Step {
+  readonly documents: StoredDocument[];
+  /** Whether all of them are known to match. */
+  isDecided: boolean;
+  /**
+   * Set where the index has cut their keys, and does not tell their order. The documents of all consecutive steps with this
+   * same object have to be sorted. They come after those of earlier steps, and before those of later ones.
+   */
+  run?: Uint8Array | undefined;
+}
+
+/** What a query has looked at. */
+export interface Examined {
+  keysExamined: number;
+  documentsExamined: number;
+}
+
+/**
+ * Is offered a match where it lies in its page, once all earlier matches have reached it, and keeps no reference to the
+ * bytes. What it does not take comes in a step.
+ */
+export type Taker = (bytes: Uint8Array, at: number) => boolean;
+
+export interface PlanReaderParts {
+  readonly view: CollectionView;
+  readonly query: PlannedQuery;
+  readonly examined: Examined;
+  readonly sortSpace: SortSpace;
+  /** For a query that has no sort, skip or limit. */
+  readonly taker?: Taker | undefined;
+}
+
+/** Rows of the first step: more than most equalities find, and soon read. */
+const FIRST_ROWS = 16;
+const FIRST_ROWS_MAX = 512;
+/** A step ends with the document that reaches this. */
+const STEP_BYTES: number = 256 << 10;
+/** A longer document lies in pages of its own, and is tested in a way that can pause. */
+const BYTE_TEST_BYTES_MAX = 1024;
+/** A test in the page lets one row in so many through, so that the query notices if it is given up. */
+const RETURN_ROWS = 2048;
+/** A count does so with the rows of one leaf in so many. */
+const RETURN_LEAVES = 256;
+/** The same for a taker. It is offered nothing in the rest of that step. */
+const RETURN_TAKEN_ROWS = 32_768;
+
+const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
+
+/** Reads the documents that plans lead to, each once, and drops those whose bytes show that they do not match. */
+export class PlanReader extends ManyFields {
+  /** Matches that were counted and not given out. Of a query that skips, they are its first. */
+  counted = 0;
+  readonly #parts: PlanReaderParts;
+  #plans: Plans;
+  /** How many of the plans have been begun. */
+  #begunCount = 0;
+  #plan!: IndexPlan;
+  #reader!: RowReader;
+  #test: ByteTest | undefined;
+  /** The same for all plans that need one: a union may have thousands. */
+  #filterTest: { readonly test: ByteTest | undefined } | undefined;
+  /** The `run` of the latest step, and whether any step has had one. */
+  #run: Uint8Array | undefined;
+  #hasMetRun = false;
+  /** Entries whose documents are still to be read. */
+  #entries: readonly Entry[] = [];
+  #at = 0;
+  /** Of the documents that the current step has read. */
+  #stepBytes = 0;
+  readonly #seen: SeenIds | undefined;
+  readonly #sieve: IdSieve | undefined;
+  /** Whether there is one plan. */
+  readonly #isAlone: boolean;
+  /** Rows that a taker's scan has copied, and that no step has had yet. */
+  #rowsUnderWay = 0;
+
+  constructor({ plans, entries, sieve }: Choice, parts: PlanReaderParts) {
+    super();
+    this.#parts = parts;
+    this.#plans = plans;
+    this.#seen =
+      plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(parts.sortSpace) : undefined;
+    this.#isAlone = plans.length === 1;
+    this.#sieve = sieve && new IdSieve(parts.view.rows, sieve.plan, sieve.rows);
+    this.#beginNext(entries && NO_ROWS);
+    if (entries !== undefined) this.#entries = entries;
+  }
+
+  /** Whether the latest step came from the documents themselves, and not through an index. */
+  get isScanning(): boolean {
+    return isIdIndex(this.#plan.index);
+  }
+
+  /** Of the rows and the documents that it has read last. */
+  get heldBytes(): number {
+    const ofRows = this.#entries.reduce((bytes, { value }) => bytes + value.length, 0);
+    return this.isScanning ? ofRows : ofRows + this.#stepBytes;
+  }
+
+  /** Whether `next` is known to have nothing to do. */
+  get isAtEnd(): boolean {
+    return (
+      this.#at === this.#entries.length &&
+      this.#begunCount === this.#plans.length &&
+      this.#reader.isAtEnd === true
+    );
+  }
+
+  /** @returns `undefined` at the end. @throws {KvsError} `QUERY_TOO_LARGE`. */
+  next(): Step | undefined | Promise<Step | undefined> {
+    const step: Step = { documents: [], isDecided: true, run: this.#run };
+    this.#stepBytes = 0;
+    if (this.#at < this.#entries.length) return this.#gather(step);
+    const reading = this.#read();
+    return reading instanceof Promise
+      ? reading.then((entries) => this.#enter(entries, step))
+      : this.#enter(reading, step);
+  }
+
+  close(): Promise<unknown> | undefined {
+    this.#seen?.close();
+    const closing = this.#reader.close();
+    return this.#sieve === undefined ? closing : Promise.all([closing, this.#sieve.close()]);
+  }
+
+  #enter(entries: Rows, step: Step): Step | undefined | Promise<Step> {
+    if (entries === undefined) return this.#beginNext() ? step : undefined;
+    this.#rowsUnderWay -= entries.length;
+    this.#entries = entries;
+    this.#at = 0;
+    return this.#gather(step);
+  }
+
+  /** Adds the documents of entries, within this turn unless one has to be waited for. */
+  #gather(step: Step): Step | Promise<Step> {
+    while (this.#at < this.#entries.length && this.#stepBytes < STEP_BYTES) {
+      if (this.#plan.hasUnorderedRuns && !this.#admitsNext(step)) break;
+      const found = this.#documentOf(this.#entries[this.#at++]!);
+      if (!(found instanceof Promise)) this.#add(step, found);
+      else return found.then((late) => this.#add(step, late)).then(() => this.#gather(step));
+    }
+    return step;
+  }
+
+  /** Whether the next entry is of the step's run. A step that is still empty takes the run of that entry. */
+  #admitsNext(step: Step): boolean {
+    const run = this.#runOfNext();
+    if (run !== step.run && step.documents.length > 0) return false;
+    step.run = run;
+    this.#run = run;
+    this.#hasMetRun ||= run !== undefined;
+    return true;
+  }
+
+  #runOfNext(): Uint8Array | undefined {
+    const [entry, following] = [this.#entries[this.#at]!, this.#entries[this.#at + 1]];
+    if (this.#run !== undefined && hasPrefix(entry.key, this.#run)) return this.#run;
+    const prefix = orderedPrefixOf(this.#plan.index, entry);
+    if (prefix === undefined || following === undefined) return prefix;
+    return hasPrefix(following.key, prefix) ? prefix : undefined;
+  }
+
+  #read(): Rows | Promise<Rows> {
+    if (this.#sieve?.isFilled === false) return this.#fill(this.#sieve);
+    return this.#seen?.isFull === true && this.#seen.isGrowing
+      ? this.#scanInstead()
+      : this.#reader.next();
+  }
+
+  async #fill(sieve: IdSieve): Promise<Rows> {
+    const count = await sieve.fill();
+    this.#parts.examined.keysExamined += count;
+    return [];
+  }
+
+  /** @param reader In place of one of its own. */
+  #beginNext(reader?: RowReader): boolean {
+    const plan = this.#plans[this.#begunCount];
+    if (plan === undefined) return false;
+    this.#begunCount++;
+    this.#plan = plan;
+    this.#test = plan.isExact ? undefined : this.#testOfFilter();
+    this.#reader = reader ?? this.#readerOf(plan);
+    return true;
+  }
+
+  #testOfFilter(): ByteTest | undefined {
+    const { filter, collation } = this.#parts.query;
+    return (this.#filterTest ??= { test: compileByteFilter(filter, collation !== undefined) }).test;
+  }
+
+  #readerOf(plan: IndexPlan): RowReader {
+    const { view, query, examined } = this.#parts;
+    if (plan.skippedField !== undefined)
+      return new SkippingReader(view.rows, plan, query, examined);
+    const isLimited = plan.isSorted && query.wanted < Infinity;
+    const firstRows = isLimited ? Math.min(query.wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
+    const reader = readerOf(view.rows, plan, { firstRows, inPage: this.#testInPage() });
+    const { sample } = query;
+    return sample === undefined || !isScan(plan)
+      ? reader
+      : new SamplingReader(view.rows, rangeAt(plan, 0), sample, reader);
+  }
+
+  /** The documents that were not seen are found without remembering more. A sort would lose its order by that. */
+  async #scanInstead(): Promise<Rows> {
+    const { view, query } = this.#parts;
+    if (this.#plan.isSorted && query.sort.length > 0) {
+      const message =
+        `the index ${JSON.stringify(this.#plan.index.name)} has several entries for a document, and a sorted query cannot ` +
+        `tell more than ${this.#seen!.count} documents apart; set a limit, or the hint {$natural: 1}`;
+      throw queryError("QUERY_TOO_LARGE", message);
+    }
+    await this.#reader.close();
+    this.#seen!.isGrowing = false;
+    this.#plans = [scanOf(idIndex(view.space))];
+    this.#begunCount = 0;
+    this.#beginNext();
+    return [];
+  }
+
+  /** Drops and counts rows where they lie, so that they are never copied. */
+  #testInPage(): InPage | undefined {
+    const { view, query, examined } = this.#parts;
+    const { isExact, index, testsKeys } = this.#plan;
+    // A row of the store may stand for a write of the transaction. With a limit, rows behind it would count as unread.
+    const counts =
+      query.isCount && query.wanted === Infinity && !view.rows.hasWrites && !this.#seen;
+    const isDocument = isIdIndex(index);
+    if (isExact && counts && !testsKeys) {
+      let leaves = 0;
+      return {
+        counts: (entries) => {
+          if (++leaves % RETURN_LEAVES === 0) return false;
+          this.counted += entries;
+          if (isDocument) examined.documentsExamined += entries;
+          else examined.keysExamined += entries;
+          return true;
+        },
+      };
+    }
+    return isDocument ? (this.#takeInPage() ?? this.#dropInPage(counts)) : undefined;
+  }
+
+  #takeInPage(): InPage | undefined {
+    const { view, examined, taker } = this.#parts;
+    const test = this.#plan.isExact ? () => YES : this.#test;
+    if (!taker || !test || view.rows.hasWrites || this.#seen) return undefined;
+    let rows = 0;
+    const keeps: ScanRange["keeps"] = (bytes, from, to) => {
+      const start =
+        from === to || ++rows % RETURN_TAKEN_ROWS === 0 ? -1 : documentStart(bytes, from);
+      const answer = start < 0 ? MAYBE : test(bytes, start);
+      const isDone =
+        answer === NO || (answer === YES && this.#rowsUnderWay === 0 && taker(bytes, start));
+      if (isDone) examined.documentsExamined++;
+      else this.#rowsUnderWay++;
+      return !isDone;
+    };
+    return { keeps };
+  }
+
+  #dropInPage(counts: boolean): InPage | undefined {
+    const [{ examined }, test] = [this.#parts, this.#test];
+    if (test === undefined) return undefined;
+    let rows = 0;
+    const keeps: ScanRange["keeps"] = (bytes, from, to) => {
+      const start = from === to || ++rows % RETURN_ROWS === 0 ? -1 : documentStart(bytes, from);
+      const answer = start < 0 ? MAYBE : test(bytes, start);
+      if (answer === MAYBE || (answer === YES && !counts)) return true;
+      if (answer === YES) this.counted++;
+      examined.documentsExamined++;
+      return false;
+    };
+    return { keeps };
+  }
+
+  /** `undefined` if the entry is passed over, or only counted. */
+  #documentOf(entry: Entry): StoredDocument | undefined | Promise<StoredDocument | undefined> {
+    const { view, examined } = this.#parts;
+    const plan = this.#plan;
+    if (isIdIndex(plan.index)) {
+      examined.documentsExamined++;
+      const isNew = this.#seen?.isNew(keyOfRow(entry.key)) ?? true;
+      return isNew && !this.#counts() ? storedDocument(entry.key, entry.value) : undefined;
+    }
+    examined.keysExamined++;
+    if (plan.testsKeys && !isWithin(entry.key, plan)) return undefined;
+    if (!this.#isWanted(entry)) return undefined;
+    const covered = plan.isCovered ? coveredDocument(plan, entry, idKeyOfEntry(entry)) : undefined;
+    if (covered !== undefined) return covered;
+    examined.documentsExamined++;
+    return view.documentAt(rowKeyOfEntry(view.space, entry));
+  }
+
+  #isWanted(entry: Entry): boolean {
+    if (this.#sieve === undefined && this.#seen === undefined) return !this.#counts();
+    const idKey = idKeyOfEntry(entry);
+    return (
+      this.#sieve?.passes(idKey) !== false && this.#seen?.isNew(idKey) !== false && !this.#counts()
+    );
+  }
+
+  /** Whether a match is only counted: in a count, and where the query skips it. */
+  #counts(): boolean {
+    const { isCount, skip } = this.#parts.query;
+    const { isExact, isSorted } = this.#plan;
+    const isInOrder = isSorted && this.#isAlone && !this.#hasMetRun;
+    const counts = isExact && (isCount || (isInOrder && this.counted < skip));
+    if (counts) this.counted++;
+    return counts;
+  }
+
+  #add(step: Step, document: StoredDocument | undefined): void {
+    if (document === undefined) return;
+    const { data } = document;
+    this.#stepBytes += data.length;
+    const open = this.#plan.isExact ? YES : MAYBE;
+    const answer =
+      this.#test === undefined || data.length > BYTE_TEST_BYTES_MAX ? open : this.#test(data, 0);
+    if (answer === NO) return;
+    step.isDecided &&= answer === YES;
+    step.documents.push(document);
+  }
+}

@@ -1,0 +1,446 @@
+import { type Turns } from "@kvs/codec";
+import { type Entry } from "@kvs/txn";
+import { type CollectionView } from "./collection-view.ts";
+import { type Index } from "../indexes/index-definition.ts";
+import { arrayMarker, cutMarker } from "../indexes/index-rows.ts";
+import { type ChoiceCache, type IndexMarkers, NO_MARKERS } from "./choice-cache.ts";
+import { type Equality, equalityOf } from "./equality-plans.ts";
+import { type Hint, hintedIndex } from "./hint.ts";
+import {
+  type IndexPlan,
+  type PlannedIndex,
+  type Plans,
+  idIndex,
+  isBounded,
+  isIdIndex,
+  isScan,
+  rangeAt,
+} from "./index-plan.ts";
+import { ALL } from "./intervals.ts";
+import { PlanSearch, type PlannedQuery } from "./plan-search.ts";
+import { shapeOf } from "./query-shape.ts";
+
+/** What a query will read. */
+export interface Choice {
+  readonly plans: Plans;
+  readonly sieve?: Sieve | undefined;
+  readonly isCached: boolean;
+  /** All entries within the bounds, if they were read on the way. */
+  readonly entries?: readonly Entry[];
+  readonly fallback?: Fallback | undefined;
+}
+
+/** Plans that take over from a plan in the order of the sort, once that has examined so many documents. */
+export interface Fallback {
+  readonly plans: Plans;
+  readonly afterDocuments: number;
+}
+
+/** A way to answer a query, and how many rows lie within its bounds. */
+export interface Estimate {
+  readonly plans: Plans;
+  readonly rows: number;
+  readonly sieve?: Sieve | undefined;
+}
+
+/** A second index, which is intersected with that of the plan. */
+export interface Sieve {
+  readonly plan: IndexPlan;
+  readonly rows: number;
+  /** Of all documents. The conditions are taken to be independent. */
+  readonly share: number;
+}
+
+/** Microseconds, as measured on documents of 130 bytes in the cache. Only their ratios matter. */
+const Cost = {
+  SEEK: 1,
+  KEY: 0.1,
+  SIEVED: 0.2,
+  COVERED: 0.6,
+  FETCH: 1.2,
+  SCANNED: 0.15,
+  SORTED: 2.5,
+} as const;
+/** The share of documents that a condition is taken to let through where no index tells. */
+const GUESSED_SHARE = 0.25;
+/**
+ * Up to this cost an index is preferred to a scan, which would make a serializable transaction conflict with every write.
+ * And only such a choice is cached: a dearer query hardly notices the estimates.
+ */
+const CHEAP_COST = 2000;
+/** A cheaper plan gains too little from a second index to pay for the estimates. */
+const SIEVED_COST_MIN = 500;
+/** A plan that reads only what it returns, and at most this much, is taken without an estimate. */
+const FEW_ROWS = 1024;
+/** Ranges of a plan that are estimated; the others are taken to be alike. */
+const SAMPLED_RANGES = 8;
+const SHORT_ROWS = 8;
+
+/**
+ * Chooses how one query reads its collection.
+ *
+ * 1. Plans are made from the catalog and the markers as of the query's moment. A transaction has read those.
+ * 2. Among several, the one with the least estimated cost wins. Estimates come from the newest tree, and are no reads.
+ * 3. The winner is cached for the shape of the query. Each use estimates that one plan with its own values, and chooses
+ *    again if it has grown: so changed data and a frequent value both end a cached choice before it costs time.
+ */
+export class Planner {
+  readonly #view: CollectionView;
+  readonly #query: PlannedQuery;
+  readonly #turns: Turns;
+  readonly #search: PlanSearch;
+  readonly #id: PlannedIndex;
+  #cache!: ChoiceCache;
+  #indexes: readonly PlannedIndex[] = [];
+  #plans: readonly IndexPlan[] = [];
+  #branches: readonly (readonly IndexPlan[])[] | undefined;
+
+  constructor(view: CollectionView, query: PlannedQuery, turns: Turns) {
+    this.#view = view;
+    this.#query = query;
+    this.#turns = turns;
+    this.#search = new PlanSearch(query);
+    this.#id = idIndex(view.space);
+  }
+
+  /** @throws {KvsError} `QUERY_BAD_HINT`. */
+  async choose(hint: Hint | undefined): Promise<Choice> {
+    const seeing = this.#view.catalog();
+    const catalog = seeing instanceof Promise ? await seeing : seeing;
+    this.#cache = catalog.choices;
+    this.#indexes = [this.#id, ...catalog.visible];
+    if (hint !== undefined) return { plans: [await this.#hinted(hint)], isCached: false };
+    const searching = this.#findLikeLast();
+    if (searching !== undefined) await searching;
+    if (this.#branches === undefined && this.#search.hasLongOr) await this.#findManyBranches();
+    const plans = this.#plans;
+    const evident = this.#evident();
+    if (evident !== undefined) return { plans: [evident], isCached: false };
+    return plans.length > 1 || this.#branches !== undefined
+      ? this.#among()
+      : this.#orScan(plans[0]!);
+  }
+
+  /** Finds the plans. An equality takes that of the one before, with its own value. */
+  #findLikeLast(): Promise<void> | undefined {
+    const equality = equalityOf(this.#query);
+    const known = equality && this.#cache.equalities.planFor(equality, this.#search.values);
+    if (known === undefined) return this.#findAnew(this.#find(), equality);
+    this.#plans = [known];
+    const marking = this.#learn(this.#plans);
+    return marking && this.#findAnew(marking, equality);
+  }
+
+  #findAnew(
+    learning: Promise<unknown> | undefined,
+    equality?: Equality,
+  ): Promise<void> | undefined {
+    if (learning !== undefined) return learning.then(() => this.#findAnew(this.#find(), equality));
+    if (equality === undefined) return undefined;
+    const [plan, other] = this.#plans;
+    const isAlone = plan !== undefined && other === undefined;
+    if (isAlone && this.#search.markers.get(plan.index) === NO_MARKERS)
+      this.#cache.equalities.note(equality, plan);
+    else this.#cache.equalities.delete(equality);
+    return undefined;
+  }
+
+  async #findManyBranches(): Promise<void> {
+    if (this.#plans.some((plan) => isOneKey(plan) || (plan.isExact && isBounded(plan)))) return;
+    for (;;) {
+      this.#branches = await this.#search.branchesInTurns(this.#indexes, this.#turns);
+      const learning = this.#learn(this.#branches?.flat() ?? []);
+      if (learning === undefined) return;
+      await learning;
+    }
+  }
+
+  /** The only plan, unless a scan is better. Reading a short range costs as little as estimating it. */
+  #orScan(plan: IndexPlan): Choice | Promise<Choice> {
+    const isPlain =
+      plan.rangeCount === 1 &&
+      plan.isSorted &&
+      !isIdIndex(plan.index) &&
+      this.#query.wanted > SHORT_ROWS;
+    const first = isPlain ? this.#view.rows.readFirst(rangeAt(plan, 0), SHORT_ROWS) : undefined;
+    if (first === undefined || first.length === SHORT_ROWS)
+      return this.#best().then(({ plans }) => ({ plans, isCached: false }));
+    return { plans: [plan], isCached: false, entries: plan.isReverse ? first.toReversed() : first };
+  }
+
+  /** All ways that `choose` had, the scan among them. */
+  async alternatives(): Promise<Estimate[]> {
+    const all = await this.#estimates();
+    return all.some(readsDocuments) ? all : [...all, await this.#scan()];
+  }
+
+  async estimate(plans: Plans): Promise<Estimate> {
+    let rows = 0;
+    for (const plan of plans) rows += await this.#rowsOf(plan);
+    return { plans, rows };
+  }
+
+  /** Finds the plans. @returns What to wait for before asking again, if they rest on something that was not known. */
+  #find(): Promise<unknown> | undefined {
+    this.#plans = this.#search.plans(this.#indexes);
+    const isOpen =
+      this.#indexes.length > 1 && !this.#plans.some((plan) => plan.isExact && isBounded(plan));
+    this.#branches = isOpen ? this.#search.branches(this.#indexes) : undefined;
+    return this.#learn(
+      this.#branches === undefined ? this.#plans : this.#plans.concat(...this.#branches),
+    );
+  }
+
+  #learn(plans: Plans): Promise<unknown> | undefined {
+    const { markers, values } = this.#search;
+    const reading: Promise<unknown>[] = [];
+    for (const { index } of plans) {
+      if (isIdIndex(index) || markers.has(index)) continue;
+      const read = this.#readMarkers(index as Index);
+      if (read !== undefined) reading.push(read);
+    }
+    if (reading.length === 0 && !values.lacksLists) return undefined;
+    return Promise.all(reading).then(() => values.prepareLists(this.#turns));
+  }
+
+  /** @returns `undefined` if the index has none. */
+  #readMarkers(index: Index): Promise<unknown> | undefined {
+    const { rows } = this.#view;
+    const { timestamp } = rows;
+    const note = (markers: IndexMarkers): Promise<void> | undefined => {
+      this.#search.markers.set(index, markers);
+      if (timestamp !== undefined) this.#cache.markers.set(index.space, { timestamp, markers });
+      return markers === NO_MARKERS ? undefined : Promise.resolve();
+    };
+    const known = this.#cache.markers.get(index.space);
+    if (known !== undefined && known.timestamp === timestamp) return note(known.markers);
+    const found = index.fields.map((_, field) => rows.read(arrayMarker(index, field)));
+    found.push(rows.read(cutMarker(index)));
+    if (found.every((row) => row === undefined)) return note(NO_MARKERS);
+    this.#search.markers.set(index, NO_MARKERS); // so that other plans on it do not read them, too
+    return Promise.all(found.map(async (row) => (await row) !== undefined)).then((are) =>
+      note({ hasArrays: are.slice(0, -1), hasCutKeys: are.at(-1)! }),
+    );
+  }
+
+  async #hinted(hint: Hint): Promise<IndexPlan> {
+    if (hint.type === "natural") return this.#natural(hint.direction);
+    const index = hintedIndex(hint, this.#indexes);
+    for (;;) {
+      const plan = this.#search.planOn(index);
+      const learning = this.#learn([plan]);
+      if (learning === undefined) return plan;
+      await learning;
+    }
+  }
+
+  #natural(direction: number): IndexPlan {
+    const { filter, sort } = this.#query;
+    const isExact = filter.type === "and" && filter.filters.length === 0;
+    return { ...scanOf(this.#id), isExact, isSorted: sort.length === 0, isReverse: direction < 0 };
+  }
+
+  /** The plan that needs no estimate: the scan if there is no other, or one that reads little whatever the data are. */
+  #evident(): IndexPlan | undefined {
+    const plans = this.#plans;
+    if (plans.length === 0 && this.#branches === undefined) return this.#natural(1);
+    if (this.#indexes.length === 1) return plans[0];
+    const only = plans.find(isOneKey);
+    if (only !== undefined) return only;
+    const tight = plans.filter((plan) => this.#isTight(plan));
+    return tight.find(({ isCovered }) => isCovered) ?? tight[0];
+  }
+
+  #isTight({ skippedField, isExact, isSorted, testsKeys, rangeCount }: IndexPlan): boolean {
+    if (skippedField !== undefined) return !testsKeys;
+    return isExact && isSorted && !testsKeys && this.#query.wanted * rangeCount <= FEW_ROWS;
+  }
+
+  async #among(): Promise<Choice> {
+    const choices = this.#cache;
+    const { filter, sort, wanted, paths } = this.#query;
+    const shape = `${Number(wanted < Infinity)}${paths?.length ?? ""} ${shapeOf(filter, sort)}`;
+    // The shape of a long `$or` is cut before its sort, and its union is never cached.
+    const cached = this.#search.hasLongOr ? undefined : choices.get(shape);
+    const plan = cached && this.#plans.find(({ index }) => index.name === cached.index);
+    if (cached !== undefined && plan !== undefined) {
+      const rows = await this.#rowsOf(plan);
+      if (rows <= 2 * cached.rows + SHORT_ROWS) return { plans: [plan], isCached: true };
+    }
+    const { plans, rows, sieve, fallback } = await this.#best();
+    const isKept = plans.length === 1 && !sieve && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
+    if (isKept) choices.set(shape, plans[0]!.index.name, rows);
+    else choices.delete(shape);
+    return { plans, sieve, fallback, isCached: false };
+  }
+
+  async #best(): Promise<Estimate & Pick<Choice, "fallback">> {
+    const all = await this.#estimates();
+    const isKnown = all.some(({ plans }) =>
+      plans.every(({ isExact, testsKeys }) => isExact && !testsKeys),
+    );
+    const matches = Math.max(
+      1,
+      Math.min(...all.map(({ rows }) => rows)) * (isKnown ? 1 : GUESSED_SHARE),
+    );
+    const costOf = (estimate: Estimate): number => this.#cost(estimate, matches);
+    const best = await this.#cheapest(all, costOf);
+    return { ...best, fallback: this.#fallbackOf(best, all, costOf) };
+  }
+
+  /** How soon a plan in the order of the sort reaches the limit is a guess, unless its bounds decide the filter. */
+  #fallbackOf(
+    { plans: [plan] }: Estimate,
+    all: readonly Estimate[],
+    costOf: (estimate: Estimate) => number,
+  ): Fallback | undefined {
+    const { sort, wanted } = this.#query;
+    const isGuess = plan!.isSorted && !plan!.isExact && sort.length > 0 && wanted < Infinity;
+    // A covered document may lack the `_id` by which the second plan knows it again.
+    if (!isGuess || plan!.isCovered) return undefined;
+    const others = all.filter(({ plans }) =>
+      plans.every(({ isSorted, isCovered }) => !isSorted && !isCovered),
+    );
+    if (others.length === 0) return undefined;
+    const other = least(others, costOf);
+    const costOfDocument = isIdIndex(plan!.index) ? Cost.SCANNED : Cost.KEY + Cost.FETCH;
+    return { plans: other.plans, afterDocuments: costOf(other) / costOfDocument };
+  }
+
+  /** Of the plans, their intersections and the scan. */
+  async #cheapest(
+    all: readonly Estimate[],
+    costOf: (estimate: Estimate) => number,
+  ): Promise<Estimate> {
+    const best = least(all, costOf);
+    const partners =
+      costOf(best) > SIEVED_COST_MIN ? all.filter((other) => canSieve(best, other)) : [];
+    const mayScan = costOf(best) > CHEAP_COST && !all.some(readsDocuments);
+    if (partners.length === 0 && !mayScan) return best;
+    const scan = await this.#scan();
+    const sieved = partners.map(({ plans, rows }) => ({
+      ...best,
+      sieve: { plan: plans[0]!, rows, share: Math.min(1, rows / Math.max(1, scan.rows)) },
+    }));
+    return least([best, ...sieved, ...(mayScan ? [scan] : [])], costOf);
+  }
+
+  async #estimates(): Promise<Estimate[]> {
+    const all: Estimate[] = [];
+    for (const plan of this.#plans) all.push(await this.estimate([plan]));
+    if (this.#branches === undefined) return all;
+    const chosen: Estimate[] = [];
+    for (const plans of this.#branches) {
+      const own: Estimate[] = [];
+      for (const plan of plans) own.push(await this.estimate([plan]));
+      chosen.push(least(own, ({ plans: [plan], rows }) => readingCost(plan!, rows)));
+      await this.#turns.wait();
+    }
+    const rows = chosen.reduce((sum, each) => sum + each.rows, 0);
+    return [...all, { plans: chosen.flatMap(({ plans }) => plans), rows }];
+  }
+
+  #scan(): Promise<Estimate> {
+    return this.estimate([this.#natural(1)]);
+  }
+
+  /** @param matches How many documents the filter is taken to match. */
+  #cost({ plans, rows, sieve }: Estimate, matches: number): number {
+    const { wanted, sort } = this.#query;
+    const filling =
+      sieve === undefined ? 0 : sieve.plan.rangeCount * Cost.SEEK + sieve.rows * Cost.SIEVED;
+    const reading = plans.reduce(
+      (sum, plan) => sum + readingCost(plan, rows / plans.length, sieve?.share),
+      0,
+    );
+    if (plans[0]!.skippedField !== undefined) return reading;
+    if (!plans[0]!.isSorted) return filling + reading + matches * Cost.SORTED;
+    // What matches may lie at the end, so a limit does not speak for a scan.
+    const endsEarly = sort.length > 0 || !isScan(plans[0]!);
+    return filling + (endsEarly ? reading * Math.min(1, wanted / matches) : reading);
+  }
+
+  #worstCost(plan: IndexPlan, rows: number): number {
+    return readingCost(plan, rows) + (plan.isSorted ? 0 : rows * Cost.SORTED);
+  }
+
+  #rowsOf(plan: IndexPlan): number | Promise<number> {
+    if (plan.isLookup || plan.rangeCount === 0) return plan.rangeCount;
+    return plan.rangeCount === 1
+      ? this.#view.rows.estimate(rangeAt(plan, 0))
+      : this.#sampledRows(plan);
+  }
+
+  async #sampledRows(plan: IndexPlan): Promise<number> {
+    const samples = Math.min(plan.rangeCount, SAMPLED_RANGES);
+    let rows = 0;
+    for (let sample = 0; sample < samples; sample++) {
+      rows += await this.#view.rows.estimate(
+        rangeAt(plan, Math.floor((sample * plan.rangeCount) / samples)),
+      );
+    }
+    await this.#turns.wait();
+    return Math.round((rows * plan.rangeCount) / samples);
+  }
+}
+
+/** The plan that reads every document and decides nothing. */
+export function scanOf(index: PlannedIndex): IndexPlan {
+  return {
+    index,
+    bounds: [ALL],
+    rangeFields: 1,
+    rangeCount: 1,
+    testsKeys: false,
+    isLookup: false,
+    isReverse: false,
+    isSorted: false,
+    hasUnorderedRuns: false,
+    mergedFields: 0,
+    isExact: false,
+    hasRepeats: false,
+    isCovered: false,
+    needsId: false,
+    skippedField: undefined,
+  };
+}
+
+/** Whether a plan reads at most one entry. */
+function isOneKey({ rangeCount, isLookup }: IndexPlan): boolean {
+  return rangeCount === 0 || (isLookup && rangeCount === 1);
+}
+
+function readsDocuments({ plans }: Estimate): boolean {
+  return plans.length === 1 && isIdIndex(plans[0]!.index);
+}
+
+/** Whether the second plan bounds a field that the first does not, which has to read documents to know. */
+function canSieve(first: Estimate, second: Estimate): boolean {
+  const [main, other] = [first.plans[0]!, second.plans[0]!];
+  if (first.plans.length + second.plans.length > 2 || main.isExact || main.isCovered) return false;
+  if (isIdIndex(main.index) || isIdIndex(other.index) || other.bounds[0] === ALL) return false;
+  const { text } = other.index.fields[0]!.path;
+  return !main.index.fields.some(({ path }, at) => path.text === text && main.bounds[at] !== ALL);
+}
+
+/** @param share Of the entries that pass a sieve. */
+function readingCost(plan: IndexPlan, rows: number, share = 1): number {
+  const seeks = plan.rangeCount * Cost.SEEK;
+  if (isIdIndex(plan.index)) return seeks + rows * Cost.SCANNED;
+  if (plan.skippedField !== undefined) return seeks + rows * Cost.KEY;
+  const covered = plan.isExact ? 0 : Cost.COVERED;
+  const documents = plan.testsKeys ? share * GUESSED_SHARE : share;
+  return seeks + rows * (Cost.KEY + documents * (plan.isCovered ? covered : Cost.FETCH));
+}
+
+/** Of equal costs, the index with fewer fields wins, and then the name decides: never the order of creation. */
+function least(estimates: readonly Estimate[], costOf: (estimate: Estimate) => number): Estimate {
+  return estimates.reduce((best, next) => {
+    const [a, b] = [best.plans[0]!, next.plans[0]!];
+    const order =
+      costOf(next) - costOf(best) ||
+      Number(a.isExact) - Number(b.isExact) ||
+      b.index.fields.length - a.index.fields.length;
+    return order < 0 || (order === 0 && b.index.name < a.index.name) ? next : best;
+  });
+}

@@ -1,0 +1,54 @@
+import { type Clock, type TraceFields } from "@kvs/env";
+import { queryError } from "../language/query-error.ts";
+import { type Examined } from "./plan-reader.ts";
+import { type SlowQueryLog } from "../rows/row-access.ts";
+
+/** What one query has looked at, and how long it has worked. The time that a cursor waits for its reader does not count. */
+export class QueryMeter implements Examined {
+  keysExamined = 0;
+  documentsExamined = 0;
+  documentsReturned = 0;
+  readonly #clock: Clock;
+  #spentMs = 0;
+  /** `undefined` while the query does not work. */
+  #sinceMs: number | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get timeMs(): number {
+    return (
+      this.#spentMs + (this.#sinceMs === undefined ? 0 : this.#clock.monotonicMs() - this.#sinceMs)
+    );
+  }
+
+  start(): void {
+    this.#sinceMs ??= this.#clock.monotonicMs();
+  }
+
+  stop(): void {
+    this.#spentMs = this.timeMs;
+    this.#sinceMs = undefined;
+  }
+
+  /** @param maxTimeMS 0 for no limit. @throws {KvsError} `QUERY_TIME_LIMIT`. */
+  check(maxTimeMS: number): void {
+    if (maxTimeMS === 0 || this.timeMs <= maxTimeMS) return;
+    const message = `the query took more than its maxTimeMS of ${maxTimeMS}; add an index, or raise the limit`;
+    throw queryError("QUERY_TIME_LIMIT", message, { maxTimeMS, mongoCode: 50 });
+  }
+
+  /** @param describe Gives no values of users. */
+  logIfSlow(log: SlowQueryLog, describe: () => TraceFields): void {
+    const { timeMs, keysExamined, documentsExamined, documentsReturned } = this;
+    if (timeMs < log.thresholdMs || !log.trace.isEnabled("info")) return;
+    const figures = {
+      keysExamined,
+      documentsExamined,
+      documentsReturned,
+      timeMs: Math.round(timeMs),
+    };
+    log.trace.event("info", "query.plan", "a query was slow", { ...describe(), ...figures });
+  }
+}

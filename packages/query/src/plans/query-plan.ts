@@ -1,0 +1,197 @@
+import { type DocumentValue, MemberNames, isDocument } from "@kvs/codec";
+import { FIND_QUERY, type FindQuery, checkInteger, plainLimit } from "@kvs/protocol";
+import { type Collation, parseCollation } from "../language/collation/collation.ts";
+import { parsePath } from "../language/document-path.ts";
+import { type ExpressionScope } from "../language/expression/compile-expression.ts";
+import { Variables } from "../language/expression/variables.ts";
+import { type UnindexedFilter, compileUnindexed } from "../language/filter/compile-filter.ts";
+import {
+  type FilterNode,
+  type ValueTest,
+  fieldsOf,
+  needsExactValues,
+} from "../language/filter/filter-node.ts";
+import { parseFilterDeferring } from "../language/filter/parse-filter.ts";
+import { costOf } from "../language/filter/sliced-filter.ts";
+import { type Hint, parseHint } from "./hint.ts";
+import { type Projection, parseProjection } from "../language/projection/parse-projection.ts";
+import { type SortSpec, isByScore, parseSort } from "../language/sort/sort-spec.ts";
+import { queryError } from "../language/query-error.ts";
+import { type TextCondition } from "../language/text/parse-text.ts";
+import { TextQuery } from "../indexes/text/text-query.ts";
+import { noScore } from "../language/text/text-score.ts";
+
+/** A query that is parsed, checked and compiled. */
+export interface QueryPlan extends UnindexedFilter {
+  /** Members that filter and sort look at. A text `_id` is in no stored document, so it is not found there. */
+  readonly names: MemberNames;
+  /** Which values the filter must be given. `whole`: exact ones of every member, whatever `names` says. */
+  readonly decoding: "plain" | "exact" | "whole";
+  readonly filter: FilterNode;
+  /** Documents must match this, too. */
+  readonly text: TextQuery | undefined;
+  readonly collation: Collation | undefined;
+  /** What its expressions know beside the document. The first execution fills it, so `$$NOW` is one moment. */
+  readonly scope: { -readonly [Name in keyof ExpressionScope]: ExpressionScope[Name] };
+  readonly variables: Variables | undefined;
+  /** The plan on a collection with this collation of its own. `undefined` if the query names one. */
+  readonly under: ((collation: object) => QueryPlan) | undefined;
+  readonly testCost: number;
+  /** The only `_id` that can match, if the filter names one. */
+  readonly id: DocumentValue | undefined;
+  readonly sort: SortSpec;
+  readonly skip: number;
+  readonly limit: number;
+  readonly projection: Projection | undefined;
+  readonly hint: Hint | undefined;
+  /** 0 for no limit. */
+  readonly maxTimeMS: number;
+  readonly comment: unknown;
+}
+
+/**
+ * @param query Its `let` may be `Variables`, which several plans then share.
+ * @param known Its filter, if that is parsed already.
+ * @throws {KvsError} `QUERY_…`, `BAD_OPTION`.
+ */
+export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
+  const { filter, sort, skip, limit, projection, hint, maxTimeMS, comment, ...options } =
+    FIND_QUERY.read(query);
+  const collation = parseCollation(options.collation);
+  const variables = variablesOf(options.let, collation);
+  const { filter: parsed, text } = known ?? parseConditions([filter], variables?.names);
+  const order = parseSort(sort ?? {}, collation, true);
+  const scope = { nowMs: Number.NaN };
+  const isExact = needsExactValues(parsed);
+  const { matches, lists } = compileUnindexed(parsed, collation, scope);
+  const plan: QueryPlan = {
+    matches,
+    lists,
+    names: namesOf(parsed, order),
+    decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
+    filter: parsed,
+    text,
+    collation,
+    scope,
+    variables,
+    under:
+      options.collation === undefined
+        ? (own) => planOf({ ...query, collation: own } as FindQuery, plan)
+        : undefined,
+    testCost: costOf(parsed, lists, collation),
+    id: text === undefined ? idIn(parsed, collation) : undefined,
+    sort: order,
+    skip: countOf("skip", skip, 0),
+    limit: countOf("limit", plainLimit(limit), Number.POSITIVE_INFINITY),
+    projection:
+      projection === undefined || projection === null
+        ? undefined
+        : parseProjection(projection, {
+            filter: parsed,
+            collation,
+            scope,
+            variables: variables?.names,
+          }),
+    hint: parseHint(hint),
+    maxTimeMS: countOf("maxTimeMS", maxTimeMS, 0),
+    comment,
+  };
+  checkText(plan, [sort, projection]);
+  return plan;
+}
+
+export type Conditions = Pick<QueryPlan, "filter" | "text">;
+
+/** Parses filters that all have to hold. The limits of a filter apply to each by itself. */
+export function parseConditions(
+  given: readonly unknown[],
+  variables: readonly string[] | undefined,
+): Conditions {
+  const texts: TextCondition[] = [];
+  const filters = given.map((each) => parseFilterDeferring(each ?? {}, variables, texts));
+  return {
+    filter: filters.length === 1 ? filters[0]! : { type: "and", filters },
+    text: texts.length === 0 ? undefined : new TextQuery(texts[0]!),
+  };
+}
+
+/**
+ * A plan that also has the filter of another, which it tests first. Nothing is compiled again.
+ *
+ * @param further It has the same collation, and no `$text`, `$expr` or `$jsonSchema`.
+ */
+export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
+  const filter: FilterNode = { type: "and", filters: [further.filter, plan.filter] };
+  return {
+    ...plan,
+    filter,
+    matches: (document) => further.matches(document) && plan.matches(document),
+    lists: [...further.lists, ...plan.lists],
+    names: namesOf(filter, plan.sort),
+    decoding: plan.decoding === "plain" ? further.decoding : plan.decoding,
+    testCost: further.testCost + plan.testCost,
+    id: plan.text === undefined ? (further.id ?? plan.id) : undefined,
+    under: undefined,
+  };
+}
+
+function namesOf(filter: FilterNode, sort: SortSpec): MemberNames {
+  const names = new Set(sort.map(({ path }) => path.names[0]!));
+  const nested = new Set(sort.flatMap(({ path }) => path.names.slice(1)));
+  addNames(filter, names, nested);
+  return new MemberNames(names, nested);
+}
+
+/** @param given The sort and the projection, as they were written. */
+function checkText({ text, sort, hint, projection }: QueryPlan, given: unknown): void {
+  if (text === undefined) {
+    if (sort.some(isByScore) || projection?.hasScore === true) throw noScore();
+    return;
+  }
+  if (hint !== undefined)
+    throw queryError("QUERY_BAD_HINT", "$text reads the text index; leave the hint out", {
+      mongoCode: 2,
+    });
+  text.scoreFor(given);
+}
+
+function variablesOf(given: unknown, collation: Collation | undefined): Variables | undefined {
+  return given === undefined || given instanceof Variables
+    ? given
+    : new Variables(given, collation);
+}
+
+/** Adds the names of the members that a filter looks at, and the names that it reads within them. */
+function addNames(part: FilterNode | ValueTest, names: Set<string>, nested: Set<string>): void {
+  if (part.type === "field") {
+    for (const [at, name] of parsePath(part.path).names.entries())
+      (at === 0 ? names : nested).add(name);
+  }
+  if (part.type === "expr" && part.fields !== "all")
+    for (const name of part.fields) names.add(name);
+  if ("test" in part) addNames(part.test, nested, nested);
+  else if ("filter" in part) addNames(part.filter, names, nested);
+  else if ("filters" in part) for (const filter of part.filters) addNames(filter, names, nested);
+}
+
+function idIn(filter: FilterNode, collation: Collation | undefined): DocumentValue | undefined {
+  if (filter.type === "and")
+    return filter.filters.map((each) => idIn(each, collation)).find((id) => id !== undefined);
+  if (filter.type !== "field" || filter.path !== "_id") return undefined;
+  const { test } = filter;
+  if (test.type !== "compare" || test.operator !== "$eq") return undefined;
+  // Under a collation several ids may equal a text, or a document with texts in it.
+  const isAmbiguous =
+    collation !== undefined && (typeof test.value === "string" || isDocument(test.value));
+  return isAmbiguous ? undefined : test.value;
+}
+
+function countOf(name: string, value: number | undefined, absent: number): number {
+  checkInteger(name, value, 0);
+  return value ?? absent;
+}
+
+/** Tells a plan from what a caller gave as a query. */
+export function isPlan(query: FindQuery | QueryPlan): query is QueryPlan {
+  return (query as Partial<QueryPlan> | null)?.names instanceof MemberNames;
+}

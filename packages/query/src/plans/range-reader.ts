@@ -1,0 +1,271 @@
+import { compareBytes, valueKeyEnd } from "@kvs/codec";
+import { type Entry, type EntryBatch, type KeyInterval, type ScanRange } from "@kvs/txn";
+import { type RowView } from "../rows/row-access.ts";
+import { SPACE_BYTES } from "../rows/rows.ts";
+import { type IndexPlan, isIdIndex, productOf, rangeAt } from "./index-plan.ts";
+import { ALL, holds, stringOf } from "./intervals.ts";
+
+/** Some rows, perhaps none; `undefined` at the end. */
+export type Rows = readonly Entry[] | undefined;
+
+/** Gives the rows within the ranges of a plan, in its order. Each step is short. */
+export interface RowReader {
+  /** Whether it is known that `next` finds the end. */
+  readonly isAtEnd?: boolean;
+  next(): Rows | Promise<Rows>;
+  close(): Promise<unknown> | undefined;
+}
+
+export interface ReaderOptions {
+  /** Rows of the first step at most. Steps double. */
+  readonly firstRows: number;
+  /** May leave out rows. */
+  readonly inPage?: InPage | undefined;
+}
+
+export type InPage = Pick<ScanRange, "keeps" | "counts">;
+
+/** A step ends with so many rows, ranges or bytes. */
+const STEP_ROWS = 512;
+const STEP_BYTES: number = 256 << 10;
+/** What is read of a range without a scan; a reverse range is worth a try only if it is very short. */
+const FIRST_ROWS_MAX = 128;
+const REVERSE_ROWS_MAX = 8;
+/** Of one step: committed rows, a transaction's own behind them, and the end. */
+const BATCHES_MAX = 3;
+
+export function readerOf(rows: RowView, plan: IndexPlan, options: ReaderOptions): RowReader {
+  const streams = productOf(plan.bounds, plan.mergedFields);
+  if (streams <= 1) return new RangeReader(rows, plan, options, [0, plan.rangeCount]);
+  const each = plan.rangeCount / streams;
+  const own = { ...options, firstRows: Math.ceil(options.firstRows / streams) };
+  const readers = Array.from(
+    { length: streams },
+    (_, at) => new RangeReader(rows, plan, own, [at * each, (at + 1) * each]),
+  );
+  return new MergingReader(readers, plan, options.firstRows);
+}
+
+/** Reads ranges one after the other. */
+class RangeReader implements RowReader {
+  readonly #rows: RowView;
+  readonly #plan: IndexPlan;
+  readonly #inPage: InPage | undefined;
+  readonly #end: number;
+  #next: number;
+  #stepRows: number;
+  /** What is left of a range that needs a scan, and that scan once it has begun. */
+  #rest: KeyInterval | undefined;
+  #scan: AsyncGenerator<EntryBatch, void, undefined> | undefined;
+
+  /** @param numbers Those of its ranges: [first, end). */
+  constructor(
+    rows: RowView,
+    plan: IndexPlan,
+    options: ReaderOptions,
+    numbers: readonly [number, number],
+  ) {
+    this.#rows = rows;
+    this.#plan = plan;
+    this.#inPage = options.inPage;
+    this.#stepRows = options.firstRows;
+    this.#next = numbers[0];
+    this.#end = numbers[1];
+  }
+
+  get isAtEnd(): boolean {
+    return this.#next === this.#end && this.#rest === undefined;
+  }
+
+  next(): Rows | Promise<Rows> {
+    if (this.#rest !== undefined) return this.#scanned(this.#rest);
+    if (this.#next === this.#end) return undefined;
+    const count = this.#stepRows;
+    this.#stepRows = Math.min(2 * count, STEP_ROWS);
+    return this.#plan.isLookup ? this.#lookedUp(count) : this.#firstOfRanges(count);
+  }
+
+  close(): Promise<unknown> | undefined {
+    return this.#scan?.return();
+  }
+
+  #lookedUp(count: number): Rows | Promise<Rows> {
+    const found: Entry[] = [];
+    const end = Math.min(this.#end, this.#next + count);
+    for (let bytes = 0; this.#next < end && bytes < STEP_BYTES;) {
+      const key = rangeAt(this.#plan, this.#next++).gte;
+      const row = this.#rows.read(key);
+      if (row instanceof Promise)
+        return row.then((late) => (late ? [...found, { key, ...late }] : found));
+      if (row !== undefined) found.push({ key, value: row.value, version: row.version });
+      bytes += row?.value.length ?? 0;
+    }
+    return found;
+  }
+
+  /** Ranges that are short, and the beginning of the first that is not. */
+  #firstOfRanges(count: number): Rows | Promise<Rows> {
+    const found: Entry[] = [];
+    const end = Math.min(this.#end, this.#next + count);
+    while (this.#next < end && found.length < count && this.#rest === undefined) {
+      const first = this.#firstOf(rangeAt(this.#plan, this.#next++), count - found.length);
+      if (this.#next === this.#end && found.length === 0 && first.length > 0) return first;
+      for (const entry of first) found.push(entry);
+    }
+    if (found.length > 0 || this.#rest === undefined) return found;
+    this.#stepRows = count;
+    return this.#scanned(this.#rest);
+  }
+
+  #firstOf(range: KeyInterval, count: number): readonly Entry[] {
+    const { isReverse, index } = this.#plan;
+    const limit = isReverse ? REVERSE_ROWS_MAX : Math.min(count, FIRST_ROWS_MAX);
+    const first = isIdIndex(index) ? undefined : this.#rows.readFirst(range, limit);
+    if (first !== undefined && first.length < limit) return isReverse ? first.toReversed() : first;
+    const isBegun = first !== undefined && !isReverse;
+    this.#rest = isBegun ? { gte: behindKey(first.at(-1)!.key), lt: range.lt } : range;
+    return isBegun ? first : [];
+  }
+
+  async #scanned({ gte, lt }: KeyInterval): Promise<Rows> {
+    const reverse = this.#plan.isReverse;
+    this.#scan ??= this.#rows.scan({
+      gte,
+      lt,
+      reverse,
+      firstBatch: this.#stepRows,
+      keeps: this.#inPage?.keeps,
+      counts: this.#inPage?.counts,
+    });
+    let found: Entry[] = [];
+    // A short answer finds its end in its first step: its transaction may commit right after that.
+    for (let batches = 0; batches < BATCHES_MAX && isFew(found, this.#stepRows); batches++) {
+      const step = await this.#scan.next();
+      if (step.done === true) {
+        this.#rest = undefined;
+        this.#scan = undefined;
+        break;
+      }
+      found = found.concat(entriesOf(step.value));
+    }
+    return found;
+  }
+}
+
+/** The entries of one of the ranges that are merged. */
+interface Stream {
+  readonly reader: RowReader;
+  entries: readonly Entry[];
+  at: number;
+  /** The key of the entry at `at`, without the merged fields. */
+  tail: Uint8Array;
+}
+
+/** Merges ranges that differ in their first fields, by the rest of their keys. */
+class MergingReader implements RowReader {
+  readonly #readers: readonly RowReader[];
+  readonly #plan: IndexPlan;
+  /** Streams that have an entry, the one that comes first at the end; and those that have to read. */
+  readonly #ready: Stream[] = [];
+  readonly #empty: Stream[];
+  #stepRows: number;
+
+  constructor(readers: readonly RowReader[], plan: IndexPlan, firstRows: number) {
+    this.#readers = readers;
+    this.#plan = plan;
+    this.#stepRows = firstRows;
+    this.#empty = readers.map((reader) => ({
+      reader,
+      entries: [],
+      at: 0,
+      tail: new Uint8Array(0),
+    }));
+  }
+
+  async next(): Promise<Rows> {
+    for (const stream of this.#empty.splice(0, STREAMS_AT_ONCE)) {
+      const entries = await stream.reader.next();
+      if (entries !== undefined) this.#enter(Object.assign(stream, { entries, at: 0 }));
+    }
+    if (this.#empty.length === 0 && this.#ready.length === 0) return undefined;
+    const found: Entry[] = [];
+    while (this.#empty.length === 0 && found.length < this.#stepRows) {
+      const stream = this.#ready.pop()!;
+      found.push(stream.entries[stream.at++]!);
+      this.#enter(stream);
+    }
+    if (found.length === this.#stepRows) this.#stepRows = Math.min(2 * this.#stepRows, STEP_ROWS);
+    return found;
+  }
+
+  close(): Promise<unknown> {
+    return Promise.all(this.#readers.map(async (reader) => reader.close()));
+  }
+
+  #enter(stream: Stream): void {
+    const key = stream.entries[stream.at]?.key;
+    if (key === undefined) {
+      this.#empty.push(stream);
+      return;
+    }
+    const { mergedFields, isReverse } = this.#plan;
+    stream.tail = key.subarray(fieldsEnd(key, this.#plan, mergedFields));
+    let low = 0;
+    for (let high = this.#ready.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (compareBytes(this.#ready[middle]!.tail, stream.tail) > 0 === isReverse) high = middle;
+      else low = middle + 1;
+    }
+    this.#ready.splice(low, 0, stream);
+  }
+}
+
+/** Streams that read in one step. */
+const STREAMS_AT_ONCE = 16;
+
+/** Where the first fields of an entry's key end. */
+export function fieldsEnd(key: Uint8Array, { index }: IndexPlan, count: number): number {
+  let at = SPACE_BYTES;
+  for (let field = 0; field < count; field++)
+    at = valueKeyEnd(key, at, index.fields[field]!.order === -1);
+  return at;
+}
+
+/** Whether the fields behind those of the ranges are within their bounds. */
+export function isWithin(key: Uint8Array, { index, bounds, rangeFields }: IndexPlan): boolean {
+  for (let field = 0, at = SPACE_BYTES; field < bounds.length; field++) {
+    const descends = index.fields[field]!.order === -1;
+    const end = valueKeyEnd(key, at, descends);
+    const isTested = field >= rangeFields && bounds[field] !== ALL;
+    if (isTested && !holds(bounds[field]!, stringOf(key, at, end, descends ? 0xff : 0)))
+      return false;
+    at = end;
+  }
+  return true;
+}
+
+export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
+  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
+}
+
+/** The next key. With ff: a key behind all whose fields begin with these, since no value key begins with ff. */
+export function behindKey(key: Uint8Array, last = 0): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  next[key.length] = last;
+  return next;
+}
+
+function isFew(entries: readonly Entry[], count: number): boolean {
+  return (
+    entries.length < count &&
+    entries.reduce((bytes, { value }) => bytes + value.length, 0) < STEP_BYTES
+  );
+}
+
+export function entriesOf(batch: EntryBatch): Entry[] {
+  const entries: Entry[] = [];
+  for (let at = 0; at < batch.count; at++)
+    entries.push({ key: batch.key(at), value: batch.value(at), version: 0 });
+  return entries;
+}

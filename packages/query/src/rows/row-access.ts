@@ -1,0 +1,177 @@
+import { type Feature } from "@kvs/codec";
+import {
+  type Clock,
+  type Random,
+  type TimeZones,
+  type Trace,
+  type TurnBudget,
+  type ValueSource,
+} from "@kvs/env";
+import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
+import {
+  type Entry,
+  type EntryBatch,
+  type Evaluate,
+  type FilteredRead,
+  type KeyInterval,
+  type RowFilter,
+  type ScanOptions,
+  type ScanRange,
+  type Store,
+  type Timestamp,
+  type TransactionScan,
+  type VersionedValue,
+  type WriteBasis,
+  type WriteCall,
+} from "@kvs/txn";
+import { type SortSpace } from "../language/sort/external-sorter.ts";
+
+/**
+ * How keys and documents reach their rows: each write by itself (`RowStore`), or within a transaction
+ * (`TransactionRows`). Evaluation is the same for both.
+ */
+export interface RowAccess {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly timeZones?: TimeZones | undefined;
+  readonly valueSource?: ValueSource | undefined;
+  readonly uuids: UuidSource;
+  /** What evaluation may take of one turn. */
+  readonly budget: TurnBudget;
+  readonly sortSpace: SortSpace;
+  readonly slowQueries: SlowQueryLog | undefined;
+  /** The newest timestamp that its reads see. */
+  readonly publishedTs: Timestamp;
+  /** Milliseconds since 1970, from which times to live are counted. */
+  nowMs(): number;
+  /** The same, of the moment that its reads are of: what had expired by then is absent. */
+  readMs(): number;
+  /** Whether `enable` is known to have nothing to do. */
+  isEnabled(feature: Feature): boolean;
+  /**
+   * As `EngineParts.enable`; `undefined` if it is on. `evaluate` of `write` may call it, which keeps the write's place.
+   */
+  enable(feature: Feature): Promise<void> | undefined;
+  /**
+   * Notes that a caller's write begins whose rows are still to be found out: so it keeps its place among all.
+   *
+   * @param isOrdered As of `Transactions.beginCall`.
+   * @returns What `write` takes, and `end` when it has ended, however it did.
+   */
+  begin(isOrdered?: boolean): WriteCall;
+  end(call: WriteCall): void;
+  /** See `Transactions.nameKeys`. Absent within a transaction. */
+  nameKeys?(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall>;
+  /** The row under this key, at once if no page has to be loaded. */
+  read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** The same, for `evaluate` of `write`: as the write before has left it. */
+  readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /**
+   * Evaluates one write and makes it take effect: by itself, or with its transaction.
+   *
+   * @param keys The rows it reads and writes. No other write touches them meanwhile.
+   * @param evaluate Reads what it needs, and returns the mutations; none: nothing is written.
+   * @param number That a client gave the write.
+   * @param call What `begin` returned; `UNORDERED`: nobody waits for this write but for its rows.
+   * @returns The commit timestamp, 0 if it is still to come, `undefined` if there was nothing to write.
+   */
+  write(
+    keys: readonly Uint8Array[],
+    evaluate: Evaluate,
+    number?: NumberedWrite,
+    call?: WriteCall,
+  ): Promise<Timestamp | undefined>;
+  /**
+   * As `write` of one row that reads nothing. It answers within the call unless it waits for the lock, and fails through
+   * a promise. Absent outside a transaction.
+   */
+  writeRow?(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp>;
+  /** As `Transaction.ensure`. Absent outside a transaction. */
+  ensureRow?(row: Uint8Array, value: Uint8Array): Promise<void>;
+  /** As `Transactions.writeBlind`. Absent within a transaction. */
+  writeBlind?(
+    row: Uint8Array,
+    batch: Uint8Array,
+    number: NumberedWrite,
+  ): Promise<Timestamp> | undefined;
+  /**
+   * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
+   * caller's. It may be called more than once.
+   */
+  atomically<T>(
+    scope: WriteScope,
+    context: RequestContext,
+    body: (rows: RowAccess) => Promise<T>,
+  ): Promise<T>;
+  /** Walks over rows in order, as of one moment, some at a time. */
+  walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined>;
+  /** The rows as they are now, for several reads and walks that must agree. */
+  view(): RowView | Promise<RowView>;
+  /** The collections that its transaction creates, if there are any. The layers above read them by `newCatalogsOf`. */
+  readonly created?: object | undefined;
+  /** Whether it is a transaction that only reads. */
+  readonly isReadOnly?: boolean;
+  /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.relyOn`. */
+  relyOnName?(name: WriteBasis): void;
+  /**
+   * A transaction reads of a space that is not there yet.
+   *
+   * @param row Any row that may be read.
+   * @param make Makes the space.
+   * @param find Looks for it again.
+   * @returns The space, if it is there now.
+   */
+  noteAbsentSpace?(
+    row: Uint8Array,
+    make: () => number | Promise<number>,
+    find: () => number | undefined | Promise<number | undefined>,
+  ): Promise<number | undefined>;
+}
+
+/** What a request writes within `RowAccess.atomically`. */
+export interface WriteScope {
+  /** That of its collection. */
+  readonly space: number;
+  /** Those of further collections that it reads. */
+  readonly sources?: readonly number[];
+  /** Whether its caller can cut it into shorter parts. Only then does it fail for a conflict or a deadlock. */
+  readonly isPart?: boolean;
+}
+
+/** Rows as of one moment, with the writes of the transaction that it belongs to. Close it. */
+export interface RowView {
+  read(
+    row: Uint8Array,
+    query?: FilteredRead,
+  ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** As `RowAccess.walk`. */
+  walk(range: ViewRange): AsyncGenerator<readonly Entry[], void, undefined>;
+  /** As `Store.scanBatches`: the caller lets others have their turns. */
+  scan(range: ViewRange): AsyncGenerator<EntryBatch, void, undefined>;
+  /** As `Store.readFirst`. */
+  readFirst(range: KeyInterval, limit: number, query?: FilteredRead): readonly Entry[] | undefined;
+  /** As `Transaction.noteFilter`. Only a transaction whose reads are validated has it. */
+  readonly noteFilter?: ((filter: RowFilter) => FilteredRead | undefined) | undefined;
+  /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
+  estimate(range: KeyInterval): number | Promise<number>;
+  /** As `RowAccess.created`. */
+  readonly created?: object | undefined;
+  /** Absent in a transaction, whose own writes are not in the store. */
+  readonly drawKey?: Store["drawKey"] | undefined;
+  /** Whether a transaction's own writes are among its rows. */
+  readonly hasWrites: boolean;
+  /** Views with the same timestamp have the same rows. Absent in a transaction, which has to note each read. */
+  readonly timestamp?: Timestamp;
+  close(): void;
+}
+
+type ViewRange = ScanRange & Pick<TransactionScan, "query">;
+
+/** A write of more keys calls `nameKeys` first: so many take about 8 ms to name and lock. */
+export const KEYS_AT_ONCE_MAX = 4096;
+
+/** Where queries are logged that take at least `thresholdMs`. */
+export interface SlowQueryLog {
+  readonly trace: Trace;
+  readonly thresholdMs: number;
+}

@@ -1,0 +1,268 @@
+import { ByteSlabs, FIRST_FORMAT, type Feature } from "@kvs/codec";
+import {
+  type Clock,
+  ManyFields,
+  type Random,
+  type TimeZones,
+  type Trace,
+  TurnBudget,
+  type ValueSource,
+  noTrace,
+} from "@kvs/env";
+import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
+import {
+  type CommitPipe,
+  type Entry,
+  type Evaluate,
+  type EntryBatch,
+  type KeyInterval,
+  type ScanOptions,
+  type Snapshot,
+  type Store,
+  type Timestamp,
+  type Transactions,
+  type VersionedValue,
+  type WriteCall,
+  pipeVia,
+  timestampToMs,
+} from "@kvs/txn";
+import { NotedWrite } from "./noted-write.ts";
+import { type SortSpace } from "../language/sort/external-sorter.ts";
+import { inChunks } from "./in-chunks.ts";
+import { OwnTransactions } from "./own-transactions.ts";
+import { type RowAccess, type RowView, type SlowQueryLog, type WriteScope } from "./row-access.ts";
+
+/** What is read: a store, or something that reads like one. */
+export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
+  Partial<Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished">>;
+
+/** The way in for changes. */
+export interface EnginePipe extends CommitPipe {
+  /** The way in for the one write that a client gave this number. Absent: `propose` gets it as `origin`. */
+  numbered?(write: NumberedWrite): CommitPipe;
+  /** Throws what `numbered` would refuse this write with because another copy of it came first. */
+  requireNew?(write: NumberedWrite): void;
+  /** Whether a batch that was proposed may still be refused for a full disk. A pipe that tells places needs none. */
+  readonly waitsForSpace?: boolean;
+  /** Whether batches enter the change log. */
+  isLogging?(): boolean;
+}
+
+export interface RowStoreParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly timeZones?: TimeZones | undefined;
+  readonly valueSource?: ValueSource | undefined;
+  readonly rows: RowSource;
+  readonly transactions: Transactions;
+  readonly sortSpace: SortSpace;
+  readonly slowQueries?: SlowQueryLog | undefined;
+  readonly trace?: Trace;
+  readonly pipe: EnginePipe;
+  /** As `EngineParts.enable`. */
+  readonly enable: (feature: Feature) => Promise<void>;
+}
+
+/**
+ * Rows, read from a store and written one evaluated write after the other: what databases and
+ * collections are made of. Writes keep out of each other's way, and out of that of transactions.
+ */
+export class RowStore extends ManyFields implements RowAccess {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly timeZones: TimeZones | undefined;
+  readonly valueSource: ValueSource | undefined;
+  readonly uuids: UuidSource;
+  /** What evaluation may take of one turn. */
+  readonly budget: TurnBudget;
+  readonly sortSpace: SortSpace;
+  readonly slowQueries: SlowQueryLog | undefined;
+  readonly trace: Trace;
+  readonly transactions: Transactions;
+  readonly #rows: RowSource;
+  readonly #own = new OwnTransactions(this);
+  readonly #copies = new ByteSlabs();
+  readonly #pipe: EnginePipe;
+  readonly #enable: RowStoreParts["enable"];
+  /** Features up to this format are known to be on. */
+  #format = FIRST_FORMAT;
+  #openWalks = 0;
+
+  constructor(parts: RowStoreParts) {
+    super();
+    this.clock = parts.clock;
+    this.random = parts.valueSource?.random ?? parts.random;
+    this.valueSource = parts.valueSource;
+    this.timeZones = parts.timeZones;
+    this.budget = TurnBudget.of(parts.clock);
+    this.sortSpace = parts.sortSpace;
+    this.slowQueries = parts.slowQueries;
+    this.trace = parts.trace ?? noTrace;
+    this.uuids = new UuidSource(parts.clock, parts.random);
+    this.#rows = parts.rows;
+    this.transactions = parts.transactions;
+    this.#pipe = parts.pipe;
+    this.#enable = parts.enable;
+  }
+
+  /** The newest timestamp that readers see. */
+  get publishedTs(): Timestamp {
+    return this.#rows.publishedTs;
+  }
+
+  /** Walks that have begun and not ended. */
+  get openWalks(): number {
+    return this.#openWalks;
+  }
+
+  get isLogging(): boolean {
+    return this.#pipe.isLogging?.() === true;
+  }
+
+  nowMs(): number {
+    if (this.#pipe.nowMs !== undefined) return this.#pipe.nowMs();
+    return Math.max(this.clock.wallMs(), timestampToMs(this.publishedTs));
+  }
+
+  readMs(): number {
+    return this.nowMs();
+  }
+
+  isEnabled({ format }: Feature): boolean {
+    return format <= this.#format;
+  }
+
+  enable(feature: Feature): Promise<void> | undefined {
+    if (this.isEnabled(feature)) return undefined;
+    return this.#enable(feature).then(() => {
+      this.#format = Math.max(this.#format, feature.format);
+    });
+  }
+
+  begin(isOrdered?: boolean): WriteCall {
+    return this.transactions.beginCall(isOrdered);
+  }
+
+  nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
+    return this.transactions.nameKeys(call, keys);
+  }
+
+  end(call: WriteCall): void {
+    this.transactions.endCall(call);
+  }
+
+  /** The row under this key, at once if no page has to be loaded. */
+  read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
+    return this.#rows.read(row);
+  }
+
+  readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
+    return this.transactions.readNewest(row);
+  }
+
+  /** A view of the rows as they are now; close it. */
+  snapshot(): Snapshot {
+    return this.#rows.snapshot();
+  }
+
+  view(): RowView {
+    const snapshot = this.snapshot();
+    const options = { snapshot };
+    return {
+      read: (row) => this.#rows.read(row, options),
+      walk: (range) => this.walk({ ...range, snapshot }),
+      scan: (range) => this.scan({ ...range, snapshot }),
+      readFirst: (range, limit) => this.#rows.readFirst?.(range, limit, options),
+      estimate: (range) => this.estimate(range),
+      drawKey: this.#rows.drawKey && ((range, random) => this.#rows.drawKey!(range, random)),
+      hasWrites: false,
+      timestamp: snapshot.timestamp,
+      close: () => snapshot.close(),
+    };
+  }
+
+  /** As `RowView.estimate`. Where the source cannot tell, all ranges look alike. */
+  estimate(range: KeyInterval): number | Promise<number> {
+    return this.#rows.estimateRows?.(range) ?? 0;
+  }
+
+  /** As `Store.scanBatches`: the caller lets others have their turns. */
+  async *scan(options: ScanOptions): AsyncGenerator<EntryBatch, void, undefined> {
+    this.#openWalks++;
+    try {
+      yield* this.#rows.scanBatches(options);
+    } finally {
+      this.#openWalks--;
+    }
+  }
+
+  /** The way in for a write with this number, as `Transactions.write` takes it. */
+  viaOf(number: NumberedWrite | undefined): CommitPipe | object | undefined {
+    if (number === undefined) return undefined;
+    return this.#pipe.numbered?.(number) ?? number;
+  }
+
+  /** For a commit that a write makes before the one that has its number. See `EnginePipe.requireNew`. */
+  requireNew(number: NumberedWrite | undefined): void {
+    if (number !== undefined) this.#pipe.requireNew?.(number);
+  }
+
+  write(
+    keys: readonly Uint8Array[],
+    evaluate: Evaluate,
+    number?: NumberedWrite,
+    call?: WriteCall,
+  ): Promise<Timestamp | undefined> {
+    const via = this.viaOf(number);
+    const noted = this.isLogging ? new NotedWrite(evaluate, pipeVia(this.#pipe, via)) : undefined;
+    const run = noted?.evaluate ?? evaluate;
+    return this.transactions.write(
+      keys.map((key) => ({ key })),
+      () => {
+        const hasTime = this.budget.begin();
+        return hasTime === undefined ? run() : hasTime.then(run);
+      },
+      noted ?? via,
+      call,
+    );
+  }
+
+  writeBlind(
+    row: Uint8Array,
+    batch: Uint8Array,
+    number: NumberedWrite,
+  ): Promise<Timestamp> | undefined {
+    return this.transactions.writeBlind(row, batch, number);
+  }
+
+  atomically<T>(
+    scope: WriteScope,
+    context: RequestContext,
+    body: (rows: RowAccess) => Promise<T>,
+  ): Promise<T> {
+    return this.#own.run(scope, context, body);
+  }
+
+  /**
+   * Walks over rows in order, as of one moment, some at a time: few at first, so that who looks for
+   * one row gets it soon, then more, so that a long walk has few waits. Lets the event loop run in
+   * between.
+   */
+  async *walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined> {
+    this.#openWalks++;
+    try {
+      yield* inChunks(this.budget, this.#rows.scanBatches(options), (batch) => this.#rowsOf(batch));
+    } finally {
+      this.#openWalks--;
+    }
+  }
+
+  /** Copies: a view that the caller keeps would keep all of the batch. */
+  *#rowsOf(batch: EntryBatch): Iterable<Entry> {
+    for (let at = 0; at < batch.count; at++) {
+      const found = batch.value(at);
+      const value = this.#copies.copy(found, 0, found.length);
+      yield { key: batch.key(at).slice(), value, version: batch.version(at) };
+    }
+  }
+}

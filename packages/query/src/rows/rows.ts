@@ -1,0 +1,241 @@
+import {
+  ByteReader,
+  type ByteSlabs,
+  ByteWriter,
+  compareBytes,
+  decodeKey,
+  varintLength,
+  writeVarint,
+} from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import { KEY_BYTES_MAX, onePut } from "@kvs/txn";
+import { type QueryErrorCode } from "../language/query-error.ts";
+import type { StoredDocument } from "../language/sort/sorted-runs.ts";
+
+/**
+ * How databases lie in a store: one tree, whose keys begin with the number of a *space*.
+ *
+ *   row key     space (4, big-endian) key
+ *   space 0     the list of spaces: encodeKey([database, kind, name]) → document { space }
+ *   space 1     what expires: expiresAtMs (8, big-endian) row key → nothing
+ *   space 2     catalogs: the space of a collection (4, big-endian) → document
+ *   space 3     answers of numbered writes: session (8) sequence (8), big-endian → document
+ *   space 4     the last write of each session of a gateway: see session-rows.ts
+ *   space 5     the change log: see changes/log-rows.ts
+ *   space 16…   one for the keys of each database, one for each collection, one for each index
+ *
+ *   a value     flags (1) [ expiresAtMs (8) if bit 0 ] document
+ *   a document  0 (1) version (varint) document, without its `_id`, which is the key: a text
+ *               1 (1) version (varint) document, whose first member is its `_id`
+ *
+ * Documents and keys are those of `@kvs/codec`. Format: docs/formats/database.md.
+ */
+export const SPACE_LIST = 0;
+export const SPACE_EXPIRY = 1;
+export const SPACE_CATALOG = 2;
+export const SPACE_ANSWERS = 3;
+export const SPACE_SESSIONS = 4;
+export const SPACE_CHANGES = 5;
+export const FIRST_SPACE = 16;
+export const SPACE_BYTES = 4;
+const EXPIRY_BYTES = 8;
+const FLAG_EXPIRES = 1;
+const FORM_WITH_ID = 1;
+/** Half of the longest value of the store. */
+const PART_BYTES: number = 8 << 20;
+
+/** The space of a row key. */
+export function spaceOfRow(row: Uint8Array): number {
+  return new ByteReader(row).u32be();
+}
+
+/** The row key of a key in a space. */
+export function rowKey(space: number, key: Uint8Array): Uint8Array {
+  const row = new Uint8Array(SPACE_BYTES + key.length);
+  writeSpace(row, space);
+  row.set(key, SPACE_BYTES);
+  return row;
+}
+
+/** As `rowKey`, of the key that ends some bytes: without a view or a copy of that key. */
+export function rowKeyOfTail(space: number, bytes: Uint8Array, from: number): Uint8Array {
+  const row = new Uint8Array(SPACE_BYTES + bytes.length - from);
+  writeSpace(row, space);
+  for (let at = SPACE_BYTES; at < row.length; at++) row[at] = bytes[from + at - SPACE_BYTES]!;
+  return row;
+}
+
+/** The key in a row key of whatever space. */
+export function keyOfRow(row: Uint8Array): Uint8Array {
+  return row.subarray(SPACE_BYTES);
+}
+
+/** The row keys of a space from one key, inclusive, to another, exclusive. */
+export function rowRange(
+  space: number,
+  from: Uint8Array | undefined,
+  to: Uint8Array | undefined,
+): { readonly gte: Uint8Array; readonly lt: Uint8Array } {
+  const gte = from === undefined ? rowKey(space, NO_BYTES) : rowKey(space, cut(from));
+  const lt = to === undefined ? rowKey(space + 1, NO_BYTES) : rowKey(space, cut(to));
+  return compareBytes(gte, lt) <= 0 ? { gte, lt } : { gte, lt: gte };
+}
+
+/** A bound longer than any key means the same without its tail, which no key reaches. */
+function cut(bound: Uint8Array): Uint8Array {
+  return bound.length + SPACE_BYTES <= KEY_BYTES_MAX
+    ? bound
+    : bound.subarray(0, KEY_BYTES_MAX - SPACE_BYTES);
+}
+
+/** A value as it is stored under a key. */
+export interface ValueRow {
+  /** The encoded document. */
+  readonly value: Uint8Array;
+  /** Milliseconds since 1970 from which it is expired; `undefined`: never. */
+  readonly expiresAtMs: number | undefined;
+}
+
+/** The batch that puts a value which never expires. @throws {KvsError} `TXN_KEY_TOO_LARGE`. */
+export function valueBatch(row: Uint8Array, value: Uint8Array, memory: ByteSlabs): Uint8Array {
+  const batch = onePut(memory, row, 1 + value.length);
+  batch.set(value, batch.length - value.length); // behind the flags, which stay 0
+  return batch;
+}
+
+/** @param memory Where the row is to lie. */
+export function encodeValueRow(
+  value: Uint8Array,
+  expiresAtMs: number | undefined,
+  memory: ByteSlabs,
+): Uint8Array {
+  if (expiresAtMs === undefined) {
+    const row = memory.take(1 + value.length);
+    row.set(value, 1);
+    return row;
+  }
+  const writer = new ByteWriter({ initialBytes: 1 + EXPIRY_BYTES + value.length });
+  writer.u8(FLAG_EXPIRES);
+  writer.u64(expiresAtMs);
+  writer.bytes(value);
+  return writer.toBytes();
+}
+
+/** @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function decodeValueRow(row: Uint8Array): ValueRow {
+  if (row[0] === 0) return { value: row.subarray(1), expiresAtMs: undefined };
+  return guarded(() => {
+    const reader = new ByteReader(row);
+    if (reader.u8() !== FLAG_EXPIRES) throw damagedRow();
+    const expiresAtMs = reader.u64();
+    return { value: row.subarray(reader.position), expiresAtMs };
+  });
+}
+
+/** A document as it is stored under its id. */
+export interface DocumentRow {
+  /** How often it was written. */
+  readonly version: number;
+  /** The encoded document. */
+  readonly data: Uint8Array;
+  /** Whether its `_id` is its first member. Otherwise it is a text, and only in the key. */
+  readonly hasId: boolean;
+}
+
+/** @param memory Where the row is to lie. */
+export function encodeDocumentRow(
+  { version, data, hasId }: DocumentRow,
+  memory: ByteSlabs,
+): Uint8Array {
+  const row = memory.take(1 + varintLength(version) + data.length);
+  row[0] = hasId ? FORM_WITH_ID : 0;
+  row.set(data, writeVarint(row, 1, version));
+  return row;
+}
+
+/** @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function decodeDocumentRow(row: Uint8Array): DocumentRow {
+  return guarded(() => {
+    const reader = new ByteReader(row);
+    const form = reader.u8();
+    if (form > FORM_WITH_ID) throw damagedRow();
+    const version = reader.varint();
+    return { version, data: row.subarray(reader.position), hasId: form === FORM_WITH_ID };
+  });
+}
+
+/** The document in a row. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function storedDocument(key: Uint8Array, row: Uint8Array): StoredDocument {
+  const start = documentStart(row, 0);
+  if (start < 0 || start >= row.length) throw damagedRow();
+  const id =
+    row[0] === FORM_WITH_ID ? undefined : (decodeKey(key, SPACE_BYTES, key.length) as string);
+  return { id, data: row.subarray(start) };
+}
+
+/** Where the document begins in the row at `from`; -1 if the row is of no known form. */
+export function documentStart(bytes: Uint8Array, from: number): number {
+  if (bytes[from]! > FORM_WITH_ID) return -1;
+  let at = from + 1;
+  while (bytes[at]! >= 0x80) at++;
+  return at + 1;
+}
+
+/** Writes what stands before the document of a row. */
+export function writeDocumentHead(writer: ByteWriter, version: number, hasId = false): void {
+  writer.u8(hasId ? FORM_WITH_ID : 0);
+  writer.varint(version);
+}
+
+/** The key under which the expiry of a row is noted. */
+export function expiryKey(expiresAtMs: number, row: Uint8Array): Uint8Array {
+  const key = new Uint8Array(SPACE_BYTES + EXPIRY_BYTES + row.length);
+  const view = new DataView(key.buffer);
+  view.setUint32(0, SPACE_EXPIRY);
+  view.setUint32(SPACE_BYTES, Math.floor(expiresAtMs / 0x1_0000_0000));
+  view.setUint32(SPACE_BYTES + 4, expiresAtMs >>> 0);
+  key.set(row, SPACE_BYTES + EXPIRY_BYTES);
+  return key;
+}
+
+/** What an expiry key says. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
+export function readExpiryKey(key: Uint8Array): { expiresAtMs: number; row: Uint8Array } {
+  if (key.length < SPACE_BYTES + EXPIRY_BYTES) throw damagedRow();
+  const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
+  const high = view.getUint32(SPACE_BYTES);
+  const low = view.getUint32(SPACE_BYTES + 4);
+  return {
+    expiresAtMs: high * 0x1_0000_0000 + low,
+    row: key.subarray(SPACE_BYTES + EXPIRY_BYTES),
+  };
+}
+
+/** An encoded answer, in parts that each fit a row. */
+export function answerParts(answer: Uint8Array): Uint8Array[] {
+  if (answer.length <= PART_BYTES) return [answer];
+  return [answer.subarray(0, PART_BYTES), ...answerParts(answer.subarray(PART_BYTES))];
+}
+
+function writeSpace(row: Uint8Array, space: number): void {
+  row[0] = space >>> 24;
+  row[1] = space >>> 16;
+  row[2] = space >>> 8;
+  row[3] = space;
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+function guarded<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof KvsError && error.code === "QUERY_DAMAGED_ROW"
+      ? error
+      : damagedRow(error);
+  }
+}
+
+function damagedRow(cause?: unknown): KvsError<QueryErrorCode> {
+  const message = "a stored row is not what this version writes; restore it from a copy";
+  return new KvsError("QUERY_DAMAGED_ROW", message, { outcome: "none", cause });
+}

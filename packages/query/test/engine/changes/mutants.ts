@@ -1,0 +1,42 @@
+const TESTS = "packages/query/test/engine/changes/change-log.test.ts";
+
+/** Deliberate bugs of the change log. How to add one: tools/mutants/README.md. */
+export const mutants = [
+  {
+    id: "changes.forget-after-restart",
+    breaks: "a store that is opened again goes on with its change log",
+    file: "packages/query/src/engine/changes/change-log.ts",
+    find: "this.isOn = (await readState(rows)) !== undefined;",
+    replace: "",
+    tests: { [TESTS]: "a token outlives a crash" },
+    seeds: { documents: 21 },
+  },
+  {
+    id: "changes.old-names",
+    breaks: "changes are told under the name that their collection has then",
+    file: "packages/query/src/engine/changes/change-log.ts",
+    find: "changes.follow(batch.names);",
+    replace: "",
+    tests: { [TESTS]: "renames and drops are told" },
+    seeds: { documents: 21 },
+  },
+  {
+    id: "changes.trust-offset",
+    breaks: "a token from another history is refused",
+    file: "packages/query/src/engine/changes/log-reader.ts",
+    find: "row?.version === from.version",
+    replace: "row !== undefined",
+    tests: { [TESTS]: "a token outlives a crash" },
+  },
+  {
+    id: "changes.blind-while-on",
+    breaks: "puts of one key do not wait for each other while the change log is on",
+    file: "packages/query/src/engine/changes/change-log.ts",
+    find: "!this.isOn && !this.#queue.isHeld && pipe.takesBlind",
+    replace: "pipe.takesBlind",
+    tests: {
+      "packages/server/test/replication/short-puts.test.ts":
+        "the change log has the value before each of several puts of one key",
+    },
+  },
+];
