@@ -73,7 +73,7 @@ describe("the server", () => {
   });
 
   test.for([...FAULTY, ["for servers only", undefined, "is not made for this use"] as const])(
-    "refuses a certificate %s at each door, and says why",
+    "refuses a certificate %s at each listener, and says why",
     async ([, pair, problem]) => {
       const tls = { authority, ...(pair ?? (await own.node("n2", { usages: ["server"] }))) };
       const reason = `the certificate ${problem}`;

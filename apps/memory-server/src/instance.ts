@@ -1,5 +1,5 @@
 import { type Environment, MemoryDisk, isKvsError, noTestHooks, withoutCode } from "@kvs/env";
-import { type GatewayOptions, ServerParameters } from "@kvs/mongodb";
+import { type GatewayConfig, ServerParameters } from "@kvs/mongodb";
 import { createNodeEnvironment } from "@kvs/node";
 import { type ReplicatedNode, Server } from "@kvs/server";
 import { GatewayNetwork } from "./gateway-network.ts";
@@ -26,7 +26,7 @@ export interface MemberStart {
   readonly port: number;
   /** If false, a port that is taken is replaced by a free one. */
   readonly isPortFixed: boolean;
-  readonly onDifference: GatewayOptions["onDifference"];
+  readonly onDifference: GatewayConfig["onDifference"];
 }
 
 /**
@@ -63,7 +63,12 @@ export class Instance {
     const ofTests = { testCommands, parameters, onDifference, isolation: "snapshot" } as const;
     network.isPortFixed = isPortFixed;
     try {
-      await this.#members.start(key, environment, { door: server.door, port, setName, ...ofTests });
+      await this.#members.start(key, environment, {
+        host: server.gatewayHost,
+        port,
+        setName,
+        ...ofTests,
+      });
     } finally {
       await this.#closeIfUnused();
     }

@@ -6,14 +6,14 @@
  * 2. A secondary refuses writes and transactions.
  */
 import type { Environment } from "@kvs/env";
-import { Gateway, type GatewayOptions } from "@kvs/mongodb";
+import { Gateway, type GatewayConfig } from "@kvs/mongodb";
 import {
   type ClusterStatus,
   type DataRequest,
   type DatabaseExecutor,
   type GatewayClient,
   type GatewayCluster,
-  type GatewayDoor,
+  type GatewayHost,
   type GatewayPortOptions,
   REQUEST_FORMATS,
   notLeader,
@@ -42,14 +42,14 @@ export class Members {
   }
 
   /** @throws {KvsError} as `Gateway.start`. */
-  async start(key: number, environment: Environment, options: GatewayOptions): Promise<void> {
+  async start(key: number, environment: Environment, options: GatewayConfig): Promise<void> {
     const member: Member = this.#members.get(key) ?? {
       address: undefined,
       gateway: undefined,
       changed: undefined,
     };
-    const door: GatewayDoor = { open: (given) => this.#open(member, options.door, given) };
-    member.gateway = await Gateway.start(environment, { ...options, door });
+    const host: GatewayHost = { open: (given) => this.#open(member, options.host, given) };
+    member.gateway = await Gateway.start(environment, { ...options, host });
     this.#members.set(key, member);
     this.#elect();
   }
@@ -78,12 +78,12 @@ export class Members {
 
   async #open(
     member: Member,
-    door: GatewayDoor,
+    host: GatewayHost,
     options: GatewayPortOptions,
-  ): ReturnType<GatewayDoor["open"]> {
+  ): ReturnType<GatewayHost["open"]> {
     const serve = (client: GatewayClient): Promise<void> =>
       options.serve(this.#members.size > 1 ? this.#clientOf(member, client) : client);
-    const port = await door.open({ ...options, serve });
+    const port = await host.open({ ...options, serve });
     member.address = port.cluster().members.find(({ isSelf }) => isSelf)?.address;
     member.changed = () => options.changed();
     return overriding(port, { cluster: () => this.#clusterOf(member, port.cluster()) });

@@ -5,7 +5,7 @@ import {
   ExecutorDatabase,
   type HostedDatabase,
 } from "@kvs/protocol";
-import { DatabaseEngine, enginePartsOf } from "@kvs/query/engine";
+import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine";
 import { Store, type StoreOptions } from "@kvs/txn";
 
 /** A small cache bounds what a checkpoint writes and what a fork allocates, and short segments what a fork reads of the log. */
@@ -89,6 +89,6 @@ export class MemoryDatabases implements DatabaseProvider {
 
 async function openEngine(environment: Environment): Promise<Opened> {
   const store = await Store.open(environment, SMALL_STORE);
-  const parts = await enginePartsOf(environment, store, SMALL_STORE.path);
+  const parts = await engineDependenciesOf(environment, store, SMALL_STORE.path);
   return { store, engine: await DatabaseEngine.open(environment, parts) };
 }

@@ -1,5 +1,5 @@
 import { type Environment } from "@kvs/env";
-import { type GatewayDoor } from "@kvs/protocol";
+import { type GatewayHost } from "@kvs/protocol";
 import { choice, flagValue, portOrOff, text } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
@@ -58,8 +58,8 @@ export const MONGODB_SETTINGS: {
   },
 };
 
-/** Starts the gateway on a server's door, and gives its port. The server closes it. */
-export type StartGateway = (door: GatewayDoor) => Promise<number>;
+/** Starts the gateway on a server, and gives its port. The server closes it. */
+export type StartGateway = (host: GatewayHost) => Promise<number>;
 
 /** Loads the gateway's code, unless it is off: a server without it does not wait for that. */
 export async function loadGateway(
@@ -73,5 +73,5 @@ export async function loadGateway(
   const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
   const { mongodbIsolation: isolation, mongodbTestCommands: testCommands } = config;
   const options = { port, address, setName, isolation, testCommands };
-  return async (door) => (await Gateway.start(environment, { door, ...options })).port;
+  return async (host) => (await Gateway.start(environment, { host, ...options })).port;
 }

@@ -89,7 +89,7 @@ export async function runServer(
     if (nodeAddress !== "") node.listensAt(nodeAddress);
     else if (clusterNodes === "" && !isEverywhere(host))
       node.listensAt(addressOf(host, server.port));
-    const mongodbPort = await startGateway?.(server.door);
+    const mongodbPort = await startGateway?.(server.gatewayHost);
     if (secure !== undefined) followFiles(secure);
     let closing: Promise<void> | undefined;
     const isIdle = (): boolean => closing === undefined && server.connectionCount === 0;

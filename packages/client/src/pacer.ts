@@ -26,7 +26,7 @@ const GROUP_MS = 50;
 /** A request with less time left is not sent: its answer could be late, and the outcome of a write unknown. */
 const LAST_MS = 100;
 
-export interface PacerParts {
+export interface PacerDependencies {
   readonly environment: Environment;
   readonly session: WriteSession;
   readonly pending: PendingRequests;
@@ -39,7 +39,7 @@ export interface PacerParts {
 
 export class Pacer {
   readonly #channel: Channel;
-  readonly #parts: PacerParts;
+  readonly #deps: PacerDependencies;
   readonly #frames: RequestFrames;
   #queue: PendingRequest[] = [];
   #isSorted = true;
@@ -56,10 +56,10 @@ export class Pacer {
   #nextCount = 1;
   #timer: Timer | undefined;
 
-  constructor(channel: Channel, parts: PacerParts) {
+  constructor(channel: Channel, deps: PacerDependencies) {
     this.#channel = channel;
-    this.#parts = parts;
-    this.#frames = new RequestFrames(parts.session);
+    this.#deps = deps;
+    this.#frames = new RequestFrames(deps.session);
   }
 
   /** Whether a request was refused since the last ones left. */
@@ -74,7 +74,7 @@ export class Pacer {
 
   /** Takes a request that the server has refused. @param waitMs How long to pause, if it is the first. */
   refused(request: PendingRequest, error: KvsError, waitMs: number): void {
-    const { random } = this.#parts.environment;
+    const { random } = this.#deps.environment;
     const isForRate = error.code === "RATE_LIMITED";
     if (isForRate && this.#first !== undefined && !this.#isFirstForRate) {
       this.hold([this.#first]);
@@ -114,23 +114,23 @@ export class Pacer {
     this.#first = undefined;
     this.#queue = [];
     this.#timer?.cancel();
-    this.#parts.done();
+    this.#deps.done();
     return requests.toSorted(byCall);
   }
 
   #wake(delayMs: number): void {
     this.#timer?.cancel();
-    this.#timer = this.#parts.environment.clock.schedule(delayMs, () => this.#proceed());
+    this.#timer = this.#deps.environment.clock.schedule(delayMs, () => this.#proceed());
   }
 
   #proceed(): void {
-    if (!this.#channel.isOpen) this.#parts.sendElsewhere(this.takeAll());
+    if (!this.#channel.isOpen) this.#deps.sendElsewhere(this.takeAll());
     else if (this.#isReady()) this.#sendGroup();
     else this.#wake(PAUSE_MS);
   }
 
   #isReady(): boolean {
-    const { session } = this.#parts;
+    const { session } = this.#deps;
     const first = this.#first;
     if (!session.isOpen && [first, ...this.#queue].some((each) => each?.isNumbered === true)) {
       void session.open(this.#channel);
@@ -153,14 +153,14 @@ export class Pacer {
       this.#passed = 0;
       this.#nextCount = 1;
     }
-    this.#send(count, this.#parts.environment.clock.monotonicMs());
+    this.#send(count, this.#deps.environment.clock.monotonicMs());
     if (this.#queue.length > 0) this.#wake(GROUP_MS);
     else this.takeAll();
   }
 
   /** Whether a request that followed the first refused one is unanswered. It would be overtaken by those that wait. */
   #awaitsRefusals({ id, sentMs }: PendingRequest): boolean {
-    for (const other of this.#parts.pending.all()) {
+    for (const other of this.#deps.pending.all()) {
       const isAfter = other.id > id && other.sentMs >= sentMs;
       if (isAfter && other.channel === this.#channel && !other.kind.isBound) return true;
     }
@@ -188,6 +188,6 @@ export class Pacer {
   #flush(nowMs: number): void {
     const frames = this.#frames;
     frames.cut();
-    while (frames.isWaiting(nowMs)) this.#parts.send(this.#channel, frames.take(nowMs), nowMs);
+    while (frames.isWaiting(nowMs)) this.#deps.send(this.#channel, frames.take(nowMs), nowMs);
   }
 }

@@ -21,7 +21,7 @@ import { type RequestFrames } from "./request-frames.ts";
 /** The longest wait for answers. A write may wait far longer for a lock, and a former leader may never answer. */
 const HOLD_MS = 300;
 
-export interface RepeaterParts {
+export interface RepeaterDependencies {
   readonly clock: Clock;
   readonly pending: PendingRequests;
   /** The lane of requests for the leader. */
@@ -34,7 +34,7 @@ export interface RepeaterParts {
 }
 
 export class Repeater {
-  readonly #parts: RepeaterParts;
+  readonly #deps: RepeaterDependencies;
   /** The requests of the leader's lane that have come back, in any order. */
   #returned: PendingRequest[] = [];
   /** The writes whose answers the lane waits for, and the timer that ends this wait. */
@@ -43,8 +43,8 @@ export class Repeater {
   /** Set while the lane pauses before it asks the same node again. */
   #pauseTimer: Timer | undefined;
 
-  constructor(parts: RepeaterParts) {
-    this.#parts = parts;
+  constructor(deps: RepeaterDependencies) {
+    this.#deps = deps;
   }
 
   /** Whether `release` has anything to do. */
@@ -55,12 +55,12 @@ export class Repeater {
   /** Queues a request in its lane again after a delay. Others may overtake it. */
   sendLater(request: PendingRequest, delayMs: number): void {
     request.channel = undefined;
-    this.#parts.clock.schedule(delayMs, () => this.#append(request));
+    this.#deps.clock.schedule(delayMs, () => this.#append(request));
   }
 
   /** Queues requests again, ahead of all that were called after them. @param pauseMs The least time until they leave. */
   sendInOrder(requests: readonly PendingRequest[], pauseMs = 0): void {
-    const { clock, lane, flushSoon } = this.#parts;
+    const { clock, lane, flushSoon } = this.#deps;
     for (const request of requests) {
       request.channel = undefined;
       if (request.lane === lane) this.#returned.push(request);
@@ -80,7 +80,7 @@ export class Repeater {
 
   /** Holds the lane until the writes that are under way are answered or given back. */
   awaitWrites(): void {
-    const { clock, pending, isOrdered } = this.#parts;
+    const { clock, pending, isOrdered } = this.#deps;
     if (!isOrdered || this.#holdTimer !== undefined) return;
     this.#awaited = [...pending.all()].filter(isWriteUnderWay);
     if (this.#awaited.length > 0) this.#holdTimer = clock.schedule(HOLD_MS, () => this.#giveUp());
@@ -95,7 +95,7 @@ export class Repeater {
     this.#holdTimer = undefined;
     const returned = this.#returned;
     this.#returned = [];
-    if (returned.length > 0) this.#parts.lane.insert(returned, this.#parts.clock.monotonicMs());
+    if (returned.length > 0) this.#deps.lane.insert(returned, this.#deps.clock.monotonicMs());
     return true;
   }
 
@@ -105,7 +105,7 @@ export class Repeater {
   }
 
   #giveUp(): void {
-    const { lane, abandon, flushSoon } = this.#parts;
+    const { lane, abandon, flushSoon } = this.#deps;
     const channels = new Set(this.#awaited.filter(isWriteUnderWay).map(({ channel }) => channel!));
     for (const channel of channels) abandon(channel);
     this.#awaited = [];
@@ -113,10 +113,10 @@ export class Repeater {
   }
 
   #append(request: PendingRequest): void {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     if (request.isSettled || request.deadlineMs <= nowMs) return; // the sweep timer rejects overdue requests
     request.lane.addAgain(request, nowMs);
-    this.#parts.flushSoon(request.lane);
+    this.#deps.flushSoon(request.lane);
   }
 }
 

@@ -56,8 +56,8 @@ export function afterError(request: Repeatable, error: KvsError): RetryDecision 
   const isSafe = error.outcome === "none" ? error.retryable : isNumbered;
   // During an election every node answers NOT_LEADER. The deadline bounds these retries, and the pool paces them.
   // A write in doubt is also retried until its deadline.
-  const isPatient = isInDoubt || attempts < attemptsMax(error);
-  return isSafe && isPatient ? "again" : "fail";
+  const hasAttemptsLeft = isInDoubt || attempts < attemptsMax(error);
+  return isSafe && hasAttemptsLeft ? "again" : "fail";
 }
 
 /**

@@ -8,7 +8,7 @@ export interface Unanswered {
   readonly isSettled: boolean;
 }
 
-export interface WriteSessionParts {
+export interface WriteSessionDependencies {
   /** Asks over this channel for a session. Returns its id. */
   readonly ask: (channel: Channel) => Promise<number>;
   /** Called when the session has opened, or when it is time to try again. */
@@ -45,7 +45,7 @@ interface RestingSession {
  */
 export class WriteSession {
   readonly #environment: Environment;
-  readonly #parts: WriteSessionParts;
+  readonly #deps: WriteSessionDependencies;
   /** The id that the cluster assigned; 0 while there is no session. */
   #id = 0;
   #opening: Promise<void> | undefined;
@@ -57,9 +57,9 @@ export class WriteSession {
   #firstSequence = 1;
   #resting: RestingSession[] = [];
 
-  constructor(environment: Environment, parts: WriteSessionParts) {
+  constructor(environment: Environment, deps: WriteSessionDependencies) {
     this.#environment = environment;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   get id(): number {
@@ -131,7 +131,7 @@ export class WriteSession {
   }
 
   async #open(channel: Channel): Promise<void> {
-    const { ask, opened } = this.#parts;
+    const { ask, opened } = this.#deps;
     const { clock } = this.#environment;
     let id = 0;
     try {

@@ -10,7 +10,7 @@ export const mutants = [
     find: "grant.database === undefined && isCovered(grant)",
     replace: "isCovered(grant)",
     tests: {
-      "packages/client/test/access/every-door.test.ts": "refused with all rights but its own",
+      "packages/client/test/access/every-request.test.ts": "refused with all rights but its own",
     },
   },
   {

@@ -127,14 +127,14 @@ test("an answer after the deadline goes nowhere, and no other request gets it", 
 
 test("an error that asks for patience is met with patience, within bounds", async () => {
   let refusals = 0;
-  let isPatient = true;
+  let hasAttemptsLeft = true;
   await withServer(
     {
       change: (database) => {
         const put = database.putRaw.bind(database);
         database.putRaw = (...parameters) => {
           refusals++;
-          if (isPatient && refusals > 3) return put(...parameters);
+          if (hasAttemptsLeft && refusals > 3) return put(...parameters);
           return Promise.reject(
             new KvsError("OVERLOADED", "no room", { outcome: "none", retryable: true }),
           );
@@ -146,7 +146,7 @@ test("an error that asks for patience is met with patience, within bounds", asyn
       expect(await db.kv.put("a", 1)).toEqual({ version: expect.any(Number) });
       expect(refusals).toBe(4);
 
-      isPatient = false;
+      hasAttemptsLeft = false;
       refusals = 0;
       expect(await failureOf(db.kv.put("a", 1))).toMatchObject({ code: "OVERLOADED" });
       expect(refusals).toBe(7);

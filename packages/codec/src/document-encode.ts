@@ -93,7 +93,7 @@ export function tryWriteShortAscii(writer: ByteWriter, text: string): boolean {
   return seen < 0x80;
 }
 
-interface EncoderParts {
+interface EncoderDependencies {
   readonly depthMax: number;
   readonly maxBytes: number;
   readonly added: EncodeOptions["added"];
@@ -108,7 +108,7 @@ class DocumentEncoder {
   /** Names and positions that lead to the value being encoded. */
   readonly #path: (string | number)[] = [];
 
-  constructor(writer: ByteWriter, { depthMax, maxBytes, added }: EncoderParts) {
+  constructor(writer: ByteWriter, { depthMax, maxBytes, added }: EncoderDependencies) {
     this.#writer = writer;
     this.#added = added;
     this.#depthMax = depthMax;

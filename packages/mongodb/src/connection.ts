@@ -37,7 +37,7 @@ import {
 } from "./wire/message.ts";
 
 /** What all connections of a gateway share. */
-export interface GatewayParts {
+export interface GatewayDependencies {
   readonly environment: Environment;
   readonly handlers: Handlers;
   readonly sessions: Sessions;
@@ -77,7 +77,7 @@ const SOFTWARE_CHARACTERS_MAX = 128;
 const DATABASE_CHARACTERS_MAX = 64;
 
 export class Connection {
-  readonly #parts: GatewayParts;
+  readonly #deps: GatewayDependencies;
   readonly #client: GatewayClient;
   readonly #login: Login;
   readonly #reader = new MessageReader();
@@ -87,15 +87,15 @@ export class Connection {
   #isNew = true;
   #appName: unknown;
 
-  constructor(parts: GatewayParts, client: GatewayClient) {
-    this.#parts = parts;
+  constructor(deps: GatewayDependencies, client: GatewayClient) {
+    this.#deps = deps;
     this.#client = client;
     this.#login = new Login(client);
   }
 
   /** Resolves when the connection is over. It rejects only for a bug. */
   async serve(): Promise<void> {
-    this.#parts.handlers.starts.noteNew(this.#arrival);
+    this.#deps.handlers.starts.noteNew(this.#arrival);
     try {
       while (await this.#serveOne()) this.#hasSpoken = true;
     } catch (error) {
@@ -111,10 +111,10 @@ export class Connection {
    * each idle connection would keep its last message.
    */
   async #serveOne(): Promise<boolean> {
-    const { environment } = this.#parts;
+    const { environment } = this.#deps;
     const bytes = await this.#read();
     if (bytes === undefined) return false;
-    this.#parts.handlers.status.countReceived(bytes.length);
+    this.#deps.handlers.status.countReceived(bytes.length);
     await TurnBudget.of(environment.clock).begin();
     const request = await readRequest(environment, bytes, this.#reader.maxBytes);
     if (request.wantsAnswer && this.#client.signal.aborted) return false;
@@ -153,8 +153,8 @@ export class Connection {
     const request = isOwn ? { ...sent, compressor: undefined } : sent;
     const reply = await this.#execute(request, name, isOwn);
     if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
-    if (this.#isNew) this.#parts.handlers.starts.noteNew(this.#arrival);
-    const isKnown = isOwn || KINDS.has(name) || this.#parts.handlers.find(name) !== undefined;
+    if (this.#isNew) this.#deps.handlers.starts.noteNew(this.#arrival);
+    const isKnown = isOwn || KINDS.has(name) || this.#deps.handlers.find(name) !== undefined;
     client.finish(isKnown ? name : "other", reply["ok"] === 0);
   }
 
@@ -163,7 +163,7 @@ export class Connection {
       const waiting = this.#client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
       if (waiting !== undefined) await waiting;
       checkRequest(request, name);
-      const { failPoints, handlers, sessions } = this.#parts;
+      const { failPoints, handlers, sessions } = this.#deps;
       handlers.status.countCommand(name, request.body);
       const command = this.#commandOf(request, name);
       if (!isOwn || (this.#hasSpoken && HELLOS.has(name))) this.#settle();
@@ -179,7 +179,7 @@ export class Connection {
   }
 
   #settle(): void {
-    if (this.#isNew) this.#parts.handlers.starts.noteSettled(this.#arrival);
+    if (this.#isNew) this.#deps.handlers.starts.noteSettled(this.#arrival);
     this.#isNew = false;
   }
 
@@ -199,14 +199,14 @@ export class Connection {
   #sender({ name, body }: Command): Sender {
     if (HELLOS.has(name))
       this.#appName ??= memberOf(memberOf(body.value("client"), "application"), "name");
-    const topologyVersion = this.#parts.topology().version;
+    const topologyVersion = this.#deps.topology().version;
     return { client: this.#client, appName: this.#appName, topologyVersion };
   }
 
   #refusal(error: unknown, name: string, body: CommandBody): Reply {
     if (!isKvsError(error)) {
       const fields = { command: name.slice(0, 100), error: String(error) };
-      this.#parts.environment.trace.event("error", "mongodb", "a command failed by a bug", fields);
+      this.#deps.environment.trace.event("error", "mongodb", "a command failed by a bug", fields);
       return errorReply(toKvsError(error, "unknown"));
     }
     if (error.code !== "UNAUTHENTICATED") return failure({ name, body }, error);
@@ -220,7 +220,7 @@ export class Connection {
    */
   #withVersion(reply: Reply): Reply {
     if (!STATE_CHANGES.has(reply["code"]) || "topologyVersion" in reply) return reply;
-    return { ...reply, topologyVersion: this.#parts.topology().version };
+    return { ...reply, topologyVersion: this.#deps.topology().version };
   }
 
   async #send(request: Request, reply: Reply, moreToCome = false): Promise<void> {
@@ -232,7 +232,7 @@ export class Connection {
       bytes = writeReply(request, errorReply(error));
     }
     if (bytes instanceof Promise) bytes = await bytes;
-    this.#parts.handlers.status.countSent(bytes.length);
+    this.#deps.handlers.status.countSent(bytes.length);
     await this.#client.send(bytes);
   }
 
@@ -252,16 +252,16 @@ export class Connection {
   /** If the client allows it, an awaitable `hello` is answered again and again, until the connection or the server ends. */
   async #hello(request: Request, name: string): Promise<Reply> {
     const { signal, id: connectionId } = this.#client;
-    const awaited = this.#parts.topology().awaitedBy(request.body);
-    const { starts, times } = this.#parts.handlers;
+    const awaited = this.#deps.topology().awaitedBy(request.body);
+    const { starts, times } = this.#deps.handlers;
     const maxMessageSizeBytes = Math.min(MESSAGE_MAX_BYTES, this.#client.messageBytesMax);
     const more = { maxMessageSizeBytes, connectionId, ...(await this.#shakeHands(request.body)) };
     if (request.body.names.includes("lsid") && !this.#client.isStranger) await starts.beforeHello();
     if (awaited === undefined)
-      return { ...this.#parts.topology().answer(name), ...times.ofHello(), ...more };
+      return { ...this.#deps.topology().answer(name), ...times.ofHello(), ...more };
     for (let { counter } = awaited; ;) {
-      await this.#parts.topology().untilChanged(counter, awaited.waitMs, signal);
-      const topology = this.#parts.topology();
+      await this.#deps.topology().untilChanged(counter, awaited.waitMs, signal);
+      const topology = this.#deps.topology();
       const reply = { ...topology.answer(name), ...times.ofHello(), ...more };
       if (!request.allowsExhaust || !request.wantsAnswer || signal.aborted) return reply;
       counter = topology.counter;
@@ -279,7 +279,7 @@ export class Connection {
       const software = names.filter((each) => typeof each === "string").join(" ");
       this.#client.software = software.slice(0, SOFTWARE_CHARACTERS_MAX).toWellFormed();
     }
-    const compression = commonCompressors(this.#parts.environment, body.value("compression"));
+    const compression = commonCompressors(this.#deps.environment, body.value("compression"));
     const speculative = body.value("speculativeAuthenticate");
     return {
       ...(body.value("helloOk") === true && { helloOk: true }),

@@ -1,16 +1,16 @@
 import type { Environment } from "@kvs/env";
-import type { GatewayDoor, GatewayPort } from "@kvs/protocol";
+import type { GatewayHost, GatewayPort } from "@kvs/protocol";
 import type { DifferenceListener } from "./commands/differences.ts";
 import { Handlers } from "./commands/handlers.ts";
-import { Connection, type GatewayParts, OWN } from "./connection.ts";
+import { Connection, type GatewayDependencies, OWN } from "./connection.ts";
 import { FailPoints } from "./fail-points.ts";
 import { Topology } from "./hello.ts";
 import type { ServerParameters } from "./parameters.ts";
 import { SESSION_COMMANDS, Sessions } from "./sessions/sessions.ts";
 
-export interface GatewayOptions {
-  /** `Server.door`. The gateway listens on that server's host, with its TLS, logins and limits. */
-  readonly door: GatewayDoor;
+export interface GatewayConfig {
+  /** `Server.gatewayHost`. The gateway listens on that server's host, with its TLS, logins and limits. */
+  readonly host: GatewayHost;
   /** 0 to 65535; 0 lets the system choose. */
   readonly port: number;
   /** `host:port`, at which drivers reach this node. Default: the host of its address in the cluster, and the port in use. */
@@ -33,12 +33,17 @@ export interface GatewayOptions {
   readonly onDifference?: DifferenceListener | undefined;
 }
 
+/** @deprecated Use `GatewayConfig`, in which `door` is called `host`. */
+export interface GatewayOptions extends Omit<GatewayConfig, "host"> {
+  readonly door: GatewayHost;
+}
+
 /**
  * Serves a server's databases to MongoDB's drivers, until it or the server is closed.
  *
  * @example
  * ```ts
- * const gateway = await Gateway.start(environment, { door: server.door, port: 27017 });
+ * const gateway = await Gateway.start(environment, { host: server.gatewayHost, port: 27017 });
  * // … drivers connect to mongodb://127.0.0.1:27017
  * await server.close();
  * ```
@@ -50,8 +55,12 @@ export class Gateway implements AsyncDisposable {
     this.#port = port;
   }
 
-  /** @throws {KvsError} as `GatewayDoor.open`. Nothing is left open. */
-  static async start(environment: Environment, options: GatewayOptions): Promise<Gateway> {
+  /** @throws {KvsError} as `GatewayHost.open`. Nothing is left open. */
+  static async start(
+    environment: Environment,
+    options: GatewayConfig | GatewayOptions,
+  ): Promise<Gateway> {
+    const host = "door" in options ? options.door : options.host;
     const ofTests = options.testCommands === true ? ["configureFailPoint"] : [];
     const otherNames = [...OWN, ...SESSION_COMMANDS, ...ofTests];
     const handlers = new Handlers(environment, {
@@ -71,18 +80,18 @@ export class Gateway implements AsyncDisposable {
     };
     const failPoints =
       options.testCommands === true ? new FailPoints(environment, handlers) : undefined;
-    const parts: GatewayParts = { environment, handlers, sessions, failPoints, topology };
+    const deps: GatewayDependencies = { environment, handlers, sessions, failPoints, topology };
     const closed = async (): Promise<void> => {
       await sessions.close();
       await handlers.close();
     };
     try {
-      port = await options.door.open({
+      port = await host.open({
         name: "mongodb",
         port: options.port,
         address: options.address,
         commonDatabase: "admin",
-        serve: (client) => new Connection(parts, client).serve(),
+        serve: (client) => new Connection(deps, client).serve(),
         changed: topology,
         closed,
       });

@@ -4,7 +4,7 @@ import { type DatabaseProvider } from "@kvs/protocol";
 import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { EngineDatabases } from "@kvs/server/testing";
 import { MongoClient, type MongoClientOptions } from "mongodb";
-import { Gateway, type GatewayOptions } from "../src/gateway.ts";
+import { Gateway, type GatewayConfig } from "../src/gateway.ts";
 
 export interface WorldOptions {
   /** Default: the real one, with a disk in memory. */
@@ -13,7 +13,7 @@ export interface WorldOptions {
   readonly isReplicated?: boolean;
   readonly server?: Partial<ServerOptions>;
   /** Default: a replica set called `kvs`. */
-  readonly gateway?: Omit<GatewayOptions, "door" | "port">;
+  readonly gateway?: Omit<GatewayConfig, "host" | "port">;
 }
 
 /** A server with its data in memory, and its gateway on loopback. */
@@ -50,7 +50,7 @@ export async function startGateway(options: WorldOptions = {}): Promise<GatewayW
     ...options.server,
   });
   node?.listensAt(`127.0.0.1:${server.port}`);
-  const gateway = await Gateway.start(environment, { door: server.door, port: 0, ...more });
+  const gateway = await Gateway.start(environment, { host: server.gatewayHost, port: 0, ...more });
   const uri = `mongodb://127.0.0.1:${gateway.port}`;
   const clients: MongoClient[] = [];
   const connect = (given: MongoClientOptions = {}): Promise<MongoClient> => {

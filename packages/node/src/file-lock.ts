@@ -197,7 +197,7 @@ async function isLocal(path: string): Promise<boolean> {
   return LOCAL.has(type >>> 0);
 }
 
-interface LockParts {
+interface LockDependencies {
   readonly path: string;
   readonly reach: Reach;
   readonly database?: DatabaseSync | undefined;
@@ -208,7 +208,7 @@ interface LockParts {
 class OpenLock implements HeldLock {
   readonly reach: Reach;
   readonly #path: string;
-  #parts: LockParts | undefined;
+  #deps: LockDependencies | undefined;
   readonly #inode: number;
   readonly #watch: NodeJS.Timeout | undefined;
   /** What owners leave behind: see `traceOf`. */
@@ -216,21 +216,21 @@ class OpenLock implements HeldLock {
   #isLost = false;
   #lookedMs = performance.now();
 
-  constructor(parts: LockParts) {
-    this.reach = parts.reach;
-    this.#path = parts.path;
-    this.#parts = parts;
-    this.#inode = statSync(parts.path).ino;
-    leaveTime(parts.path);
+  constructor(deps: LockDependencies) {
+    this.reach = deps.reach;
+    this.#path = deps.path;
+    this.#deps = deps;
+    this.#inode = statSync(deps.path).ino;
+    leaveTime(deps.path);
     // Not where the system does not tell: then only a file that is gone or replaced is noticed.
-    if (parts.reach === "everybody" || !this.#hasBytes()) return;
-    this.#trace = traceOf(parts.path);
+    if (deps.reach === "everybody" || !this.#hasBytes()) return;
+    this.#trace = traceOf(deps.path);
     this.#watch = setInterval(() => this.isHeld(), WATCH_MS).unref();
   }
 
   isHeld(): boolean {
     const nowMs = performance.now();
-    if (this.#isLost || this.#parts === undefined) return !this.#isLost;
+    if (this.#isLost || this.#deps === undefined) return !this.#isLost;
     if (nowMs - this.#lookedMs < LOOK_MS) return true;
     this.#lookedMs = nowMs;
     try {
@@ -243,10 +243,10 @@ class OpenLock implements HeldLock {
   }
 
   release(): Promise<void> {
-    const parts = this.#parts;
-    this.#parts = undefined;
+    const deps = this.#deps;
+    this.#deps = undefined;
     clearInterval(this.#watch);
-    if (parts !== undefined) release(parts);
+    if (deps !== undefined) release(deps);
     return Promise.resolve();
   }
 
@@ -277,7 +277,7 @@ class OpenLock implements HeldLock {
 
   #retake(): boolean {
     try {
-      this.#parts?.database?.exec(`PRAGMA busy_timeout = ${RETAKE_MS}; ROLLBACK; BEGIN IMMEDIATE`);
+      this.#deps?.database?.exec(`PRAGMA busy_timeout = ${RETAKE_MS}; ROLLBACK; BEGIN IMMEDIATE`);
       return true;
     } catch {
       return false;
@@ -302,7 +302,10 @@ function leaveTime(path: string): void {
   }
 }
 
-function release({ database, descriptor }: Pick<LockParts, "database" | "descriptor">): void {
+function release({
+  database,
+  descriptor,
+}: Pick<LockDependencies, "database" | "descriptor">): void {
   try {
     if (database?.isTransaction === true) database.exec("ROLLBACK");
     database?.close();

@@ -52,7 +52,7 @@ const STATUS_UNSUPPORTED = 1003;
 const STATUS_ABNORMAL = 1006; // never on the wire: the socket closed without a close frame
 
 /** What a connection is made of. */
-export interface WsConnectionParts {
+export interface WsConnectionDependencies {
   readonly id: number;
   /** Open, and in the turn in which it opened. */
   readonly webSocket: WebSocket;
@@ -112,24 +112,24 @@ export class WsConnection extends ManyFields implements Connection {
   readonly #closed = Promise.withResolvers<void>();
   #isClosed = false;
 
-  constructor(parts: WsConnectionParts) {
+  constructor(deps: WsConnectionDependencies) {
     super();
-    const { webSocket, socket } = parts;
-    this.id = parts.id;
-    this.path = parts.path;
+    const { webSocket, socket } = deps;
+    this.id = deps.id;
+    this.path = deps.path;
     this.remote = { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
     this.identity = identityOf(socket);
     this.isEncrypted = isTlsSocket(socket);
     this.#webSocket = webSocket;
     this.#socket = socket;
-    this.#isClient = parts.isClient === true;
+    this.#isClient = deps.isClient === true;
     endOnce(socket);
     webSocket.pause();
     webSocket.on("message", (data, isBinary) => this.#receive(data as Buffer, isBinary));
     webSocket.on("error", (error) => this.#noteError(error));
     webSocket.on("close", (status) => this.#gone(status));
     socket.on("drain", () => this.#drained());
-    if (parts.maxFirstFrameBytes !== undefined) this.#limitFirst(parts.maxFirstFrameBytes);
+    if (deps.maxFirstFrameBytes !== undefined) this.#limitFirst(deps.maxFirstFrameBytes);
   }
 
   get isStarted(): boolean {

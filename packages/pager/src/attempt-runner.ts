@@ -15,7 +15,7 @@ const MISSES_MAX = 2 ** 24;
  */
 const QUICK_LOADS_MAX = 16;
 
-export interface AttemptRunnerParts {
+export interface AttemptRunnerDependencies {
   readonly path: string;
   readonly cache: FrameCache;
   readonly allocator: FrameAllocator;
@@ -29,12 +29,12 @@ export interface AttemptRunnerParts {
  */
 export class AttemptRunner {
   misses = 0;
-  readonly #parts: AttemptRunnerParts;
+  readonly #deps: AttemptRunnerDependencies;
   readonly #miss = new PageMiss();
   #isClosed = false;
 
-  constructor(parts: AttemptRunnerParts) {
-    this.#parts = parts;
+  constructor(deps: AttemptRunnerDependencies) {
+    this.#deps = deps;
   }
 
   get isClosed(): boolean {
@@ -58,7 +58,7 @@ export class AttemptRunner {
 
   /** Makes up for a miss within this turn, if that is possible. */
   loadNow(id: PageId): void {
-    if (!this.#isClosed && this.#parts.loader.loadNow(id)) this.misses++;
+    if (!this.#isClosed && this.#deps.loader.loadNow(id)) this.misses++;
   }
 
   runNow<T>(body: () => T): T {
@@ -67,13 +67,13 @@ export class AttemptRunner {
         return body();
       } catch (error) {
         if (error !== this.#miss || this.#isClosed || loads === QUICK_LOADS_MAX) throw error;
-        if (!this.#parts.loader.loadNow(this.#miss.pageId)) throw error;
+        if (!this.#deps.loader.loadNow(this.#miss.pageId)) throw error;
       }
     }
   }
 
   runSync<T>(body: () => T): T {
-    const { path, cache, loader } = this.#parts;
+    const { path, cache, loader } = this.#deps;
     if (this.#isClosed) throw closed(path);
     try {
       for (let misses = 0; ; misses++) {
@@ -93,7 +93,7 @@ export class AttemptRunner {
   }
 
   async run<T>(body: () => T): Promise<T> {
-    const { path, allocator } = this.#parts;
+    const { path, allocator } = this.#deps;
     let attempt: Attempt | undefined;
     try {
       for (let misses = 0; ; misses++) {
@@ -117,11 +117,11 @@ export class AttemptRunner {
 
   /** Provides what the last miss asked for. */
   async #provide(attempt: Attempt): Promise<void> {
-    const { cache, allocator, loader } = this.#parts;
+    const { cache, allocator, loader } = this.#deps;
     const { pageId, frames, pages } = this.#miss;
     cache.endPeriod();
     if (pageId !== NO_PAGE) await loader.load(attempt, pageId);
-    else if (pages > 0) await this.#parts.grow(pages);
+    else if (pages > 0) await this.#deps.grow(pages);
     else await allocator.take(attempt, frames, true);
   }
 }

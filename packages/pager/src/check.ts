@@ -91,7 +91,7 @@ export async function verifyPages(
   }
 }
 
-interface CheckParts {
+interface CheckDependencies {
   readonly file: File;
   readonly header: PageFileHeader;
   readonly sealer: PageSealer;
@@ -100,7 +100,7 @@ interface CheckParts {
 }
 
 class PageFileCheck {
-  readonly #parts: CheckParts;
+  readonly #deps: CheckDependencies;
   readonly #pageCount: number;
   readonly #problems: PageProblem[] = [];
   #problemCount = 0;
@@ -112,16 +112,16 @@ class PageFileCheck {
   readonly #buffer: Uint8Array = new Uint8Array(READ_PAGES * PAGE_BYTES);
   readonly #bitmap: Uint8Array = new Uint8Array(PAGE_BYTES);
 
-  constructor(parts: CheckParts) {
-    this.#parts = parts;
-    this.#pageCount = Math.floor(parts.sizeBytes / PAGE_BYTES);
+  constructor(deps: CheckDependencies) {
+    this.#deps = deps;
+    this.#pageCount = Math.floor(deps.sizeBytes / PAGE_BYTES);
   }
 
   report(): PageFileReport {
     return {
-      header: this.#parts.header,
+      header: this.#deps.header,
       pageCount: this.#pageCount,
-      trailingBytes: this.#parts.sizeBytes % PAGE_BYTES,
+      trailingBytes: this.#deps.sizeBytes % PAGE_BYTES,
       usedPages: this.#usedPages,
       freePages: this.#freePages,
       unknownPages: this.#unknownPages,
@@ -133,7 +133,7 @@ class PageFileCheck {
   }
 
   async run(): Promise<void> {
-    const { regionCount } = this.#parts.header;
+    const { regionCount } = this.#deps.header;
     if (regionCount === 0) await this.#checkUsed(0, HEADER_COPIES);
     for (let region = 0; region < regionCount; region++) {
       await this.#checkRegion(region * BITMAP_BITS);
@@ -212,7 +212,7 @@ class PageFileCheck {
       for (let from = 0; from + PAGE_BYTES <= read; from += PAGE_BYTES) {
         const bytes = target.subarray(from, from + PAGE_BYTES);
         const id = (first + done + from / PAGE_BYTES) as PageId;
-        const { fileId } = this.#parts.header;
+        const { fileId } = this.#deps.header;
         if (findPageFault(bytes, { id, fileId }) !== undefined) continue;
         addOne(this.#freeByKey, sealedKeyOf(bytes));
       }
@@ -221,7 +221,7 @@ class PageFileCheck {
 
   /** What is wrong with a page that must be one. Opens it in place if there are keys. */
   #faultOf(bytes: Uint8Array, page: number): Omit<PageProblem, "page" | "offset"> | undefined {
-    const { header, sealer, isKeyed } = this.#parts;
+    const { header, sealer, isKeyed } = this.#deps;
     const id = page as PageId;
     const fault = findPageFault(bytes, { id, fileId: header.fileId });
     if (fault !== undefined || !isKeyed) return fault;
@@ -240,7 +240,7 @@ class PageFileCheck {
   /** How many bytes were read; -1 if the disk cannot read them. */
   async #read(target: Uint8Array, page: number): Promise<number> {
     try {
-      return await readFullyAt(this.#parts.file, target, page * PAGE_BYTES);
+      return await readFullyAt(this.#deps.file, target, page * PAGE_BYTES);
     } catch (error) {
       if (!isKvsError(error, "DISK_IO")) throw error;
       return -1;

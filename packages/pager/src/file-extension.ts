@@ -19,7 +19,7 @@ const SYNC_PAGES = 512;
 const SPARE_PAGES = 16;
 const END_MAX: number = FILE_PAGES_MAX - SPARE_PAGES;
 
-export interface FileExtensionParts {
+export interface FileExtensionDependencies {
   readonly file: PageFile;
   readonly sealer: PageSealer;
   readonly writeBack: WriteBack;
@@ -51,7 +51,7 @@ export interface FileExtensionParts {
 export class FileExtension {
   /** The first page behind the file as it was. */
   readonly first: PageId;
-  readonly #parts: FileExtensionParts;
+  readonly #deps: FileExtensionDependencies;
   readonly #lsn: PageLsn;
   readonly #bufferPages: number;
   readonly #spare: PageView[] = [];
@@ -68,9 +68,9 @@ export class FileExtension {
   /** One past the last page with content, once all are durable. */
   #durableEnd: number | undefined;
 
-  constructor(parts: FileExtensionParts) {
-    const { file, frameCount } = parts;
-    this.#parts = parts;
+  constructor(deps: FileExtensionDependencies) {
+    const { file, frameCount } = deps;
+    this.#deps = deps;
     this.first = file.pageCount as PageId;
     this.#lsn = file.header.checkpointLsn;
     this.#bufferPages = Math.min(BUFFER_PAGES_MAX, frameCount);
@@ -85,7 +85,7 @@ export class FileExtension {
    * @throws {KvsError} Of an earlier write: `DISK_FULL`, `PAGER_WRITE_FAILED`. `PAGER_FILE_FULL`.
    */
   async room(): Promise<void> {
-    const { file } = this.#parts.file;
+    const { file } = this.#deps.file;
     if (this.#end >= END_MAX) throw fileFull(file.path, this.#end);
     await this.#makeRoom();
     while (bitOf(this.#end as PageId) <= FIRST_BITMAP_PAGE) await this.#addZeros();
@@ -138,7 +138,7 @@ export class FileExtension {
     this.#flush();
     await Promise.all(this.#writes);
     this.#requireSound();
-    await Promise.all([this.#syncing, this.#noting(this.#parts.file.datasync())]);
+    await Promise.all([this.#syncing, this.#noting(this.#deps.file.datasync())]);
     this.#requireSound();
     this.#durableEnd = end;
     return extentsBetween(this.first, end);
@@ -149,12 +149,12 @@ export class FileExtension {
    * same turn: a copy of the store passes over free pages. A second call changes nothing.
    */
   admit({ first, count }: Extent<PageId>): void {
-    const { file, written } = this.#parts;
+    const { file, written } = this.#deps;
     const end = first + count;
     assert(end <= (this.#durableEnd ?? 0), "pages are durable before they are admitted");
     if (end <= file.pageCount) return;
     for (let id = first; id < end; id++) {
-      this.#parts.drop(id); // reading ahead may have brought in an earlier state of it
+      this.#deps.drop(id); // reading ahead may have brought in an earlier state of it
       written.note(id, this.#lsn);
     }
     file.admit(end === this.#durableEnd ? this.#end : end);
@@ -167,7 +167,7 @@ export class FileExtension {
   async close(): Promise<void> {
     await Promise.all(this.#writes);
     await this.#syncing;
-    await this.#noting(this.#parts.file.endExtension(this.#end));
+    await this.#noting(this.#deps.file.endExtension(this.#end));
   }
 
   async #makeRoom(): Promise<void> {
@@ -199,11 +199,11 @@ export class FileExtension {
 
   #seal(page: PageView): void {
     setPageLsn(page, this.#lsn);
-    this.#parts.sealer.seal(page.u8.subarray(page.base, page.base + PAGE_BYTES));
+    this.#deps.sealer.seal(page.u8.subarray(page.base, page.base + PAGE_BYTES));
   }
 
   async #write(bytes: Uint8Array, first: number): Promise<void> {
-    const { file } = this.#parts;
+    const { file } = this.#deps;
     this.#requireSound();
     await writeFullyAt(file.file, bytes, first * PAGE_BYTES);
     this.#unsyncedPages += bytes.length / PAGE_BYTES;
@@ -221,7 +221,7 @@ export class FileExtension {
 
   /** Keeps a failure for the next call. A full disk passes; anything else is final. */
   async #noting(call: Promise<void>): Promise<void> {
-    const { file, writeBack } = this.#parts;
+    const { file, writeBack } = this.#deps;
     try {
       await call;
     } catch (error) {
@@ -233,7 +233,7 @@ export class FileExtension {
   }
 
   #requireSound(): void {
-    const error = this.#parts.writeBack.error ?? this.#full;
+    const error = this.#deps.writeBack.error ?? this.#full;
     if (error !== undefined) throw error;
   }
 

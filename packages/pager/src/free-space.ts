@@ -14,7 +14,7 @@ const SEARCH_REGIONS_MAX = 64;
 /** If a larger share of the file is free, any extent is taken rather than letting it grow. */
 const FREE_SHARE_MAX = 0.25;
 
-export interface FreeSpaceParts {
+export interface FreeSpaceDependencies {
   /** Length of the file now. */
   pageCount(): number;
   /** Throws the miss that makes the file longer by this many pages, or says that it cannot be. */
@@ -38,7 +38,7 @@ export interface FreeSpaceParts {
  * 2. Pages 0 and 1 and every bitmap page are never given out.
  */
 export class FreeSpace {
-  readonly #parts: FreeSpaceParts;
+  readonly #deps: FreeSpaceDependencies;
   /** The regions that have begun, and the next. */
   readonly #regions: RegionBits[] = [];
   #regionCount = 0;
@@ -50,8 +50,8 @@ export class FreeSpace {
   /** One past the last page that was in use at any time since `markTail`; `undefined` before it. */
   #tail: number | undefined;
 
-  constructor(parts: FreeSpaceParts) {
-    this.#parts = parts;
+  constructor(deps: FreeSpaceDependencies) {
+    this.#deps = deps;
     this.#addRegion();
   }
 
@@ -62,7 +62,7 @@ export class FreeSpace {
 
   /** Pages of the file that nobody uses. */
   get freePages(): number {
-    return Math.max(0, this.#parts.pageCount() - this.#used);
+    return Math.max(0, this.#deps.pageCount() - this.#used);
   }
 
   /**
@@ -77,12 +77,12 @@ export class FreeSpace {
     this.#regions.pop(); // the one being begun, which is another one afterwards
     try {
       for (let region = this.#regionCount; region < regionCount; region++) {
-        await this.#parts.lookAt(bitmapPage(region), (view) => this.#loadRegion(region, view));
+        await this.#deps.lookAt(bitmapPage(region), (view) => this.#loadRegion(region, view));
       }
     } finally {
       this.#addRegion();
     }
-    this.#parts.onLoaded?.(this.usedEnd);
+    this.#deps.onLoaded?.(this.usedEnd);
   }
 
   /**
@@ -94,23 +94,23 @@ export class FreeSpace {
   take(countMax: number): Extent<PageId> {
     assert(Number.isInteger(countMax) && countMax >= 1, "an extent has a page at least");
     const wanted = Math.min(countMax, BITMAP_BITS);
-    const inside = this.#find(wanted, this.#parts.pageCount());
+    const inside = this.#find(wanted, this.#deps.pageCount());
     if (inside.count >= wanted || this.#isGoodEnough(inside)) return this.#give(inside);
     const anywhere = this.#find(wanted, FILE_PAGES_MAX);
     if (anywhere.count > inside.count) this.#needFile(anywhere);
-    if (inside.count === 0) this.#parts.needPages(1); // all page ids are taken
+    if (inside.count === 0) this.#deps.needPages(1); // all page ids are taken
     return this.#give(inside);
   }
 
   /** The first free extent of `count` pages below page `end`, or else the longest found; it may be empty. */
   findBelow(count: number, end: number): Extent {
-    return this.#find(Math.min(count, BITMAP_BITS), Math.min(end, this.#parts.pageCount()));
+    return this.#find(Math.min(count, BITMAP_BITS), Math.min(end, this.#deps.pageCount()));
   }
 
   /** As `take`, of these pages: they are free, and lie in the file and in one region. */
   takeAt(extent: Extent<PageId>): Extent<PageId> {
     assert(regionOf(extent.first) <= this.#regionCount, "regions begin in their order");
-    assert(extent.first + extent.count <= this.#parts.pageCount(), "taken pages lie in the file");
+    assert(extent.first + extent.count <= this.#deps.pageCount(), "taken pages lie in the file");
     return this.#give(extent);
   }
 
@@ -188,7 +188,7 @@ export class FreeSpace {
     const type = pageType(page);
     const isSane = type === PAGE_BITMAP && hasBit(page, FIRST_BITMAP_PAGE);
     if (!isSane) {
-      throw this.#parts.corrupt(id, { reason: "type", expected: PAGE_BITMAP, found: type });
+      throw this.#deps.corrupt(id, { reason: "type", expected: PAGE_BITMAP, found: type });
     }
     const from = (page.base + PAGE_HEADER_BYTES) >>> 2;
     const body = page.u32.subarray(from, (page.base + PAGE_BYTES) >>> 2);
@@ -202,7 +202,7 @@ export class FreeSpace {
   #isGoodEnough(extent: Extent): boolean {
     if (extent.count === 0) return false;
     if (extent.count >= EXTENT_PAGES_MIN || this.#isDiskFull) return true;
-    return this.freePages > this.#parts.pageCount() * FREE_SHARE_MAX;
+    return this.freePages > this.#deps.pageCount() * FREE_SHARE_MAX;
   }
 
   /** The first free extent of `wanted` pages below page `end`, or the longest found. */
@@ -230,14 +230,14 @@ export class FreeSpace {
     const region = regionOf(extent.first);
     const isNew = region >= this.#regionCount;
     const end = Math.max(extent.first + extent.count, isNew ? bitmapPage(region) + 1 : 0);
-    const missing = end - this.#parts.pageCount();
+    const missing = end - this.#deps.pageCount();
     assert(missing > 0, "an extent that lies in the file was found in the file");
-    this.#parts.needPages(missing);
+    this.#deps.needPages(missing);
   }
 
   #give(extent: Extent): Extent<PageId> {
     const region = regionOf(extent.first);
-    if (region >= this.#regionCount && bitmapPage(region) >= this.#parts.pageCount()) {
+    if (region >= this.#regionCount && bitmapPage(region) >= this.#deps.pageCount()) {
       this.#needFile(extent);
     }
     const bits = { first: extent.first % BITMAP_BITS, count: extent.count };

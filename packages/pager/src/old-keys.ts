@@ -27,7 +27,7 @@ export interface OldKeyPages {
   readonly next: PageId | undefined;
 }
 
-export interface OldKeyParts {
+export interface OldKeyDependencies {
   readonly file: PageFile;
   readonly cache: FrameCache;
   readonly writeBack: WriteBack;
@@ -40,18 +40,18 @@ export interface OldKeyParts {
  * from `from` on. Nothing is kept in memory for it, and no frame is taken.
  */
 export async function findOldKeyPages(
-  parts: OldKeyParts,
+  deps: OldKeyDependencies,
   from: PageId,
   countMax: number,
 ): Promise<OldKeyPages> {
   assert(countMax >= 1, "a stretch has a page at least");
-  const scan = new OldKeyScan(parts);
-  const to = Math.min(from + countMax, parts.file.pageCount);
+  const scan = new OldKeyScan(deps);
+  const to = Math.min(from + countMax, deps.file.pageCount);
   for (let first: number = Math.max(from, HEADER_COPIES); first < to; first += READ_PAGES) {
     await scan.read(first, Math.min(READ_PAGES, to - first));
   }
   const { pages, pendingCount, damagedCount } = scan;
-  const next = to < parts.file.pageCount ? toPageId(to) : undefined;
+  const next = to < deps.file.pageCount ? toPageId(to) : undefined;
   return { pages, pendingCount, damagedCount, next };
 }
 
@@ -59,15 +59,15 @@ class OldKeyScan {
   readonly pages: PageId[] = [];
   pendingCount = 0;
   damagedCount = 0;
-  readonly #parts: OldKeyParts;
+  readonly #deps: OldKeyDependencies;
   readonly #buffer: Uint8Array = new Uint8Array(READ_PAGES * PAGE_BYTES);
 
-  constructor(parts: OldKeyParts) {
-    this.#parts = parts;
+  constructor(deps: OldKeyDependencies) {
+    this.#deps = deps;
   }
 
   async read(first: number, count: number): Promise<void> {
-    const { space } = this.#parts;
+    const { space } = this.#deps;
     while (count > 0 && space.isFree(first as PageId)) {
       first++;
       count--;
@@ -95,7 +95,7 @@ class OldKeyScan {
 
   /** Returns false for bytes that are no page. */
   #judge(id: PageId, bytes: Uint8Array): boolean {
-    const { cache, writeBack, space, sealer } = this.#parts;
+    const { cache, writeBack, space, sealer } = this.#deps;
     const { fileId } = sealer.owner;
     if (space.isFree(id)) return true;
     const frame = cache.frameOf(id);
@@ -110,7 +110,7 @@ class OldKeyScan {
 
   async #readBytes(target: Uint8Array, first: number): Promise<number> {
     try {
-      return await readFullyAt(this.#parts.file.file, target, first * PAGE_BYTES);
+      return await readFullyAt(this.#deps.file.file, target, first * PAGE_BYTES);
     } catch (error) {
       if (!isKvsError(error, "DISK_IO")) throw error;
       return 0;

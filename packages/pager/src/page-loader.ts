@@ -25,7 +25,7 @@ interface Loading {
   done: Promise<void>;
 }
 
-export interface PageLoaderParts {
+export interface PageLoaderDependencies {
   readonly path: string;
   readonly fileId: number;
   readonly cache: FrameCache;
@@ -52,18 +52,18 @@ export interface PageLoaderParts {
 export class PageLoader {
   reads = 0;
   readonly quarantine: Quarantine = new Quarantine();
-  readonly #parts: PageLoaderParts;
+  readonly #deps: PageLoaderDependencies;
   readonly #loading = new FreshMap<PageId, Loading>();
   /** How long quick reads may hold up a turn. */
   readonly #budget: TurnBudget;
   readonly #around: ReadAround;
   readonly #ahead: ReadAhead;
 
-  constructor(environment: Environment, parts: PageLoaderParts) {
-    this.#parts = parts;
+  constructor(environment: Environment, deps: PageLoaderDependencies) {
+    this.#deps = deps;
     this.#budget = TurnBudget.of(environment.clock);
-    this.#around = new ReadAround(environment, parts.file.file, parts.cache.frameCount);
-    this.#ahead = new ReadAhead(parts.cache.frameCount);
+    this.#around = new ReadAround(environment, deps.file.file, deps.cache.frameCount);
+    this.#ahead = new ReadAhead(deps.cache.frameCount);
   }
 
   /**
@@ -74,7 +74,7 @@ export class PageLoader {
    *   `PAGER_LOST_WRITE`, `DISK_IO`, or what {@link FrameAllocator.take} throws.
    */
   async load(attempt: Attempt, id: PageId): Promise<void> {
-    const { allocator } = this.#parts;
+    const { allocator } = this.#deps;
     for (;;) {
       if (this.#pinIfResident(attempt, id)) return;
       this.quarantine.requireSound(id);
@@ -101,7 +101,7 @@ export class PageLoader {
 
   /** See `Pager.preload`. */
   preload(id: PageId): Promise<void> | undefined {
-    if (this.#parts.cache.frameOf(id) !== ABSENT || this.quarantine.has(id)) return undefined;
+    if (this.#deps.cache.frameOf(id) !== ABSENT || this.quarantine.has(id)) return undefined;
     const frame = this.#takeFrameFor(id);
     if (frame === ABSENT || this.#tryRead(id, frame)) return undefined;
     return this.#beginRead(id, frame, []);
@@ -116,7 +116,7 @@ export class PageLoader {
     const frame = this.#takeFrameFor(id);
     if (frame === ABSENT) return false;
     const isRead = this.#tryRead(id, frame);
-    if (!isRead) this.#parts.cache.giveBack(frame);
+    if (!isRead) this.#deps.cache.giveBack(frame);
     return isRead;
   }
 
@@ -126,7 +126,7 @@ export class PageLoader {
    * @throws {KvsError} As {@link load}.
    */
   loadSync(id: PageId): void {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     this.quarantine.requireSound(id);
     cache.clearSpare();
     if (cache.freeCount === 0) cache.evict(false);
@@ -156,15 +156,15 @@ export class PageLoader {
   }
 
   #pinIfResident(attempt: Attempt, id: PageId): boolean {
-    const frame = this.#parts.cache.frameOf(id);
+    const frame = this.#deps.cache.frameOf(id);
     if (frame === ABSENT) return false;
-    this.#parts.allocator.pin(attempt, frame);
+    this.#deps.allocator.pin(attempt, frame);
     return true;
   }
 
   /** A frame that is at hand, and that no attempt waits for; `ABSENT` also if the page is being read. */
   #takeFrameFor(id: PageId): Frame {
-    const { cache, allocator } = this.#parts;
+    const { cache, allocator } = this.#deps;
     if (id === NO_PAGE || allocator.isWaitedFor || this.#loading.has(id)) return ABSENT;
     cache.endPeriod();
     return cache.freeCount > 0 || cache.evict(false) ? cache.take() : ABSENT;
@@ -178,7 +178,7 @@ export class PageLoader {
   }
 
   async #read(id: PageId, loading: Loading): Promise<void> {
-    const { cache, allocator } = this.#parts;
+    const { cache, allocator } = this.#deps;
     const { frame } = loading;
     try {
       await this.#readPage(id, cache.memory.bytes(frame));
@@ -198,7 +198,7 @@ export class PageLoader {
   }
 
   async #readPage(id: PageId, target: Uint8Array): Promise<void> {
-    const { file } = this.#parts.file;
+    const { file } = this.#deps.file;
     this.#around.readLater(id);
     for (let reads = 1; ; reads++) {
       if (this.#takeCopy(id, target)) return;
@@ -220,7 +220,7 @@ export class PageLoader {
    * for the slow way to find, and to tell.
    */
   #tryRead(id: PageId, frame: Frame): boolean {
-    const { cache, writeBack } = this.#parts;
+    const { cache, writeBack } = this.#deps;
     if (this.quarantine.has(id) || writeBack.isWriting(id) || this.#budget.isSpent()) return false;
     const target = cache.memory.bytes(frame);
     try {
@@ -242,10 +242,10 @@ export class PageLoader {
    */
   #readAhead(id: PageId): void {
     const count = this.#ahead.pagesBehind(id);
-    if (count === 0 || this.#parts.allocator.isWaitedFor) return;
+    if (count === 0 || this.#deps.allocator.isWaitedFor) return;
     const memory = this.#ahead.memoryFor(count);
     try {
-      const bytes = this.#parts.file.file.tryReadAt(memory, (id + 1) * PAGE_BYTES) ?? 0;
+      const bytes = this.#deps.file.file.tryReadAt(memory, (id + 1) * PAGE_BYTES) ?? 0;
       for (let at = 0; at + PAGE_BYTES <= bytes; at += PAGE_BYTES) {
         const next = (id + 1 + at / PAGE_BYTES) as PageId;
         if (!this.#takeIn(next, memory.subarray(at, at + PAGE_BYTES))) return;
@@ -257,7 +257,7 @@ export class PageLoader {
 
   /** Makes a page resident that was read within this turn, unless it is or will be. Returns whether there is room. */
   #takeIn(id: PageId, page: Uint8Array): boolean {
-    const { cache, writeBack } = this.#parts;
+    const { cache, writeBack } = this.#deps;
     if (cache.frameOf(id) !== ABSENT || this.#loading.has(id)) return true;
     if (this.quarantine.has(id) || writeBack.isWriting(id)) return true;
     this.#verify(id, page);
@@ -271,13 +271,13 @@ export class PageLoader {
 
   #finish(id: PageId, loading: Loading): void {
     this.#loading.delete(id);
-    this.#parts.cache.install(id, loading.frame);
-    for (const attempt of loading.attempts) this.#parts.allocator.pin(attempt, loading.frame);
+    this.#deps.cache.install(id, loading.frame);
+    for (const attempt of loading.attempts) this.#deps.allocator.pin(attempt, loading.frame);
   }
 
   /** Of a page that was dropped while it was being written, that copy is the page. */
   #takeCopy(id: PageId, target: Uint8Array): boolean {
-    const { writeBack, sealer } = this.#parts;
+    const { writeBack, sealer } = this.#deps;
     if (!writeBack.isWriting(id)) return false;
     writeBack.copyUnderWay(id, target);
     sealer.open(target, id);
@@ -300,7 +300,7 @@ export class PageLoader {
   }
 
   #verify(id: PageId, page: Uint8Array): void {
-    const { path, fileId, sealer, written } = this.#parts;
+    const { path, fileId, sealer, written } = this.#deps;
     const fault = findPageFault(page, { id, fileId });
     if (fault !== undefined) throw corruptPage(path, id, id * PAGE_BYTES, fault);
     const found = readPageLsn(page);
@@ -316,7 +316,7 @@ export class PageLoader {
    * holds was never decided, as far as anybody can tell now.
    */
   #requireLogged(id: PageId, page: Uint8Array, lsn: number): void {
-    const { path, epoch, logEndLsn } = this.#parts;
+    const { path, epoch, logEndLsn } = this.#deps;
     const isOlder = readPageEpoch(page) < epoch;
     if (!isOlder || lsn <= logEndLsn) return;
     const fault = { reason: "log-end", expected: logEndLsn, found: lsn } as const;

@@ -16,7 +16,7 @@ const FRAMES_MIN = 4;
 const FRAMES_MAX: number = 2 ** 22;
 
 /** What a pager is made of, each knowing those it needs. */
-export interface PagerParts {
+export interface PagerDependencies {
   readonly cache: FrameCache;
   readonly file: PageFile;
   readonly sealer: PageSealer;
@@ -31,7 +31,7 @@ export function makeParts(
   environment: Environment,
   options: PagerOptions,
   opened: { readonly file: PageFile; readonly sealer: PageSealer },
-): PagerParts {
+): PagerDependencies {
   const { path, gate, fileId, memoryBytes = MEMORY_BYTES_DEFAULT } = options;
   const { file, sealer } = opened;
   const frames = Math.floor(memoryBytes / PAGE_BYTES);

@@ -16,7 +16,7 @@ import { PageView } from "./page-view.ts";
 import { type OldKeyPages, findOldKeyPages } from "./old-keys.ts";
 import { closed, corruptPage } from "./pager-error.ts";
 import { type PagerOptions, type PagerStats } from "./pager-options.ts";
-import { type PagerParts, makeParts } from "./pager-parts.ts";
+import { type PagerDependencies, makeParts } from "./pager-parts.ts";
 import { type FrameAllocator } from "./frame-allocator.ts";
 import { TailTrimmer, type TrimOptions } from "./tail-trimmer.ts";
 import { type FlushOptions, type WriteBack } from "./write-back.ts";
@@ -41,7 +41,7 @@ import { type FlushOptions, type WriteBack } from "./write-back.ts";
 export class Pager {
   /** All page numbers that are free. */
   readonly space: FreeSpace;
-  readonly #parts: PagerParts;
+  readonly #deps: PagerDependencies;
   readonly #path: string;
   readonly #isReadOnly: boolean;
   readonly #cache: FrameCache;
@@ -53,18 +53,18 @@ export class Pager {
   readonly #trimmer: TailTrimmer;
   #hits = 0;
 
-  private constructor(parts: PagerParts, options: PagerOptions) {
-    const { cache, file, writeBack } = parts;
+  private constructor(deps: PagerDependencies, options: PagerOptions) {
+    const { cache, file, writeBack } = deps;
     const { path } = options;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#path = path;
     this.#isReadOnly = options.readOnly ?? false;
     this.#cache = cache;
     this.#file = file;
-    this.#allocator = parts.allocator;
+    this.#allocator = deps.allocator;
     this.#writeBack = writeBack;
-    this.#loader = parts.loader;
-    this.#attempts = new AttemptRunner({ ...parts, path, grow: (pages) => this.grow(pages) });
+    this.#loader = deps.loader;
+    this.#attempts = new AttemptRunner({ ...deps, path, grow: (pages) => this.grow(pages) });
     const view = new PageView();
     this.space = new FreeSpace({
       pageCount: () => file.pageCount,
@@ -77,7 +77,7 @@ export class Pager {
       corrupt: (id, fault) => corruptPage(path, id, id * PAGE_BYTES, fault),
       onLoaded: (end) => this.#trimmer.forgetEnd(end),
     });
-    this.#trimmer = new TailTrimmer({ ...parts, space: this.space, drop: (id) => this.drop(id) });
+    this.#trimmer = new TailTrimmer({ ...deps, space: this.space, drop: (id) => this.drop(id) });
   }
 
   /**
@@ -304,7 +304,7 @@ export class Pager {
     await this.#file.beginExtension();
     await this.#writeBack.idle(); // a page that redo brought back behind the end may still be on its way there
     const { frameCount } = this;
-    return new FileExtension({ ...this.#parts, frameCount, drop: (id) => this.drop(id) });
+    return new FileExtension({ ...this.#deps, frameCount, drop: (id) => this.drop(id) });
   }
 
   /**
@@ -372,8 +372,8 @@ export class Pager {
    * @throws {KvsError} Of the disk, but `DISK_IO`: such a page is counted as damaged.
    */
   pagesUnderOldKeys(from: PageId, countMax: number): Promise<OldKeyPages> {
-    const parts = { ...this.#parts, space: this.space };
-    return findOldKeyPages(parts, from, countMax);
+    const deps = { ...this.#deps, space: this.space };
+    return findOldKeyPages(deps, from, countMax);
   }
 
   /**
@@ -381,7 +381,7 @@ export class Pager {
    * is known. False also while a write of it is under way: read it again then.
    */
   isAsWritten(id: PageId, page: Uint8Array): boolean {
-    const expected = this.#parts.written.expected(id);
+    const expected = this.#deps.written.expected(id);
     return expected === 0 || expected === readPageLsn(page);
   }
 

@@ -21,7 +21,7 @@ export interface TrimOptions {
   readonly stepPages?: number;
 }
 
-export interface TailTrimmerParts {
+export interface TailTrimmerDependencies {
   readonly file: PageFile;
   readonly space: FreeSpace;
   readonly writeBack: WriteBack;
@@ -55,15 +55,15 @@ export interface TailTrimmerParts {
  * it finds its log cut, or a page behind the file's end; both are typed errors, as without trimming.
  */
 export class TailTrimmer {
-  readonly #parts: TailTrimmerParts;
+  readonly #deps: TailTrimmerDependencies;
 
-  constructor(parts: TailTrimmerParts) {
-    this.#parts = parts;
+  constructor(deps: TailTrimmerDependencies) {
+    this.#deps = deps;
   }
 
   /** @returns How many pages the file lost. */
   async trim(options: TrimOptions): Promise<number> {
-    const { file } = this.#parts;
+    const { file } = this.#deps;
     const { stepPages = STEP_PAGES } = options;
     assert(stepPages >= 1, "a step cuts a page at least");
     const { growthCount } = file;
@@ -81,15 +81,15 @@ export class TailTrimmer {
 
   /** Relies on nothing from page `end` on, which is free: see `PageFile.forgetEnd`. */
   forgetEnd(end: number): void {
-    const { file } = this.#parts;
+    const { file } = this.#deps;
     // What redo brought back of pages that were freed later is not to be written there.
-    for (let id = file.pageCount - 1; id >= end; id--) this.#parts.drop(id as PageId);
+    for (let id = file.pageCount - 1; id >= end; id--) this.#deps.drop(id as PageId);
     file.forgetEnd(end);
   }
 
   /** The new length, with nothing of what lies behind it in memory or on its way. */
   #choose(keepPages: number | undefined, stepPages: number): number {
-    const { file, space, writeBack, written } = this.#parts;
+    const { file, space, writeBack, written } = this.#deps;
     const { tail } = space;
     if (tail === undefined) return file.length;
     const share = Math.min(Math.floor(tail / KEEP_DIVISOR), KEEP_PAGES_MAX);
@@ -98,7 +98,7 @@ export class TailTrimmer {
     for (let id = file.length - 1; id >= end; id--) {
       // What is being written of a dropped page would make the file longer again.
       if (writeBack.isWriting(id as PageId)) return id + 1;
-      this.#parts.drop(id as PageId);
+      this.#deps.drop(id as PageId);
     }
     if (end < file.length) written.forgetFrom(end);
     return Math.min(end, file.length);

@@ -44,7 +44,7 @@ interface Batch {
   lsn: number;
 }
 
-export interface WriteBackParts {
+export interface WriteBackDependencies {
   readonly path: string;
   readonly cache: FrameCache;
   readonly file: PageFile;
@@ -94,7 +94,7 @@ export interface FlushOptions {
 export class WriteBack extends ManyFields {
   writes = 0;
   pagesWritten = 0;
-  readonly #parts: WriteBackParts;
+  readonly #deps: WriteBackDependencies;
   readonly #environment: Environment;
   readonly #buffers: Uint8Array[] = [];
   readonly #batchPagesMax: number;
@@ -113,11 +113,11 @@ export class WriteBack extends ManyFields {
   #hand = 0;
   #poison: KvsError | undefined;
 
-  constructor(environment: Environment, parts: WriteBackParts) {
+  constructor(environment: Environment, deps: WriteBackDependencies) {
     super();
-    const { frameCount } = parts.cache;
+    const { frameCount } = deps.cache;
     this.#environment = environment;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#budget = TurnBudget.of(environment.clock);
     const isSmall = environment.hooks.buggify("pager.write-single-pages");
     this.#batchPagesMax = isSmall ? 1 : Math.min(BATCH_PAGES_MAX, frameCount);
@@ -149,7 +149,7 @@ export class WriteBack extends ManyFields {
 
   /** Whether the background has something to do. */
   get isOverdue(): boolean {
-    return this.#parts.cache.dirtyCount > this.#backgroundFrom;
+    return this.#deps.cache.dirtyCount > this.#backgroundFrom;
   }
 
   /** Begins the writes that are due now. Never called in the middle of a mutation. */
@@ -164,12 +164,12 @@ export class WriteBack extends ManyFields {
   }
 
   #beginDue(): void {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     if (cache.dirtyCount > this.#backgroundFrom) this.#isDraining = true;
     while (this.#buffers.length > 0 && this.#poison === undefined) {
       const left = cache.dirtyCount - this.#underWay.size;
       if (left <= this.#backgroundTo) this.#isDraining = false;
-      if (left <= 0 || !(this.#isDraining || this.#parts.isPressed())) return;
+      if (left <= 0 || !(this.#isDraining || this.#deps.isPressed())) return;
       const frame = this.#nextDirty();
       if (frame === NO_FRAME) return;
       this.#begin(frame);
@@ -194,7 +194,7 @@ export class WriteBack extends ManyFields {
     lsn: PageLsn,
     pace: Required<FlushOptions> & { readonly sync: () => Promise<void> },
   ): Promise<boolean> {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     const isDue = (frame: Frame): boolean => cache.recLsn[frame]! <= lsn;
     let page = 0;
     let syncAt = this.pagesWritten + pace.syncPages;
@@ -242,7 +242,7 @@ export class WriteBack extends ManyFields {
     const level = isClosed ? "debug" : "error";
     const fields = { code: error.code };
     this.#environment.trace.event(level, "pager.write-back", "nothing is written any more", fields);
-    if (!isClosed) this.#parts.onFailure?.(error);
+    if (!isClosed) this.#deps.onFailure?.(error);
     this.#settle(error);
   }
 
@@ -253,7 +253,7 @@ export class WriteBack extends ManyFields {
 
   /** The next dirty page of the file that can be written now, as its frame, or `NO_FRAME`. */
   #nextDirty(): Frame {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     let frame = cache.findDirty(this.#hand, this.#canBegin);
     if (frame < 0 && this.#hand > 0) frame = cache.findDirty(0, this.#canBegin);
     if (frame < 0) return NO_FRAME;
@@ -262,14 +262,14 @@ export class WriteBack extends ManyFields {
   }
 
   readonly #canBegin = (frame: Frame): boolean => {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     return cache.isWaitingForWrite(frame) && !this.#underWay.has(cache.pageOf[frame] as PageId);
   };
 
   /** Returns whether nothing has to be waited for: the frame's write is under way. */
   #tryBegin(frame: Frame): boolean {
     if (this.#poison !== undefined) throw this.#poison;
-    if (this.#parts.cache.isWriting[frame] === 1) return true;
+    if (this.#deps.cache.isWriting[frame] === 1) return true;
     if (this.#buffers.length === 0 || !this.#canBegin(frame)) return false;
     this.#begin(frame);
     return true;
@@ -277,7 +277,7 @@ export class WriteBack extends ManyFields {
 
   /** Seals the page with its dirty neighbours, and begins to write them. */
   #begin(frame: Frame): void {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     const page = cache.pageOf[frame] as PageId;
     let first = page;
     while (page - first + 1 < this.#batchPagesMax && this.#canJoin(first - 1)) first--;
@@ -290,12 +290,12 @@ export class WriteBack extends ManyFields {
   }
 
   #canJoin(id: number): boolean {
-    const frame = this.#parts.cache.frameOf(id as PageId);
+    const frame = this.#deps.cache.frameOf(id as PageId);
     return frame >= 0 && this.#canBegin(frame);
   }
 
   #seal(batch: Batch, frame: Frame): void {
-    const { cache, sealer } = this.#parts;
+    const { cache, sealer } = this.#deps;
     const at = batch.frames.length * PAGE_BYTES;
     const copy = batch.buffer.subarray(at, at + PAGE_BYTES);
     copy.set(cache.memory.bytes(frame));
@@ -308,7 +308,7 @@ export class WriteBack extends ManyFields {
 
   /** Writes a few pages within this turn, if nothing has to be waited for. */
   #tryWrite(batch: Batch): boolean {
-    const { gate, file } = this.#parts;
+    const { gate, file } = this.#deps;
     const { length } = batch.frames;
     if (length > QUICK_PAGES_MAX || this.#budget.isSpent(QUICK_MS_MAX)) return false;
     if (batch.lsn > gate.durableLsn) return false;
@@ -324,7 +324,7 @@ export class WriteBack extends ManyFields {
   }
 
   async #write(batch: Batch): Promise<void> {
-    const { gate, file } = this.#parts;
+    const { gate, file } = this.#deps;
     let failure: KvsError | undefined;
     try {
       if (batch.lsn > gate.durableLsn) {
@@ -348,7 +348,7 @@ export class WriteBack extends ManyFields {
     for (let page = 0; page < batch.frames.length; page++) {
       const from = page * PAGE_BYTES;
       const copy = batch.buffer.subarray(from, from + PAGE_BYTES);
-      this.#parts.written.note((batch.first + page) as PageId, readPageLsn(copy));
+      this.#deps.written.note((batch.first + page) as PageId, readPageLsn(copy));
     }
   }
 
@@ -356,11 +356,11 @@ export class WriteBack extends ManyFields {
   #classify(error: unknown): KvsError {
     if (this.#poison !== undefined) return this.#poison;
     if (isKvsError(error) && error.retryable) return error;
-    return writeFailed(this.#parts.path, error);
+    return writeFailed(this.#deps.path, error);
   }
 
   #end(batch: Batch, failure: KvsError | undefined): void {
-    const { cache } = this.#parts;
+    const { cache } = this.#deps;
     for (const [index, frame] of batch.frames.entries()) {
       this.#underWay.delete((batch.first + index) as PageId);
       if (frame !== NO_FRAME) cache.endWrite(frame, failure === undefined);
@@ -379,7 +379,7 @@ export class WriteBack extends ManyFields {
     }
     // After a failure the next change or request begins again; going on here would spin.
     if (error !== undefined) this.#isDraining = false;
-    this.#parts.onSettled(error);
+    this.#deps.onSettled(error);
     if (error === undefined) this.pump();
   }
 

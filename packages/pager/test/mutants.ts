@@ -20,7 +20,7 @@ export const mutants = [
     file: "packages/pager/src/write-back.ts",
     find: "if (this.#tryWrite(batch)) this.#end(batch, undefined);\n    else void this.#write(batch);",
     replace: `void (async () => {
-      const { file, gate, sealer } = this.#parts;
+      const { file, gate, sealer } = this.#deps;
       let failure;
       try {
         if (batch.lsn > gate.durableLsn) await gate.makeDurable(batch.lsn as PageLsn);

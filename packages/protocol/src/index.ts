@@ -199,12 +199,13 @@ export {
   type GatewayCommandKind,
   type GatewayConnections,
   type GatewayDoor,
+  type GatewayHost,
   type GatewayMember,
   type GatewayPort,
   type GatewayPortOptions,
   type GatewayScram,
   type GatewayUse,
-} from "./executors/gateway-door.ts";
+} from "./executors/gateway-host.ts";
 export {
   CLUSTER_VERSION,
   type Invitation,

@@ -54,16 +54,16 @@ export {
   parseSort,
 } from "./language/sort/sort-spec.ts";
 export { type Comparator, TopK } from "./language/sort/top-k.ts";
-export { DatabaseEngine, type EngineParts } from "./engine/database-engine.ts";
+export { DatabaseEngine, type EngineDependencies } from "./engine/database-engine.ts";
 export {
   type OpenOptions,
   type OpenedStore,
-  enginePartsOf,
+  engineDependenciesOf,
   openDatabase,
   openEngine,
 } from "./engine/open-database.ts";
 export { type FollowedKey, KeyFollower } from "./engine/key-follower.ts";
 export { LocalDatabase } from "./engine/local-database.ts";
-export { KeyValueView } from "./engine/deprecated.ts";
+export { type EngineParts, KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
 export { type EnginePipe, type RowSource } from "./rows/row-store.ts";
 export { noteStandalone, removeStandaloneNote } from "./engine/server-folder.ts";

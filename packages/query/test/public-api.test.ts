@@ -48,6 +48,7 @@ test("its engine exports these names", () => {
       "compareDocuments",
       "compareSortKeys",
       "compileFilter",
+      "engineDependenciesOf",
       "enginePartsOf",
       "noteStandalone",
       "openDatabase",

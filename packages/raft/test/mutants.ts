@@ -430,7 +430,7 @@ export const mutants = [
   {
     id: "raft.driver.compact-before-save",
     breaks: "the log is cut before the snapshot that replaces it is durable",
-    file: "packages/raft/src/driver/log-shortener.ts",
+    file: "packages/raft/src/driver/log-compaction.ts",
     find: "if (isInMemory) await this.#owner.makeSnapshot();",
     replace:
       "if (isInMemory) {\n      this.#owner.core.compact(this.#keptFrom);\n      this.#owner.wake();\n      await this.#owner.makeSnapshot();\n    }",

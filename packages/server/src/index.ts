@@ -45,6 +45,7 @@ export { Server } from "./server.ts";
 export { type ServerErrorCode } from "./server-error.ts";
 export {
   type PeerDoor,
+  type PeerListener,
   DEFAULT_LIMITS,
   type ServerLimits,
   type ServerOptions,

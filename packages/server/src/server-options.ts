@@ -53,7 +53,7 @@ export interface ServerOptions {
   /** What clients are told of the cluster. Default: that the server leads a cluster of one. */
   readonly clusterControl?: ClusterControl;
   /** Accepts the connections of other nodes. Default: they are refused. */
-  readonly peers?: PeerDoor;
+  readonly peers?: PeerListener;
   /** Health checks that only the hosting program can make. */
   readonly probes?: HealthProbes;
   readonly limits?: Partial<ServerLimits>;
@@ -69,7 +69,7 @@ export interface ServerOptions {
 }
 
 /** Accepts the connections of other nodes, which arrive at the same port as those of clients. */
-export interface PeerDoor {
+export interface PeerListener {
   /** Whether connections at this path are those of nodes. */
   isPeerPath(path: string): boolean;
   /** Takes one, in the turn in which it was handed out. */
@@ -222,3 +222,6 @@ function refuseExposure(host: string, { tls, login }: ServerOptions): void {
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127(?:\.\d{1,3}){3}$/.test(host);
 }
+
+/** @deprecated Use `PeerListener`. */
+export type PeerDoor = PeerListener;

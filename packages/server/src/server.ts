@@ -9,7 +9,7 @@ import {
   assert,
   sleep,
 } from "@kvs/env";
-import { type GatewayDoor, HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
+import { type GatewayHost, HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
 import {
   ServerMetrics,
   addClusterMetrics,
@@ -26,7 +26,7 @@ import { HttpLogin } from "./login/http-login.ts";
 import { Logins } from "./login/logins.ts";
 import { OpenDatabases } from "./open-databases.ts";
 import {
-  type PeerDoor,
+  type PeerListener,
   type ServerOptions,
   type ServerSettings,
   isLoopback,
@@ -36,9 +36,9 @@ import { Admission } from "./connection/admission.ts";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "./connection/exchange.ts";
 import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
-import { Gateways } from "./gateway/gateway-door.ts";
+import { Gateways } from "./gateway/gateways.ts";
 import { amongNodes } from "./tls/node-network.ts";
-import { TlsDoor } from "./tls/tls-door.ts";
+import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
 import { Limiter } from "./limits/limiter.ts";
 import { WebOrigins, originIn } from "./web-origins.ts";
@@ -82,14 +82,14 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #host: ConnectionHost;
   /** By connection id. */
   readonly #clients = new Map<string, ClientConnection>();
-  readonly #peers: PeerDoor | undefined;
+  readonly #peers: PeerListener | undefined;
   readonly #origins: WebOrigins;
   readonly #limiter: Limiter;
   readonly #gate: AddressGate;
   readonly #logins: Logins;
   readonly #access: Access;
   readonly #httpLogin: HttpLogin;
-  readonly #tlsDoor: TlsDoor | undefined;
+  readonly #tlsListener: TlsListener | undefined;
   readonly #gateways: Gateways;
   /** Refused web pages that were logged. */
   readonly #refusedPages = new Set<string>();
@@ -157,13 +157,13 @@ export class Server extends ManyFields implements AsyncDisposable {
       find: (connectionId) => this.#clients.get(connectionId),
       over: ({ connectionId }) => {
         this.#clients.delete(connectionId);
-        this.#tlsDoor?.forget(connectionId);
+        this.#tlsListener?.forget(connectionId);
       },
       crash: (error) => this.#crash(error),
     };
     const { tls } = options;
-    this.#tlsDoor =
-      tls && new TlsDoor({ environment, tls, registry: this.#metrics.registry, audit });
+    this.#tlsListener =
+      tls && new TlsListener({ environment, tls, registry: this.#metrics.registry, audit });
     this.#gate = this.#makeGate(options);
     this.#gateways = this.#makeGateways(options);
     this.#addMetrics(options);
@@ -177,7 +177,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       accounts: accountsOf(databases, clusterControl, peers),
       listensOn: this.#settings.host,
       gate: this.#gate,
-      tlsDoor: this.#tlsDoor,
+      tlsListener: this.#tlsListener,
       amongNodes: amongNodes(this.#environment, tls),
     });
   }
@@ -231,7 +231,12 @@ export class Server extends ManyFields implements AsyncDisposable {
   }
 
   /** Through it, a gateway serves another protocol under this server's rules. `close` closes its port, too. */
-  get door(): GatewayDoor {
+  get gatewayHost(): GatewayHost {
+    return this.#gateways;
+  }
+
+  /** @deprecated Use `gatewayHost`. */
+  get door(): GatewayHost {
     return this.#gateways;
   }
 
@@ -247,7 +252,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const isAtLimit = isFull || !this.#admission.hasCapacity;
     const cluster = this.#host.cluster.status();
     const isClosing = this.#closing !== undefined;
-    const security = { certificate: this.#tlsDoor?.status, insecure: this.#openParts() };
+    const security = { certificate: this.#tlsListener?.status, insecure: this.#openParts() };
     return reportHealth(
       { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit },
       probes,
@@ -282,7 +287,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   #openParts(): string[] {
     if (isLoopback(this.#settings.host)) return [];
     const parts: string[] = [];
-    if (this.#tlsDoor?.serverTls.acceptsPlain !== false) {
+    if (this.#tlsListener?.serverTls.acceptsPlain !== false) {
       parts.push("connections need no encryption, and nodes no certificate");
     }
     if (!this.#logins.isNeeded) parts.push("clients need no login");
@@ -290,12 +295,12 @@ export class Server extends ManyFields implements AsyncDisposable {
   }
 
   async #listen(): Promise<void> {
-    const door = this.#tlsDoor;
+    const tls = this.#tlsListener;
     const { host, port, limits } = this.#settings;
     this.#listener = await this.#environment.network.listen({
       host,
       port,
-      ...(door && { tls: door.serverTls, refusalOf: (arrival) => door.refusalOf(arrival) }),
+      ...(tls && { tls: tls.serverTls, refusalOf: (arrival) => tls.refusalOf(arrival) }),
       maxFrameBytes: limits.frameBytesMax,
       maxFirstFrameBytes: Math.min(FIRST_FRAME_BYTES_MAX, limits.frameBytesMax),
       connectionsMax: limits.connectionsMax,
@@ -318,11 +323,11 @@ export class Server extends ManyFields implements AsyncDisposable {
         this.#metrics.connections.add();
         const client = new ClientConnection(this.#host, connection);
         this.#clients.set(client.connectionId, client);
-        door?.watch(client.connectionId, { connection, end: (error) => client.end(error) });
+        tls?.watch(client.connectionId, { connection, end: (error) => client.end(error) });
       },
       http: (request) => this.#limiter.answerHttp(request, () => this.#answerHttp(request)),
     });
-    door?.open(this.#listener);
+    tls?.open(this.#listener);
     this.#scheduleSweep();
     const { trace } = this.#environment;
     trace.event("info", "server", "the server listens", { host, port: this.port });
@@ -373,7 +378,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       const stoodStill = nowMs - beforeMs > STALL_MS;
       if (!stoodStill) for (const client of this.#clients.values()) client.sweep(nowMs);
       if (!stoodStill) this.#gateways.sweep(nowMs);
-      this.#tlsDoor?.sweep(nowMs);
+      this.#tlsListener?.sweep(nowMs);
       if (this.#closing === undefined) this.#logins.sweep();
       this.#limiter.sweep();
       this.#gate.sweep(nowMs);
@@ -423,7 +428,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     if (gatewaysClosed !== undefined) await gatewaysClosed;
     this.#sweepTimer?.cancel();
     this.#access.close();
-    this.#tlsDoor?.close();
+    this.#tlsListener?.close();
     await this.#databases.close().finally(() => this.#audit?.close());
     trace.event("info", "server", "the server is closed", { abandoned: this.#admission.requests });
   }

@@ -31,7 +31,7 @@ const LOOKAHEAD_PAUSE_ROWS = 512;
 /** What `run` came to. */
 export type ApplicationState = "done" | "slice-over";
 
-export interface ApplicationParts {
+export interface ApplicationDependencies {
   readonly pager: Pager;
   readonly forest: Forest;
   readonly mini: MiniTransaction;
@@ -53,7 +53,7 @@ export interface ApplicationParts {
  * when called again.
  */
 export class BatchApplication {
-  readonly #parts: ApplicationParts;
+  readonly #deps: ApplicationDependencies;
   readonly #overflow: OverflowWriter;
   readonly #descriptor = new ByteWriter();
   readonly #record = new ByteWriter();
@@ -74,15 +74,15 @@ export class BatchApplication {
   #phase: "next" | "value" | "row" = "next";
   #hasCommitted = false;
 
-  constructor(parts: ApplicationParts) {
-    this.#parts = parts;
-    this.#lookahead = new LeafLookahead(parts.pager);
-    this.#overflow = new OverflowWriter(parts.mini, parts.packing);
+  constructor(deps: ApplicationDependencies) {
+    this.#deps = deps;
+    this.#lookahead = new LeafLookahead(deps.pager);
+    this.#overflow = new OverflowWriter(deps.mini, deps.packing);
   }
 
   /** Begins a batch. Its timestamp is newer than every one before. */
   begin(batch: Uint8Array, timestamp: Timestamp): void {
-    const { mini } = this.#parts;
+    const { mini } = this.#deps;
     this.#batch.reset(batch);
     this.#lookahead.clear(); // the batch before may have ended within a group
     this.#isUnderWay = true;
@@ -104,7 +104,7 @@ export class BatchApplication {
    * @returns What has to be taken back, in this turn: what it left in the log, if anything.
    */
   abandon(error: unknown): ActiveBatch | undefined {
-    const { guard, mini } = this.#parts;
+    const { guard, mini } = this.#deps;
     if (this.#hasCommitted) guard.poison(error); // nobody can take back a decision
     const left = mini.active();
     if (!guard.isPoisoned) mini.startAttempt();
@@ -119,7 +119,7 @@ export class BatchApplication {
    */
   run(): ApplicationState {
     assert(this.#isUnderWay, "a batch was begun");
-    const { mini, guard } = this.#parts;
+    const { mini, guard } = this.#deps;
     return guard.run(() => {
       guard.requireSound();
       try {
@@ -132,7 +132,7 @@ export class BatchApplication {
 
   #runSlice(): ApplicationState {
     const batch = this.#batch;
-    const { mini, wal } = this.#parts;
+    const { mini, wal } = this.#deps;
     const logEnd = wal.endLsn + SLICE_LOG_BYTES;
     const packedEnd = this.#overflow.packedBytes + SLICE_PACKED_BYTES;
     let rows = 0;
@@ -157,7 +157,7 @@ export class BatchApplication {
 
   /** Finds the leaves of the next rows, as far as they are of one tree. */
   #lookAhead(): void {
-    const { forest, alwaysLooksAhead } = this.#parts;
+    const { forest, alwaysLooksAhead } = this.#deps;
     if (this.#batch.remaining < LOOKAHEAD_ROWS && !alwaysLooksAhead) return;
     const lookahead = this.#lookahead;
     const row = this.#ahead.resetTo(this.#batch);
@@ -173,7 +173,7 @@ export class BatchApplication {
   }
 
   #beginRow(batch: BatchReader): void {
-    const { forest, mini } = this.#parts;
+    const { forest, mini } = this.#deps;
     const { owner } = mini;
     this.#tree = forest.tree(batch.tree);
     owner.tree = batch.tree;
@@ -201,7 +201,7 @@ export class BatchApplication {
 
   /** One mini-transaction. Returns whether the row is complete. */
   #step(batch: BatchReader): boolean {
-    const { mini, horizon } = this.#parts;
+    const { mini, horizon } = this.#deps;
     if (this.#phase === "value") {
       if (this.#overflow.step()) this.#endValue();
       return false;
@@ -229,12 +229,12 @@ export class BatchApplication {
 
   /** With the record of the last rows, if they share one; else with one of its own. */
   #commit(): void {
-    if (this.#parts.mini.closeRows(true)) this.#hasCommitted = true;
+    if (this.#deps.mini.closeRows(true)) this.#hasCommitted = true;
     else this.#appendCommit();
   }
 
   #appendCommit(): void {
-    const { wal, mini } = this.#parts;
+    const { wal, mini } = this.#deps;
     this.#record.reset();
     this.#record.u64(this.#timestamp);
     this.#record.u64(mini.lastBatchStart);
@@ -246,6 +246,6 @@ export class BatchApplication {
     this.#isUnderWay = false;
     this.#tree = undefined;
     this.#batch.release();
-    this.#parts.mini.endBatch();
+    this.#deps.mini.endBatch();
   }
 }

@@ -20,7 +20,7 @@ const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
 /** What a waiting batch holds besides its bytes. */
 const WAITING_BATCH_BYTES = 512;
 
-export interface BatchQueueParts {
+export interface BatchQueueDependencies {
   readonly clock: Clock;
   readonly time: TimestampSource;
   readonly pager: Pager;
@@ -47,18 +47,18 @@ export interface BatchQueueParts {
  * Other work that must not meet a half-applied batch takes its turn among them (`exclusive`).
  */
 export class BatchQueue {
-  readonly #parts: BatchQueueParts;
+  readonly #deps: BatchQueueDependencies;
   readonly #waiting: (() => void)[] = [];
   readonly #counter = new BatchReader();
   readonly #budget: TurnBudget;
   #isBusy = false;
   #waitingBytes = 0;
 
-  constructor(parts: BatchQueueParts) {
-    this.#parts = parts;
-    this.#budget = TurnBudget.of(parts.clock);
-    parts.wal.onDurable((lsn) => parts.publisher.advance(lsn));
-    parts.guard.onPoisoned(() => parts.publisher.fail(parts.guard.error("unknown")));
+  constructor(deps: BatchQueueDependencies) {
+    this.#deps = deps;
+    this.#budget = TurnBudget.of(deps.clock);
+    deps.wal.onDurable((lsn) => deps.publisher.advance(lsn));
+    deps.guard.onPoisoned(() => deps.publisher.fail(deps.guard.error("unknown")));
   }
 
   /**
@@ -89,10 +89,10 @@ export class BatchQueue {
     let bytes = 0;
     for (let at = from; at < to; at++) bytes += batches[at]!.batch.length;
     if (this.#mustWait(bytes, to - from, 1)) return from;
-    const end = this.#parts.run.apply(batches, from, to);
+    const end = this.#deps.run.apply(batches, from, to);
     if (end === from) return from;
     const { timestamp } = batches[end - 1]!;
-    this.#parts.time.witness(timestamp);
+    this.#deps.time.witness(timestamp);
     void this.#publish(timestamp, undefined);
     return end;
   }
@@ -125,7 +125,7 @@ export class BatchQueue {
    * @throws {KvsError} `TXN_POISONED`; `DISK_FULL`, `WAL_DISK_FULL` (retryable, outcome none).
    */
   async reserveSpace(demand: Demand): Promise<void> {
-    const { guard, space, logSync } = this.#parts;
+    const { guard, space, logSync } = this.#deps;
     guard.requireSound();
     try {
       if (logSync.stall !== undefined) throw logSync.stall;
@@ -138,13 +138,13 @@ export class BatchQueue {
 
   /** Whether a batch of this size cannot be applied at once. */
   #mustWait(batchBytes: number, rows: number, splits: number = rows): boolean {
-    const { wal, guard, space, logSync, delayMs } = this.#parts;
+    const { wal, guard, space, logSync, delayMs } = this.#deps;
     if (guard.isPoisoned || this.#budget.isSpent()) return true;
     if (wal.bufferedBytes >= BUFFERED_BYTES_MAX || logSync.stall !== undefined) return true;
     return delayMs() > 0 || !space.isAvailable(batchBytes, rows, splits);
   }
 
-  readonly #run = (): ApplicationState => this.#parts.application.run();
+  readonly #run = (): ApplicationState => this.#deps.application.run();
 
   /** @param hasTurn Whether it has waited for its turn, and so passes that on. */
   #submitNow(
@@ -153,7 +153,7 @@ export class BatchQueue {
     writer: BatchWriter | undefined,
     hasTurn: boolean,
   ): Published {
-    const { application, pager } = this.#parts;
+    const { application, pager } = this.#deps;
     const timestamp = this.#timestamp(given);
     application.begin(batch, timestamp);
     try {
@@ -179,7 +179,7 @@ export class BatchQueue {
     given?: Timestamp,
     writer?: BatchWriter,
   ): Promise<Timestamp> {
-    const { application, clock, delayMs, prefetch } = this.#parts;
+    const { application, clock, delayMs, prefetch } = this.#deps;
     const demand = demandOf(batch, this.#counter);
     if (this.#isBusy) {
       const held = batch.length + WAITING_BATCH_BYTES;
@@ -208,7 +208,7 @@ export class BatchQueue {
   }
 
   #timestamp(given: Timestamp | undefined): Timestamp {
-    const { time, publisher } = this.#parts;
+    const { time, publisher } = this.#deps;
     if (given === undefined) {
       assert(!(time instanceof CountingClock), "a replicated store takes the batches of its log");
       return time.next();
@@ -241,7 +241,7 @@ export class BatchQueue {
     demand: Demand,
     writer: BatchWriter | undefined,
   ): Promise<{ readonly isPublished: Published }> {
-    const { application, clock, space, logSync } = this.#parts;
+    const { application, clock, space, logSync } = this.#deps;
     for (;;) {
       // Applied and announced to the publisher in one turn: nothing can fail, nor become durable,
       // in between.
@@ -258,7 +258,7 @@ export class BatchQueue {
 
   /** A full disk has no long extent any more: the second try takes the short ones that are free. */
   async #attempt<T>(body: () => T): Promise<T> {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     try {
       return await pager.attempt(body);
     } catch (error) {
@@ -268,16 +268,16 @@ export class BatchQueue {
   }
 
   #publish(timestamp: Timestamp, writer: BatchWriter | undefined): Published {
-    const { publisher, wal } = this.#parts;
+    const { publisher, wal } = this.#deps;
     const isPublished = publisher.add(timestamp, wal.endLsn);
-    this.#parts.logSync.request();
+    this.#deps.logSync.request();
     writer?.onPlaced();
     return isPublished;
   }
 
   /** Takes back the batch under way, and ends its turn. */
   async #fail(error: unknown): Promise<never> {
-    const { application, guard, liveUndo } = this.#parts;
+    const { application, guard, liveUndo } = this.#deps;
     const outcome = application.hasCommitted ? "unknown" : "none";
     try {
       const left = application.abandon(error);
@@ -331,7 +331,7 @@ const FRAMES_MIN = 1024;
 /** Of the frames: so many batches wait for a way at most. The leaves of more would be evicted before their turn. */
 const WAITING_SHARE = 1 / 8;
 
-export interface LeafPrefetchParts {
+export interface LeafPrefetchDependencies {
   readonly pager: Pager;
   readonly forest: Forest;
 }
@@ -342,7 +342,7 @@ export interface LeafPrefetchParts {
  * at once. It changes nothing but the time it takes.
  */
 export class LeafPrefetch {
-  readonly #parts: LeafPrefetchParts;
+  readonly #deps: LeafPrefetchDependencies;
   readonly #reader = new BatchReader();
   readonly #probe = new Probe();
   /** Ways that were gone, for the next ones: each is kilobytes large. At most `PREFETCHES_MAX`. */
@@ -351,13 +351,13 @@ export class LeafPrefetch {
   readonly #waiting: Uint8Array[] = [];
   #running = 0;
 
-  constructor(parts: LeafPrefetchParts) {
-    this.#parts = parts;
+  constructor(deps: LeafPrefetchDependencies) {
+    this.#deps = deps;
   }
 
   /** Looks ahead for a batch, now or when earlier leaves have arrived. It must stay unchanged until `forget`. */
   note(batch: Uint8Array): void {
-    const { frameCount } = this.#parts.pager;
+    const { frameCount } = this.#deps.pager;
     if (frameCount < FRAMES_MIN || this.#waiting.length >= frameCount * WAITING_SHARE) return;
     this.#waiting.push(batch);
     this.#goOn();
@@ -384,7 +384,7 @@ export class LeafPrefetch {
   }
 
   #fetch(tree: number): void {
-    const { pager, forest } = this.#parts;
+    const { pager, forest } = this.#deps;
     if (!forest.has(tree)) return;
     const { state } = forest.tree(tree);
     const spare = this.#spare.pop();
@@ -404,7 +404,7 @@ export class LeafPrefetch {
 
   /** Mostly only the leaf is missing. That takes no attempt, whose miss and promises cost as much as the read. */
   #load(descent: Descent): Promise<unknown> | undefined {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     try {
       return pager.preload(descent.findLeaf());
     } catch {

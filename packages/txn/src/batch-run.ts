@@ -19,7 +19,7 @@ export interface StampedBatch {
   readonly timestamp: Timestamp;
 }
 
-export interface BatchRunParts {
+export interface BatchRunDependencies {
   readonly pager: Pager;
   readonly forest: Forest;
   readonly mini: MiniTransaction;
@@ -39,7 +39,7 @@ export interface BatchRunParts {
  * 3. A run ends with the first row that needs a split. It therefore takes no more pages than one batch may.
  */
 export class BatchRun {
-  readonly #parts: BatchRunParts;
+  readonly #deps: BatchRunDependencies;
   readonly #reader = new BatchReader();
   readonly #value: { -readonly [Field in keyof RowValue]: RowValue[Field] } = {
     flags: 0,
@@ -52,8 +52,8 @@ export class BatchRun {
   #next = 0;
   #end = 0;
 
-  constructor(parts: BatchRunParts) {
-    this.#parts = parts;
+  constructor(deps: BatchRunDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -64,7 +64,7 @@ export class BatchRun {
    * @throws {KvsError} `TXN_POISONED`.
    */
   apply(batches: readonly StampedBatch[], from: number, to: number): number {
-    const { pager, mini, guard } = this.#parts;
+    const { pager, mini, guard } = this.#deps;
     this.#batches = batches;
     this.#next = from;
     this.#end = to;
@@ -85,7 +85,7 @@ export class BatchRun {
   }
 
   readonly #attempt = (): void => {
-    const { mini, guard } = this.#parts;
+    const { mini, guard } = this.#deps;
     guard.run(() => {
       try {
         while (this.#next < this.#end) this.#applyNext();
@@ -96,7 +96,7 @@ export class BatchRun {
   };
 
   #applyNext(): void {
-    const { forest, mini, publisher, horizon } = this.#parts;
+    const { forest, mini, publisher, horizon } = this.#deps;
     const { batch, timestamp } = this.#batches[this.#next]!;
     const row = this.#reader.reset(batch);
     row.next();

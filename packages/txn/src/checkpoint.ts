@@ -24,7 +24,7 @@ const SPARES_MAX = 8;
 /** They are kept only where so many times their size is free: else pages may need the space. */
 const SPARES_FREE_FACTOR = 4;
 
-export interface CheckpointerParts {
+export interface CheckpointerDependencies {
   readonly environment: Environment;
   readonly pager: Pager;
   readonly wal: Wal;
@@ -57,7 +57,7 @@ export interface CheckpointerParts {
  * Source: Mohan et al., "ARIES" (1992), §5.4, fuzzy checkpoints.
  */
 export class Checkpointer {
-  readonly #parts: CheckpointerParts;
+  readonly #deps: CheckpointerDependencies;
   readonly #mutex = new Mutex();
   readonly #writer = new ByteWriter();
   #beginLsn: number;
@@ -66,9 +66,9 @@ export class Checkpointer {
   /** The next header has it at least. */
   #nextFormat = 0;
 
-  constructor(parts: CheckpointerParts) {
-    this.#parts = parts;
-    this.#beginLsn = Math.max(parts.header.checkpointLsn, parts.wal.stats().headPosition);
+  constructor(deps: CheckpointerDependencies) {
+    this.#deps = deps;
+    this.#beginLsn = Math.max(deps.header.checkpointLsn, deps.wal.stats().headPosition);
   }
 
   /** Checkpoints completed since the store was opened. */
@@ -78,17 +78,17 @@ export class Checkpointer {
 
   /** Bytes of log since the latest complete checkpoint began: what recovery would read. */
   get logBytes(): number {
-    return this.#parts.wal.endLsn - this.#beginLsn;
+    return this.#deps.wal.endLsn - this.#beginLsn;
   }
 
   /** Whether that is so much that a checkpoint is due. */
   get isLogLong(): boolean {
-    return this.logBytes > this.#parts.options.checkpointLogBytes;
+    return this.logBytes > this.#deps.options.checkpointLogBytes;
   }
 
   /** Whether a checkpoint now would set segments of the log free: none that a copy or an archive needs. */
   get hasLogToDrop(): boolean {
-    const { wal, holds } = this.#parts;
+    const { wal, holds } = this.#deps;
     const to = Math.min(wal.endLsn - 1, holds.lowest, wal.heldFrom);
     return to >= wal.segmentEndOf(wal.headPosition);
   }
@@ -100,12 +100,12 @@ export class Checkpointer {
 
   /** Names the catalog in the headers from the next checkpoint on: the store is complete then. */
   setCatalogRoot(catalogRoot: PageId): void {
-    this.#parts.header = { ...this.#parts.header, catalogRoot };
+    this.#deps.header = { ...this.#deps.header, catalogRoot };
   }
 
   /** The format of the data, as the headers durably say. */
   get format(): number {
-    return this.#parts.header.format ?? FIRST_FORMAT;
+    return this.#deps.header.format ?? FIRST_FORMAT;
   }
 
   /** Notes a newer format of the data, durably, in both copies of the header. @throws {KvsError} as `run`. */
@@ -141,13 +141,13 @@ export class Checkpointer {
     } catch (error) {
       if (isKvsError(error) && error.retryable) throw withoutEffect(error);
       const isFinal = isKvsError(error, "PAGER_WRITE_FAILED", "WAL_SYNC_FAILED");
-      if (isFinal) this.#parts.guard.poison(error); // so that writers are told why
+      if (isFinal) this.#deps.guard.poison(error); // so that writers are told why
       throw error;
     }
   }
 
   async #make(isClean: boolean): Promise<void> {
-    const { environment, pager, wal, guard, mini, publisher, forest } = this.#parts;
+    const { environment, pager, wal, guard, mini, publisher, forest } = this.#deps;
     guard.requireSound();
     const { isLogLong } = this;
     await ensureLastLog(wal, LOG_BYTES);
@@ -160,7 +160,7 @@ export class Checkpointer {
     guard.requireSound();
     environment.hooks.probe("txn.checkpoint-flushed");
     const header: PageFileHeader = {
-      ...this.#parts.header,
+      ...this.#deps.header,
       format: Math.max(this.format, this.#nextFormat),
       checkpointLsn: toPageLsn(beginLsn),
       redoLsn: toPageLsn(beginStart),
@@ -171,15 +171,15 @@ export class Checkpointer {
     };
     await pager.writeHeader(header);
     await pager.writeHeader(header); // both copies, for the log that the one before needs goes now
-    this.#parts.header = header;
+    this.#deps.header = header;
     this.#beginLsn = beginLsn;
     this.#neededFrom = keepFrom;
     this.#writer.reset();
     this.#writer.u64(beginLsn);
     wal.append(RECORD_END_CHECKPOINT, this.#writer.view());
-    const { holds } = this.#parts;
+    const { holds } = this.#deps;
     const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
-    if (wal.stats().segmentBytes < this.#parts.options.segmentBytes) await this.#preferSegments();
+    if (wal.stats().segmentBytes < this.#deps.options.segmentBytes) await this.#preferSegments();
     await wal.truncateBefore(Math.min(keepFrom, holds.lowest), spares);
     this.#count++;
     // Whoever reads an older part of the log may come to pages that were in use then.
@@ -191,7 +191,7 @@ export class Checkpointer {
    * make them again, and a new one is written twice: first with zeros. `undefined`: as few as usual.
    */
   async #sparesForNextRound(): Promise<number | undefined> {
-    const { wal, options } = this.#parts;
+    const { wal, options } = this.#deps;
     const { segmentBytes } = wal.stats();
     const count = Math.min(Math.ceil(options.checkpointLogBytes / segmentBytes) + 1, SPARES_MAX);
     const freeBytes = await this.#freeBytes();
@@ -200,7 +200,7 @@ export class Checkpointer {
 
   /** Lets the log's segments grow with the data, unless the disk is so full that the log has to reuse those that it has. */
   async #preferSegments(): Promise<void> {
-    const { pager, wal } = this.#parts;
+    const { pager, wal } = this.#deps;
     const dataBytes = (pager.pageCount - pager.space.freePages) * PAGE_BYTES;
     const affordableBytes = (await this.#freeBytes()) / SPARES_FREE_FACTOR;
     wal.preferSegments(Math.min(preferredSegmentBytes(dataBytes), affordableBytes));
@@ -208,7 +208,7 @@ export class Checkpointer {
 
   /** 0 if it is not known. */
   async #freeBytes(): Promise<number> {
-    const { environment, options } = this.#parts;
+    const { environment, options } = this.#deps;
     try {
       return (await environment.disk.space(options.path)).freeBytes;
     } catch (error) {
@@ -218,7 +218,7 @@ export class Checkpointer {
   }
 
   #begin(): { beginLsn: number; beginStart: number; keepFrom: number; regionCount: number } {
-    const { wal, mini, pager } = this.#parts;
+    const { wal, mini, pager } = this.#deps;
     const active = mini.active();
     const firstStart = active?.firstStart;
     this.#writer.reset();
@@ -245,7 +245,7 @@ const SLOWEST_AT = 3;
 /** each batch waits this long. */
 const DELAY_MS_MAX = 50;
 
-export interface CheckpointScheduleParts {
+export interface CheckpointScheduleDependencies {
   readonly environment: Environment;
   readonly checkpointer: Checkpointer;
   /** Log bytes after which a checkpoint begins. */
@@ -259,19 +259,19 @@ export interface CheckpointScheduleParts {
  * time; a failure is traced, and the next try is the timer's, not each batch's.
  */
 export class CheckpointSchedule {
-  readonly #parts: CheckpointScheduleParts;
+  readonly #deps: CheckpointScheduleDependencies;
   #timer: Timer | undefined;
   #isRunning = false;
   #hasFailed = false;
   #isStopped = false;
 
-  constructor(parts: CheckpointScheduleParts) {
-    this.#parts = parts;
+  constructor(deps: CheckpointScheduleDependencies) {
+    this.#deps = deps;
   }
 
   /** Begins to count the time. */
   start(): void {
-    const { environment, checkpointer, intervalMs } = this.#parts;
+    const { environment, checkpointer, intervalMs } = this.#deps;
     this.#timer = scheduleUpkeep(environment.clock, intervalMs, () => {
       if (checkpointer.logBytes > IDLE_LOG_BYTES) this.#begin();
       if (!this.#isStopped) this.start();
@@ -280,7 +280,7 @@ export class CheckpointSchedule {
 
   /** Looks whether the log has become long enough. */
   noteLog(): void {
-    if (this.#parts.checkpointer.isLogLong && !this.#hasFailed) this.#begin();
+    if (this.#deps.checkpointer.isLogLong && !this.#hasFailed) this.#begin();
   }
 
   /**
@@ -288,14 +288,14 @@ export class CheckpointSchedule {
    * gently, so that writers come down to the disk's pace without ever standing still.
    */
   get delayMs(): number {
-    const times = this.#parts.checkpointer.logBytes / this.#parts.logBytes;
+    const times = this.#deps.checkpointer.logBytes / this.#deps.logBytes;
     if (times <= SLOW_FROM) return 0;
     return DELAY_MS_MAX * Math.min(1, (times - SLOW_FROM) / (SLOWEST_AT - SLOW_FROM));
   }
 
   /** The log could not get its next segment: a checkpoint sets old ones free, if there are any. */
   noteFullLog(): void {
-    if (this.#parts.checkpointer.hasLogToDrop) this.#begin();
+    if (this.#deps.checkpointer.hasLogToDrop) this.#begin();
   }
 
   /** The store was recovered: a checkpoint, while it is in use already, makes the next recovery short. */
@@ -312,7 +312,7 @@ export class CheckpointSchedule {
   #begin(): void {
     if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
-    const { environment, checkpointer } = this.#parts;
+    const { environment, checkpointer } = this.#deps;
     checkpointer
       .run()
       .then(() => {

@@ -32,7 +32,7 @@ const DENSE_SHARE = 3 / 4;
 /** Slow work pauses after so long, for as long as it has worked. */
 const SLOW_WORK_MS = 5;
 
-export interface CompactorParts {
+export interface CompactorDependencies {
   readonly environment: Environment;
   readonly forest: Forest;
   readonly pager: Pager;
@@ -64,7 +64,7 @@ export interface CompactionReport {
  * and end early when `run` is called.
  */
 export class Compactor {
-  readonly #parts: CompactorParts;
+  readonly #deps: CompactorDependencies;
   readonly #jobs = new Mutex();
   #isStopped = false;
   /** Whether the job under way is a slow one, and when it last paused. */
@@ -73,13 +73,13 @@ export class Compactor {
   #endPause: (() => void) | undefined;
   #running: Promise<CompactionReport> | undefined;
 
-  constructor(parts: CompactorParts) {
-    this.#parts = parts;
+  constructor(deps: CompactorDependencies) {
+    this.#deps = deps;
   }
 
   /** Pages of the file that are in use. */
   get usedPages(): number {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     return pager.pageCount - pager.space.freePages;
   }
 
@@ -97,13 +97,13 @@ export class Compactor {
   /** Removes what no reader can need from all leaves. */
   vacuumSlowly(): Promise<void> {
     return this.#runSlowly(async () => {
-      for (const tree of this.#parts.forest.all()) await this.#prune(tree);
+      for (const tree of this.#deps.forest.all()) await this.#prune(tree);
     });
   }
 
   /** Gives the free pages back to the file system. */
   shortenPagesSlowly(): Promise<void> {
-    const { pager, checkpointer } = this.#parts;
+    const { pager, checkpointer } = this.#deps;
     return this.#runSlowly(async () => {
       // Otherwise most free pages lie at the end, and the checkpoint alone gives them back.
       if (this.usedPages < pager.space.usedEnd * DENSE_SHARE) await this.#rearrange();
@@ -125,7 +125,7 @@ export class Compactor {
 
   /** The first checkpoint drops the log of the compaction; what it leaves to be reused goes, too. */
   async shortenFiles(): Promise<void> {
-    const { checkpointer, queue, wal } = this.#parts;
+    const { checkpointer, queue, wal } = this.#deps;
     await checkpointer.run();
     await queue.exclusive(() => wal.dropSpares()); // no batch counts on room that it has asked for
   }
@@ -137,7 +137,7 @@ export class Compactor {
   #runSlowly(job: () => Promise<void>): Promise<void> {
     return this.#jobs.run(async () => {
       this.#isSlow = true;
-      this.#pausedMs = this.#parts.environment.clock.monotonicMs();
+      this.#pausedMs = this.#deps.environment.clock.monotonicMs();
       try {
         if (!this.#mustEnd) await job();
       } finally {
@@ -147,7 +147,7 @@ export class Compactor {
   }
 
   async #run(): Promise<CompactionReport> {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     const pageCount = pager.pageCount;
     const pagesBefore = this.usedPages;
     const pagesMoved = await this.#rearrange();
@@ -158,7 +158,7 @@ export class Compactor {
 
   /** Brings all that is in use to the start of the file. Returns how many pages moved. */
   async #rearrange(): Promise<number> {
-    const { forest, pager } = this.#parts;
+    const { forest, pager } = this.#deps;
     for (const tree of forest.all()) {
       await this.#prune(tree);
       await this.#fill(tree);
@@ -176,7 +176,7 @@ export class Compactor {
    * second checkpoint drops that one. The first has freed the space that the short segments need on a full disk.
    */
   async #shortenLog(): Promise<void> {
-    const { environment, wal } = this.#parts;
+    const { environment, wal } = this.#deps;
     await this.shortenFiles();
     wal.preferSegments(preferredSegmentBytes(this.usedPages * PAGE_BYTES));
     if (!wal.canShortenSegments || this.#mustEnd) return;
@@ -195,13 +195,13 @@ export class Compactor {
   #prune(tree: TreeHandle): Promise<void> {
     return this.#eachPage(tree, 0, async (probe) => {
       tree.writer.begin(probe);
-      await this.#repeat(() => tree.writer.vacuum(this.#parts.horizon()));
+      await this.#repeat(() => tree.writer.vacuum(this.#deps.horizon()));
     });
   }
 
   /** Fills every leaf from the next. */
   async #fill(tree: TreeHandle): Promise<void> {
-    const fill = new TreeFill(tree.state, this.#parts.pager, this.#parts.mini);
+    const fill = new TreeFill(tree.state, this.#deps.pager, this.#deps.mini);
     fill.begin(new Probe().set(NO_KEY, 0, NEWEST_VERSION));
     await this.#inTurns(async () => {
       let isLast = false;
@@ -215,18 +215,18 @@ export class Compactor {
 
   /** Moves long values away from the end of the file. Returns how many pages moved. */
   async #moveValues(tree: TreeHandle): Promise<number> {
-    const { pager, mini } = this.#parts;
+    const { pager, mini } = this.#deps;
     const move = new ValueMove(tree.state, pager, mini);
     await this.#inTurns(async () => {
       const end = Math.ceil(this.usedPages * (1 + VALUE_SLACK_SHARE));
-      return end >= pager.pageCount || attemptMini(this.#parts, () => move.step(end));
+      return end >= pager.pageCount || attemptMini(this.#deps, () => move.step(end));
     });
     return move.pageCount;
   }
 
   /** Moves pages that lie behind as many places as pages are in use. The upper levels go first. */
   async #moveDown(tree: TreeHandle): Promise<number> {
-    const { pager, mini } = this.#parts;
+    const { pager, mini } = this.#deps;
     const move = new PageMove(tree.state, pager, mini);
     let moved = 0;
     for (let level = (await rootLevelOf(tree.state, pager)) - 1; level >= 0; level--) {
@@ -243,7 +243,7 @@ export class Compactor {
     level: number,
     visit: (probe: Probe, page: PageId) => Promise<void>,
   ): Promise<void> {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     const descent = new Descent(tree.state, pager);
     const probe = new Probe().set(NO_KEY, 0, NEWEST_VERSION);
     await this.#inTurns(async () => {
@@ -268,13 +268,13 @@ export class Compactor {
       hasMoved = move.run() !== NO_PAGE;
       return true;
     });
-    this.#parts.mini.startAttempt(); // a place that was too high is given back
+    this.#deps.mini.startAttempt(); // a place that was too high is given back
     return hasMoved;
   }
 
   /** Repeats `step` until it returns true, a few at a time among the batches. */
   async #inTurns(step: () => Promise<boolean>): Promise<void> {
-    const { queue, wal } = this.#parts;
+    const { queue, wal } = this.#deps;
     for (let isDone = false; !isDone && !this.#mustEnd;) {
       await this.#makeLog();
       isDone = await queue.exclusive(async () => {
@@ -288,7 +288,7 @@ export class Compactor {
   }
 
   async #pause(): Promise<void> {
-    const { clock } = this.#parts.environment;
+    const { clock } = this.#deps.environment;
     const workedMs = clock.monotonicMs() - this.#pausedMs;
     if (!this.#isSlow || this.#mustEnd || workedMs < SLOW_WORK_MS) return yieldTurn(clock);
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -301,7 +301,7 @@ export class Compactor {
 
   /** A checkpoint keeps the log of a long compaction short. On a full disk it sets log free for the next turns. */
   async #makeLog(): Promise<void> {
-    const { wal, checkpointer } = this.#parts;
+    const { wal, checkpointer } = this.#deps;
     if (checkpointer.logBytes > LOG_BYTES_PER_TURN && checkpointer.isLogLong)
       await checkpointer.run();
     try {
@@ -313,7 +313,7 @@ export class Compactor {
   }
 
   #repeat(step: () => boolean): Promise<void> {
-    return repeatUntilDone(this.#parts, step);
+    return repeatUntilDone(this.#deps, step);
   }
 }
 

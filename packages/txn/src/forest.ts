@@ -32,7 +32,7 @@ export interface TreeHandle {
   readonly writer: TreeWriter;
 }
 
-export interface ForestParts {
+export interface ForestDependencies {
   readonly pager: Pager;
   readonly mini: MiniTransaction;
 }
@@ -54,9 +54,9 @@ export class Forest {
   readonly #names = new Map<string, number>();
   #nextTreeId = MAIN_TREE;
 
-  constructor(parts: ForestParts) {
-    this.#pager = parts.pager;
-    this.#mini = parts.mini;
+  constructor(deps: ForestDependencies) {
+    this.#pager = deps.pager;
+    this.#mini = deps.mini;
   }
 
   /**

@@ -47,7 +47,7 @@ export interface HotCopyOptions {
   readonly bytesPerSecond?: number;
 }
 
-export interface HotCopyParts {
+export interface HotCopyDependencies {
   readonly environment: Environment;
   /** The page file. */
   readonly pagesPath: string;
@@ -83,7 +83,7 @@ export interface HotCopyParts {
  * Archiving a Data Base" (1993): fuzzy image copies.
  */
 export class HotCopy implements AsyncIterable<Uint8Array> {
-  readonly #parts: HotCopyParts;
+  readonly #deps: HotCopyDependencies;
   readonly #pace: Pace;
   readonly #sealer = new FrameSealer();
   #hasBegun = false;
@@ -96,9 +96,9 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   /** The first page that was not looked at. */
   #nextPage = HEADER_PAGES;
 
-  constructor(parts: HotCopyParts, options: HotCopyOptions = {}) {
-    const { clock } = parts.environment;
-    this.#parts = parts;
+  constructor(deps: HotCopyDependencies, options: HotCopyOptions = {}) {
+    const { clock } = deps.environment;
+    this.#deps = deps;
     this.#pace = new Pace(clock, options.bytesPerSecond ?? BYTES_PER_SECOND_DEFAULT);
   }
 
@@ -118,7 +118,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
     assert(!this.#hasBegun, "a copy is read once");
     this.#hasBegun = true;
     for await (const chunk of this.#chunks()) {
-      this.#parts.requireOpen();
+      this.#deps.requireOpen();
       this.#copiedBytes += chunk.length;
       yield chunk;
       await this.#pace.wait(chunk.length);
@@ -126,7 +126,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-    const { checkpointer, pager, guard, keys, requireOpen } = this.#parts;
+    const { checkpointer, pager, guard, keys, requireOpen } = this.#deps;
     requireOpen();
     guard.requireSound();
     const start = await this.#startWithOneLength();
@@ -153,7 +153,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   }
 
   get #isLogLong(): boolean {
-    const { checkpointer, pager } = this.#parts;
+    const { checkpointer, pager } = this.#deps;
     return checkpointer.logBytes > pager.pageCount * PAGE_BYTES * LOG_SHARE_MAX;
   }
 
@@ -162,7 +162,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
    * checkpoint that needs no segment of another length. A long batch that began in such a segment has to end first.
    */
   async #startWithOneLength(): Promise<CopyStart> {
-    const { environment, wal, checkpointer, requireOpen } = this.#parts;
+    const { environment, wal, checkpointer, requireOpen } = this.#deps;
     const releaseLength = await wal.holdSegmentLength();
     const needsOthers = (): boolean => checkpointer.neededFrom < wal.sameLengthFrom;
     try {
@@ -183,7 +183,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
 
   /** Begins between two checkpoints: the header on the disk is that of the one before. */
   async #start(releaseLength: () => void): Promise<CopyStart> {
-    const { environment, wal, pager, holds, pagesPath } = this.#parts;
+    const { environment, wal, pager, holds, pagesPath } = this.#deps;
     const logStart = wal.sameLengthFrom;
     const { segmentBytes } = wal.stats();
     const { storeId, fileId, checkpointLsn } = pager.header;
@@ -212,7 +212,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
 
   /** Every page in use, in extents; the next ones are read while the consumer has these. */
   async *#readPages(): AsyncGenerator<Uint8Array, void, undefined> {
-    const { environment, pagesPath } = this.#parts;
+    const { environment, pagesPath } = this.#deps;
     const file = await environment.disk.open(pagesPath, { readOnly: true });
     const buffers: Uint8Array[] = [];
     for (let count = 0; count <= READS_MAX; count++) {
@@ -243,12 +243,12 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   }
 
   #notePageCount(): number {
-    this.#pageCount = Math.max(this.#pageCount, this.#parts.pager.pageCount);
+    this.#pageCount = Math.max(this.#pageCount, this.#deps.pager.pageCount);
     return this.#pageCount;
   }
 
   #isAllFree(first: number, count: number): boolean {
-    const { space } = this.#parts.pager;
+    const { space } = this.#deps.pager;
     for (let page = first; page < first + count; page++) {
       if (!space.isFree(page as PageId)) return false;
     }
@@ -278,7 +278,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
    * @returns `undefined` if the page should be there, and is not.
    */
   #isWhole(read: ReadPages, page: number): boolean | undefined {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     const { fileId } = pager.header;
     const id = (read.first + page) as PageId;
     if (pager.space.isFree(id)) return false;
@@ -290,7 +290,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
 
   /** Reads a page once more, and again; then memory and log have to help. */
   async #retry(file: File, read: ReadPages, page: number): Promise<boolean> {
-    const { environment, rewriter, requireOpen } = this.#parts;
+    const { environment, rewriter, requireOpen } = this.#deps;
     const id = (read.first + page) as PageId;
     for (let tries = 2; tries <= TRIES_MAX; tries++) {
       await yieldTurn(environment.clock);
@@ -313,7 +313,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   }
 
   async #makeLogDurable(): Promise<number> {
-    const { wal, guard, requireOpen } = this.#parts;
+    const { wal, guard, requireOpen } = this.#deps;
     requireOpen();
     guard.requireSound();
     await wal.sync();
@@ -322,7 +322,7 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
   }
 
   async *#readLog(from: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
-    const { environment, wal } = this.#parts;
+    const { environment, wal } = this.#deps;
     const { segmentBytes } = wal.stats();
     const buffer = new Uint8Array(FRAME_HEADER_BYTES + READ_BYTES);
     for (let base = from; base < end; base += segmentBytes) {

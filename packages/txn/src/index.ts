@@ -86,6 +86,7 @@ export {
   type Decision,
   type Participant,
   TwoPhaseCommit,
+  type TwoPhaseCommitDependencies,
   type TwoPhaseCommitParts,
 } from "./transactions/two-phase-commit.ts";
 export { type LoadResult } from "./tree-loader.ts";

@@ -48,7 +48,7 @@ interface Sweep extends KeySpan {
   readonly descent: Descent;
 }
 
-export interface JanitorParts {
+export interface JanitorDependencies {
   readonly environment: Environment;
   readonly forest: Forest;
   readonly pager: Pager;
@@ -72,7 +72,7 @@ export class Janitor {
   /** How many deletes were forgotten because there were too many, and the newest of them. `SpaceReclaimer` takes over. */
   forgottenDeletes = 0;
   forgottenTs: Timestamp = 0;
-  readonly #parts: JanitorParts;
+  readonly #deps: JanitorDependencies;
   readonly #probe = new Probe();
   readonly #reader = new BatchReader();
   #places: Place[] = [];
@@ -88,8 +88,8 @@ export class Janitor {
   #isStopped = false;
   #running: Promise<void> | undefined;
 
-  constructor(parts: JanitorParts) {
-    this.#parts = parts;
+  constructor(deps: JanitorDependencies) {
+    this.#deps = deps;
   }
 
   /** From now on it works, in turns among the batches of this queue. */
@@ -123,7 +123,7 @@ export class Janitor {
 
   /** Notes the keys of a scan that passed mostly rows that gave no entry. */
   noteWaste(tree: number, span: KeySpan): void {
-    const { forest, pager, publisher } = this.#parts;
+    const { forest, pager, publisher } = this.#deps;
     const sweeps = this.#sweeps;
     if (sweeps.length === SWEEPS_MAX) return;
     if (sweeps.some((sweep) => sweep.tree === tree && overlaps(sweep, span))) return;
@@ -144,10 +144,10 @@ export class Janitor {
     const queue = this.#queue;
     if (queue === undefined || this.#timer !== undefined || this.#isStopped) return;
     if (this.#places.length === this.#head && this.#sweeps.length === 0) return;
-    const { clock, trace } = this.#parts.environment;
+    const { clock, trace } = this.#deps.environment;
     this.#timer = scheduleUpkeep(clock, delayMs, () => {
       this.#timer = undefined;
-      if (this.#parts.guard.isPoisoned) return;
+      if (this.#deps.guard.isPoisoned) return;
       this.#running = queue
         .exclusive(async () => {
           await this.#visitPlaces();
@@ -164,7 +164,7 @@ export class Janitor {
   }
 
   async #visitPlaces(): Promise<void> {
-    const { forest, wal, horizon } = this.#parts;
+    const { forest, wal, horizon } = this.#deps;
     for (let leaves = 0; leaves < LEAVES_PER_TURN && !this.#isStopped; leaves++) {
       const limit = horizon();
       if (!this.#hasWork(limit)) return;
@@ -172,7 +172,7 @@ export class Janitor {
       const place = this.#take(limit);
       const { writer } = forest.tree(place.tree);
       writer.begin(this.#probe.set(place.key, place.key.length, place.timestamp));
-      await repeatUntilDone(this.#parts, () => writer.vacuum(limit));
+      await repeatUntilDone(this.#deps, () => writer.vacuum(limit));
     }
   }
 
@@ -180,7 +180,7 @@ export class Janitor {
     for (let leaves = 0; leaves < LEAVES_PER_TURN && !this.#isStopped; leaves++) {
       const sweep = this.#dueSweep();
       if (sweep === undefined) return;
-      await ensureUrgentLog(this.#parts.wal, LOG_BYTES_PER_LEAF);
+      await ensureUrgentLog(this.#deps.wal, LOG_BYTES_PER_LEAF);
       let hasMore = false;
       try {
         hasMore = await this.#sweepLeaf(sweep);
@@ -192,19 +192,19 @@ export class Janitor {
 
   #dueSweep(): Sweep | undefined {
     const [first] = this.#sweeps;
-    return first !== undefined && first.timestamp <= this.#parts.horizon() ? first : undefined;
+    return first !== undefined && first.timestamp <= this.#deps.horizon() ? first : undefined;
   }
 
   /** Vacuums the next leaf of a sweep. Returns whether another follows. */
   async #sweepLeaf({ tree, last, descent }: Sweep): Promise<boolean> {
-    const { forest, pager, horizon } = this.#parts;
+    const { forest, pager, horizon } = this.#deps;
     // The fence is taken first: a leaf that becomes empty takes over the rows of the next, which are still to do.
     descent.restart();
     await pager.attempt(() => descent.reachWithFences(0));
     const { probe, high } = descent;
     const { writer } = forest.tree(tree);
     writer.begin(probe);
-    await repeatUntilDone(this.#parts, () => writer.vacuum(horizon()));
+    await repeatUntilDone(this.#deps, () => writer.vacuum(horizon()));
     probe.set(high.bytes, high.length, high.version);
     return high.isFinite && compareBytes(high.bytes.subarray(0, high.length), last) <= 0;
   }
@@ -213,7 +213,7 @@ export class Janitor {
     const first = this.#places[this.#head];
     if (first !== undefined && first.timestamp <= limit) return true;
     const next = this.#places[Math.max(this.#head, this.#looked)];
-    return next !== undefined && next.timestamp <= this.#parts.publisher.publishedTs;
+    return next !== undefined && next.timestamp <= this.#deps.publisher.publishedTs;
   }
 
   /**

@@ -17,7 +17,7 @@ const PASSES_MAX = 16;
 /** Records that push the log into its next segment. */
 const PADDING_BYTES: number = 256 << 10;
 
-export interface KeyRotationParts {
+export interface KeyRotationDependencies {
   readonly environment: Environment;
   readonly ring: KeyRing;
   readonly pager: Pager;
@@ -68,18 +68,18 @@ export interface RotatedKeys {
  *    next open goes on with step 2.
  */
 export class KeyRotation {
-  readonly #parts: KeyRotationParts;
+  readonly #deps: KeyRotationDependencies;
   readonly #mutex = new Mutex();
 
-  constructor(parts: KeyRotationParts) {
-    this.#parts = parts;
+  constructor(deps: KeyRotationDependencies) {
+    this.#deps = deps;
   }
 
   /** Rotates; a second call waits for the first, then makes its own. @see Store.rotateKeys */
   rotate(): Promise<RotatedKeys> {
     return this.#mutex.run(async () => {
-      this.#parts.requireOpen();
-      const keyId = await this.#parts.ring.addKey();
+      this.#deps.requireOpen();
+      const keyId = await this.#deps.ring.addKey();
       const rewrittenPages = await this.#replaceOld();
       return this.#finish(keyId, rewrittenPages);
     });
@@ -87,7 +87,7 @@ export class KeyRotation {
 
   /** Goes on, in the background, with a rotation that a crash stopped, if there is one. */
   start(): void {
-    const { environment, requireOpen } = this.#parts;
+    const { environment, requireOpen } = this.#deps;
     this.#resume().catch((error: unknown) => {
       try {
         requireOpen();
@@ -100,10 +100,10 @@ export class KeyRotation {
   }
 
   async #resume(): Promise<void> {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     if (ring.idsIn("retired").length + ring.idsIn("rewritten").length === 0) return;
     await this.#mutex.run(async () => {
-      this.#parts.environment.hooks.probe("txn.rotation-resumed");
+      this.#deps.environment.hooks.probe("txn.rotation-resumed");
       await this.#finish(ring.currentId, await this.#replaceOld());
     });
   }
@@ -115,7 +115,7 @@ export class KeyRotation {
 
   /** Steps 2 and 3. Returns how many pages were rewritten. */
   async #replaceOld(): Promise<number> {
-    const { ring, queue, checkpointer } = this.#parts;
+    const { ring, queue, checkpointer } = this.#deps;
     await queue.drain(); // a load under way may have sealed pages behind the file's end, where no pass looks
     const retired = ring.idsIn("retired");
     let rewritten = 0;
@@ -133,7 +133,7 @@ export class KeyRotation {
 
   /** Looks at the whole file once, and logs images of what is under an old key. */
   async #pass(): Promise<Rewritten> {
-    const { pager, environment, requireOpen } = this.#parts;
+    const { pager, environment, requireOpen } = this.#deps;
     let count = 0;
     let isDamaged = false;
     for (let from: PageId | undefined = toPageId(0); from !== undefined;) {
@@ -154,7 +154,7 @@ export class KeyRotation {
   /** Logs images of these pages; those whose checksum is right and which are no pages are left. */
   async #rewrite(ids: readonly PageId[]): Promise<Rewritten> {
     try {
-      return { count: await this.#parts.rewriter.rewrite(ids), isDamaged: false };
+      return { count: await this.#deps.rewriter.rewrite(ids), isDamaged: false };
     } catch (error) {
       if (!isKvsError(error, ...DAMAGES)) throw error;
       if (ids.length === 1) return { count: 0, isDamaged: true };
@@ -166,7 +166,7 @@ export class KeyRotation {
 
   /** Steps 4 and 5. */
   async #finish(keyId: number, rewrittenPages: number): Promise<RotatedKeys> {
-    const { ring, wal, checkpointer, holds } = this.#parts;
+    const { ring, wal, checkpointer, holds } = this.#deps;
     const done = ring.idsIn("rewritten");
     let used = await wal.keysInUse();
     if (done.some((id) => used.has(id)) && !holds.isHeld) {
@@ -183,7 +183,7 @@ export class KeyRotation {
 
   /** Fills the rest of the segment, with bytes that do not compress. */
   async #beginSegment(): Promise<void> {
-    const { wal, environment, requireOpen } = this.#parts;
+    const { wal, environment, requireOpen } = this.#deps;
     const next = wal.segmentEndOf(wal.endLsn);
     const padding = environment.random.fill(new Uint8Array(PADDING_BYTES));
     while (wal.endLsn <= next) {
@@ -200,7 +200,7 @@ export class KeyRotation {
 /** What a record of one page's image takes beyond the page. */
 const RECORD_OVERHEAD_BYTES = 128;
 
-export interface PageRewriterParts {
+export interface PageRewriterDependencies {
   readonly pager: Pager;
   readonly wal: Wal;
   readonly mini: MiniTransaction;
@@ -214,11 +214,11 @@ export interface PageRewriterParts {
  * only memory has whole.
  */
 export class PageRewriter {
-  readonly #parts: PageRewriterParts;
+  readonly #deps: PageRewriterDependencies;
   readonly #view = new PageView();
 
-  constructor(parts: PageRewriterParts) {
-    this.#parts = parts;
+  constructor(deps: PageRewriterDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -231,21 +231,21 @@ export class PageRewriter {
    *   `WAL_DISK_FULL` (retryable).
    */
   rewrite(ids: readonly PageId[]): Promise<number> {
-    const { wal, guard, queue } = this.#parts;
+    const { wal, guard, queue } = this.#deps;
     return queue.exclusive(async () => {
       guard.requireSound();
       await wal.room();
       await wal.ensureSpace(ids.length * (PAGE_BYTES + RECORD_OVERHEAD_BYTES));
       let count = 0;
       for (const id of ids) {
-        if (await attemptMini(this.#parts, () => this.#rewriteOne(id))) count++;
+        if (await attemptMini(this.#deps, () => this.#rewriteOne(id))) count++;
       }
       return count;
     });
   }
 
   #rewriteOne(id: PageId): boolean {
-    const { pager, mini } = this.#parts;
+    const { pager, mini } = this.#deps;
     if (pager.space.isFree(id)) return false;
     const frame = mini.need(id, this.#view);
     mini.begin("none");

@@ -14,7 +14,7 @@ const PAUSE_MS = 100;
 /** Tries after which those who wait are told that nobody knows: five seconds. */
 const PATIENCE_TRIES = 50;
 
-export interface LogSyncParts {
+export interface LogSyncDependencies {
   readonly environment: Environment;
   readonly wal: Wal;
   readonly guard: MutationGuard;
@@ -33,7 +33,7 @@ export interface LogSyncParts {
  * failure of a sync is final: nobody knows what the disk holds.
  */
 export class LogSync {
-  readonly #parts: LogSyncParts;
+  readonly #deps: LogSyncDependencies;
   #isDue = false;
   /** Whether never more than one batch waited in the turn before, and how many did in this one. */
   #wasAlone = false;
@@ -44,9 +44,9 @@ export class LogSync {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(parts: LogSyncParts) {
-    this.#parts = parts;
-    parts.wal.onDurable(() => {
+  constructor(deps: LogSyncDependencies) {
+    this.#deps = deps;
+    deps.wal.onDurable(() => {
       this.#stall = undefined;
       this.#tries = 0;
     });
@@ -59,7 +59,7 @@ export class LogSync {
 
   /** Has everything made durable that was appended, and what this turn still appends. */
   request(): void {
-    const { wal, publisher, isReplicated } = this.#parts;
+    const { wal, publisher, isReplicated } = this.#deps;
     if (isReplicated && wal.bufferedBytes < REPLICATED_BYTES) {
       this.#requestLater();
       return;
@@ -68,7 +68,7 @@ export class LogSync {
     wal.willSync(this.#mayBlock());
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#parts.environment.clock.defer(() => {
+    this.#deps.environment.clock.defer(() => {
       this.#isDue = false;
       wal.sync().catch((error: unknown) => this.#noteFailure(error));
       wal.turnOver(this.#mayBlock());
@@ -79,12 +79,12 @@ export class LogSync {
 
   /** As `request`, between two slices of a batch, for which nobody waits yet. */
   requestSlices(): void {
-    if (this.#parts.wal.bufferedBytes >= SLICES_BYTES_MIN) this.request();
+    if (this.#deps.wal.bufferedBytes >= SLICES_BYTES_MIN) this.request();
   }
 
   /** Whether one caller asks for one batch after the other: a single first one may be of many. */
   #mayBlock(): boolean {
-    const { mayBlock, publisher } = this.#parts;
+    const { mayBlock, publisher } = this.#deps;
     // While a long batch is still applied nobody waits yet: the disk works beside it.
     const isWaitedFor = publisher.pendingCount === 1;
     return mayBlock && isWaitedFor && this.#wasAlone && this.#waitingMost <= 1;
@@ -99,14 +99,14 @@ export class LogSync {
 
   #requestLater(): void {
     if (this.#isStopped || this.#laterTimer !== undefined) return;
-    this.#laterTimer = this.#parts.environment.clock.schedule(REPLICATED_DELAY_MS, () => {
+    this.#laterTimer = this.#deps.environment.clock.schedule(REPLICATED_DELAY_MS, () => {
       this.#laterTimer = undefined;
-      this.#parts.wal.sync().catch((error: unknown) => this.#noteFailure(error));
+      this.#deps.wal.sync().catch((error: unknown) => this.#noteFailure(error));
     });
   }
 
   #noteFailure(error: unknown): void {
-    const { guard, environment, publisher } = this.#parts;
+    const { guard, environment, publisher } = this.#deps;
     const mayPass = error instanceof KvsError && error.retryable;
     if (!mayPass) return guard.poison(error);
     if (this.#stall === undefined) {
@@ -127,7 +127,7 @@ export class LogSync {
 
   async #retry(): Promise<void> {
     try {
-      await this.#parts.wal.sync();
+      await this.#deps.wal.sync();
     } catch (error) {
       this.#noteFailure(error);
     }

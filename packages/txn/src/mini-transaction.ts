@@ -43,7 +43,7 @@ import { type Timestamp } from "./timestamp.ts";
 /** The largest extent of new pages in one record: 1 MiB, about a millisecond of work. */
 const EXTENT_PAGES_MAX = 256;
 
-export interface MiniTransactionParts {
+export interface MiniTransactionDependencies {
   readonly pager: Pager;
   readonly wal: Wal;
   readonly guard: MutationGuard;
@@ -92,14 +92,14 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   #firstStart = NO_START;
   #lastStart = NO_START;
 
-  constructor(parts: MiniTransactionParts) {
+  constructor(deps: MiniTransactionDependencies) {
     super();
-    this.#pager = parts.pager;
-    this.#wal = parts.wal;
-    this.#guard = parts.guard;
-    const half = Math.floor(parts.pager.frameCount / 2);
+    this.#pager = deps.pager;
+    this.#wal = deps.wal;
+    this.#guard = deps.guard;
+    const half = Math.floor(deps.pager.frameCount / 2);
     this.runPagesMax = Math.min(EXTENT_PAGES_MAX, Math.max(1, half - 1));
-    this.#rows = new JoinedRows(parts.pager.frameCount);
+    this.#rows = new JoinedRows(deps.pager.frameCount);
   }
 
   /** From here to `endBatch`, changes of rows and pages belong to this batch. */

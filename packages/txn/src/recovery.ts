@@ -36,7 +36,7 @@ export interface Analysis {
   readonly regionCount: number;
 }
 
-export interface RecoveryParts {
+export interface RecoveryDependencies {
   readonly environment: Environment;
   readonly wal: Wal;
   readonly pager: Pager;
@@ -50,8 +50,8 @@ export interface RecoveryParts {
  *
  * @throws {KvsError} `TXN_DAMAGED_LOG`, `WAL_DAMAGED`, `PAGER_CORRUPT_PAGE`.
  */
-export async function analyzeAndRedo(parts: RecoveryParts): Promise<Analysis> {
-  const { environment, wal, pager, header, onProgress } = parts;
+export async function analyzeAndRedo(deps: RecoveryDependencies): Promise<Analysis> {
+  const { environment, wal, pager, header, onProgress } = deps;
   const analyzer = new Analyzer(header);
   const redo = new Redo(environment, pager);
   const reader = wal.scan(header.redoLsn);

@@ -7,7 +7,7 @@ import { type Janitor } from "./janitor.ts";
 import { type Publisher } from "./publisher.ts";
 import { type Timestamp } from "./timestamp.ts";
 
-export interface ReplicatedWritesParts {
+export interface ReplicatedWritesDependencies {
   readonly queue: BatchQueue;
   readonly space: SpaceReservation;
   readonly publisher: Publisher;
@@ -29,15 +29,15 @@ const ONE_ROW: Demand = { batchBytes: 0, rows: 1, isUrgent: false };
  * `publishedTs`, and those behind it are to be applied again.
  */
 export class ReplicatedWrites {
-  readonly #parts: ReplicatedWritesParts;
+  readonly #deps: ReplicatedWritesDependencies;
 
-  constructor(parts: ReplicatedWritesParts) {
-    this.#parts = parts;
+  constructor(deps: ReplicatedWritesDependencies) {
+    this.#deps = deps;
   }
 
   /** The newest batch that a crash leaves in this store: up to it the log is needed no more. */
   get durableTs(): Timestamp {
-    return this.#parts.publisher.durableTs;
+    return this.#deps.publisher.durableTs;
   }
 
   /**
@@ -51,7 +51,7 @@ export class ReplicatedWrites {
    *   reject, some are thrown at once.
    */
   apply(batch: Uint8Array, timestamp: Timestamp): void | Promise<void> {
-    const { queue, isReplicated, requireOpen } = this.#parts;
+    const { queue, isReplicated, requireOpen } = this.#deps;
     requireOpen();
     assert(isReplicated, "a store that takes the batches of a log was opened for that");
     const applied = queue.submit(batch, timestamp);
@@ -67,7 +67,7 @@ export class ReplicatedWrites {
    * @throws {KvsError} `TXN_POISONED`, `TXN_CLOSED`.
    */
   applyRun(batches: readonly StampedBatch[], from: number): number {
-    const { queue, isReplicated, requireOpen } = this.#parts;
+    const { queue, isReplicated, requireOpen } = this.#deps;
     requireOpen();
     assert(isReplicated, "only the batches of a log form runs");
     const end = queue.submitRun(batches, from);
@@ -81,17 +81,17 @@ export class ReplicatedWrites {
    * Cost: well below a microsecond.
    */
   missingBytes(pendingBytes: number, batch?: Uint8Array): number {
-    const { queue, space } = this.#parts;
+    const { queue, space } = this.#deps;
     return space.missingBytes(batch === undefined ? ONE_ROW : queue.demandOf(batch), pendingBytes);
   }
 
   /** Whether a batch only deletes: it may use what is kept for making room. */
   makesRoom(batch: Uint8Array): boolean {
-    return this.#parts.queue.demandOf(batch).isUrgent;
+    return this.#deps.queue.demandOf(batch).isUrgent;
   }
 
   #applied(batch: Uint8Array, timestamp: Timestamp): void {
-    const { janitor, schedule } = this.#parts;
+    const { janitor, schedule } = this.#deps;
     janitor.note(batch, timestamp);
     schedule.noteLog();
   }

@@ -38,7 +38,7 @@ const QUIET_LOOKS = 256;
 /** or if it gets less than this between two looks. */
 const QUIET_BYTES: number = 64 << 10;
 
-export interface SpaceReclaimerParts {
+export interface SpaceReclaimerDependencies {
   readonly environment: Environment;
   readonly pager: Pager;
   readonly wal: Wal;
@@ -49,7 +49,7 @@ export interface SpaceReclaimerParts {
 }
 
 export class SpaceReclaimer {
-  readonly #parts: SpaceReclaimerParts;
+  readonly #deps: SpaceReclaimerDependencies;
   readonly #vacuumDelay: ShrinkDelay;
   readonly #pagesDelay: ShrinkDelay;
   readonly #log: IdleLog;
@@ -63,9 +63,9 @@ export class SpaceReclaimer {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(parts: SpaceReclaimerParts) {
-    const { clock } = parts.environment;
-    this.#parts = parts;
+  constructor(deps: SpaceReclaimerDependencies) {
+    const { clock } = deps.environment;
+    this.#deps = deps;
     this.#vacuumDelay = new ShrinkDelay(clock);
     this.#pagesDelay = new ShrinkDelay(clock);
     this.#log = new IdleLog(clock);
@@ -73,7 +73,7 @@ export class SpaceReclaimer {
 
   start(): void {
     if (this.#isStopped) return;
-    const { clock } = this.#parts.environment;
+    const { clock } = this.#deps.environment;
     this.#timer = scheduleUpkeep(clock, RECLAIM_LOOK_MS, () => void this.#look());
   }
 
@@ -84,7 +84,7 @@ export class SpaceReclaimer {
   }
 
   async #look(): Promise<void> {
-    const { environment, guard } = this.#parts;
+    const { environment, guard } = this.#deps;
     if (guard.isPoisoned) return;
     try {
       await this.#reclaim();
@@ -97,7 +97,7 @@ export class SpaceReclaimer {
   }
 
   async #reclaim(): Promise<void> {
-    const { pager, wal, compactor } = this.#parts;
+    const { pager, wal, compactor } = this.#deps;
     const needsVacuum = this.#vacuumDelay.isOver(this.#hasDeadRows());
     const isFalling = compactor.usedPages < this.#usedPages * (1 - FALLING_SHARE);
     const needsMoves = this.#pagesDelay.isOver(this.#hasFreePages() && !isFalling);
@@ -125,7 +125,7 @@ export class SpaceReclaimer {
   }
 
   #hasDeadRows(): boolean {
-    const { janitor, compactor, horizon } = this.#parts;
+    const { janitor, compactor, horizon } = this.#deps;
     const { forgottenDeletes, forgottenTs } = janitor;
     const hasEnded = forgottenDeletes === this.#forgottenDeletes;
     this.#forgottenDeletes = forgottenDeletes;
@@ -136,7 +136,7 @@ export class SpaceReclaimer {
   }
 
   #hasFreePages(): boolean {
-    const { space, pageCount } = this.#parts.pager;
+    const { space, pageCount } = this.#deps.pager;
     this.#stuckPages = Math.min(this.#stuckPages, space.freePages);
     const gain = space.freePages - this.#stuckPages;
     return gain >= Math.max(FREE_PAGES_MIN, (pageCount - this.#stuckPages) * FREE_SHARE);

@@ -30,7 +30,7 @@ export interface Demand {
   readonly isUrgent: boolean;
 }
 
-export interface SpaceReservationParts {
+export interface SpaceReservationDependencies {
   readonly environment: Environment;
   /** The store's directory. */
   readonly path: string;
@@ -48,17 +48,16 @@ export interface SpaceReservationParts {
  * slices, so that a full disk stops few of them half way. What undo needs is asked for with it.
  */
 export class SpaceReservation {
-  readonly #parts: SpaceReservationParts;
+  readonly #deps: SpaceReservationDependencies;
   /** Whether segments and pages that exist are no space yet: docs/decisions/0057-overwriting-may-take-space.md. */
   readonly #overwritingTakesSpace: boolean;
   /** Up to this position of the log, and until then, the disk was seen to have space for overwriting. */
   #overwritableTo = 0;
   #overwritableUntilMs = 0;
 
-  constructor(parts: SpaceReservationParts) {
-    this.#parts = parts;
-    this.#overwritingTakesSpace =
-      parts.environment.disk.overwritingTakesSpace?.(parts.path) ?? false;
+  constructor(deps: SpaceReservationDependencies) {
+    this.#deps = deps;
+    this.#overwritingTakesSpace = deps.environment.disk.overwritingTakesSpace?.(deps.path) ?? false;
   }
 
   /**
@@ -67,7 +66,7 @@ export class SpaceReservation {
    * @param splits How many of its rows may split a leaf.
    */
   isAvailable(batchBytes: number, rows: number, splits: number = rows): boolean {
-    const { pager, wal, isReplicated } = this.#parts;
+    const { pager, wal, isReplicated } = this.#deps;
     if (pager.space.freePages < pagesFor(batchBytes, splits) + PAGES_URGENT) return false;
     const logBytes = logBytesFor(batchBytes, rows);
     const mustAsk = this.#overwritingTakesSpace && !isReplicated;
@@ -79,7 +78,7 @@ export class SpaceReservation {
 
   /** What the file system must have free for this batch, behind others of `pendingBytes` in all; 0 if nothing. */
   missingBytes({ batchBytes, rows, isUrgent }: Demand, pendingBytes: number): number {
-    const { pager, wal } = this.#parts;
+    const { pager, wal } = this.#deps;
     const ownBytes = logBytesFor(batchBytes, rows) + (isUrgent ? LAST_LOG_BYTES : 0);
     const log =
       wal.missingBytes(ownBytes + 2 * pendingBytes, { urgent: isUrgent }) +
@@ -93,7 +92,7 @@ export class SpaceReservation {
 
   /** @throws {KvsError} `DISK_FULL`, `WAL_DISK_FULL` (retryable); final errors of log and pages. */
   async reserve(demand: Demand): Promise<void> {
-    const { pager, isReplicated } = this.#parts;
+    const { pager, isReplicated } = this.#deps;
     const { batchBytes, rows, isUrgent } = demand;
     // What comes to a replicated store is decided: whoever decided it has asked.
     if (this.#overwritingTakesSpace && !isReplicated) await this.#requireOverwritable(demand);
@@ -115,7 +114,7 @@ export class SpaceReservation {
    * since a checkpoint puts its image there. So the file system is asked once for a quarter of what is left.
    */
   async #requireOverwritable(demand: Demand): Promise<void> {
-    const { environment, path, wal, onLogFull } = this.#parts;
+    const { environment, path, wal, onLogFull } = this.#deps;
     const ownBytes = logBytesFor(demand.batchBytes, demand.rows);
     if (this.#isOverwritable(ownBytes)) return;
     const { segmentBytes } = wal.stats();
@@ -133,14 +132,14 @@ export class SpaceReservation {
   }
 
   #isOverwritable(logBytes: number): boolean {
-    const { environment, wal } = this.#parts;
+    const { environment, wal } = this.#deps;
     if (wal.endLsn + logBytes > this.#overwritableTo) return false;
     return environment.clock.monotonicMs() < this.#overwritableUntilMs;
   }
 
   /** What overwriting takes for a moment, until the system gives the old places back. */
   #overwrittenBytes(logBytes: number, isUrgent: boolean): number {
-    const { pager, segmentBytes } = this.#parts;
+    const { pager, segmentBytes } = this.#deps;
     const dirtyBytes = pager.stats().dirtyFrames * PAGE_BYTES;
     // Btrfs keeps the zeros of a growth until its last page is overwritten, and reports that late.
     const kept = isUrgent ? 0 : 2 * keptLogBytes(segmentBytes) + pager.growthBytes(0);
@@ -149,7 +148,7 @@ export class SpaceReservation {
 
   /** Space in the log for the next slice of a batch. @throws {KvsError} as `reserve`. */
   async reserveSlice({ batchBytes, rows, isUrgent }: Demand): Promise<void> {
-    const { wal, onLogFull } = this.#parts;
+    const { wal, onLogFull } = this.#deps;
     try {
       await wal.room();
       const wanted = logBytesFor(batchBytes, rows);

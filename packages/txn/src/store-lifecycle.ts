@@ -22,7 +22,7 @@ import { TreeMaker } from "./tree-maker.ts";
 import { LiveUndo } from "./undo.ts";
 
 /** What a store consists of. */
-export interface StoreParts {
+export interface StoreDependencies {
   readonly environment: Environment;
   /** The store's directory. */
   readonly path: string;
@@ -56,7 +56,7 @@ interface Foundation {
 }
 
 /** Puts a store together around an engine that has recovered: each part after those that it needs. */
-export function assembleStore(foundation: Foundation): StoreParts {
+export function assembleStore(foundation: Foundation): StoreDependencies {
   const { environment, engine, options } = foundation;
   const reading = assembleReading(foundation);
   const writing = assembleWriting(foundation, reading);
@@ -64,7 +64,7 @@ export function assembleStore(foundation: Foundation): StoreParts {
   return { environment, path: options.path, engine, ...reading, ...writing, ...upkeep };
 }
 
-interface ReadingParts extends Pick<StoreParts, "publisher" | "time" | "reads"> {
+interface ReadingDependencies extends Pick<StoreDependencies, "publisher" | "time" | "reads"> {
   /** No reader, now or later, reads below it. */
   readonly horizon: () => Timestamp;
   /** What compresses long values; `undefined` if they are kept as they are. */
@@ -72,7 +72,7 @@ interface ReadingParts extends Pick<StoreParts, "publisher" | "time" | "reads"> 
 }
 
 /** What is visible, the time of what comes next, and reads. */
-function assembleReading(foundation: Foundation): ReadingParts {
+function assembleReading(foundation: Foundation): ReadingDependencies {
   const { environment, engine, options, requireOpen } = foundation;
   const { pager, forest, analysis } = engine;
   const { clock, memory, compressors } = environment;
@@ -107,15 +107,18 @@ function assembleReading(foundation: Foundation): ReadingParts {
   };
 }
 
-interface WritingParts extends Pick<
-  StoreParts,
+interface WritingDependencies extends Pick<
+  StoreDependencies,
   "checkpointer" | "schedule" | "janitor" | "liveUndo" | "logSync" | "queue" | "replicated"
 > {
   readonly space: SpaceReservation;
 }
 
 /** Checkpoints, which set log free for what comes, and batches, which are applied by the queue. */
-function assembleWriting(foundation: Foundation, reading: ReadingParts): WritingParts {
+function assembleWriting(
+  foundation: Foundation,
+  reading: ReadingDependencies,
+): WritingDependencies {
   const { environment, engine, options, requireOpen } = foundation;
   const { wal, pager, guard, mini, forest, header, holds } = engine;
   const { publisher, time, reads, horizon, packing } = reading;
@@ -168,10 +171,10 @@ function assembleWriting(foundation: Foundation, reading: ReadingParts): Writing
 /** What works among the batches. */
 function assembleUpkeep(
   { environment, engine, options, requireOpen }: Foundation,
-  { publisher, time, horizon, packing }: ReadingParts,
-  { queue, space, logSync, liveUndo, checkpointer, janitor }: WritingParts,
+  { publisher, time, horizon, packing }: ReadingDependencies,
+  { queue, space, logSync, liveUndo, checkpointer, janitor }: WritingDependencies,
 ): Pick<
-  StoreParts,
+  StoreDependencies,
   "compactor" | "reclaimer" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"
 > {
   const { wal, pager, guard, mini, forest, holds, keys: ring } = engine;
@@ -197,8 +200,8 @@ function assembleUpkeep(
  *
  * @throws {KvsError} as `Store.checkpoint`; the files are closed then.
  */
-export async function beginStore(parts: StoreParts): Promise<void> {
-  const { engine, treeMaker, checkpointer, janitor, schedule, rotation } = parts;
+export async function beginStore(deps: StoreDependencies): Promise<void> {
+  const { engine, treeMaker, checkpointer, janitor, schedule, rotation } = deps;
   const isRecovered = !engine.isNew && !engine.header.isClean;
   try {
     if (engine.isNew) {
@@ -209,12 +212,12 @@ export async function beginStore(parts: StoreParts): Promise<void> {
     // A header that says "clean" must not stand while pages change; of a crashed store it does not.
     if (!isRecovered) await checkpointer.run();
   } catch (error) {
-    await closeFiles(parts);
+    await closeFiles(deps);
     throw error;
   }
   for (const { tree, key } of engine.undoneRows) janitor.noteUndone(tree, key);
   schedule.start();
-  parts.reclaimer.start();
+  deps.reclaimer.start();
   if (isRecovered) schedule.noteRecovered();
   rotation?.start();
 }
@@ -224,12 +227,12 @@ export async function beginStore(parts: StoreParts): Promise<void> {
  *
  * @throws {KvsError} if the checkpoint failed; the files are closed all the same.
  */
-export async function endStore(parts: StoreParts): Promise<void> {
-  const { schedule, liveUndo, janitor, compactor, rotation, queue, checkpointer } = parts;
-  const { publisher, logSync } = parts;
-  const { guard } = parts.engine;
+export async function endStore(deps: StoreDependencies): Promise<void> {
+  const { schedule, liveUndo, janitor, compactor, rotation, queue, checkpointer } = deps;
+  const { publisher, logSync } = deps;
+  const { guard } = deps.engine;
   schedule.stop();
-  parts.reclaimer.stop();
+  deps.reclaimer.stop();
   liveUndo.stop();
   await janitor.stop();
   await compactor.stop();
@@ -238,21 +241,21 @@ export async function endStore(parts: StoreParts): Promise<void> {
   try {
     if (!guard.isPoisoned) {
       // The last checkpoint then leaves segments of one length, which earlier releases can open.
-      await removeSpares(parts, (wal) => wal.holdSegmentLength());
+      await removeSpares(deps, (wal) => wal.holdSegmentLength());
       await checkpointer.run(true);
       // The next open would search them. One stays if the log would make it again at once.
-      await removeSpares(parts, (wal) => wal.dropSpares(wal.stats().segmentBytes / 2));
+      await removeSpares(deps, (wal) => wal.dropSpares(wal.stats().segmentBytes / 2));
     }
   } finally {
     logSync.stop();
-    await closeFiles(parts);
+    await closeFiles(deps);
     publisher.fail(guard.error("unknown")); // whom a full disk kept waiting
   }
 }
 
 /** A store closes also if spare segments of its log cannot be removed. */
 async function removeSpares(
-  { environment, engine }: StoreParts,
+  { environment, engine }: StoreDependencies,
   remove: (wal: Wal) => Promise<unknown>,
 ): Promise<void> {
   try {
@@ -265,7 +268,7 @@ async function removeSpares(
 }
 
 /** Closes the files, whatever state they are in. */
-async function closeFiles({ environment, engine }: StoreParts): Promise<void> {
+async function closeFiles({ environment, engine }: StoreDependencies): Promise<void> {
   for (const close of [
     () => engine.pager.close(),
     () => engine.wal.close(),

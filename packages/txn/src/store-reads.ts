@@ -64,7 +64,7 @@ export interface ReaderMemory {
 
 export interface ScanOptions extends ScanRange, ReadOptions {}
 
-export interface StoreReadsParts {
+export interface StoreReadsDependencies {
   readonly pager: Pager;
   readonly forest: Forest;
   readonly publisher: Publisher;
@@ -92,16 +92,16 @@ export class StoreReads {
   #onWaste: ((tree: number, span: KeySpan) => void) | undefined;
   readonly snapshots: SnapshotRegistry = new SnapshotRegistry();
 
-  constructor(parts: StoreReadsParts) {
-    this.#pager = parts.pager;
-    this.#forest = parts.forest;
-    this.#publisher = parts.publisher;
-    this.#requireOpen = parts.requireOpen;
-    this.#packing = parts.packing;
-    this.#memory = parts.memory;
-    this.#budget = parts.budget;
-    this.#reader = new RowReader(parts.pager, parts.packing, parts.memory);
-    this.#short = new ShortScan(parts.pager);
+  constructor(deps: StoreReadsDependencies) {
+    this.#pager = deps.pager;
+    this.#forest = deps.forest;
+    this.#publisher = deps.publisher;
+    this.#requireOpen = deps.requireOpen;
+    this.#packing = deps.packing;
+    this.#memory = deps.memory;
+    this.#budget = deps.budget;
+    this.#reader = new RowReader(deps.pager, deps.packing, deps.memory);
+    this.#short = new ShortScan(deps.pager);
   }
 
   /** Has the listener told of each scan that passed mostly rows that gave no entry. */

@@ -20,7 +20,7 @@ import { type ReadOptions, type ScanOptions, type VersionedValue } from "./store
 import { type KeyInterval } from "./short-scan.ts";
 import { type Snapshot } from "./snapshots.ts";
 import { type StoreOptions, resolveStoreOptions } from "./store-options.ts";
-import { type StoreParts, assembleStore, beginStore, endStore } from "./store-lifecycle.ts";
+import { type StoreDependencies, assembleStore, beginStore, endStore } from "./store-lifecycle.ts";
 import { TemporaryFile } from "./temporary-file.ts";
 import { type Timestamp } from "./timestamp.ts";
 import { type LoadResult } from "./tree-loader.ts";
@@ -42,16 +42,16 @@ import { closedError, notEncrypted } from "./txn-error.ts";
  * formats: docs/formats.
  */
 export class Store implements CommitPipe, AsyncDisposable {
-  readonly #parts: StoreParts;
-  readonly #reads: StoreParts["reads"];
+  readonly #deps: StoreDependencies;
+  readonly #reads: StoreDependencies["reads"];
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
   readonly #copies = new ByteSlabs();
   readonly #memory: BatchMemory;
   #closing: Promise<void> | undefined;
 
-  private constructor(assemble: (requireOpen: () => void) => StoreParts) {
-    this.#parts = assemble(() => this.#requireOpen());
-    this.#reads = this.#parts.reads;
+  private constructor(assemble: (requireOpen: () => void) => StoreDependencies) {
+    this.#deps = assemble(() => this.#requireOpen());
+    this.#reads = this.#deps.reads;
     this.#memory = new BatchMemory(this.#copies);
   }
 
@@ -71,7 +71,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     const store = new Store((requireOpen) =>
       assembleStore({ environment, engine, options: resolved, requireOpen }),
     );
-    await beginStore(store.#parts);
+    await beginStore(store.#deps);
     return store;
   }
 
@@ -85,7 +85,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     await requireStore(environment, options.path);
     const startMs = environment.clock.monotonicMs();
     const store = await Store.open(environment, options);
-    const { analysis, header } = store.#parts.engine;
+    const { analysis, header } = store.#deps.engine;
     await store.close();
     const { applied, skipped, pages } = analysis.redone;
     return {
@@ -108,12 +108,12 @@ export class Store implements CommitPipe, AsyncDisposable {
 
   /** Whether a failure ended all writing; reopening the store recovers it. */
   get isPoisoned(): boolean {
-    return this.#parts.engine.guard.isPoisoned;
+    return this.#deps.engine.guard.isPoisoned;
   }
 
   /** The newest format that the store's data may have; see `Feature` of `@kvs/codec`. */
   get format(): number {
-    return this.#parts.checkpointer.format;
+    return this.#deps.checkpointer.format;
   }
 
   /**
@@ -124,17 +124,17 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async raiseFormat(format: number): Promise<void> {
     this.#requireOpen();
-    await this.#parts.checkpointer.raiseFormat(format);
+    await this.#deps.checkpointer.raiseFormat(format);
   }
 
   /** The newest batch that readers see. */
   get publishedTs(): Timestamp {
-    return this.#parts.publisher.publishedTs;
+    return this.#deps.publisher.publishedTs;
   }
 
   /** Calls `listener` whenever `publishedTs` grows, until the returned function is called. It must not use the store. */
   onPublished(listener: () => void): () => void {
-    const { listeners } = this.#parts.publisher;
+    const { listeners } = this.#deps.publisher;
     listeners.add(listener);
     return () => void listeners.delete(listener);
   }
@@ -144,12 +144,12 @@ export class Store implements CommitPipe, AsyncDisposable {
    * Of a replicated store: the time of its log.
    */
   nowMs(): number {
-    return this.#parts.time.nowMs();
+    return this.#deps.time.nowMs();
   }
 
   /** The way in for batches of the log that a store with `isReplicated` follows. */
   get replicated(): ReplicatedWrites {
-    return this.#parts.replicated;
+    return this.#deps.replicated;
   }
 
   /**
@@ -200,11 +200,11 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async batch(mutations: readonly Mutation[]): Promise<{ readonly version: Timestamp }> {
     this.#requireOpen();
-    const { forest } = this.#parts.engine;
+    const { forest } = this.#deps.engine;
     for (const { tree = MAIN_TREE } of mutations) forest.treeOfUsers(tree);
-    if (mutations.length === 0) return { version: this.#parts.publisher.publishedTs };
+    if (mutations.length === 0) return { version: this.#deps.publisher.publishedTs };
     const batch = this.#memory.encode(this.#encoder, mutations);
-    const version = await this.#parts.queue.submit(batch);
+    const version = await this.#deps.queue.submit(batch);
     this.#afterBatch(batch, version);
     this.#memory.giveBack(batch);
     return { version };
@@ -221,9 +221,9 @@ export class Store implements CommitPipe, AsyncDisposable {
     writer?: BatchWriter,
   ): Promise<{ readonly version: Timestamp }> {
     this.#requireOpen();
-    const { forest } = this.#parts.engine;
+    const { forest } = this.#deps.engine;
     checkBatch(batch, (tree) => forest.has(tree) && tree !== CATALOG_TREE);
-    const version = await this.#parts.queue.submit(batch, undefined, writer);
+    const version = await this.#deps.queue.submit(batch, undefined, writer);
     this.#afterBatch(batch, version);
     return { version };
   }
@@ -285,18 +285,18 @@ export class Store implements CommitPipe, AsyncDisposable {
   /** Opens a view of the store as it is now. Versions that it sees are kept until it is closed. */
   snapshot(): Snapshot {
     this.#requireOpen();
-    return this.#reads.snapshots.open(this.#parts.publisher.publishedTs);
+    return this.#reads.snapshots.open(this.#deps.publisher.publishedTs);
   }
 
   /** The number of the tree with this name, 1 to 256 bytes; makes it if there is none. */
   openTree(name: string): Promise<number> {
     this.#requireOpen();
-    return this.#parts.treeMaker.open(name);
+    return this.#deps.treeMaker.open(name);
   }
 
   /** Names and numbers of the trees. */
   trees(): ReadonlyMap<string, number> {
-    return this.#parts.engine.forest.names();
+    return this.#deps.engine.forest.names();
   }
 
   /**
@@ -308,7 +308,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async sync(): Promise<void> {
     this.#requireOpen();
-    const { queue, publisher, engine } = this.#parts;
+    const { queue, publisher, engine } = this.#deps;
     await queue.drain();
     if (publisher.pendingCount > 0) await engine.wal.sync();
     engine.guard.requireSound();
@@ -322,7 +322,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async checkpoint(options: { readonly dropsSpares?: boolean } = {}): Promise<void> {
     this.#requireOpen();
-    const { compactor, checkpointer } = this.#parts;
+    const { compactor, checkpointer } = this.#deps;
     await (options.dropsSpares === true ? compactor.shortenFiles() : checkpointer.run());
   }
 
@@ -339,7 +339,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     tree: number = MAIN_TREE,
   ): Promise<LoadResult> {
     this.#requireOpen();
-    return this.#parts.treeLoader.load(this.#parts.engine.forest.treeOfUsers(tree), entries);
+    return this.#deps.treeLoader.load(this.#deps.engine.forest.treeOfUsers(tree), entries);
   }
 
   /**
@@ -353,7 +353,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async compact(): Promise<CompactionReport> {
     this.#requireOpen();
-    return this.#parts.compactor.run();
+    return this.#deps.compactor.run();
   }
 
   /**
@@ -364,8 +364,8 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async check(): Promise<readonly StoreFinding[]> {
     this.#requireOpen();
-    const { pager, forest } = this.#parts.engine;
-    return this.#parts.queue.exclusive(() => checkStore(pager, forest));
+    const { pager, forest } = this.#deps.engine;
+    return this.#deps.queue.exclusive(() => checkStore(pager, forest));
   }
 
   /**
@@ -374,7 +374,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   hotCopy(options: HotCopyOptions = {}): HotCopy {
     this.#requireOpen();
-    const { environment, path, engine, checkpointer, rewriter } = this.#parts;
+    const { environment, path, engine, checkpointer, rewriter } = this.#deps;
     const { pager, wal, guard, holds, keys } = engine;
     const { pages: pagesPath } = storePaths(path);
     const requireOpen = (): void => this.#requireOpen();
@@ -389,7 +389,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    * @throws {KvsError} `DISK_EXISTS`; as `hotCopy`.
    */
   async copyTo(path: string, options: HotCopyOptions = {}): Promise<number> {
-    return writeCopy(this.#parts.environment, this.hotCopy(options), path);
+    return writeCopy(this.#deps.environment, this.hotCopy(options), path);
   }
 
   /**
@@ -400,13 +400,13 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async temporaryFile(): Promise<TemporaryFile> {
     this.#requireOpen();
-    const { environment, path, engine } = this.#parts;
+    const { environment, path, engine } = this.#deps;
     return TemporaryFile.create(environment, path, engine.keys !== undefined);
   }
 
   /** The store's data keys, oldest first; empty if it is plain. */
   keys(): readonly KeyInfo[] {
-    return this.#parts.engine.keys?.keys() ?? [];
+    return this.#deps.engine.keys?.keys() ?? [];
   }
 
   /**
@@ -420,7 +420,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async rotateKeys(): Promise<RotatedKeys> {
     this.#requireOpen();
-    const { rotation } = this.#parts;
+    const { rotation } = this.#deps;
     if (rotation === undefined) throw notEncrypted();
     return rotation.rotate();
   }
@@ -434,13 +434,13 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   async rewrapKeys(): Promise<number> {
     this.#requireOpen();
-    const { keys } = this.#parts.engine;
+    const { keys } = this.#deps.engine;
     if (keys === undefined) throw notEncrypted();
     return keys.rewrap();
   }
 
   stats(): StoreStats {
-    const { publisher, checkpointer, reads, engine } = this.#parts;
+    const { publisher, checkpointer, reads, engine } = this.#deps;
     const { pager, wal, forest } = engine;
     return {
       publishedTs: publisher.publishedTs,
@@ -468,7 +468,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    *   open recovers it.
    */
   close(): Promise<void> {
-    this.#closing ??= endStore(this.#parts);
+    this.#closing ??= endStore(this.#deps);
     return this.#closing;
   }
 
@@ -477,8 +477,8 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   #afterBatch(batch: Uint8Array, version: Timestamp): void {
-    this.#parts.janitor.note(batch, version);
-    this.#parts.schedule.noteLog();
+    this.#deps.janitor.note(batch, version);
+    this.#deps.schedule.noteLog();
   }
 
   #requireOpen(): void {

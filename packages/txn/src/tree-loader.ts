@@ -19,7 +19,7 @@ import { type SpaceReservation } from "./space-reservation.ts";
 import { type TreeHandle, rootLevelOf } from "./forest.ts";
 import { type Published } from "./publisher.ts";
 import { type Timestamp } from "./timestamp.ts";
-import { type TreeMakerParts } from "./tree-maker.ts";
+import { type TreeMakerDependencies } from "./tree-maker.ts";
 import { txnError, withoutEffect } from "./txn-error.ts";
 
 /** What one extent of full pages asks of the log: 32 pages of 4 KB. */
@@ -31,7 +31,7 @@ const AHEAD_DIVISOR = 2;
 /** or by 8 MiB, for other writes to the disk wait behind its zeros. */
 const AHEAD_PAGES_MAX = 2048;
 
-export interface TreeLoaderParts extends TreeMakerParts {
+export interface TreeLoaderDependencies extends TreeMakerDependencies {
   readonly hooks: Environment["hooks"];
   readonly space: SpaceReservation;
   readonly checkpointer: Checkpointer;
@@ -56,22 +56,22 @@ export interface LoadResult {
  * records without images say that they are in use.
  */
 export class TreeLoader {
-  readonly #parts: TreeLoaderParts;
+  readonly #deps: TreeLoaderDependencies;
   readonly #budget: TurnBudget;
   /** Steps of the load under way that were logged. */
   #steps = 0;
   #isGrowing = false;
 
-  constructor(parts: TreeLoaderParts) {
-    this.#parts = parts;
-    this.#budget = TurnBudget.of(parts.clock);
+  constructor(deps: TreeLoaderDependencies) {
+    this.#deps = deps;
+    this.#budget = TurnBudget.of(deps.clock);
   }
 
   async load(
     tree: TreeHandle,
     entries: Iterable<MapEntry> | AsyncIterable<MapEntry>,
   ): Promise<LoadResult> {
-    const { count, published } = await this.#parts.queue.exclusive(() => this.#load(tree, entries));
+    const { count, published } = await this.#deps.queue.exclusive(() => this.#load(tree, entries));
     return { count, version: await published };
   }
 
@@ -79,7 +79,7 @@ export class TreeLoader {
     tree: TreeHandle,
     entries: Iterable<MapEntry> | AsyncIterable<MapEntry>,
   ): Promise<{ readonly count: number; readonly published: Published }> {
-    const { mini, time, packing } = this.#parts;
+    const { mini, time, packing } = this.#deps;
     const writer = new LoadWriter(mini);
     let published: Published | undefined;
     this.#steps = 0;
@@ -105,14 +105,14 @@ export class TreeLoader {
       return { count, published };
     } catch (error) {
       await writer.extension?.close();
-      await abandonBatch(this.#parts);
+      await abandonBatch(this.#deps);
       throw withoutEffect(error);
     }
   }
 
   /** In the turn of the commit: nothing can fail, nor become durable, in between. */
   #publish(timestamp: Timestamp): Published {
-    const { mini, wal, logSync, publisher } = this.#parts;
+    const { mini, wal, logSync, publisher } = this.#deps;
     mini.endBatch();
     logSync.request();
     return publisher.add(timestamp, wal.endLsn);
@@ -120,7 +120,7 @@ export class TreeLoader {
 
   /** Runs a step that makes pages. The first one that misses a longer file begins the extension. */
   async #fill<Result>(writer: LoadWriter, step: () => Result): Promise<Result> {
-    if (this.#parts.logsAll) {
+    if (this.#deps.logsAll) {
       this.#growAhead();
       return this.#run(step);
     }
@@ -135,7 +135,7 @@ export class TreeLoader {
 
   /** Until a checkpoint of this life is in force, redo may come to pages behind the file's end. */
   #extend(): Promise<FileExtension> {
-    const { checkpointer, pager } = this.#parts;
+    const { checkpointer, pager } = this.#deps;
     return checkpointer.runBetween(
       () => false,
       () => pager.extend(),
@@ -144,7 +144,7 @@ export class TreeLoader {
 
   /** Makes the pages of the extension durable, then logs that they are in use. */
   async #adoptExtension(writer: LoadWriter): Promise<void> {
-    const { mini, hooks } = this.#parts;
+    const { mini, hooks } = this.#deps;
     const { extension } = writer;
     if (extension === undefined) return;
     for (const extent of await extension.sync()) {
@@ -168,14 +168,14 @@ export class TreeLoader {
 
   async #attempt<Result>(step: () => Result): Promise<Result> {
     const rows = this.#steps; // to take it back takes log for each of them
-    await this.#parts.space.reserveSlice({ batchBytes: EXTENT_BYTES, rows, isUrgent: false });
+    await this.#deps.space.reserveSlice({ batchBytes: EXTENT_BYTES, rows, isUrgent: false });
     await this.#budget.wait();
-    return attemptMini(this.#parts, step);
+    return attemptMini(this.#deps, step);
   }
 
   /** Has the page file made longer before pages are missing. */
   #growAhead(): void {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     const isDue = this.#steps > 0 && pager.space.freePages < AHEAD_PAGES_MIN;
     if (this.#isGrowing || !isDue) return;
     this.#isGrowing = true;
@@ -190,7 +190,7 @@ export class TreeLoader {
 
   /** Sees that there are no rows, and that the root is the only page: undo leaves empty leaves. */
   async #makeEmpty({ state, writer }: TreeHandle): Promise<void> {
-    const { pager } = this.#parts;
+    const { pager } = this.#deps;
     const start = new Probe().set(new Uint8Array(0), 0, NEWEST_VERSION);
     const cursor = new Cursor(state, pager);
     cursor.place(start);

@@ -21,7 +21,7 @@ const NAME_BYTES_MAX = 256;
 /** What making a tree writes, counted as a batch: a row with its name. */
 const TREE_BYTES_MAX = 2 * NAME_BYTES_MAX;
 
-export interface TreeMakerParts {
+export interface TreeMakerDependencies {
   readonly clock: Clock;
   readonly forest: Forest;
   readonly pager: Pager;
@@ -40,18 +40,18 @@ export interface TreeMakerParts {
  * catalog, and a COMMIT; a crash in between takes both back.
  */
 export class TreeMaker {
-  readonly #parts: TreeMakerParts;
+  readonly #deps: TreeMakerDependencies;
   readonly #opening = new Map<string, Promise<number>>();
 
-  constructor(parts: TreeMakerParts) {
-    this.#parts = parts;
+  constructor(deps: TreeMakerDependencies) {
+    this.#deps = deps;
   }
 
   /** The number of the tree with this name; makes it if there is none. Durable when answered. */
   open(name: string): Promise<number> {
     const bytes = utf8Length(name);
     assert(bytes >= 1 && bytes <= NAME_BYTES_MAX, "a tree's name has 1 to 256 bytes");
-    const known = this.#parts.forest.names().get(name);
+    const known = this.#deps.forest.names().get(name);
     if (known !== undefined && !this.#opening.has(name)) return Promise.resolve(known);
     const under = this.#opening.get(name);
     if (under !== undefined) return under;
@@ -62,7 +62,7 @@ export class TreeMaker {
 
   /** Makes the catalog and the main tree of a new store; then its header may name the catalog. */
   async makeFirst(checkpointer: Checkpointer): Promise<void> {
-    const { forest, queue } = this.#parts;
+    const { forest, queue } = this.#deps;
     const isPublished = await queue.exclusive(async () => {
       const catalogRoot = await this.#makeRoot(CATALOG_TREE, false);
       forest.add(CATALOG_TREE, catalogRoot);
@@ -73,7 +73,7 @@ export class TreeMaker {
   }
 
   async #make(name: string): Promise<number> {
-    const { forest, queue } = this.#parts;
+    const { forest, queue } = this.#deps;
     const published = await queue.exclusive(async () => {
       await queue.reserveSpace({ batchBytes: TREE_BYTES_MAX, rows: 1, isUrgent: false });
       const treeId = forest.nextTreeId;
@@ -85,7 +85,7 @@ export class TreeMaker {
   }
 
   async #makeTree(name: string, treeId: number): Promise<{ readonly done: Published }> {
-    const { forest, mini, guard, wal, logSync, time, publisher } = this.#parts;
+    const { forest, mini, guard, wal, logSync, time, publisher } = this.#deps;
     const timestamp = time.next();
     mini.beginBatch(timestamp);
     try {
@@ -95,7 +95,7 @@ export class TreeMaker {
       const { writer } = forest.tree(CATALOG_TREE);
       writer.begin(new Probe().set(key, key.length, timestamp));
       const row = { flags: 0, bytes: value, from: 0, to: value.length };
-      await repeatUntilDone(this.#parts, () => writer.insert(row, -1));
+      await repeatUntilDone(this.#deps, () => writer.insert(row, -1));
       guard.requireSound();
       const commit = new ByteWriter();
       commit.u64(timestamp);
@@ -106,15 +106,15 @@ export class TreeMaker {
       logSync.request();
       return { done: publisher.add(timestamp, lsn) };
     } catch (error) {
-      await abandonBatch(this.#parts);
+      await abandonBatch(this.#deps);
       throw withoutEffect(error);
     }
   }
 
   /** Makes the root page of a new tree, as a mini-transaction of its own or of the batch under way. */
   #makeRoot(treeId: number, isUndone: boolean): Promise<PageId> {
-    const { mini } = this.#parts;
-    return attemptMini(this.#parts, () => {
+    const { mini } = this.#deps;
+    return attemptMini(this.#deps, () => {
       const rootId = mini.allocate();
       const view = new PageView();
       mini.begin(isUndone ? "pages" : "none");

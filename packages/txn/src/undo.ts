@@ -20,7 +20,7 @@ import { txnError } from "./txn-error.ts";
 /** Steps after which others get their turn, and the log writes what it has. */
 const SLICE_STEPS = 64;
 
-export interface UndoParts extends MiniRunner {
+export interface UndoDependencies extends MiniRunner {
   readonly environment: Environment;
   readonly wal: Wal;
   /** With every tree that a batch to be taken back names. */
@@ -46,8 +46,8 @@ export interface UndoParts extends MiniRunner {
  *
  * Source: Mohan et al., "ARIES" (1992), §10.3, compensation log records.
  */
-export async function undoBatch(parts: UndoParts, batch: ActiveBatch): Promise<void> {
-  const { environment, wal, mini } = parts;
+export async function undoBatch(deps: UndoDependencies, batch: ActiveBatch): Promise<void> {
+  const { environment, wal, mini } = deps;
   const { timestamp } = batch;
   mini.beginUndo(batch);
   let steps = 0;
@@ -59,13 +59,13 @@ export async function undoBatch(parts: UndoParts, batch: ActiveBatch): Promise<v
     if (record.kind === RECORD_COMPENSATION) environment.hooks.probe("txn.undo-resumed");
     else {
       const next = head.previousStart;
-      if (head.undo === UNDO_PAGES) await undoPages(parts, head, next);
-      else await undoRows(parts, head, { record, next });
+      if (head.undo === UNDO_PAGES) await undoPages(deps, head, next);
+      else await undoRows(deps, head, { record, next });
     }
     start = head.previousStart;
     steps++;
     if (steps % SLICE_STEPS !== 0) continue;
-    parts.onStep?.(start);
+    deps.onStep?.(start);
     await yieldTurn(environment.clock);
     await wal.room();
   }
@@ -82,26 +82,26 @@ export async function undoBatch(parts: UndoParts, batch: ActiveBatch): Promise<v
  * nothing to remove.
  */
 async function undoRows(
-  parts: UndoParts,
+  deps: UndoDependencies,
   head: MiniHead,
   { record, next }: { readonly record: WalRecord; readonly next: number },
 ): Promise<void> {
-  const { mini, forest } = parts;
+  const { mini, forest } = deps;
   for (let at = 0; at < head.rows.length; at++) {
     const { tree, keyFrom, keyTo } = head.rows[at]!;
     const key = record.payload.slice(keyFrom, keyTo);
     mini.owner.previousStart = at === head.rows.length - 1 ? next : record.start;
     const { writer } = forest.tree(tree);
     writer.begin(new Probe().set(key, key.length, head.timestamp));
-    await attemptMini(parts, () => writer.remove(false)); // its first step; a merge would come next
-    parts.onRowUndone(tree, key);
+    await attemptMini(deps, () => writer.remove(false)); // its first step; a merge would come next
+    deps.onRowUndone(tree, key);
   }
 }
 
-async function undoPages(parts: UndoParts, head: MiniHead, next: number): Promise<void> {
-  const { mini } = parts;
+async function undoPages(deps: UndoDependencies, head: MiniHead, next: number): Promise<void> {
+  const { mini } = deps;
   mini.owner.previousStart = next;
-  await attemptMini(parts, () => {
+  await attemptMini(deps, () => {
     for (const extent of head.extents) mini.needBits(extent);
     mini.begin("pages");
     for (const extent of head.extents) mini.free(extent);
@@ -124,16 +124,16 @@ const TRIES_MAX = 600;
  * leaves the batch half undone: that poisons the store, and the next open decides.
  */
 export class LiveUndo {
-  readonly #parts: UndoParts;
+  readonly #deps: UndoDependencies;
   #isStopped = false;
 
-  constructor(parts: UndoParts) {
-    this.#parts = parts;
+  constructor(deps: UndoDependencies) {
+    this.#deps = deps;
   }
 
   /** Ends when the batch is gone, or the store is poisoned. Never rejects. */
   async run(batch: ActiveBatch): Promise<void> {
-    const { environment, wal, guard, mini } = this.#parts;
+    const { environment, wal, guard, mini } = this.#deps;
     const { clock, hooks, trace } = environment;
     if (guard.isPoisoned) return;
     mini.beginUndo(batch); // in this turn, so that no checkpoint misses it
@@ -142,7 +142,7 @@ export class LiveUndo {
     for (let tries = 1; ; tries++) {
       try {
         await ensureLastLog(wal, LOG_BYTES);
-        return await undoBatch(this.#parts, rest);
+        return await undoBatch(this.#deps, rest);
       } catch (error) {
         mini.startAttempt(); // gives back what it had picked
         const mayPass = isKvsError(error) && error.retryable;
@@ -166,12 +166,12 @@ export class LiveUndo {
 }
 
 /** Ends the batch under way, which met an error, and takes back what is in the log of it. */
-export async function abandonBatch(parts: {
+export async function abandonBatch(deps: {
   readonly mini: MiniTransaction;
   readonly guard: MutationGuard;
   readonly liveUndo: LiveUndo;
 }): Promise<void> {
-  const { mini, guard, liveUndo } = parts;
+  const { mini, guard, liveUndo } = deps;
   const left = mini.active();
   mini.endBatch();
   if (!guard.isPoisoned) mini.startAttempt(); // gives back what it had picked

@@ -252,7 +252,7 @@ export const mutants = [
     id: "txn.load-skips-sync",
     breaks: "a load commits before the pages that extend the file are durable",
     file: "packages/pager/src/file-extension.ts",
-    find: "await Promise.all([this.#syncing, this.#noting(this.#parts.file.datasync())]);",
+    find: "await Promise.all([this.#syncing, this.#noting(this.#deps.file.datasync())]);",
     replace: "",
     tests: { "packages/txn/test/load-writer.test.ts": "is durable at its answer" },
     seeds: { storage: 1 },

@@ -32,7 +32,7 @@ export interface WalArchive {
   readonly from?: number;
 }
 
-export interface ArchiverParts {
+export interface ArchiverDependencies {
   readonly environment: Environment;
   readonly segments: SegmentSet;
   readonly archive: WalArchive;
@@ -50,16 +50,16 @@ export interface ArchiverParts {
  *    Dropped ones were. So a segment may be handed out twice, and never not at all.
  */
 export class Archiver {
-  readonly #parts: ArchiverParts;
+  readonly #deps: ArchiverDependencies;
   #archivedTo: number;
   #running: Promise<void> | undefined;
   #isHeld = false;
   #isClosed = false;
   #error: unknown;
 
-  constructor(parts: ArchiverParts) {
-    const { segments, archive } = parts;
-    this.#parts = parts;
+  constructor(deps: ArchiverDependencies) {
+    const { segments, archive } = deps;
+    this.#deps = deps;
     const from = segments.geometry.baseOf(Math.max(segments.headBase, archive.from ?? 0));
     this.#archivedTo = Math.max(segments.headBase, Math.min(from, this.#fullTo));
   }
@@ -74,7 +74,7 @@ export class Archiver {
 
   /** Where the first segment begins that is not full. */
   get #fullTo(): number {
-    const { segments, durableLsn } = this.#parts;
+    const { segments, durableLsn } = this.#deps;
     return segments.geometry.baseBefore(durableLsn());
   }
 
@@ -113,7 +113,7 @@ export class Archiver {
   }
 
   async #run(): Promise<void> {
-    const { environment, segments, archive } = this.#parts;
+    const { environment, segments, archive } = this.#deps;
     while (!this.#isHeld && !this.#isClosed && this.#archivedTo < this.#fullTo) {
       const base = this.#archivedTo;
       const end = segments.geometry.endOf(base);
@@ -128,7 +128,7 @@ export class Archiver {
       }
       this.#error = undefined;
       this.#archivedTo = end;
-      await this.#parts.onTaken();
+      await this.#deps.onTaken();
       await yieldTurn(environment.clock);
     }
   }

@@ -13,7 +13,7 @@ export interface SpaceRequest {
   readonly urgent?: boolean;
 }
 
-export interface LogSpaceParts {
+export interface LogSpaceDependencies {
   readonly environment: Environment;
   readonly segments: SegmentSet;
   readonly commit: GroupCommit;
@@ -36,31 +36,31 @@ export interface LogSpaceParts {
  * the whole reserve is left behind it; so the reserve is full again before anyone else writes.
  */
 export class LogSpace {
-  readonly #parts: LogSpaceParts;
+  readonly #deps: LogSpaceDependencies;
   #attempt: { readonly end: number; readonly done: Promise<void> } | undefined;
   /** Whether the last attempt met a full disk: the next one looks before it writes zeros. */
   #wasFull = false;
 
-  constructor(parts: LogSpaceParts) {
-    this.#parts = parts;
-    assert(parts.reserveBytes >= 0, "a reserve is a count of bytes");
+  constructor(deps: LogSpaceDependencies) {
+    this.#deps = deps;
+    assert(deps.reserveBytes >= 0, "a reserve is a count of bytes");
   }
 
   /** Bytes that can be appended before another segment is needed, reserve included. */
   get preparedBytes(): number {
-    const { segments, endLsn } = this.#parts;
+    const { segments, endLsn } = this.#deps;
     return Math.max(0, segments.preparedEnd - endLsn());
   }
 
   /** Bytes of each record's seal. */
   get sealBytes(): number {
-    return this.#parts.sealBytes;
+    return this.#deps.sealBytes;
   }
 
   /** See `Wal.ensureSpace`. */
   ensure(bytes: number, { urgent = false }: SpaceRequest): Promise<void> | undefined {
     const end = this.#endFor(bytes, urgent);
-    return end <= this.#parts.segments.preparedEnd ? undefined : this.#prepareTo(end);
+    return end <= this.#deps.segments.preparedEnd ? undefined : this.#prepareTo(end);
   }
 
   /** As `ensure`, for records up to a position. */
@@ -70,13 +70,13 @@ export class LogSpace {
 
   /** See `Wal.missingBytes`. */
   missing(bytes: number, { urgent = false }: SpaceRequest): number {
-    const { geometry, preparedEnd } = this.#parts.segments;
+    const { geometry, preparedEnd } = this.#deps.segments;
     return Math.max(0, geometry.endAfter(this.#endFor(bytes, urgent)) - preparedEnd);
   }
 
   /** See `Wal.dropSpares`. */
   async dropSpares(keptBytes: number): Promise<void> {
-    const { segments, commit } = this.#parts;
+    const { segments, commit } = this.#deps;
     try {
       await segments.dropBehind(() => this.#endFor(keptBytes, false));
     } catch (error) {
@@ -90,19 +90,19 @@ export class LogSpace {
       await this.ensure(0, {});
     } catch (error) {
       if (!isKvsError(error, "WAL_DISK_FULL")) throw error;
-      this.#parts.environment.trace.event("warn", "wal", "no space for the log's reserve");
+      this.#deps.environment.trace.event("warn", "wal", "no space for the log's reserve");
     }
   }
 
   /** Up to where there must be segments. */
   #endFor(bytes: number, isUrgent: boolean): number {
-    const { segments, sealBytes, endLsn } = this.#parts;
+    const { segments, sealBytes, endLsn } = this.#deps;
     const end = endLsn() + segments.geometry.bytesFor(bytes, sealBytes);
     return isUrgent ? end : this.#withReserve(end);
   }
 
   #withReserve(end: number): number {
-    const { segments, reserveBytes, smallestReserveBytes } = this.#parts;
+    const { segments, reserveBytes, smallestReserveBytes } = this.#deps;
     return (
       end + Math.min(reserveBytes, Math.max(smallestReserveBytes, segments.geometry.bytesAt(end)))
     );
@@ -123,7 +123,7 @@ export class LogSpace {
 
   async #prepareAfter(before: Promise<void> | undefined, end: number): Promise<void> {
     await before;
-    const { segments, commit } = this.#parts;
+    const { segments, commit } = this.#deps;
     if (commit.failure !== undefined) throw commit.failure;
     if (this.#wasFull && !(await this.#hasSpace())) throw diskFull(undefined, "none");
     try {
@@ -137,7 +137,7 @@ export class LogSpace {
 
   /** Whether zeros for a segment would fit: cheaper to ask than to write them in vain. */
   async #hasSpace(): Promise<boolean> {
-    const { environment, segments } = this.#parts;
+    const { environment, segments } = this.#deps;
     try {
       const { freeBytes } = await environment.disk.space(segments.directory);
       return freeBytes >= segments.geometry.bytesAt(segments.preparedEnd);

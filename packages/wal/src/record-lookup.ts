@@ -23,7 +23,7 @@ const READ_BYTES = 4096;
 /** Read at once for several. Records that are no further apart are found on the way from one to the next. */
 const READ_ALL_BYTES: number = 256 << 10;
 
-export interface LookupParts {
+export interface LookupDependencies {
   readonly segments: SegmentSet;
   readonly buffer: AppendBuffer;
   readonly opener: RecordOpener;
@@ -37,16 +37,16 @@ export interface LookupParts {
  * after the other, and would open every block once for each record in it.
  */
 export class RecordLookup {
-  readonly #parts: LookupParts;
+  readonly #deps: LookupDependencies;
   #block: readonly WalRecord[] = [];
 
-  constructor(parts: LookupParts) {
-    this.#parts = parts;
+  constructor(deps: LookupDependencies) {
+    this.#deps = deps;
   }
 
   /** @throws {KvsError} as `Wal.read`. The payload is the caller's. */
   async read(start: number): Promise<WalRecord> {
-    const { segments, buffer, opener, commit } = this.#parts;
+    const { segments, buffer, opener, commit } = this.#deps;
     if (start < segments.headBase) throw truncated(start, segments.headBase);
     const known = this.#known(start);
     if (known !== undefined) return known;
@@ -84,7 +84,7 @@ export class RecordLookup {
 
   /** `undefined` if what stands there is dropped, or not written yet. */
   #walkFrom(start: number): Walk | undefined {
-    const { segments, opener, commit } = this.#parts;
+    const { segments, opener, commit } = this.#deps;
     const limit = (): number => commit.durableLsn;
     if (start < segments.headBase || start >= limit()) return undefined;
     const options = { source: segments, from: start, limit, opener, chunkBytes: READ_ALL_BYTES };
@@ -102,7 +102,7 @@ export class RecordLookup {
   }
 
   #readBuffered(group: Group, start: number): WalRecord {
-    const { segments, opener } = this.#parts;
+    const { segments, opener } = this.#deps;
     const first = fragmentIn(group, start, segments.geometry);
     if (!isInBlock(first.flags)) return readBuffered(group, first, segments.geometry, opener);
     this.#block = openBlock(blockIn(group, first, segments.geometry), opener);

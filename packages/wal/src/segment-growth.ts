@@ -18,7 +18,7 @@ import { type SegmentSet } from "./segment-set.ts";
 /** Each length is so many times the one before: three steps lead from 64 KiB to 64 MiB. */
 const STEP_FACTOR = 16;
 
-export interface SegmentGrowthParts {
+export interface SegmentGrowthDependencies {
   readonly segments: SegmentSet;
   readonly endLsn: () => number;
   /** `undefined`: the log keeps the length that it has. */
@@ -27,15 +27,15 @@ export interface SegmentGrowthParts {
 }
 
 export class SegmentGrowth {
-  readonly #parts: SegmentGrowthParts;
+  readonly #deps: SegmentGrowthDependencies;
   /** The lengths that are chosen from, ascending; empty if the log keeps its own. */
   readonly #lengths: number[] = [];
   #leastBytes: number;
   #holdCount = 0;
 
-  constructor(parts: SegmentGrowthParts) {
-    const { smallestBytes, largestBytes } = parts;
-    this.#parts = parts;
+  constructor(deps: SegmentGrowthDependencies) {
+    const { smallestBytes, largestBytes } = deps;
+    this.#deps = deps;
     this.#leastBytes = smallestBytes ?? 0;
     if (smallestBytes === undefined) return;
     for (let bytes = smallestBytes; bytes < largestBytes; bytes *= STEP_FACTOR) {
@@ -47,7 +47,7 @@ export class SegmentGrowth {
 
   /** The length of the segment that is being written. */
   get currentBytes(): number {
-    const { segments, endLsn } = this.#parts;
+    const { segments, endLsn } = this.#deps;
     return segments.geometry.bytesAt(endLsn() - 1);
   }
 
@@ -65,7 +65,7 @@ export class SegmentGrowth {
 
   /** Begins to count anew how much the log fills. Returns `undefined` if the log cannot grow. */
   restart(): Promise<void> | undefined {
-    const { segments, largestBytes } = this.#parts;
+    const { segments, largestBytes } = this.#deps;
     if (this.#lengths.length === 0 || this.currentBytes >= largestBytes) return undefined;
     return segments.changeAfter(
       () => Infinity,
@@ -79,7 +79,7 @@ export class SegmentGrowth {
    * @returns Where they begin.
    */
   planShorter(): Promise<number> {
-    return this.#parts.segments.changeAfter(this.#parts.endLsn, () => {
+    return this.#deps.segments.changeAfter(this.#deps.endLsn, () => {
       if (this.#holdCount === 0) this.#plan(this.#leastBytes);
       return this.#fixedEnd;
     });
@@ -87,7 +87,7 @@ export class SegmentGrowth {
 
   /** See `Wal.holdSegmentLength`. */
   async hold(): Promise<() => void> {
-    const { segments, endLsn } = this.#parts;
+    const { segments, endLsn } = this.#deps;
     const { geometry } = segments;
     let isHeld = true;
     const release = (): void => {
@@ -112,18 +112,18 @@ export class SegmentGrowth {
 
   /** Up to here the lengths are fixed: rule 1. */
   get #fixedEnd(): number {
-    const { segments, endLsn } = this.#parts;
+    const { segments, endLsn } = this.#deps;
     return Math.max(segments.preparedEnd, segments.geometry.endAfter(endLsn()));
   }
 
   #planGrowth(): void {
     if (this.#holdCount > 0) return;
-    const lastBytes = this.#parts.segments.geometry.bytesAt(this.#fixedEnd - 1);
+    const lastBytes = this.#deps.segments.geometry.bytesAt(this.#fixedEnd - 1);
     this.#plan(Math.max(lastBytes, this.#leastBytes));
   }
 
   #plan(firstBytes: number): void {
-    const { geometry, headBase } = this.#parts.segments;
+    const { geometry, headBase } = this.#deps.segments;
     const steps: GeometryStep[] = [{ base: this.#fixedEnd, segmentBytes: firstBytes }];
     for (const nextBytes of this.#lengths.filter((bytes) => bytes > firstBytes)) {
       const { base, segmentBytes } = steps.at(-1)!;

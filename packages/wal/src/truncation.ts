@@ -8,9 +8,9 @@ import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { type SegmentSet } from "./segment-set.ts";
 import { assertRecordEnd } from "./tail-repair.ts";
 import { isNoSpace, truncated } from "./wal-error.ts";
-import { type WalParts } from "./wal.ts";
+import { type WalDependencies } from "./wal.ts";
 
-export interface HeadTruncationParts {
+export interface HeadTruncationDependencies {
   readonly segments: SegmentSet;
   readonly commit: GroupCommit;
   readonly retentions: Retentions;
@@ -20,13 +20,13 @@ export interface HeadTruncationParts {
 
 /** Drops segments from the head on, as far as nobody retains them and they are archived. */
 export class HeadTruncation {
-  readonly #parts: HeadTruncationParts;
+  readonly #deps: HeadTruncationDependencies;
   /** Where the log may begin, as far as its users said. */
   #wanted = 0;
   #isClosed = false;
 
-  constructor(parts: HeadTruncationParts) {
-    this.#parts = parts;
+  constructor(deps: HeadTruncationDependencies) {
+    this.#deps = deps;
   }
 
   /** Notes that what lies before `position` is not needed, and drops what may go now. */
@@ -59,15 +59,15 @@ export class HeadTruncation {
   }
 
   get #retainedFrom(): number {
-    return this.#parts.retentions.minimum;
+    return this.#deps.retentions.minimum;
   }
 
   get #archivedTo(): number {
-    return this.#parts.archiver?.archivedTo ?? Infinity;
+    return this.#deps.archiver?.archivedTo ?? Infinity;
   }
 
-  async #drop(spareSegments: number = this.#parts.spareSegments): Promise<void> {
-    const { segments, commit } = this.#parts;
+  async #drop(spareSegments: number = this.#deps.spareSegments): Promise<void> {
+    const { segments, commit } = this.#deps;
     const { geometry } = segments;
     const position = Math.min(this.#wanted, this.#retainedFrom, commit.durableLsn);
     const isOver = this.#isClosed || commit.failure !== undefined;
@@ -154,8 +154,8 @@ class Retention implements WalRetention {
  *
  * @throws {KvsError} as `Wal.truncateAfter`.
  */
-export async function cutTail(parts: WalParts, position: Lsn): Promise<void> {
-  const { segments, buffer, commit } = parts;
+export async function cutTail(deps: WalDependencies, position: Lsn): Promise<void> {
+  const { segments, buffer, commit } = deps;
   const { geometry, headBase } = segments;
   const offset = position - geometry.baseBefore(position);
   const isFirst = position === headBase + SEGMENT_HEADER_BYTES;
@@ -166,15 +166,15 @@ export async function cutTail(parts: WalParts, position: Lsn): Promise<void> {
   buffer.refuse(() => new AssertionFailure("nobody appends while the log is cut"));
   await commit.paused(async () => {
     if (commit.failure !== undefined) throw commit.failure;
-    if (position < commit.attemptedLsn) await cutOnDisk(parts, position);
+    if (position < commit.attemptedLsn) await cutOnDisk(deps, position);
     buffer.cutAfter(position);
     commit.cutAfter(position);
     buffer.accept();
   });
 }
 
-async function cutOnDisk(parts: WalParts, position: Lsn): Promise<void> {
-  const { environment, segments, buffer, commit } = parts;
+async function cutOnDisk(deps: WalDependencies, position: Lsn): Promise<void> {
+  const { environment, segments, buffer, commit } = deps;
   try {
     if (position < commit.durableLsn) await assertRecordEnd(segments, position);
   } catch (error) {

@@ -36,19 +36,19 @@ import { WalReader, type WalRecord } from "./wal-reader.ts";
  * Format and crash argument: docs/formats/wal.md.
  */
 export class Wal implements AsyncDisposable {
-  readonly #parts: WalParts;
+  readonly #deps: WalDependencies;
   readonly #segments: SegmentSet;
   readonly #buffer: AppendBuffer;
   readonly #commit: GroupCommit;
   readonly #maxRecordBytes: number;
   #closing: Promise<void> | undefined;
 
-  private constructor(parts: WalParts) {
-    this.#parts = parts;
-    this.#segments = parts.segments;
-    this.#buffer = parts.buffer;
-    this.#commit = parts.commit;
-    this.#maxRecordBytes = parts.options.maxRecordBytes;
+  private constructor(deps: WalDependencies) {
+    this.#deps = deps;
+    this.#segments = deps.segments;
+    this.#buffer = deps.buffer;
+    this.#commit = deps.commit;
+    this.#maxRecordBytes = deps.options.maxRecordBytes;
   }
 
   /**
@@ -231,7 +231,7 @@ export class Wal implements AsyncDisposable {
   ensureSpace(bytes: number, request: SpaceRequest = {}): Promise<void> | undefined {
     assert(bytes >= 0, "space is asked for in bytes");
     if (this.#closing !== undefined) return Promise.reject(closed());
-    return this.#parts.space.ensure(bytes, request);
+    return this.#deps.space.ensure(bytes, request);
   }
 
   /**
@@ -239,17 +239,17 @@ export class Wal implements AsyncDisposable {
    * caller check that records will fit before it commits to writing them. Cost: a few comparisons.
    */
   missingBytes(bytes: number, request: SpaceRequest = {}): number {
-    return this.#parts.space.missing(bytes, request);
+    return this.#deps.space.missing(bytes, request);
   }
 
   /** Bytes that a record takes besides its payload, where it is in one piece. */
   get recordOverheadBytes(): number {
-    return FRAGMENT_HEADER_BYTES + this.#parts.space.sealBytes;
+    return FRAGMENT_HEADER_BYTES + this.#deps.space.sealBytes;
   }
 
   /** Where a record of `length` bytes behind `lsn` ends, uncompressed: to scan on behind damage. */
   endOfNext(lsn: number, length: number): Lsn {
-    const { sealBytes } = this.#parts.space;
+    const { sealBytes } = this.#deps.space;
     return toLsn(this.#segments.geometry.recordEnd(lsn, length, sealBytes));
   }
 
@@ -269,7 +269,7 @@ export class Wal implements AsyncDisposable {
       from: from ?? head,
       mayBeginInside: from === undefined || from === head,
       limit: () => this.durableLsn,
-      opener: this.#parts.opener,
+      opener: this.#deps.opener,
     });
   }
 
@@ -283,7 +283,7 @@ export class Wal implements AsyncDisposable {
   async read(start: number): Promise<WalRecord> {
     this.#assertOpen();
     assert(start >= 0 && start < this.endLsn, "a record begins within the log");
-    return this.#parts.lookup.read(start);
+    return this.#deps.lookup.read(start);
   }
 
   /**
@@ -293,7 +293,7 @@ export class Wal implements AsyncDisposable {
    */
   async readAll(starts: readonly number[]): Promise<WalRecord[]> {
     this.#assertOpen();
-    return this.#parts.lookup.readAll(starts);
+    return this.#deps.lookup.readAll(starts);
   }
 
   /**
@@ -309,9 +309,9 @@ export class Wal implements AsyncDisposable {
   async truncateBefore(position: number = this.durableLsn, spareSegments?: number): Promise<void> {
     this.#assertOpen();
     assert(position <= this.durableLsn, "only what is durable can be dropped");
-    void this.#parts.archiver?.start(); // what it takes later is dropped then
-    const restarting = this.#parts.growth.restart();
-    await this.#parts.truncation.dropBefore(position, spareSegments);
+    void this.#deps.archiver?.start(); // what it takes later is dropped then
+    const restarting = this.#deps.growth.restart();
+    await this.#deps.truncation.dropBefore(position, spareSegments);
     await restarting;
   }
 
@@ -321,7 +321,7 @@ export class Wal implements AsyncDisposable {
    */
   dropSpares(keptBytes: number = 0): Promise<void> {
     this.#assertOpen();
-    return this.#parts.space.dropSpares(keptBytes);
+    return this.#deps.space.dropSpares(keptBytes);
   }
 
   /**
@@ -329,12 +329,12 @@ export class Wal implements AsyncDisposable {
    * next truncation, and `shortenSegments` returns to it. Has an effect only with `WalOptions.smallestSegmentBytes`.
    */
   preferSegments(bytes: number): void {
-    this.#parts.growth.prefer(bytes);
+    this.#deps.growth.prefer(bytes);
   }
 
   /** Whether the log is written to a longer segment than is preferred, and nobody holds that length. */
   get canShortenSegments(): boolean {
-    return this.#parts.growth.canShorten;
+    return this.#deps.growth.canShorten;
   }
 
   /**
@@ -347,7 +347,7 @@ export class Wal implements AsyncDisposable {
    */
   async shortenSegments(pad: (bytes: number) => boolean): Promise<void> {
     this.#assertOpen();
-    const { growth, space } = this.#parts;
+    const { growth, space } = this.#deps;
     if (!growth.canShorten) return;
     const end = await growth.planShorter().catch(this.#rethrow);
     // On a full disk the padding would otherwise use up the last room, without which no log can be dropped.
@@ -367,7 +367,7 @@ export class Wal implements AsyncDisposable {
    */
   holdSegmentLength(): Promise<() => void> {
     this.#assertOpen();
-    return this.#parts.growth.hold().catch(this.#rethrow);
+    return this.#deps.growth.hold().catch(this.#rethrow);
   }
 
   /** From this position to the end of the log, all segments have one length. At least `headPosition`. */
@@ -396,7 +396,7 @@ export class Wal implements AsyncDisposable {
    */
   retain(name: string, position: number = this.headPosition): WalRetention {
     this.#assertOpen();
-    return this.#parts.retentions.add(name, position, this.headPosition);
+    return this.#deps.retentions.add(name, position, this.headPosition);
   }
 
   /**
@@ -404,7 +404,7 @@ export class Wal implements AsyncDisposable {
    * segment is never dropped before.
    */
   get archivedTo(): number {
-    return this.#parts.archiver?.archivedTo ?? this.headPosition;
+    return this.#deps.archiver?.archivedTo ?? this.headPosition;
   }
 
   /**
@@ -412,7 +412,7 @@ export class Wal implements AsyncDisposable {
    * has not taken it. `Infinity` if nothing is held.
    */
   get heldFrom(): number {
-    return this.#parts.truncation.limit;
+    return this.#deps.truncation.limit;
   }
 
   /**
@@ -422,7 +422,7 @@ export class Wal implements AsyncDisposable {
    */
   async archiveFull(): Promise<void> {
     this.#assertOpen();
-    const { archiver } = this.#parts;
+    const { archiver } = this.#deps;
     await archiver?.settled(); // an attempt that failed a moment ago is not this one
     await archiver?.start();
     if (archiver?.error !== undefined) throw archiver.error;
@@ -439,9 +439,9 @@ export class Wal implements AsyncDisposable {
    */
   async truncateAfter(position: number): Promise<void> {
     this.#assertOpen();
-    const { archiver, truncation, lookup } = this.#parts;
+    const { archiver, truncation, lookup } = this.#deps;
     const note = (): void => truncation.cutAfter(position);
-    const cut = (): Promise<void> => cutTail(this.#parts, toLsn(position)).then(note);
+    const cut = (): Promise<void> => cutTail(this.#deps, toLsn(position)).then(note);
     await (archiver?.paused(cut) ?? cut()).finally(() => lookup.forget());
   }
 
@@ -455,11 +455,11 @@ export class Wal implements AsyncDisposable {
    */
   keysInUse(): Promise<ReadonlySet<number>> {
     this.#assertOpen();
-    return this.#parts.keyUsage.inUse();
+    return this.#deps.keyUsage.inUse();
   }
 
   stats(): WalStats {
-    return collectWalStats(this.#parts);
+    return collectWalStats(this.#deps);
   }
 
   /**
@@ -482,8 +482,8 @@ export class Wal implements AsyncDisposable {
     try {
       if (!hasFailed) await this.#commit.sync(this.endLsn);
     } finally {
-      await this.#parts.archiver?.close();
-      this.#parts.truncation.close();
+      await this.#deps.archiver?.close();
+      this.#deps.truncation.close();
       await this.#commit.settled();
       await this.#segments.close();
     }
@@ -506,7 +506,7 @@ const PADDING_BYTES_MIN = 128;
 const SMALL_GROUP_BYTES = 512;
 
 /** What an open log consists of. */
-export interface WalParts {
+export interface WalDependencies {
   readonly environment: Environment;
   readonly options: ResolvedWalOptions;
   readonly segments: SegmentSet;
@@ -523,7 +523,10 @@ export interface WalParts {
 }
 
 /** Opens the files and puts the parts of the log together. @throws {KvsError} as `Wal.open`. */
-async function openParts(environment: Environment, options: ResolvedWalOptions): Promise<WalParts> {
+async function openParts(
+  environment: Environment,
+  options: ResolvedWalOptions,
+): Promise<WalDependencies> {
   const log = await openLog(environment, options);
   const { segments, tail } = log;
   try {
@@ -551,9 +554,9 @@ async function openParts(environment: Environment, options: ResolvedWalOptions):
   }
 }
 
-type BaseParts = Pick<WalParts, "environment" | "options" | "segments" | "commit">;
+type BaseDependencies = Pick<WalDependencies, "environment" | "options" | "segments" | "commit">;
 
-function newOpener({ environment, options, segments }: BaseParts): RecordOpener {
+function newOpener({ environment, options, segments }: BaseDependencies): RecordOpener {
   return new RecordOpener({
     source: segments,
     compressors: environment.compressors,
@@ -563,7 +566,9 @@ function newOpener({ environment, options, segments }: BaseParts): RecordOpener 
   });
 }
 
-function newTruncation(base: BaseParts): Pick<WalParts, "archiver" | "retentions" | "truncation"> {
+function newTruncation(
+  base: BaseDependencies,
+): Pick<WalDependencies, "archiver" | "retentions" | "truncation"> {
   const { environment, options, segments, commit } = base;
   const { archive, spareSegments } = options;
   const retentions = new Retentions();
@@ -586,7 +591,7 @@ function newTruncation(base: BaseParts): Pick<WalParts, "archiver" | "retentions
 }
 
 function newBuffer(
-  setting: Pick<WalParts, "environment" | "options" | "keyUsage">,
+  setting: Pick<WalDependencies, "environment" | "options" | "keyUsage">,
   { segments, tail }: OpenLog,
 ): AppendBuffer {
   const { environment, options, keyUsage } = setting;
@@ -635,10 +640,10 @@ export interface WalStats {
 }
 
 /** The figures of an open log. */
-function collectWalStats(parts: WalParts): WalStats {
-  const { segments, buffer, commit, space, archiver } = parts;
+function collectWalStats(deps: WalDependencies): WalStats {
+  const { segments, buffer, commit, space, archiver } = deps;
   return {
-    segmentBytes: parts.growth.currentBytes,
+    segmentBytes: deps.growth.currentBytes,
     fileBytes: segments.preparedEnd - segments.headBase,
     segmentCount: segments.count,
     headPosition: segments.headBase,

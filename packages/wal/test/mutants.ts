@@ -129,7 +129,7 @@ export const mutants = [
     id: "wal.drop-before-archive",
     breaks: "segments go before they were handed out",
     file: "packages/wal/src/truncation.ts",
-    find: "return this.#parts.archiver?.archivedTo ?? Infinity;",
+    find: "return this.#deps.archiver?.archivedTo ?? Infinity;",
     replace: "return Infinity;",
     tests: {
       "packages/wal/test/archiver.test.ts": "no segment goes before the archive has taken it",
@@ -139,8 +139,8 @@ export const mutants = [
     id: "wal.ignore-reserve",
     breaks: "everybody may use the space kept for what is urgent",
     file: "packages/wal/src/wal.ts",
-    find: "return this.#parts.space.ensure(bytes, request);",
-    replace: "return this.#parts.space.ensure(bytes, { ...request, urgent: true });",
+    find: "return this.#deps.space.ensure(bytes, request);",
+    replace: "return this.#deps.space.ensure(bytes, { ...request, urgent: true });",
     tests: { "packages/wal/test/log-space.test.ts": "urgent records still have the reserve" },
   },
   {
@@ -163,7 +163,7 @@ export const mutants = [
     id: "wal.ignore-retention",
     breaks: "truncation does not ask what others still need",
     file: "packages/wal/src/truncation.ts",
-    find: "return this.#parts.retentions.minimum;",
+    find: "return this.#deps.retentions.minimum;",
     replace: "return Infinity;",
     tests: {
       "packages/wal/test/retention.test.ts": "a shared log keeps what any of its users needs",

@@ -4,7 +4,7 @@ import { type FileSystem, type ReflinkDisk, availableFileSystems } from "./refli
 import { type ScenarioContext } from "./scenario.ts";
 import { type StoreSettings, drawLife, drawStore } from "./store-settings.ts";
 import { lookAtStore } from "./verify.ts";
-import { type Chore } from "./writer-settings.ts";
+import { type Task } from "./writer-settings.ts";
 import { WriterProcess, askedAfter } from "./writer-process.ts";
 
 /** Images of one store; then the writer dies, the images are looked at, and a new store begins. */
@@ -14,7 +14,7 @@ const IMAGES_PER_LIFE = 10;
 /** Lives of which no image shows the start: it takes as long as all images of one. */
 const WRITING_SHARE = 0.8;
 const CALLERS = [1, 8, 64];
-const CHORES: readonly Chore[] = ["checkpoint", "copy"];
+const TASKS: readonly Task[] = ["checkpoint", "copy"];
 export interface PowerCutOptions {
   /** A library loaded before all others into the processes that write. */
   readonly preload?: string | undefined;
@@ -128,8 +128,8 @@ function startWriter(
 ): WriterProcess {
   const expected = { acknowledged, asked: askedAfter(acknowledged) };
   const { random } = context;
-  const chores = CHORES.filter(() => random.chance(0.3));
-  const settings = { store, mutants, expected, chores, pauseMs: 1 + random.below(40) };
+  const tasks = TASKS.filter(() => random.chance(0.3));
+  const settings = { store, mutants, expected, tasks, pauseMs: 1 + random.below(40) };
   return WriterProcess.start(settings, { sandbox: context.sandbox, preload });
 }
 

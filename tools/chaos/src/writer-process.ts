@@ -4,7 +4,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { type Sandbox } from "./sandbox.ts";
-import { type Chore, type Phase, type WriterSettings, parseLine } from "./writer-settings.ts";
+import { type Task, type Phase, type WriterSettings, parseLine } from "./writer-settings.ts";
 
 const WRITER_MAIN = fileURLToPath(new URL("./writer-main.ts", import.meta.url));
 /** Of what a process complains about; the rest is dropped. */
@@ -29,7 +29,7 @@ export class WriterProcess {
   readonly #acknowledged: number[];
   readonly #waiting: { readonly phase: Phase; readonly resolve: () => void }[] = [];
   readonly #refusals = new Map<string, number>();
-  readonly #chores = new Map<Chore, number>();
+  readonly #tasks = new Map<Task, number>();
   readonly #violations: string[] = [];
   readonly #mayFail: boolean;
   #failure: string | undefined;
@@ -97,9 +97,9 @@ export class WriterProcess {
     return this.#failure;
   }
 
-  /** Chores that came to their end. */
-  get chores(): ReadonlyMap<Chore, number> {
-    return this.#chores;
+  /** Tasks that came to their end. */
+  get tasks(): ReadonlyMap<Task, number> {
+    return this.#tasks;
   }
 
   get hasEnded(): boolean {
@@ -151,7 +151,7 @@ export class WriterProcess {
         this.#refusals.set(line.code, (this.#refusals.get(line.code) ?? 0) + 1);
         break;
       case "done":
-        this.#chores.set(line.chore, (this.#chores.get(line.chore) ?? 0) + 1);
+        this.#tasks.set(line.task, (this.#tasks.get(line.task) ?? 0) + 1);
         break;
       case "failed":
         this.#failure = line.code;

@@ -9,7 +9,7 @@ export interface WriterSettings {
   /** What the store must hold when it is opened; its length is the number of callers. */
   readonly expected: Expected;
   /** What is done beside the writes, in turn, with this pause before each. */
-  readonly chores: readonly Chore[];
+  readonly tasks: readonly Task[];
   readonly pauseMs: number;
 }
 
@@ -17,10 +17,10 @@ export interface WriterSettings {
  * Work beside the writes: a checkpoint; a hot copy, which is restored and verified; a change of the
  * keys of an encrypted store.
  */
-export type Chore = "checkpoint" | "copy" | "rotation";
+export type Task = "checkpoint" | "copy" | "rotation";
 
-/** What a writer is doing, in the order of its life; writing and chores alternate. */
-export type Phase = "starting" | "opening" | "verifying" | "writing" | Chore;
+/** What a writer is doing, in the order of its life; writing and tasks alternate. */
+export type Phase = "starting" | "opening" | "verifying" | "writing" | Task;
 
 /**
  * The lines that a writer prints, each in one write to a pipe: the parent reads them all, even if
@@ -29,8 +29,8 @@ export type Phase = "starting" | "opening" | "verifying" | "writing" | Chore;
  *   phase PHASE       from now on
  *   ack CALLER N      batch N of the caller was answered, or was found by a new process
  *   violation TEXT    a promise is broken
- *   refused CODE      a batch or chore was refused for now, without effect
- *   done CHORE        a chore came to its end, and what it made is as it must be
+ *   refused CODE      a batch or task was refused for now, without effect
+ *   done TASK        a task came to its end, and what it made is as it must be
  *   failed CODE       an error that repeating does not help against ends the process
  */
 export type WriterLine =
@@ -38,7 +38,7 @@ export type WriterLine =
   | { readonly type: "ack"; readonly caller: number; readonly number: number }
   | { readonly type: "violation"; readonly text: string }
   | { readonly type: "refused"; readonly code: string }
-  | { readonly type: "done"; readonly chore: Chore }
+  | { readonly type: "done"; readonly task: Task }
   | { readonly type: "failed"; readonly code: string };
 
 /** Turns a line into text. */
@@ -53,7 +53,7 @@ export function formatLine(line: WriterLine): string {
     case "refused":
       return `refused ${line.code}\n`;
     case "done":
-      return `done ${line.chore}\n`;
+      return `done ${line.task}\n`;
     case "failed":
       return `failed ${line.code}\n`;
     default:
@@ -77,7 +77,7 @@ export function parseLine(text: string): WriterLine {
     case "refused":
       return { type, code: rest };
     case "done":
-      return { type, chore: rest as Chore };
+      return { type, task: rest as Task };
     case "failed":
       return { type, code: rest };
     default:

@@ -13,7 +13,7 @@ import {
   ringTree,
   textOf,
 } from "./workload.ts";
-import { type Chore, type WriterLine, type WriterSettings, formatLine } from "./writer-settings.ts";
+import { type Task, type WriterLine, type WriterSettings, formatLine } from "./writer-settings.ts";
 
 const STDOUT = 1;
 /** How a writer ends that found a broken promise. */
@@ -66,7 +66,7 @@ class Writer {
 
   async run(): Promise<void> {
     const work = [...this.#heads.keys()].map((caller) => this.#call(caller));
-    if (this.#settings.chores.length > 0) work.push(this.#doChores());
+    if (this.#settings.tasks.length > 0) work.push(this.#runTasks());
     work.push(this.#read());
     await Promise.all(work);
   }
@@ -95,15 +95,15 @@ class Writer {
     }
   }
 
-  async #doChores(): Promise<never> {
-    const { chores, pauseMs } = this.#settings;
+  async #runTasks(): Promise<never> {
+    const { tasks, pauseMs } = this.#settings;
     for (let turn = 0; ; turn++) {
       await wait(pauseMs);
-      const chore = chores[turn % chores.length]!;
-      say({ type: "phase", phase: chore });
+      const task = tasks[turn % tasks.length]!;
+      say({ type: "phase", phase: task });
       try {
-        await this.#do(chore);
-        say({ type: "done", chore });
+        await this.#do(task);
+        say({ type: "done", task });
       } catch (error) {
         say({ type: "refused", code: refusalOf(error) });
       }
@@ -111,9 +111,9 @@ class Writer {
     }
   }
 
-  async #do(chore: Chore): Promise<void> {
-    if (chore === "checkpoint") await this.#store.checkpoint();
-    else if (chore === "rotation") await this.#store.rotateKeys();
+  async #do(task: Task): Promise<void> {
+    if (task === "checkpoint") await this.#store.checkpoint();
+    else if (task === "rotation") await this.#store.rotateKeys();
     else await this.#copy();
   }
 

@@ -7,7 +7,7 @@ test("every line is read as it was said", () => {
     { type: "ack", caller: 63, number: 1234 },
     { type: "violation", text: "it is gone" },
     { type: "refused", code: "DISK_FULL" },
-    { type: "done", chore: "copy" },
+    { type: "done", task: "copy" },
     { type: "failed", code: "TXN_POISONED" },
   ];
 

@@ -18,7 +18,7 @@ export async function recover(invocation: Invocation, flags: OfflineFlags): Prom
   const report = await Store.recover(environment, {
     ...store,
     memoryBytes: RECOVER_MEMORY_BYTES,
-    onProgress: progressTeller(invocation),
+    onProgress: progressReporter(invocation),
     ...encryptionOf(flags),
   });
   const { output } = invocation;
@@ -38,7 +38,7 @@ function linesOf(report: RecoveryReport, shown: string): readonly string[] {
 }
 
 /** A line on standard error now and then, for a person who waits. */
-function progressTeller(invocation: Invocation): (progress: RecoveryProgress) => void {
+function progressReporter(invocation: Invocation): (progress: RecoveryProgress) => void {
   let toldMs = performance.now();
   return ({ phase, doneBytes, totalBytes }) => {
     if (!invocation.output.isTerminal || performance.now() - toldMs < PROGRESS_MS) return;

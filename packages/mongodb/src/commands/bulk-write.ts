@@ -38,7 +38,7 @@ const OF_NAMESPACE: ReadonlySet<string> = new Set(["ns"]);
 const NAMESPACE_CHARACTERS_MAX = 320;
 const [OK, FAILED] = [new Double(1), new Double(0)];
 
-export interface BulkWriteParts {
+export interface BulkWriteDependencies {
   readonly writes: Writes;
   readonly cursors: Cursors;
   readonly turns: Turns;
@@ -60,7 +60,7 @@ interface Run {
 export async function bulkWrite(
   command: Command,
   scope: Scope,
-  { writes, cursors, turns }: BulkWriteParts,
+  { writes, cursors, turns }: BulkWriteDependencies,
 ): Promise<Reply> {
   if (command.database !== "admin")
     throw mongoError("Unauthorized", "bulkWrite may only be run against the admin database");

@@ -40,7 +40,7 @@ const MEMBERS: ReadonlySet<string> = new Set([
   "showExpandedEvents",
 ]);
 
-interface StreamParts {
+interface StreamDependencies {
   readonly cursors: Cursors;
   readonly clock: Clock;
   /** As `GatewayPort.noteStream`. */
@@ -52,9 +52,9 @@ export async function changeStream(
   command: Command,
   scope: Scope,
   stage: Uint8Array,
-  parts: StreamParts,
+  deps: StreamDependencies,
 ): Promise<Reply> {
-  const { cursors, clock } = parts;
+  const { cursors, clock } = deps;
   if (scope.isInTransaction) {
     const message = "$changeStream cannot be used in a transaction";
     throw mongoError("OperationNotSupportedInTransaction", message);
@@ -65,7 +65,7 @@ export async function changeStream(
   options.refuse("showExpandedEvents");
   const request = await requestOf(command, options, TurnBudget.of(clock));
   const collection = request.type === "watch" ? request.collection : undefined;
-  const stream = new ChangeStream(parts, scope, request);
+  const stream = new ChangeStream(deps, scope, request);
   const namespace = `${command.database}.${collection ?? "$cmd.aggregate"}`;
   const batchSize = batchSizeOf(membersOf(command));
   return cursors.start(command, scope, { namespace, batchSize, stream }, () => stream);
@@ -135,7 +135,7 @@ function logStaysOff(): Error {
 
 class ChangeStream implements Stream {
   readonly #clock: Clock;
-  readonly #noteStream: StreamParts["noteStream"];
+  readonly #noteStream: StreamDependencies["noteStream"];
   readonly #scope: Scope;
   readonly #request: WatchRequest;
   readonly #closing = new CancelSource();
@@ -145,7 +145,7 @@ class ChangeStream implements Stream {
   /** Since when its steps have found no leader. */
   #leaderlessSinceMs: number | undefined;
 
-  constructor({ clock, noteStream }: StreamParts, scope: Scope, request: WatchRequest) {
+  constructor({ clock, noteStream }: StreamDependencies, scope: Scope, request: WatchRequest) {
     this.#noteStream = noteStream;
     this.#clock = clock;
     this.#scope = scope;

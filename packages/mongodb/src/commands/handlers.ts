@@ -99,7 +99,7 @@ export interface HandlerOptions {
   readonly topology?: () => Topology;
   readonly connections?: () => GatewayConnections | undefined;
   readonly port?: () => Pick<GatewayPort, "replica" | "noteStream"> | undefined;
-  /** As in `GatewayOptions`. */
+  /** As in `GatewayConfig`. */
   readonly parameters?: ServerParameters | undefined;
   readonly onDifference?: DifferenceListener | undefined;
   /** The commands that the gateway answers without a handler. */

@@ -25,7 +25,7 @@ import { isViewError, withoutViews } from "./views.ts";
 type PipelineRequest = AggregateRequest | AggregateIntoRequest;
 
 /** What reads take of their gateway. */
-export interface ReadParts {
+export interface ReadDependencies {
   readonly cursors: Cursors;
   readonly turns: Turns;
   readonly operations: Operations;
@@ -142,7 +142,7 @@ export async function viewRequest(
 export async function aggregate(
   command: Command,
   scope: Scope,
-  { cursors, turns, operations }: ReadParts,
+  { cursors, turns, operations }: ReadDependencies,
 ): Promise<Reply> {
   const members = membersOf(command);
   if (members.document("cursor") === undefined)

@@ -25,7 +25,7 @@ export const LEADER_LOOK_MS = 50;
 /** As long as drivers look for a server by default. A node may be cut off for good, and then another one has to answer. */
 const LEADER_WAIT_MS = 30_000;
 
-export interface ClusterTimesParts {
+export interface ClusterTimesDependencies {
   readonly clock: Clock;
   readonly cluster: () => GatewayCluster;
   /** `undefined` if the server's databases have no versions to show. Times are those of the wall clock then. */
@@ -33,14 +33,14 @@ export interface ClusterTimesParts {
 }
 
 export class ClusterTimes {
-  readonly #parts: ClusterTimesParts;
+  readonly #deps: ClusterTimesDependencies;
   /** A `$clusterTime` in BSON. */
   readonly #template: Uint8Array;
   #version = -1;
   #times: { readonly $clusterTime: BsonDocument; readonly operationTime: Timestamp } | undefined;
 
-  constructor(parts: ClusterTimesParts) {
-    this.#parts = parts;
+  constructor(deps: ClusterTimesDependencies) {
+    this.#deps = deps;
     const writer = new BsonWriter(128);
     const signature = { hash: new Uint8Array(20), keyId: 0n };
     writer.members(Object.entries({ clusterTime: timeOf(0), signature }));
@@ -49,7 +49,7 @@ export class ClusterTimes {
 
   /** The times of an answer. They never go back. */
   now(): { readonly operationTime: Timestamp } & Reply {
-    const { clock, replica } = this.#parts;
+    const { clock, replica } = this.#deps;
     const version = replica()?.version ?? versionAt(clock.wallMs());
     if (version <= this.#version) return this.#times!;
     this.#version = version;
@@ -62,7 +62,7 @@ export class ClusterTimes {
    * empty writes; here it is the last moment at which the node knew that it had all writes.
    */
   ofHello(): Reply {
-    const { clock, cluster, replica } = this.#parts;
+    const { clock, cluster, replica } = this.#deps;
     const times = this.now();
     const opTime = { ts: times.operationTime, t: BigInt(cluster().term) };
     const date = toDate(Math.floor(replica()?.currentAtMs ?? clock.wallMs()));
@@ -78,8 +78,8 @@ export class ClusterTimes {
    * @throws {KvsError} `NOT_LEADER` after `LEADER_WAIT_MS`; `CANCELED`, `ShutdownInProgress`.
    */
   async untilAfter(concern: ReadConcern | undefined, signal: CancelSignal): Promise<void> {
-    const { clock, cluster } = this.#parts;
-    const [time, replica] = [concern?.after, this.#parts.replica()];
+    const { clock, cluster } = this.#deps;
+    const [time, replica] = [concern?.after, this.#deps.replica()];
     if (time === undefined || replica?.confirm === undefined) return;
     const endMs = clock.monotonicMs() + LEADER_WAIT_MS;
     for (let confirming = replica.confirm(); ;) {

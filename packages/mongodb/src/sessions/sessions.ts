@@ -124,13 +124,13 @@ export class Sessions {
     };
     const mayWrite = access === "write" || access === "admin" || command.name === "aggregate";
     const scope: Scope = {
-      executor: mayWrite ? patient(use.executor) : use.executor,
+      executor: mayWrite ? retryingLockTimeouts(use.executor) : use.executor,
       context: { signal: command.signal, consistency, retryable },
       isInTransaction: false,
       isClosing: this.#isClosing,
       within: async (database, work) => {
         const other = await command.open(database);
-        return work(patient(other.executor)).finally(() => other.release());
+        return work(retryingLockTimeouts(other.executor)).finally(() => other.release());
       },
       keep: () => {
         holders++;
@@ -233,7 +233,7 @@ export class Sessions {
  * Applications expect no `WriteConflict` outside a transaction: a write waits until the holder of its lock has ended, or
  * its caller has left.
  */
-function patient(executor: Executor): Executor {
+function retryingLockTimeouts(executor: Executor): Executor {
   const write = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
     for (;;) {
       try {

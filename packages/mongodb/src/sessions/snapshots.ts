@@ -12,7 +12,7 @@ import { type Environment, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
 import { VERSIONS_PER_MS, clusterTimeOf } from "@kvs/protocol";
 import type { Command, Handler, Reply } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
-import { TransactionParts } from "./transaction-parts.ts";
+import { TransactionDependencies } from "./transaction-parts.ts";
 
 /** MongoDB's `minSnapshotHistoryWindowInSeconds`. */
 const LIFETIME_MS = 300_000;
@@ -25,7 +25,7 @@ interface Snapshot {
   readonly name: string;
   readonly owner: string;
   readonly time: Timestamp;
-  readonly parts: TransactionParts;
+  readonly deps: TransactionDependencies;
   /** Held while `parts` changes. */
   readonly changes: Mutex;
   readonly lifetime: Timer;
@@ -53,7 +53,7 @@ export class Snapshots {
     try {
       const executor = await snapshot.changes.run(() => {
         if (this.#open.get(snapshot.name) !== snapshot) throw tooOld();
-        return snapshot.parts.in(command, command.database);
+        return snapshot.deps.in(command, command.database);
       });
       const context = { signal: command.signal };
       const reply = await handler(command, { executor, context, isInTransaction: true, keep });
@@ -76,7 +76,7 @@ export class Snapshots {
 
   #find(owner: string, time: Timestamp): Snapshot {
     const snapshot = this.#open.get(nameOf(owner, time));
-    if (snapshot === undefined || snapshot.parts.hasEnded) throw tooOld();
+    if (snapshot === undefined || snapshot.deps.hasEnded) throw tooOld();
     this.#open.delete(snapshot.name);
     this.#open.set(snapshot.name, snapshot);
     return snapshot;
@@ -94,7 +94,7 @@ export class Snapshots {
       name: nameOf(owner, time),
       owner,
       time,
-      parts: new TransactionParts(OPTIONS),
+      deps: new TransactionDependencies(OPTIONS),
       changes: new Mutex(),
       lifetime: scheduleUpkeep(clock, LIFETIME_MS, () => void this.#end(snapshot)),
       users: 0,
@@ -122,7 +122,7 @@ export class Snapshots {
   #end(snapshot: Snapshot): Promise<void> {
     if (this.#open.get(snapshot.name) === snapshot) this.#open.delete(snapshot.name);
     snapshot.lifetime.cancel();
-    return snapshot.changes.run(() => snapshot.parts.release());
+    return snapshot.changes.run(() => snapshot.deps.release());
   }
 }
 

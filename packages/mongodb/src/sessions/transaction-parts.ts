@@ -10,7 +10,7 @@ import { mongoError, unsupported } from "../commands/errors.ts";
 /** Each stays open until the transaction ends, and a server keeps only so many open. */
 const DATABASES_MAX = 16;
 
-export class TransactionParts {
+export class TransactionDependencies {
   readonly #options: BeginOptions;
   readonly #uses = new Map<string, DatabaseUse>();
   /** Those that were neither committed nor rolled back. */

@@ -28,7 +28,7 @@ import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
 import type { ServerParameters } from "../parameters.ts";
 import type { Numbering } from "./numbering.ts";
-import { TransactionParts } from "./transaction-parts.ts";
+import { TransactionDependencies } from "./transaction-parts.ts";
 
 /** Half of what a store allows: its own clients need some, too. One owner cannot take all. */
 const OPEN_MAX = 5000;
@@ -198,7 +198,7 @@ class Transaction {
   readonly owner: string;
   readonly number: number;
   readonly #retryable: RetryableWrite;
-  readonly #parts: TransactionParts;
+  readonly #deps: TransactionDependencies;
   readonly #commands = new Mutex();
   readonly #end = new CancelSource();
   readonly #lifetime: Timer;
@@ -209,7 +209,7 @@ class Transaction {
 
   constructor(clock: Clock, { lifetimeMs, owner, retryable, options, released }: TransactionStart) {
     this.owner = owner;
-    this.#parts = new TransactionParts(options);
+    this.#deps = new TransactionDependencies(options);
     this.number = retryable.number;
     this.#retryable = retryable;
     this.#released = released;
@@ -220,7 +220,7 @@ class Transaction {
 
   /** Its id in the store, if it has begun there and was aborted. */
   get abortedId(): string | undefined {
-    return this.#state === "aborted" ? this.#parts.id : undefined;
+    return this.#state === "aborted" ? this.#deps.id : undefined;
   }
 
   /** A driver sends the first command again if the server was too busy for it. */
@@ -260,7 +260,7 @@ class Transaction {
       if (this.#state !== "open") return this.#state === "committed";
       this.#state = "committing";
       try {
-        await this.#parts.commit(this.#retryable);
+        await this.#deps.commit(this.#retryable);
         this.#state = "committed";
         return true;
       } catch (error) {
@@ -280,7 +280,7 @@ class Transaction {
     if (this.#state !== "open") return false;
     this.#state = "aborted";
     this.#reason = reason;
-    const rolledBack = this.#parts.rollBack(); // at once: a command may wait for a lock
+    const rolledBack = this.#deps.rollBack(); // at once: a command may wait for a lock
     void this.#commands.run(() => rolledBack.then(() => this.#release()));
     return true;
   }
@@ -301,7 +301,7 @@ class Transaction {
 
   async #executorFor(command: Command, database: string): Promise<TransactionExecutor> {
     if (this.#state !== "open") throw this.refusal();
-    const executor = await this.#parts.in(command, database);
+    const executor = await this.#deps.in(command, database);
     if (this.#state !== "open") throw this.refusal();
     return executor;
   }
@@ -309,7 +309,7 @@ class Transaction {
   async #release(): Promise<void> {
     this.#lifetime.cancel();
     this.#end.cancel();
-    await this.#parts.release(); // a part may have begun while it was aborted
+    await this.#deps.release(); // a part may have begun while it was aborted
     this.#released();
   }
 }

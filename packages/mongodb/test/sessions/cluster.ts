@@ -37,7 +37,7 @@ export async function withCluster(
           port: 5000,
           insecure: true,
         });
-        await Gateway.start(environment, { door: server.door, port: PORT, setName: "kvs" });
+        await Gateway.start(environment, { host: server.gatewayHost, port: PORT, setName: "kvs" });
       },
     });
   }

@@ -197,7 +197,7 @@ export interface TransactionFigures {
   readonly writeBytes?: number;
 }
 
-export interface ExecutorDatabaseParts {
+export interface ExecutorDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly executor: DatabaseExecutor;
@@ -208,19 +208,19 @@ export interface ExecutorDatabaseParts {
 export class ExecutorDatabase extends RawView<DatabaseExecutor> implements HostedDatabase {
   readonly name: string;
   readonly kv: KeyValue;
-  readonly #parts: ExecutorDatabaseParts;
+  readonly #deps: ExecutorDatabaseDependencies;
   readonly #calls: Executor;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "db");
   }
 
-  constructor(name: string, parts: ExecutorDatabaseParts) {
-    super(parts.executor);
+  constructor(name: string, deps: ExecutorDatabaseDependencies) {
+    super(deps.executor);
     this.name = name;
-    this.kv = new ExecutorKeyValue(parts.executor);
-    this.#parts = parts;
-    this.#calls = new CallerStackExecutor(parts.executor);
+    this.kv = new ExecutorKeyValue(deps.executor);
+    this.#deps = deps;
+    this.#calls = new CallerStackExecutor(deps.executor);
   }
 
   /** The overloads of `HasCollections` differ only in their types. */
@@ -290,7 +290,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
-    const { clock, random } = this.#parts;
+    const { clock, random } = this.#deps;
     // A program may replace `begin`, and then sees every attempt.
     const begin: TransactionRunner["begin"] = (given, retryOf) =>
       retryOf === undefined || this.begin !== ExecutorDatabase.prototype.begin
@@ -359,7 +359,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   close(): Promise<void> {
-    return this.#parts.close();
+    return this.#deps.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,12 +1,12 @@
 import { encodeDocument } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { ExecutorDatabase, type ExecutorDatabaseParts } from "../../src/api/database.ts";
+import { ExecutorDatabase, type ExecutorDatabaseDependencies } from "../../src/api/database.ts";
 import type { HostedDatabase } from "../../src/executors/hosted-database.ts";
 import { hostedExecutor } from "../../src/executors/hosted-executor.ts";
 import type { DataRequest } from "../../src/requests/requests.ts";
 
 function databaseOver(executor: object): ExecutorDatabase {
-  return new ExecutorDatabase("app", { executor } as ExecutorDatabaseParts);
+  return new ExecutorDatabase("app", { executor } as ExecutorDatabaseDependencies);
 }
 
 /** What a client sees of a program's database. */

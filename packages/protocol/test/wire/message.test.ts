@@ -90,9 +90,9 @@ test("msgpackr and zod use neither clock nor chance, and compile no code", async
     "--input-type=module",
     "--eval",
     `const used = [];
-    const door = (name) => (target, ...rest) => (used.push(name), Reflect[name](target, ...rest));
+    const trap = (name) => (target, ...rest) => (used.push(name), Reflect[name](target, ...rest));
     const watch = (owner, name) => {
-      owner[name] = new Proxy(owner[name], { apply: door("apply"), construct: door("construct") });
+      owner[name] = new Proxy(owner[name], { apply: trap("apply"), construct: trap("construct") });
     };
     const globals = ["Date", "Function", "fetch", "queueMicrotask", "setImmediate", "setTimeout"];
     for (const name of globals) watch(globalThis, name);

@@ -31,7 +31,7 @@ import { PipelineRun } from "../execution/aggregate/pipeline-run.ts";
 import { NO_INPUT, type Stream } from "../execution/aggregate/stage.ts";
 import { type Target, type Writer } from "../execution/aggregate/write-stages.ts";
 
-export interface AggregateIntoParts {
+export interface AggregateIntoDependencies {
   readonly documents: DocumentRows;
   readonly answers: StoredAnswers;
   readonly collections: CollectionService;
@@ -48,15 +48,19 @@ interface Results {
 type CountingTarget = Target & { writtenCount: number };
 
 export class AggregateInto {
-  readonly #parts: AggregateIntoParts;
+  readonly #deps: AggregateIntoDependencies;
   readonly #documents: DocumentRows;
   readonly #request: AggregateIntoRequest;
   readonly #context: RequestContext;
   readonly #readsTarget: boolean;
 
-  constructor(parts: AggregateIntoParts, request: AggregateIntoRequest, context: RequestContext) {
-    const { documents } = parts;
-    this.#parts = parts;
+  constructor(
+    deps: AggregateIntoDependencies,
+    request: AggregateIntoRequest,
+    context: RequestContext,
+  ) {
+    const { documents } = deps;
+    this.#deps = deps;
     this.#documents = documents.within(documents.rows, request.bypassValidation === true);
     this.#request = request;
     this.#context = context;
@@ -141,7 +145,7 @@ export class AggregateInto {
         for await (const list of listsOf(stream))
           await writeInParts(list, write, { rows, context: this.#context });
       });
-    await this.#parts.collections.replace(collection, fill, this.#context);
+    await this.#deps.collections.replace(collection, fill, this.#context);
     return true;
   }
 
@@ -184,7 +188,7 @@ export class AggregateInto {
       writtenCount: 0,
       modify: async (operations) => {
         const request = { type: "modify", collection, operations, onError: "undo" } as const;
-        const modifying = new ModifyDocuments(documents, this.#parts.answers, request, {});
+        const modifying = new ModifyDocuments(documents, this.#deps.answers, request, {});
         const { modified = 0, deleted = 0, inserted = [] } = await modifying.run();
         target.writtenCount += modified + deleted + inserted.length;
       },

@@ -4,7 +4,7 @@ import { describeIdOf } from "../rows/document-id.ts";
 import { SPACE_CATALOG, keyOfRow, rowRange, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import { showValue } from "../language/show-value.ts";
 import { Catalog } from "../indexes/catalog.ts";
-import { markerKeys } from "../indexes/index-changes.ts";
+import { flagKeys } from "../indexes/index-changes.ts";
 import { type Index, namesOf } from "../indexes/index-definition.ts";
 import { IndexKeys, PAUSE } from "../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../indexes/index-rows.ts";
@@ -44,13 +44,13 @@ async function firstProblem(
   index: Index,
 ): Promise<string | undefined> {
   const [keys, names] = [new IndexKeys(), namesOf([index])];
-  const markers = { arrays: 0, isCut: false };
+  const flags = { arrays: 0, isCut: false };
   let surplus = 0;
   for await (const row of store.scan({ ...rowRange(space, undefined, undefined), snapshot })) {
     const document = storedDocument(row.key, row.value);
     const members = indexedMembers(document, names);
     const distinct = new Set<string>();
-    for (const { key, value } of keys.entries(index, members, keyOfRow(row.key), markers)) {
+    for (const { key, value } of keys.entries(index, members, keyOfRow(row.key), flags)) {
       if (key === PAUSE.key) continue;
       const stored = await store.getEntry(key, { snapshot });
       if (stored === undefined || compareBytes(stored.value, value) !== 0) {
@@ -63,8 +63,8 @@ async function firstProblem(
   const entries = rowRange(index.space, FIRST_ENTRY, undefined);
   for await (const { count } of store.scanBatches({ ...entries, snapshot })) surplus += count;
   if (surplus > 0) return `has ${surplus} entries of no document`;
-  for (const key of markerKeys(index, markers)) {
-    if ((await store.getEntry(key, { snapshot })) === undefined) return "lacks a marker";
+  for (const key of flagKeys(index, flags)) {
+    if ((await store.getEntry(key, { snapshot })) === undefined) return "lacks a flag";
   }
   return undefined;
 }

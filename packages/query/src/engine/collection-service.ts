@@ -89,7 +89,7 @@ interface Removal {
  * Creates, changes, renames, replaces and drops the collections of one database.
  *
  * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
- * 2. A drop takes the name from its space and marks the catalog. `CollectionUpkeep` frees the rows afterwards.
+ * 2. A drop takes the name from its space and marks the catalog. `IndexBuilder` frees the rows afterwards.
  * 3. Commit 30e44e9 never looks a name up twice, so both need the feature `COLLECTIONS`. A drop that would be the only
  *    reason to turn it on, or that cannot, removes the documents in place.
  * 4. Only the last commit of such a drop has the number of its request. The others ask whether another copy came first,

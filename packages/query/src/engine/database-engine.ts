@@ -12,7 +12,7 @@ import {
 import { type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
 import { userCallSite } from "./call-site.ts";
 import { ChangeLog } from "./changes/change-log.ts";
-import { LogKeeper } from "./changes/log-keeper.ts";
+import { LogRetention } from "./changes/log-retention.ts";
 import { Watchers } from "./changes/watchers.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
 import { IndexService } from "./index-service.ts";
@@ -26,7 +26,7 @@ import { StoredAnswers } from "../rows/stored-answers.ts";
 const MEMORY_BYTES: number = 64 << 20;
 
 /** What databases live in: a store of rows, and the way in for changes. */
-export interface EngineParts {
+export interface EngineDependencies {
   readonly rows: RowSource;
   readonly pipe: EnginePipe;
   /** The tree for prepared transactions; without it nothing is prepared. */
@@ -61,7 +61,7 @@ export interface EngineParts {
 export class DatabaseEngine implements DatabaseProvider {
   readonly replica: LocalReplica;
   readonly #environment: Environment;
-  readonly #parts: EngineParts;
+  readonly #deps: EngineDependencies;
   readonly #transactions: Transactions;
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
@@ -69,24 +69,24 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #answers: StoredAnswers;
   readonly #indexes: IndexService;
   readonly #log: ChangeLog;
-  readonly #keeper: LogKeeper;
+  readonly #keeper: LogRetention;
   readonly #watchers: Watchers;
 
   private constructor(
     environment: Environment,
-    parts: EngineParts,
+    deps: EngineDependencies,
     transactions: Transactions,
     log: ChangeLog,
   ) {
     const { clock, random } = environment;
-    const [{ rows }, { pipe }] = [parts, log];
+    const [{ rows }, { pipe }] = [deps, log];
     this.#environment = environment;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#transactions = transactions;
     const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
     const { memory = sortMemory } = environment;
     const decoding = environment.memory && new DecodingMemory(environment.memory);
-    const sortSpace = { memory, decoding, temporaryFile: parts.temporaryFile, whenLost };
+    const sortSpace = { memory, decoding, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
     const { trace, slowQueryMs: thresholdMs } = environment;
     const slowQueries = thresholdMs === undefined ? undefined : { trace, thresholdMs };
@@ -103,12 +103,12 @@ export class DatabaseEngine implements DatabaseProvider {
       enable,
     };
     this.#rows = new RowStore({ ...rowParts, trace });
-    this.#spaces = new SpaceList(this.#rows, parts.isReadOnly);
+    this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
     this.#log = log;
-    this.#keeper = new LogKeeper(this.#rows, log);
+    this.#keeper = new LogRetention(this.#rows, log);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
     this.replica = {
       get version() {
@@ -124,8 +124,8 @@ export class DatabaseEngine implements DatabaseProvider {
   }
 
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
-  static async open(environment: Environment, parts: EngineParts): Promise<DatabaseEngine> {
-    const { rows: source, pipe, preparedTree, unloggedDatabase } = parts;
+  static async open(environment: Environment, deps: EngineDependencies): Promise<DatabaseEngine> {
+    const { rows: source, pipe, preparedTree, unloggedDatabase } = deps;
     const readNewest: Transactions["readNewest"] = (key) => transactions.readNewest(key);
     const log = new ChangeLog({
       clock: environment.clock,
@@ -145,8 +145,8 @@ export class DatabaseEngine implements DatabaseProvider {
       describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
       ...prepared,
     });
-    engine = new DatabaseEngine(environment, parts, transactions, log);
-    if (parts.isReadOnly === true) return engine;
+    engine = new DatabaseEngine(environment, deps, transactions, log);
+    if (deps.isReadOnly === true) return engine;
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();
@@ -175,7 +175,7 @@ export class DatabaseEngine implements DatabaseProvider {
       clock,
       random,
       transactions: this.#transactions,
-      engine: this.#parts,
+      engine: this.#deps,
       rows: this.#rows,
       spaces: this.#spaces,
       expiry: this.#expiry,
@@ -187,9 +187,9 @@ export class DatabaseEngine implements DatabaseProvider {
     });
   }
 
-  /** As `EngineParts.enable`. */
+  /** As `EngineDependencies.enable`. */
   async enable(feature: Feature): Promise<void> {
-    if (this.#parts.enable !== undefined) return this.#parts.enable(feature);
+    if (this.#deps.enable !== undefined) return this.#deps.enable(feature);
     throw protocolError("CLUSTER_VERSION", `${feature.name} cannot be turned on in this store`);
   }
 
@@ -213,7 +213,7 @@ export class DatabaseEngine implements DatabaseProvider {
   }
 
   #describe(row: Uint8Array, tree: number): string | undefined {
-    return tree === this.#parts.preparedTree ? undefined : this.#spaces.describe(row);
+    return tree === this.#deps.preparedTree ? undefined : this.#spaces.describe(row);
   }
 
   /**
@@ -227,8 +227,8 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#watchers.close();
     await this.#transactions.underWay.idle();
     await this.#log.idle(); // a transaction is under way only until it is in that queue
-    const chores = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
-    await Promise.all(chores.map((each) => each.stop()));
+    const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
+    await Promise.all(tasks.map((each) => each.stop()));
   }
 }
 

@@ -1,4 +1,6 @@
 import { ExecutorKeyValue, type HostedDatabase, hostedExecutor } from "@kvs/protocol";
+import type { EngineDependencies } from "./database-engine.ts";
+import { engineDependenciesOf } from "./open-database.ts";
 
 /** What keys and values are read from and written to. */
 export type RawKeyValue = Pick<
@@ -16,3 +18,9 @@ export class KeyValueView extends ExecutorKeyValue {
     super(hostedExecutor(raw as HostedDatabase)); // it asks for keys and values alone
   }
 }
+
+/** @deprecated Use `EngineDependencies`. */
+export type EngineParts = EngineDependencies;
+
+/** @deprecated Use `engineDependenciesOf`. */
+export const enginePartsOf: typeof engineDependenciesOf = engineDependenciesOf;

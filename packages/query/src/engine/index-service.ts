@@ -18,7 +18,7 @@ import {
   checkCollectionName,
   protocolError,
 } from "@kvs/protocol";
-import { Chore } from "../rows/chore.ts";
+import { BackgroundTask } from "../rows/background-task.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
@@ -30,7 +30,7 @@ import {
   withOwnCollation,
   withState,
 } from "../indexes/catalog.ts";
-import { CollectionUpkeep } from "./collection-upkeep.ts";
+import { IndexBuilder } from "./index-builder.ts";
 import {
   ID_INDEX,
   type NamedDefinition,
@@ -53,7 +53,7 @@ export class IndexService {
   readonly #catalogs: Catalogs;
   readonly #hooks: TestHooks;
   /** By the space of the collection. */
-  readonly #chores = new Map<number, Chore>();
+  readonly #tasks = new Map<number, BackgroundTask>();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   #isStopped = false;
@@ -77,13 +77,13 @@ export class IndexService {
   async stop(): Promise<void> {
     this.#isStopped = true;
     for (const wake of this.#waiting) wake();
-    await Promise.all(Array.from(this.#chores.values(), (chore) => chore.stop()));
+    await Promise.all(Array.from(this.#tasks.values(), (task) => task.stop()));
   }
 
   /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
   async untilDropsEnd(): Promise<void> {
-    for (const [space, chore] of Array.from(this.#chores)) {
-      while (!this.#isStopped && this.#chores.has(space) && chore.failure === undefined) {
+    for (const [space, task] of Array.from(this.#tasks)) {
+      while (!this.#isStopped && this.#tasks.has(space) && task.failure === undefined) {
         const { entry } = await this.#catalogs.current(space);
         if (entry.isDropped !== true && entry.indexes.every(({ state }) => state !== "dropping"))
           break;
@@ -193,7 +193,7 @@ export class IndexService {
       });
     }
     // The build goes on once there is room, or the disk works again; its caller is not left waiting for that.
-    const stuck = this.#chores.get(space)?.failure;
+    const stuck = this.#tasks.get(space)?.failure;
     if (
       isKvsError(stuck) &&
       (stuck.code === "DISK_FULL" || (!stuck.retryable && stuck.outcome === "none"))
@@ -204,17 +204,17 @@ export class IndexService {
 
   #keepUp(space: number): void {
     if (this.#isStopped) return;
-    let chore = this.#chores.get(space);
-    if (chore === undefined) {
-      const upkeep = new CollectionUpkeep(this.#rows, this.#catalogs, space, this.#hooks);
-      chore = new Chore(this.#rows.clock, async () => {
-        const delayMs = await upkeep.step();
-        if (upkeep.isGone && this.#chores.delete(space)) this.#catalogs.forget(space);
+    let task = this.#tasks.get(space);
+    if (task === undefined) {
+      const builder = new IndexBuilder(this.#rows, this.#catalogs, space, this.#hooks);
+      task = new BackgroundTask(this.#rows.clock, async () => {
+        const delayMs = await builder.step();
+        if (builder.isGone && this.#tasks.delete(space)) this.#catalogs.forget(space);
         return delayMs;
       });
-      this.#chores.set(space, chore);
+      this.#tasks.set(space, task);
     }
-    chore.wake();
+    task.wake();
   }
 }
 

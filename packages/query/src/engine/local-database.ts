@@ -18,13 +18,13 @@ import {
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
 import { AggregateInto } from "./aggregate-into.ts";
-import { type LogKeeper } from "./changes/log-keeper.ts";
+import { type LogRetention } from "./changes/log-retention.ts";
 import { type Watchers } from "./changes/watchers.ts";
 import { type IndexService } from "./index-service.ts";
 import { setSchema } from "./schema-requests.ts";
 import { CollectionService } from "./collection-service.ts";
 import { CompactionSteps } from "./compaction.ts";
-import { type EngineParts } from "./database-engine.ts";
+import { type EngineDependencies } from "./database-engine.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
 import { type Expiry } from "../rows/expiry.ts";
 import { KeyRows } from "../execution/key-rows.ts";
@@ -34,17 +34,17 @@ import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 
-export interface LocalDatabaseParts {
+export interface LocalDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly transactions: Transactions;
-  readonly engine: EngineParts;
+  readonly engine: EngineDependencies;
   readonly rows: RowStore;
   readonly spaces: SpaceList;
   readonly expiry: Expiry;
   readonly answers: StoredAnswers;
   readonly indexes: IndexService;
-  readonly keeper: LogKeeper;
+  readonly keeper: LogRetention;
   readonly watchers: Watchers;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
@@ -52,9 +52,9 @@ export interface LocalDatabaseParts {
 
 /** A database in this process. */
 export class LocalDatabase extends ExecutorDatabase {
-  constructor(name: string, parts: LocalDatabaseParts) {
-    const { clock, random, closed } = parts;
-    super(name, { clock, random, executor: new LocalExecutor(name, parts), close: closed });
+  constructor(name: string, deps: LocalDatabaseDependencies) {
+    const { clock, random, closed } = deps;
+    super(name, { clock, random, executor: new LocalExecutor(name, deps), close: closed });
   }
 }
 
@@ -81,20 +81,20 @@ type OwnRequests =
 /** Answers requests from the rows of a store in this process. */
 class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMethods<OwnRequests> {
   readonly #name: string;
-  readonly #parts: LocalDatabaseParts;
+  readonly #deps: LocalDatabaseDependencies;
   readonly #collections: CollectionService;
 
-  constructor(name: string, parts: LocalDatabaseParts) {
-    const { rows, spaces, expiry, answers } = parts;
+  constructor(name: string, deps: LocalDatabaseDependencies) {
+    const { rows, spaces, expiry, answers } = deps;
     const keys = new KeyRows(name, rows, spaces, expiry);
     super({ database: name, rows, spaces, keys, answers, snapshot: () => rows.snapshot() });
     this.#name = name;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#collections = new CollectionService(name, rows, spaces);
   }
 
   async begin(options: BeginOptions): Promise<TransactionExecutor> {
-    const { rows, spaces, answers, transactions } = this.#parts;
+    const { rows, spaces, answers, transactions } = this.#deps;
     const transaction = transactions.begin({ ...options, database: this.#name });
     const reserving = options.joins === undefined ? transactions.reserve(transaction) : undefined;
     if (reserving !== undefined) await reserving;
@@ -112,19 +112,19 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: RequestOf<"createIndex">,
     context: RequestContext,
   ): Promise<Answers["createIndex"]> {
-    return this.#parts.indexes.create(this.#name, request, context);
+    return this.#deps.indexes.create(this.#name, request, context);
   }
 
   awaitIndex(request: RequestOf<"awaitIndex">): Promise<boolean> {
-    return this.#parts.indexes.await(this.#name, request);
+    return this.#deps.indexes.await(this.#name, request);
   }
 
   dropIndex(request: RequestOf<"dropIndex">, context: RequestContext): Promise<boolean> {
-    return this.#parts.indexes.drop(this.#name, request, context);
+    return this.#deps.indexes.drop(this.#name, request, context);
   }
 
   setSchema(request: RequestOf<"setSchema">, context: RequestContext): Promise<boolean> {
-    const { rows, spaces } = this.#parts;
+    const { rows, spaces } = this.#deps;
     return setSchema({ database: this.#name, rows, spaces }, request, context);
   }
 
@@ -132,7 +132,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   async commit(_request: RequestOf<"commit">, { retryable }: RequestContext): Promise<number> {
     if (retryable === undefined)
       throw protocolError("PROTOCOL_BAD_REQUEST", "a commit needs a transaction");
-    return this.#parts.answers.sessions.rowOf(retryable).settleCommit();
+    return this.#deps.answers.sessions.rowOf(retryable).settleCommit();
   }
 
   createCollection(
@@ -160,10 +160,10 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: RequestOf<"aggregateInto">,
     context: RequestContext,
   ): Promise<boolean> {
-    const { rows, spaces, answers } = this.#parts;
+    const { rows, spaces, answers } = this.#deps;
     const documents = new DocumentRows({ database: this.#name, rows, spaces });
-    const parts = { documents, answers, collections: this.#collections };
-    return new AggregateInto(parts, request, context).run();
+    const deps = { documents, answers, collections: this.#collections };
+    return new AggregateInto(deps, request, context).run();
   }
 
   override drop({ collection }: RequestOf<"drop">, { write }: RequestContext): Promise<boolean> {
@@ -175,32 +175,32 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   }
 
   override watch(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
-    this.#parts.keeper.noteUse();
-    return this.#parts.watchers.watch(this.#name, request, context);
+    this.#deps.keeper.noteUse();
+    return this.#deps.watchers.watch(this.#name, request, context);
   }
 
   async startChanges(): Promise<undefined> {
-    await this.#parts.keeper.turnOn();
+    await this.#deps.keeper.turnOn();
   }
 
   changeRetention(): Promise<Answers["changeRetention"]> {
-    return this.#parts.keeper.status();
+    return this.#deps.keeper.status();
   }
 
   setChangeRetention(
     { retention }: RequestOf<"setChangeRetention">,
     { write }: RequestContext,
   ): Promise<boolean> {
-    return this.#parts.keeper.set(retention, write);
+    return this.#deps.keeper.set(retention, write);
   }
 
   async inDoubt(): Promise<readonly PreparedTransaction[]> {
-    return this.#parts.transactions.prepared.inDoubt();
+    return this.#deps.transactions.prepared.inDoubt();
   }
 
   async decidePrepared({ globalId, isCommit }: RequestOf<"decidePrepared">): Promise<number> {
     checkGlobalId(globalId);
-    const { prepared } = this.#parts.transactions;
+    const { prepared } = this.#deps.transactions;
     if (!isCommit) {
       await prepared.requireKnown(globalId); // whoever mistypes an id learns of it
       await prepared.rollback(globalId);
@@ -212,11 +212,11 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   }
 
   async checkpoint(): Promise<undefined> {
-    await this.#parts.engine.checkpoint();
+    await this.#deps.engine.checkpoint();
   }
 
   compact(): Answers["compact"] {
-    const { clock, engine, indexes } = this.#parts;
+    const { clock, engine, indexes } = this.#deps;
     return new CompactionSteps(clock, async () => {
       await indexes.untilDropsEnd();
       return engine.compact?.() ?? { bytesFreed: 0, node: undefined, askedNodes: [] };
@@ -224,12 +224,12 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   }
 
   copy(): Answers["copy"] {
-    const { clock, engine } = this.#parts;
+    const { clock, engine } = this.#deps;
     return new CopiedChunks(clock, engine.copy());
   }
 
   async stats(): Promise<DatabaseStats> {
-    const { engine, rows, spaces, transactions } = this.#parts;
+    const { engine, rows, spaces, transactions } = this.#deps;
     const { memoryBytes, logBytes } = engine.stats();
     return {
       name: this.#name,

@@ -15,17 +15,17 @@ import {
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "../execution/key-rows.ts";
 import { NewCollections } from "./new-collections.ts";
-import { RowExecutor, type RowExecutorParts } from "./row-executor.ts";
+import { RowExecutor, type RowExecutorDependencies } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { TransactionRows } from "../rows/transaction-rows.ts";
 
-export interface LocalTransactionParts {
+export interface LocalTransactionDependencies {
   readonly rows: RowStore;
   readonly spaces: SpaceList;
   /** Those of the database. */
   readonly keys: KeyRows;
-  readonly answers: RowExecutorParts["answers"];
+  readonly answers: RowExecutorDependencies["answers"];
   readonly transaction: Transaction;
   /** @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
   readonly prepared: () => PreparedTransactions;
@@ -58,19 +58,19 @@ export class LocalTransaction
   #created: NewCollections | undefined;
   readonly #prepared: () => PreparedTransactions;
   readonly #store: RowStore;
-  readonly #parts: RowExecutorParts;
+  readonly #deps: RowExecutorDependencies;
   readonly #calls = new CallQueue();
 
-  constructor(database: string, parts: LocalTransactionParts) {
-    const rows = new TransactionRows(parts.rows, parts.transaction);
-    const { spaces, answers } = parts;
-    const within = { database, rows, spaces, answers, keys: parts.keys.within(rows) };
+  constructor(database: string, deps: LocalTransactionDependencies) {
+    const rows = new TransactionRows(deps.rows, deps.transaction);
+    const { spaces, answers } = deps;
+    const within = { database, rows, spaces, answers, keys: deps.keys.within(rows) };
     super(within);
-    this.#parts = within;
+    this.#deps = within;
     this.#rows = rows;
-    this.#transaction = parts.transaction;
-    this.#prepared = parts.prepared;
-    this.#store = parts.rows;
+    this.#transaction = deps.transaction;
+    this.#prepared = deps.prepared;
+    this.#store = deps.rows;
   }
 
   get id(): string {
@@ -153,7 +153,7 @@ export class LocalTransaction
         return await super.execute<R>({ ...request, ...key }, context);
       }
       const rows = this.#rows.after(admitted);
-      const executor = new RowExecutor({ ...this.#parts, rows, keys: this.keys.within(rows) });
+      const executor = new RowExecutor({ ...this.#deps, rows, keys: this.keys.within(rows) });
       return await executor.execute(request, context);
     } finally {
       await admitted;
@@ -188,7 +188,7 @@ export class LocalTransaction
   }
 
   #newCollections(): NewCollections {
-    const { database, spaces } = this.#parts;
+    const { database, spaces } = this.#deps;
     const [store, transaction, rows] = [this.#store, this.#transaction, this.#rows];
     this.#created ??= new NewCollections({ database, spaces, store, transaction, rows });
     rows.created = this.#created;
@@ -217,7 +217,7 @@ export class LocalTransaction
   async #noteCommit(retryable: RetryableWrite): Promise<void> {
     try {
       if (this.savepoint() > 0 || this.#transaction.hasWritesDue)
-        await this.#parts.answers.sessions.rowOf(retryable).noteCommit(this.#rows);
+        await this.#deps.answers.sessions.rowOf(retryable).noteCommit(this.#rows);
     } catch (error) {
       await this.#transaction.rollback(); // as a commit that fails
       throw error;

@@ -25,7 +25,7 @@ import type { RowStore } from "../rows/row-store.ts";
 import { rowRange } from "../rows/rows.ts";
 import { type SpaceList, listKey, readListed } from "../indexes/space-list.ts";
 
-export interface NewCollectionsParts {
+export interface NewCollectionsDependencies {
   readonly database: string;
   readonly store: RowStore;
   readonly spaces: SpaceList;
@@ -46,12 +46,12 @@ export interface NewCollectionsParts {
  * Savepoints do not take a creation back. Only a gateway sends these requests, and it uses none.
  */
 export class NewCollections implements NewCatalogs {
-  readonly #parts: NewCollectionsParts;
+  readonly #deps: NewCollectionsDependencies;
   /** By the name of the collection. */
   readonly #catalogs = new Map<string, Catalog>();
 
-  constructor(parts: NewCollectionsParts) {
-    this.#parts = parts;
+  constructor(deps: NewCollectionsDependencies) {
+    this.#deps = deps;
   }
 
   /** The catalog of a new collection, by its name or its space. */
@@ -72,7 +72,7 @@ export class NewCollections implements NewCatalogs {
 
   /** @throws {KvsError} `COLLECTION_EXISTS`, `BAD_OPTION`, `CLUSTER_VERSION`. */
   async create(request: RequestOf<"createCollection">): Promise<Answers["createCollection"]> {
-    const { database, store, spaces } = this.#parts;
+    const { database, store, spaces } = this.#deps;
     const { collection, options: given } = request;
     checkCollectionName(collection);
     const options = checkedOptions(given ? decodeOptions(given, CATALOG_OPTIONS.create) : {});
@@ -96,7 +96,7 @@ export class NewCollections implements NewCatalogs {
 
   /** @throws {KvsError} `BAD_OPTION` unless the index is there or rule 3 allows it; as `IndexService.create`. */
   async createIndex(request: RequestOf<"createIndex">): Promise<Answers["createIndex"]> {
-    const { store, spaces, rows } = this.#parts;
+    const { store, spaces, rows } = this.#deps;
     const { collection } = request;
     const asked = askedIndex(request);
     if (!(await this.#exists(collection))) await this.#add(collection, { indexes: [] });
@@ -121,7 +121,7 @@ export class NewCollections implements NewCatalogs {
 
   /** Commits the transaction, as a change of these names and catalogs. @throws {KvsError} as `Transaction.commit`. */
   async commit(via: CommitPipe | object | undefined): Promise<{ readonly version: number }> {
-    const { database, spaces, transaction } = this.#parts;
+    const { database, spaces, transaction } = this.#deps;
     const changed = Array.from(this.#catalogs.values(), ({ space }) => space);
     try {
       await this.#write();
@@ -145,7 +145,7 @@ export class NewCollections implements NewCatalogs {
 
   /** Rule 2: locks and writes the names and catalogs. @throws {KvsError} `TXN_CONFLICT` (retryable). */
   async #write(): Promise<void> {
-    const { database, store, spaces, transaction } = this.#parts;
+    const { database, store, spaces, transaction } = this.#deps;
     for (const [name, { space, key, entry }] of this.#catalogs) {
       const nameKey = listKey(database, "collection", name);
       for (const each of [nameKey, key]) await transaction.claim(each);
@@ -163,21 +163,21 @@ export class NewCollections implements NewCatalogs {
   }
 
   async #exists(collection: string): Promise<boolean> {
-    const { database, spaces } = this.#parts;
+    const { database, spaces } = this.#deps;
     if (this.#catalogs.has(collection)) return true;
     return (await spaces.describeCollections(database, collection)).length > 0;
   }
 
   /** Rule 1. From then on the transaction commits only while the name keeps this space. */
   async #spaceOf(collection: string): Promise<number> {
-    const { database, spaces, rows } = this.#parts;
+    const { database, spaces, rows } = this.#deps;
     const found = await spaces.findFor(rows, database, "collection", collection);
     return found ?? spaces.reserve(database, collection);
   }
 
   async #add(collection: string, entry: CatalogEntry): Promise<void> {
     this.#keep(collection, await this.#spaceOf(collection), entry);
-    this.#parts.transaction.hasWritesDue = true;
+    this.#deps.transaction.hasWritesDue = true;
   }
 
   #keep(collection: string, space: number, entry: CatalogEntry): void {

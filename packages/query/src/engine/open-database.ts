@@ -11,7 +11,7 @@ import {
 } from "@kvs/protocol";
 import { type CompressionOptions, Store, type StoreOptions, storePaths } from "@kvs/txn";
 import { storeCompaction } from "./compaction.ts";
-import { DatabaseEngine, type EngineParts } from "./database-engine.ts";
+import { DatabaseEngine, type EngineDependencies } from "./database-engine.ts";
 import { isServerFolder, takeOverFolder } from "./server-folder.ts";
 
 /** The name of the tree for prepared transactions. */
@@ -184,7 +184,7 @@ async function openOn(
   path: string,
 ): Promise<DatabaseEngine> {
   if (await takeOverFolder(environment, path)) {
-    return DatabaseEngine.open(environment, await enginePartsOf(environment, store, path));
+    return DatabaseEngine.open(environment, await engineDependenciesOf(environment, store, path));
   }
   const refuse = (): Promise<never> => {
     const message =
@@ -207,11 +207,11 @@ async function openOn(
  *
  * @param path The store's directory.
  */
-export async function enginePartsOf(
+export async function engineDependenciesOf(
   environment: Environment,
   store: Store,
   path: string,
-): Promise<EngineParts> {
+): Promise<EngineDependencies> {
   return {
     ...storePartsOf(environment, store, path),
     pipe: store,
@@ -225,7 +225,7 @@ function storePartsOf(
   environment: Environment,
   store: Store,
   path: string,
-): Omit<EngineParts, "pipe"> {
+): Omit<EngineDependencies, "pipe"> {
   return {
     rows: store,
     temporaryFile: () => store.temporaryFile(),

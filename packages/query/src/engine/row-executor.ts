@@ -63,7 +63,7 @@ export type ContentRequestType =
   | "schema"
   | "checkSchema";
 
-export interface RowExecutorParts {
+export interface RowExecutorDependencies {
   readonly database: string;
   readonly rows: RowAccess;
   readonly spaces: SpaceList;
@@ -76,13 +76,13 @@ export interface RowExecutorParts {
 /** Answers requests about keys and documents from rows: those of a store, or as a transaction sees them. */
 export class RowExecutor implements Executor, RequestMethods<ContentRequestType> {
   protected readonly keys: KeyRows;
-  readonly #parts: RowExecutorParts;
+  readonly #deps: RowExecutorDependencies;
   readonly #documents: DocumentRows;
 
-  constructor(parts: RowExecutorParts) {
-    this.keys = parts.keys;
-    this.#parts = parts;
-    this.#documents = new DocumentRows(parts);
+  constructor(deps: RowExecutorDependencies) {
+    this.keys = deps.keys;
+    this.#deps = deps;
+    this.#documents = new DocumentRows(deps);
   }
 
   execute<R extends DataRequest>(
@@ -116,7 +116,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       const put = async (): Promise<number> => this.keys.put(key, value.bytes, options);
       return this.#whenChecked(
         context,
-        checkDocumentInTurns(value.bytes, this.#parts.rows.budget),
+        checkDocumentInTurns(value.bytes, this.#deps.rows.budget),
         put,
       );
     }
@@ -148,7 +148,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   scan({ range }: RequestOf<"scan">): Answers["scan"] {
-    return new RawWalk(this.#parts, range);
+    return new RawWalk(this.#deps, range);
   }
 
   insert(request: RequestOf<"insert">, context: RequestContext): Promise<Answers["insert"]> {
@@ -198,7 +198,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     { signal }: RequestContext,
   ): Promise<Answers["collections"]> {
     if (name !== undefined) checkCollectionName(name);
-    const { database, rows, spaces } = this.#parts;
+    const { database, rows, spaces } = this.#deps;
     const listed = spaces.describeCollections(database, name);
     if (sizes === undefined) return listed;
     const source = { rows, catalogs: spaces.catalogs, isCounted: sizes === "counted", signal };
@@ -206,11 +206,11 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   databases(): Promise<Answers["databases"]> {
-    return this.#parts.spaces.databasesInUse();
+    return this.#deps.spaces.databasesInUse();
   }
 
   modify(request: RequestOf<"modify">, context: RequestContext): Promise<Answers["modify"]> {
-    return new ModifyDocuments(this.#documents, this.#parts.answers, request, context).run();
+    return new ModifyDocuments(this.#documents, this.#deps.answers, request, context).run();
   }
 
   aggregate(request: RequestOf<"aggregate">, context: RequestContext): Answers["aggregate"] {
@@ -242,7 +242,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     operations: readonly BatchOperation[],
     checked: RawOperation[],
   ): Promise<void> {
-    const { budget } = this.#parts.rows;
+    const { budget } = this.#deps.rows;
     let bytes = 0;
     for (const operation of operations) {
       if (checked.length % SLICE_OPERATIONS === 0 || bytes > SLICE_BYTES) {

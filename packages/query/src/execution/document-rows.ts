@@ -61,7 +61,7 @@ import { PartSize, type DocumentChange } from "../rows/write-parts.ts";
 /** Copying such a document takes as long as reading it: half a millisecond a megabyte. */
 const LONG_BYTES: number = 1 << 20;
 
-export interface DocumentRowsParts {
+export interface DocumentRowsDependencies {
   readonly database: string;
   readonly rows: RowAccess;
   readonly spaces: SpaceList;
@@ -85,14 +85,14 @@ export class DocumentRows {
   readonly #unnamedSpace: number | undefined;
   #encoder: ByteWriter | undefined;
 
-  constructor(parts: DocumentRowsParts) {
-    this.#database = parts.database;
-    this.rows = parts.rows;
-    this.part = parts.part;
-    this.#unnamedSpace = parts.unnamedSpace;
-    this.#spaces = parts.spaces;
-    this.catalogs = parts.spaces.catalogs;
-    this.#bypassesValidation = parts.bypassesValidation === true;
+  constructor(deps: DocumentRowsDependencies) {
+    this.#database = deps.database;
+    this.rows = deps.rows;
+    this.part = deps.part;
+    this.#unnamedSpace = deps.unnamedSpace;
+    this.#spaces = deps.spaces;
+    this.catalogs = deps.spaces.catalogs;
+    this.#bypassesValidation = deps.bypassesValidation === true;
   }
 
   get database(): string {
@@ -101,20 +101,20 @@ export class DocumentRows {
 
   /** The same documents, reached through a transaction. */
   within(rows: RowAccess, bypassesValidation: boolean = this.#bypassesValidation): DocumentRows {
-    return new DocumentRows({ ...this.#parts(), rows, bypassesValidation });
+    return new DocumentRows({ ...this.#deps(), rows, bypassesValidation });
   }
 
   /** The same documents, for one try of a part of a longer write: see write-parts.ts. */
   asPart(): DocumentRows {
-    return new DocumentRows({ ...this.#parts(), part: new PartSize() });
+    return new DocumentRows({ ...this.#deps(), part: new PartSize() });
   }
 
   /** Documents whose inserts fill a space that has no name yet. */
   inUnnamed(unnamedSpace: number): DocumentRows {
-    return new DocumentRows({ ...this.#parts(), unnamedSpace });
+    return new DocumentRows({ ...this.#deps(), unnamedSpace });
   }
 
-  #parts(): DocumentRowsParts {
+  #deps(): DocumentRowsDependencies {
     const { database, rows, part } = this;
     const bypassesValidation = this.#bypassesValidation;
     const unnamedSpace = this.#unnamedSpace;

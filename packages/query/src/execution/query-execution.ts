@@ -19,7 +19,7 @@ import { isChangedByPlain } from "../language/filter/filter-node.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../language/filter/sliced-filter.ts";
 import { NO_COLLECTION } from "../plans/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plans/document-search.ts";
-import { type Step, type Taker } from "../plans/plan-reader.ts";
+import { type Step, type Sink } from "../plans/plan-reader.ts";
 import { QueryMeter } from "../plans/query-meter.ts";
 import { ExternalSorter } from "../language/sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../language/sort/sort-key.ts";
@@ -52,7 +52,7 @@ export class QueryExecution extends ManyFields implements Turns {
   readonly #decodesMatches: boolean;
   readonly #meter: QueryMeter;
   #search: DocumentSearch | undefined;
-  #taker: Taker | undefined;
+  #sink: Sink | undefined;
   #explains = false;
   #sliced: SlicedFilter | undefined;
   #isCanceled = false;
@@ -104,11 +104,11 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 
   /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
-  offerTo(taker: Taker): void {
+  offerTo(sink: Sink): void {
     const { text, sort, skip, limit } = this.plan;
     if (text || sort.length > 0 || skip > 0 || limit < Infinity) return;
-    this.#taker = (bytes, at) => {
-      const isTaken = taker(bytes, at);
+    this.#sink = (bytes, at) => {
+      const isTaken = sink(bytes, at);
       if (isTaken) this.#meter.documentsReturned++;
       return isTaken;
     };
@@ -264,7 +264,7 @@ export class QueryExecution extends ManyFields implements Turns {
       source: this.#source,
       meter: this.#meter,
       turns: this,
-      taker: this.#taker,
+      sink: this.#sink,
     });
     this.#search = search;
     if (this.plan.limit > 0) await search.open();

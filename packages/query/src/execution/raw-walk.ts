@@ -4,7 +4,7 @@ import { type KeyRows } from "./key-rows.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, rowRange } from "../rows/rows.ts";
 
-export interface RawWalkParts {
+export interface RawWalkDependencies {
   readonly rows: RowAccess;
   readonly keys: KeyRows;
   /** Takes the moment that the walk sees; not needed where all of `rows` is of one moment. */
@@ -27,10 +27,10 @@ export class RawWalk implements Batches<RawScanEntry> {
   #left: number;
   #isClosed = false;
 
-  constructor(parts: RawWalkParts, range: RawRange) {
-    this.#rows = parts.rows;
-    this.#keys = parts.keys;
-    this.#takeSnapshot = parts.snapshot;
+  constructor(deps: RawWalkDependencies, range: RawRange) {
+    this.#rows = deps.rows;
+    this.#keys = deps.keys;
+    this.#takeSnapshot = deps.snapshot;
     this.#range = range;
     this.#left = range.limit ?? Number.POSITIVE_INFINITY;
   }

@@ -192,7 +192,7 @@ export class Catalogs {
   }
 
   /**
-   * Has writes and the upkeep take this entry for that of a space, whatever is stored. Only this engine knows of it: to
+   * Has writes and the builder take this entry for that of a space, whatever is stored. Only this engine knows of it: to
    * any later one, a space that is stored as dropped is one to be freed.
    */
   hold(space: number, entry: CatalogEntry): void {

@@ -22,7 +22,7 @@ import { showValue } from "../language/show-value.ts";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type SchemaViolation, compileSchema } from "../language/schema/compile-schema.ts";
 import { errInfoOf } from "../language/schema/err-info.ts";
-import { Validator, type ValidatorMeans } from "../language/schema/validator.ts";
+import { Validator, type ValidatorDependencies } from "../language/schema/validator.ts";
 import { type DocumentChange } from "../rows/write-parts.ts";
 
 /**
@@ -34,11 +34,15 @@ import { type DocumentChange } from "../rows/write-parts.ts";
 export type SchemaErrorCode = "SCHEMA_VIOLATION";
 
 /** What a check may take of the turn and of memory. */
-export type CheckMeans = Pick<RowAccess, "sortSpace"> & ValidatorMeans;
+export type CheckDependencies = Pick<RowAccess, "sortSpace"> & ValidatorDependencies;
 
 type Found = SchemaViolation | undefined;
 
-type Test = (document: DocumentValue, bytes: number, means: CheckMeans) => Found | Promise<Found>;
+type Test = (
+  document: DocumentValue,
+  bytes: number,
+  deps: CheckDependencies,
+) => Found | Promise<Found>;
 
 /** The compiled schema or validator of a collection, with its level and action. */
 export class CollectionSchema {
@@ -73,21 +77,21 @@ export class CollectionSchema {
    */
   async enforce(
     changes: readonly DocumentChange[],
-    means: CheckMeans,
+    deps: CheckDependencies,
     trace: Trace,
   ): Promise<void> {
     const { validationLevel, validationAction } = this.#rules;
     let [first, count]: [Found, number] = [undefined, 0];
     for (const change of changes) {
       if (change.type !== "put") continue;
-      const pause = means.budget.wait();
+      const pause = deps.budget.wait();
       if (pause !== undefined) await pause;
       const document = storedDocument(change.key, change.value);
-      const checking = this.check(document, means);
+      const checking = this.check(document, deps);
       const violation = checking instanceof Promise ? await checking : checking;
       if (violation === undefined) continue;
       const excusing = validationLevel === "moderate" ? change.before : undefined;
-      if (excusing !== undefined && (await this.check(storedDocument(change.key, excusing), means)))
+      if (excusing !== undefined && (await this.check(storedDocument(change.key, excusing), deps)))
         continue;
       if (validationAction !== "warn") throw refusal(document, violation, this.#rules);
       first ??= violation;
@@ -104,28 +108,32 @@ export class CollectionSchema {
   }
 
   /** The first rule that a document breaks. One that cannot be checked within the bounds breaks the rule `limit`. */
-  check(document: StoredDocument, means: CheckMeans): Found | Promise<Found> {
+  check(document: StoredDocument, deps: CheckDependencies): Found | Promise<Found> {
     const { id, data } = document;
-    if (data.length > SHORT_DOCUMENT_BYTES) return this.#checkLong(document, means);
+    if (data.length > SHORT_DOCUMENT_BYTES) return this.#checkLong(document, deps);
     return this.#checkValue(
       id === undefined ? decodeExactAt(data, 0) : decodeExactInto(data, { _id: id }),
       data.length + (id?.length ?? 0),
-      means,
+      deps,
     );
   }
 
-  async #checkLong(document: StoredDocument, means: CheckMeans): Promise<Found> {
-    const { budget, sortSpace } = means;
+  async #checkLong(document: StoredDocument, deps: CheckDependencies): Promise<Found> {
+    const { budget, sortSpace } = deps;
     const bytes = wholeBytes(document);
     const check = async (): Promise<Found> =>
-      this.#checkValue(await decodeExactListedInTurns(bytes, budget), bytes.length, means);
+      this.#checkValue(await decodeExactListedInTurns(bytes, budget), bytes.length, deps);
     if (sortSpace.decoding === undefined) return check();
     return sortSpace.decoding.run(await decodedSizeInTurns(bytes, budget), check);
   }
 
-  #checkValue(value: DocumentValue, bytes: number, means: CheckMeans): Found | Promise<Found> {
+  #checkValue(
+    value: DocumentValue,
+    bytes: number,
+    deps: CheckDependencies,
+  ): Found | Promise<Found> {
     try {
-      const found = this.#test(value, bytes, means);
+      const found = this.#test(value, bytes, deps);
       return found instanceof Promise ? found.catch(beyondBounds) : found;
     } catch (error) {
       return beyondBounds(error);

@@ -8,8 +8,8 @@ import type { DocumentChange, PartSize } from "../rows/write-parts.ts";
 import { showValue } from "../language/show-value.ts";
 import { type Index, namesOf } from "./index-definition.ts";
 import { indexError } from "./index-error.ts";
-import { IndexKeys, type KeyedEntry, type Markers, PAUSE } from "./index-keys.ts";
-import { EMPTY_ARRAY, arrayMarker, cutMarker, idKeyOfEntry } from "./index-rows.ts";
+import { IndexKeys, type KeyedEntry, type FoundFlags, PAUSE } from "./index-keys.ts";
+import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry } from "./index-rows.ts";
 import { haveSameMembers, indexedMembers, withIndexedMembers } from "./indexed-members.ts";
 
 /** Entries between two looks at the clock. */
@@ -37,7 +37,7 @@ export class IndexChanges implements FurtherRows {
   readonly #indexes: readonly Index[];
   readonly #names: MemberNames | "all";
   readonly #entries = new IndexKeys();
-  readonly #markers: Markers[];
+  readonly #flags: FoundFlags[];
   readonly #mutations: Mutation[] = [];
   readonly #released: Claim[] = [];
   readonly #claimed: Claim[] = [];
@@ -47,7 +47,7 @@ export class IndexChanges implements FurtherRows {
     this.#rows = rows;
     this.#indexes = indexes;
     this.#names = names;
-    this.#markers = indexes.map(() => ({ arrays: 0, isCut: false }));
+    this.#flags = indexes.map(() => ({ arrays: 0, isCut: false }));
   }
 
   /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`. */
@@ -68,20 +68,20 @@ export class IndexChanges implements FurtherRows {
       }
       part?.addEntries(this.keys.length - entryCount);
     }
-    const markers = this.#indexes.flatMap((index, at) => markerKeys(index, this.#markers[at]!));
-    if (markers.length > 0) await this.#noteMarkers(markers);
+    const flags = this.#indexes.flatMap((index, at) => flagKeys(index, this.#flags[at]!));
+    if (flags.length > 0) await this.#noteFlags(flags);
   }
 
-  async #noteMarkers(keys: readonly Uint8Array[]): Promise<void> {
+  async #noteFlags(keys: readonly Uint8Array[]): Promise<void> {
     for (const key of keys) {
       if (this.#rows.ensureRow !== undefined) {
         await this.#rows.ensureRow(key, NOTHING);
         continue;
       }
-      // A marker is read without its lock, so one that is still on its way may fail while this write succeeds.
+      // A flag is read without its lock, so one that is still on its way may fail while this write succeeds.
       const { publishedTs } = this.#rows; // before the wait, in which later writes may pass a refused one
-      const marker = await this.#rows.readForWrite(key);
-      if (marker === undefined || marker.version > publishedTs)
+      const flag = await this.#rows.readForWrite(key);
+      if (flag === undefined || flag.version > publishedTs)
         this.#note({ type: "put", key, value: NOTHING });
     }
   }
@@ -127,7 +127,7 @@ export class IndexChanges implements FurtherRows {
         ? []
         : this.#entries.entries(index, before, idKey, { arrays: 0, isCut: false });
     const fresh =
-      after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#markers[place]!);
+      after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#flags[place]!);
     if (!Array.isArray(old) || !Array.isArray(fresh))
       return this.#compareMany(index, change, old, fresh);
     const was = (old as KeyedEntry[])[0];
@@ -258,13 +258,13 @@ function otherHolder({ entry, change }: Claim, value: Uint8Array): Uint8Array | 
   return compareBytes(holder, keyOfRow(change.key)) === 0 ? undefined : holder;
 }
 
-/** The rows that these markers are. */
-export function markerKeys(index: Index, { arrays, isCut }: Markers): Uint8Array[] {
+/** The rows that these flags are. */
+export function flagKeys(index: Index, { arrays, isCut }: FoundFlags): Uint8Array[] {
   if (arrays === 0 && !isCut) return [];
   const keys = index.fields.flatMap((_, field) =>
-    (arrays >>> field) & 1 ? [arrayMarker(index, field)] : [],
+    (arrays >>> field) & 1 ? [multikeyFlag(index, field)] : [],
   );
-  return isCut ? [...keys, cutMarker(index)] : keys;
+  return isCut ? [...keys, cutKeyFlag(index)] : keys;
 }
 
 function nameOf(key: Uint8Array): string {

@@ -49,21 +49,21 @@ export class IndexKeys {
    * The entries of a document; the same one may come twice. Among those of a text index is `PAUSE`.
    *
    * @param members Exact values of at least the index's `members`.
-   * @param markers Learns which markers they need.
+   * @param flags Is told which flag rows these entries need.
    * @throws {KvsError} `INDEX_BAD_DOCUMENT`, also while they are read.
    */
   entries(
     index: Index,
     members: AnyDocument,
     idKey: Uint8Array,
-    markers: Markers,
+    flags: FoundFlags,
   ): Iterable<KeyedEntry> {
     if (index.partial?.matches(members) === false) return [];
-    if (index.text !== undefined) return this.#entriesOfTexts(index, members, idKey, markers);
+    if (index.text !== undefined) return this.#entriesOfTexts(index, members, idKey, flags);
     const values = index.fields.map(({ path }) => follow(members, path.names, 0).value);
-    if (values.some(isArray)) return this.#entriesOfArrays(index, members, idKey, markers);
+    if (values.some(isArray)) return this.#entriesOfArrays(index, members, idKey, flags);
     if (index.isSparse && values.every(isMissing)) return [];
-    return [this.#entry(index, values, idKey, markers, values.every(isCovered))];
+    return [this.#entry(index, values, idKey, flags, values.every(isCovered))];
   }
 
   /** One for each term. */
@@ -71,7 +71,7 @@ export class IndexKeys {
     index: Index,
     members: AnyDocument,
     idKey: Uint8Array,
-    markers: Markers,
+    flags: FoundFlags,
   ): Iterable<KeyedEntry> {
     const place = index.fields.indexOf(TERM_FIELD);
     const values = index.fields.map(({ path }) => follow(members, path.names, 0).value);
@@ -86,7 +86,7 @@ export class IndexKeys {
     for (const [term, score] of scores) {
       const own = values.with(place, term);
       if (index.isUnique) own[place + 1] = score;
-      yield this.#entry(index, own, idKey, markers, false);
+      yield this.#entry(index, own, idKey, flags, false);
     }
   }
 
@@ -94,13 +94,13 @@ export class IndexKeys {
     index: Index,
     members: AnyDocument,
     idKey: Uint8Array,
-    markers: Markers,
+    flags: FoundFlags,
   ): Iterable<KeyedEntry> {
     let count = 0;
-    for (const values of new Expansion(index, members, markers).all()) {
+    for (const values of new Expansion(index, members, flags).all()) {
       if (++count > ENTRIES_MAX) throw tooMany(index, members);
       if (!(index.isSparse && values.every(isMissing)))
-        yield this.#entry(index, values, idKey, markers, false);
+        yield this.#entry(index, values, idKey, flags, false);
     }
   }
 
@@ -109,7 +109,7 @@ export class IndexKeys {
     index: Index,
     values: readonly FieldValue[],
     idKey: Uint8Array,
-    markers: Markers,
+    flags: FoundFlags,
     isPlain: boolean,
   ): KeyedEntry {
     const writer = this.#writer;
@@ -118,7 +118,7 @@ export class IndexKeys {
     for (let field = 0; field < values.length; field++)
       writeFieldKey(writer, index, field, values[field]);
     const isCut = endFields(writer, SPACE_BYTES);
-    markers.isCut ||= isCut || (idKey.length > ID_BYTES_MAX && !index.isUnique);
+    flags.isCut ||= isCut || (idKey.length > ID_BYTES_MAX && !index.isUnique);
     const value = endEntry(writer, index, idKey, isPlain && !isCut && index.keepsValues);
     return { key: this.#copies.copy(writer.buffer, 0, writer.position), value, values };
   }
@@ -132,8 +132,8 @@ export interface KeyedEntry extends IndexEntry {
 /** No entry, but a place to let others have their turn: a long text may have few terms. */
 export const PAUSE: KeyedEntry = { key: new Uint8Array(0), value: new Uint8Array(0), values: [] };
 
-/** The markers that some entries of an index need. */
-export interface Markers {
+/** The flags that some entries of an index need. */
+export interface FoundFlags {
   /** A bit for each field that has met an array. */
   arrays: number;
   isCut: boolean;
@@ -189,12 +189,12 @@ const NO_ELEMENT: readonly FieldValue[] = [EMPTY_ARRAY];
 class Expansion {
   readonly #index: Index;
   readonly #members: AnyDocument;
-  readonly #markers: Markers;
+  readonly #flags: FoundFlags;
 
-  constructor(index: Index, members: AnyDocument, markers: Markers) {
+  constructor(index: Index, members: AnyDocument, flags: FoundFlags) {
     this.#index = index;
     this.#members = members;
-    this.#markers = markers;
+    this.#flags = flags;
   }
 
   *all(): Iterable<readonly FieldValue[]> {
@@ -262,7 +262,7 @@ class Expansion {
       );
     }
     if (array.length > ENTRIES_MAX) throw tooMany(this.#index, this.#members);
-    this.#markers.arrays |= 1 << field;
+    this.#flags.arrays |= 1 << field;
   }
 
   #parallel({ text }: DocumentPath): Error {

@@ -16,7 +16,7 @@ import { type Index } from "./index-definition.ts";
  *
  *   entry     key    fields id          in a unique index only: fields
  *             value  flags (1), then the document's id key if bit 1 is set, else the varint length of `id`
- *   marker    key    00 01 field (1)    some document has had an array on the path of this field
+ *   flag    key    00 01 field (1)    some document has had an array on the path of this field
  *                    00 02              some document has had a key that was cut, in its fields or its id
  *   progress  key    00 03              value: the id key of the last document that the build has done
  *
@@ -27,7 +27,7 @@ import { type Index } from "./index-definition.ts";
  * 3. `fields` of more than `FIELDS_BYTES_MAX` are cut there and end in the digest of all. Such entries are in order
  *    only up to the cut. `id` is the id key, cut in the same way.
  * 4. Bit 0 of the flags says that `readValueKey` gives back each field as the document has it: the entry covers them.
- * 5. A marker is written in the batch of the first entry that needs it, and stays. So a reader that finds no marker
+ * 5. A flag is written in the batch of the first entry that needs it, and stays. So a reader that finds no flag
  *    finds no such entry.
  *
  * Format: docs/formats/index.md.
@@ -160,11 +160,11 @@ export function isCovering(value: Uint8Array): boolean {
 /** Keys within the space of an index from here on are entries. */
 export const FIRST_ENTRY: Uint8Array = Uint8Array.of(1);
 
-export function arrayMarker({ space }: Index, field: number): Uint8Array {
+export function multikeyFlag({ space }: Index, field: number): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 1, field));
 }
 
-export function cutMarker({ space }: Index): Uint8Array {
+export function cutKeyFlag({ space }: Index): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 2));
 }
 

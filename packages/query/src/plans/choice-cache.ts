@@ -8,14 +8,14 @@ export interface CachedChoice {
   usesLeft: number;
 }
 
-/** What the markers of an index say. */
-export interface IndexMarkers {
+/** What the flags of an index say. */
+export interface IndexFlags {
   /** By field. */
   readonly hasArrays: readonly boolean[];
   readonly hasCutKeys: boolean;
 }
 
-export const NO_MARKERS: IndexMarkers = { hasArrays: [], hasCutKeys: false };
+export const NO_FLAGS: IndexFlags = { hasArrays: [], hasCutKeys: false };
 
 /** Shapes of one collection, of up to 500 characters each. */
 const SHAPES_MAX = 128;
@@ -24,8 +24,8 @@ const USES_MAX = 1000;
 
 /** The choices of one collection. It belongs to one version of the catalog, and so ends when an index comes or goes. */
 export class ChoiceCache {
-  /** By the space of an index: its markers, as last read outside of a transaction. */
-  readonly markers: Map<number, { readonly timestamp: number; readonly markers: IndexMarkers }> =
+  /** By the space of an index: its flags, as last read outside of a transaction. */
+  readonly flags: Map<number, { readonly timestamp: number; readonly flags: IndexFlags }> =
     new Map();
   readonly equalities: EqualityPlans = new EqualityPlans();
   readonly #choices = new Map<string, CachedChoice>();

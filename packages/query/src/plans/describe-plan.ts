@@ -22,11 +22,14 @@ export const NO_COLLECTION: PlanDescription = {
 };
 
 /** What `explain` says of a plan. It holds no values. */
-export function describePlan({ plans, rows, sieve }: Estimate): PlanDescription {
+export function describePlan({ plans, rows, intersection }: Estimate): PlanDescription {
   const type = plans.length > 1 ? "union" : typeOf(plans[0]!);
-  const read = sieve === undefined ? plans.filter((plan) => !isScan(plan)) : [...plans, sieve.plan];
+  const read =
+    intersection === undefined
+      ? plans.filter((plan) => !isScan(plan))
+      : [...plans, intersection.plan];
   return {
-    type: sieve === undefined ? type : "intersection",
+    type: intersection === undefined ? type : "intersection",
     reads: read.map(readOf),
     isCovered: plans.every(({ isCovered }) => isCovered),
     filtersDocuments: plans.some(({ isExact }) => !isExact),

@@ -10,7 +10,7 @@ import { withComparisons } from "./expression-bounds.ts";
 import { FallbackReader } from "./fallback-reader.ts";
 import { conditionsOf } from "./field-bounds.ts";
 import { isScan } from "./index-plan.ts";
-import { PlanReader, type Step, type Taker } from "./plan-reader.ts";
+import { PlanReader, type Step, type Sink } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
@@ -28,11 +28,11 @@ export type Need =
   | { readonly distinct: string }
   | Partial<Pick<PlannedQuery, "paths" | "groups" | "sample">>;
 
-export interface DocumentSearchParts {
+export interface DocumentSearchDependencies {
   readonly source: DocumentSource;
   readonly meter: QueryMeter;
   readonly turns: Turns;
-  readonly taker?: Taker | undefined;
+  readonly sink?: Sink | undefined;
 }
 
 /** Of a comment in the log. */
@@ -46,7 +46,7 @@ export class DocumentSearch {
   explained: Pick<Explanation, "plan" | "rejectedPlans" | "isCached"> | undefined;
   readonly #query: QueryPlan;
   readonly #need: Need;
-  readonly #parts: DocumentSearchParts;
+  readonly #deps: DocumentSearchDependencies;
   #view: CollectionView | undefined;
   #choice: Choice | undefined;
   #reader: PlanReader | FallbackReader | undefined;
@@ -57,10 +57,10 @@ export class DocumentSearch {
   /** The step that ended a run, until it is given out. */
   #held: Step | undefined;
 
-  constructor(query: QueryPlan, need: Need, parts: DocumentSearchParts) {
+  constructor(query: QueryPlan, need: Need, deps: DocumentSearchDependencies) {
     this.#query = query;
     this.#need = need;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** As `PlanReader.counted`. */
@@ -84,7 +84,7 @@ export class DocumentSearch {
 
   /** Takes the moment that the query sees. */
   async open(): Promise<void> {
-    const { source, meter } = this.#parts;
+    const { source, meter } = this.#deps;
     if (!this.#isById) {
       this.#view = await source.open();
       return;
@@ -107,7 +107,7 @@ export class DocumentSearch {
         this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
       return;
     }
-    const { source, meter, turns, taker } = this.#parts;
+    const { source, meter, turns, sink } = this.#deps;
     const query = plannedQuery(this.#query, this.#need);
     const planner = new Planner(view, query, turns);
     const choice: Choice =
@@ -123,7 +123,7 @@ export class DocumentSearch {
       query,
       examined: meter,
       sortSpace: source.sortSpace,
-      taker,
+      sink,
     });
     if (!explains) return;
     meter.stop();
@@ -147,7 +147,7 @@ export class DocumentSearch {
       const { text } = this.#query;
       // A turn counts from the first look at the clock, and reading a long text takes all of one.
       const looks = this.#steps++ > 0 || text !== undefined;
-      const waiting = looks ? this.#parts.turns.wait() : undefined;
+      const waiting = looks ? this.#deps.turns.wait() : undefined;
       const step = waiting === undefined ? reader.next() : waiting.then(() => reader.next());
       return text === undefined ? step : this.#searched(step, text);
     }
@@ -177,7 +177,7 @@ export class DocumentSearch {
   ): Promise<Step | undefined> {
     const step = await reading;
     if (step === undefined || (text.isDecidedByPlan && !this.#reader!.isScanning)) return step;
-    const { turns, source } = this.#parts;
+    const { turns, source } = this.#deps;
     return { ...step, documents: await text.matching(step.documents, turns, source.sortSpace) };
   }
 
@@ -192,7 +192,7 @@ export class DocumentSearch {
   }
 
   logIfSlow(): void {
-    const { source, meter } = this.#parts;
+    const { source, meter } = this.#deps;
     const { database, collection, slowQueries } = source;
     if (slowQueries === undefined) return;
     meter.logIfSlow(slowQueries, () => {

@@ -34,14 +34,14 @@ export function equalityOf({
 export class EqualityPlans {
   readonly #plans = new Map<string, IndexPlan>();
 
-  /** @param plan The only one that the search found. Its index has no markers. */
+  /** @param plan The only one that the search found. Its index has no flags. */
   note({ path }: Equality, plan: IndexPlan): void {
     const { index } = plan;
     const isPlain = !index.isSparse && index.partial === undefined && index.collation === undefined;
     if (isPlain && plan.isExact && !isIdIndex(index)) this.#plans.set(path, plan);
   }
 
-  /** It holds only if its index still has no markers. */
+  /** It holds only if its index still has no flags. */
   planFor({ path, test }: Equality, values: ValueBounds): IndexPlan | undefined {
     const plan = this.#plans.get(path);
     const bounds = plan && values.of(test, PLAIN_KEYS);

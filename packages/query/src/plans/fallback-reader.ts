@@ -2,7 +2,7 @@ import { encodeValueKey } from "@kvs/codec";
 import { idOf } from "../rows/document-id.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { stringOf } from "./intervals.ts";
-import { PlanReader, type PlanReaderParts, type Step } from "./plan-reader.ts";
+import { PlanReader, type PlanReaderDependencies, type Step } from "./plan-reader.ts";
 import { type Choice, type Fallback } from "./planner.ts";
 
 /** Ids that are remembered, of up to a kilobyte each. A plan that has led to more documents is kept to its end. */
@@ -17,7 +17,7 @@ const GIVEN_MAX = 4096;
 export class FallbackReader {
   /** The first plan leaves a filter to test, and the second an order to make. So neither skips by counting. */
   readonly counted = 0;
-  readonly #parts: PlanReaderParts;
+  readonly #deps: PlanReaderDependencies;
   readonly #given = new Set<string>();
   #reader: PlanReader;
   #fallback: Fallback | undefined;
@@ -25,9 +25,9 @@ export class FallbackReader {
   /** That of the latest step. The rest continues it, since that run may be incomplete. */
   #run: Uint8Array | undefined;
 
-  constructor(choice: Choice, parts: PlanReaderParts) {
-    this.#parts = parts;
-    this.#reader = new PlanReader(choice, parts);
+  constructor(choice: Choice, deps: PlanReaderDependencies) {
+    this.#deps = deps;
+    this.#reader = new PlanReader(choice, deps);
     this.#fallback = choice.fallback;
   }
 
@@ -45,7 +45,7 @@ export class FallbackReader {
 
   async next(): Promise<Step | undefined> {
     const fallback = this.#fallback;
-    if (fallback !== undefined && this.#parts.examined.documentsExamined >= fallback.afterDocuments)
+    if (fallback !== undefined && this.#deps.examined.documentsExamined >= fallback.afterDocuments)
       await this.#change(fallback);
     const step = await this.#reader.next();
     if (step === undefined) return undefined;
@@ -66,7 +66,7 @@ export class FallbackReader {
 
   async #change({ plans }: Fallback): Promise<void> {
     await this.#reader.close();
-    this.#reader = new PlanReader({ plans, isCached: false }, this.#parts);
+    this.#reader = new PlanReader({ plans, isCached: false }, this.#deps);
     this.#fallback = undefined;
     this.#hasChanged = true;
     this.#run ??= new Uint8Array(0);

@@ -8,7 +8,7 @@ import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
-import { IdSieve } from "./id-sieve.ts";
+import { IndexIntersection } from "./index-intersection.ts";
 import { type IndexPlan, type Plans, idIndex, isIdIndex, isScan, rangeAt } from "./index-plan.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, scanOf } from "./planner.ts";
@@ -46,15 +46,15 @@ export interface Examined {
  * Is offered a match where it lies in its page, once all earlier matches have reached it, and keeps no reference to the
  * bytes. What it does not take comes in a step.
  */
-export type Taker = (bytes: Uint8Array, at: number) => boolean;
+export type Sink = (bytes: Uint8Array, at: number) => boolean;
 
-export interface PlanReaderParts {
+export interface PlanReaderDependencies {
   readonly view: CollectionView;
   readonly query: PlannedQuery;
   readonly examined: Examined;
   readonly sortSpace: SortSpace;
   /** For a query that has no sort, skip or limit. */
-  readonly taker?: Taker | undefined;
+  readonly sink?: Sink | undefined;
 }
 
 /** Rows of the first step: more than most equalities find, and soon read. */
@@ -68,7 +68,7 @@ const BYTE_TEST_BYTES_MAX = 1024;
 const RETURN_ROWS = 2048;
 /** A count does so with the rows of one leaf in so many. */
 const RETURN_LEAVES = 256;
-/** The same for a taker. It is offered nothing in the rest of that step. */
+/** The same for a sink. It is offered nothing in the rest of that step. */
 const RETURN_TAKEN_ROWS = 32_768;
 
 const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
@@ -77,7 +77,7 @@ const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => 
 export class PlanReader extends ManyFields {
   /** Matches that were counted and not given out. Of a query that skips, they are its first. */
   counted = 0;
-  readonly #parts: PlanReaderParts;
+  readonly #deps: PlanReaderDependencies;
   #plans: Plans;
   /** How many of the plans have been begun. */
   #begunCount = 0;
@@ -95,20 +95,20 @@ export class PlanReader extends ManyFields {
   /** Of the documents that the current step has read. */
   #stepBytes = 0;
   readonly #seen: SeenIds | undefined;
-  readonly #sieve: IdSieve | undefined;
+  readonly #intersection: IndexIntersection | undefined;
   /** Whether there is one plan. */
   readonly #isAlone: boolean;
-  /** Rows that a taker's scan has copied, and that no step has had yet. */
+  /** Rows that a sink's scan has copied, and that no step has had yet. */
   #rowsUnderWay = 0;
 
-  constructor({ plans, entries, sieve }: Choice, parts: PlanReaderParts) {
+  constructor({ plans, entries, intersection }: Choice, deps: PlanReaderDependencies) {
     super();
-    this.#parts = parts;
+    this.#deps = deps;
     this.#plans = plans;
-    this.#seen =
-      plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(parts.sortSpace) : undefined;
+    this.#seen = plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(deps.sortSpace) : undefined;
     this.#isAlone = plans.length === 1;
-    this.#sieve = sieve && new IdSieve(parts.view.rows, sieve.plan, sieve.rows);
+    this.#intersection =
+      intersection && new IndexIntersection(deps.view.rows, intersection.plan, intersection.rows);
     this.#beginNext(entries && NO_ROWS);
     if (entries !== undefined) this.#entries = entries;
   }
@@ -147,7 +147,9 @@ export class PlanReader extends ManyFields {
   close(): Promise<unknown> | undefined {
     this.#seen?.close();
     const closing = this.#reader.close();
-    return this.#sieve === undefined ? closing : Promise.all([closing, this.#sieve.close()]);
+    return this.#intersection === undefined
+      ? closing
+      : Promise.all([closing, this.#intersection.close()]);
   }
 
   #enter(entries: Rows, step: Step): Step | undefined | Promise<Step> {
@@ -188,15 +190,15 @@ export class PlanReader extends ManyFields {
   }
 
   #read(): Rows | Promise<Rows> {
-    if (this.#sieve?.isFilled === false) return this.#fill(this.#sieve);
+    if (this.#intersection?.isFilled === false) return this.#fill(this.#intersection);
     return this.#seen?.isFull === true && this.#seen.isGrowing
       ? this.#scanInstead()
       : this.#reader.next();
   }
 
-  async #fill(sieve: IdSieve): Promise<Rows> {
-    const count = await sieve.fill();
-    this.#parts.examined.keysExamined += count;
+  async #fill(intersection: IndexIntersection): Promise<Rows> {
+    const count = await intersection.fill();
+    this.#deps.examined.keysExamined += count;
     return [];
   }
 
@@ -212,12 +214,12 @@ export class PlanReader extends ManyFields {
   }
 
   #testOfFilter(): ByteTest | undefined {
-    const { filter, collation } = this.#parts.query;
+    const { filter, collation } = this.#deps.query;
     return (this.#filterTest ??= { test: compileByteFilter(filter, collation !== undefined) }).test;
   }
 
   #readerOf(plan: IndexPlan): RowReader {
-    const { view, query, examined } = this.#parts;
+    const { view, query, examined } = this.#deps;
     if (plan.skippedField !== undefined)
       return new SkippingReader(view.rows, plan, query, examined);
     const isLimited = plan.isSorted && query.wanted < Infinity;
@@ -231,7 +233,7 @@ export class PlanReader extends ManyFields {
 
   /** The documents that were not seen are found without remembering more. A sort would lose its order by that. */
   async #scanInstead(): Promise<Rows> {
-    const { view, query } = this.#parts;
+    const { view, query } = this.#deps;
     if (this.#plan.isSorted && query.sort.length > 0) {
       const message =
         `the index ${JSON.stringify(this.#plan.index.name)} has several entries for a document, and a sorted query cannot ` +
@@ -248,7 +250,7 @@ export class PlanReader extends ManyFields {
 
   /** Drops and counts rows where they lie, so that they are never copied. */
   #testInPage(): InPage | undefined {
-    const { view, query, examined } = this.#parts;
+    const { view, query, examined } = this.#deps;
     const { isExact, index, testsKeys } = this.#plan;
     // A row of the store may stand for a write of the transaction. With a limit, rows behind it would count as unread.
     const counts =
@@ -270,16 +272,16 @@ export class PlanReader extends ManyFields {
   }
 
   #takeInPage(): InPage | undefined {
-    const { view, examined, taker } = this.#parts;
+    const { view, examined, sink } = this.#deps;
     const test = this.#plan.isExact ? () => YES : this.#test;
-    if (!taker || !test || view.rows.hasWrites || this.#seen) return undefined;
+    if (!sink || !test || view.rows.hasWrites || this.#seen) return undefined;
     let rows = 0;
     const keeps: ScanRange["keeps"] = (bytes, from, to) => {
       const start =
         from === to || ++rows % RETURN_TAKEN_ROWS === 0 ? -1 : documentStart(bytes, from);
       const answer = start < 0 ? MAYBE : test(bytes, start);
       const isDone =
-        answer === NO || (answer === YES && this.#rowsUnderWay === 0 && taker(bytes, start));
+        answer === NO || (answer === YES && this.#rowsUnderWay === 0 && sink(bytes, start));
       if (isDone) examined.documentsExamined++;
       else this.#rowsUnderWay++;
       return !isDone;
@@ -288,7 +290,7 @@ export class PlanReader extends ManyFields {
   }
 
   #dropInPage(counts: boolean): InPage | undefined {
-    const [{ examined }, test] = [this.#parts, this.#test];
+    const [{ examined }, test] = [this.#deps, this.#test];
     if (test === undefined) return undefined;
     let rows = 0;
     const keeps: ScanRange["keeps"] = (bytes, from, to) => {
@@ -304,7 +306,7 @@ export class PlanReader extends ManyFields {
 
   /** `undefined` if the entry is passed over, or only counted. */
   #documentOf(entry: Entry): StoredDocument | undefined | Promise<StoredDocument | undefined> {
-    const { view, examined } = this.#parts;
+    const { view, examined } = this.#deps;
     const plan = this.#plan;
     if (isIdIndex(plan.index)) {
       examined.documentsExamined++;
@@ -321,16 +323,18 @@ export class PlanReader extends ManyFields {
   }
 
   #isWanted(entry: Entry): boolean {
-    if (this.#sieve === undefined && this.#seen === undefined) return !this.#counts();
+    if (this.#intersection === undefined && this.#seen === undefined) return !this.#counts();
     const idKey = idKeyOfEntry(entry);
     return (
-      this.#sieve?.passes(idKey) !== false && this.#seen?.isNew(idKey) !== false && !this.#counts()
+      this.#intersection?.passes(idKey) !== false &&
+      this.#seen?.isNew(idKey) !== false &&
+      !this.#counts()
     );
   }
 
   /** Whether a match is only counted: in a count, and where the query skips it. */
   #counts(): boolean {
-    const { isCount, skip } = this.#parts.query;
+    const { isCount, skip } = this.#deps.query;
     const { isExact, isSorted } = this.#plan;
     const isInOrder = isSorted && this.#isAlone && !this.#hasMetRun;
     const counts = isExact && (isCount || (isInOrder && this.counted < skip));

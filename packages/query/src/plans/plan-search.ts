@@ -3,7 +3,7 @@ import { type Collation } from "../language/collation/collation.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
 import { FIELDS_BYTES_MAX } from "../indexes/index-rows.ts";
 import { type SortSpec } from "../language/sort/sort-spec.ts";
-import { type IndexMarkers, NO_MARKERS } from "./choice-cache.ts";
+import { type IndexFlags, NO_FLAGS } from "./choice-cache.ts";
 import { type FieldBounds, FieldSearch, Implication, conditionsOf } from "./field-bounds.ts";
 import {
   type IndexPlan,
@@ -55,11 +55,11 @@ const BRANCH_STEPS_MAX = 2048;
 /** Paths of a filter that an index may cover. */
 const COVERED_PATHS_MAX = 64;
 
-/** Finds the plans that give a query's documents. It reads nothing: its caller adds markers, and asks again. */
+/** Finds the plans that give a query's documents. It reads nothing: its caller adds flags, and asks again. */
 export class PlanSearch {
   readonly values: ValueBounds;
-  /** An index that is absent here is taken to have no markers, which allows every plan that it could have. */
-  readonly markers: Map<PlannedIndex, IndexMarkers> = new Map();
+  /** An index that is absent here is taken to have no flags, which allows every plan that it could have. */
+  readonly flags: Map<PlannedIndex, IndexFlags> = new Map();
   readonly #query: PlannedQuery;
   readonly #conditions: readonly FilterNode[];
 
@@ -138,8 +138,8 @@ export class PlanSearch {
     conditions: readonly FilterNode[],
     isForced?: boolean,
   ): IndexPlan | undefined {
-    const markers = this.markers.get(index) ?? NO_MARKERS;
-    const found = new IndexBounds(index, markers, this.values);
+    const flags = this.flags.get(index) ?? NO_FLAGS;
+    const found = new IndexBounds(index, flags, this.values);
     const hasAll = found.boundAll(conditions);
     const { bounds, rangeFields, testsKeys, isExact } = found;
     const isWhole = conditions === this.#conditions;
@@ -147,7 +147,7 @@ export class PlanSearch {
     if (!isForced && mayLack(found, hasAll, distinctField)) return undefined;
     const order = this.#orderFor(found, isWhole);
     const { isSorted, groupedField } = order;
-    const hasUnorderedRuns = isSorted && markers.hasCutKeys && this.#query.sort.length > 0;
+    const hasUnorderedRuns = isSorted && flags.hasCutKeys && this.#query.sort.length > 0;
     const needed = this.#neededPaths(index, isExact && isSorted && !hasUnorderedRuns);
     return {
       index,
@@ -161,7 +161,7 @@ export class PlanSearch {
       hasUnorderedRuns,
       mergedFields: order.mergedFields,
       isExact,
-      hasRepeats: markers.hasArrays.some((is, field) => is && !isOneValue(bounds[field]!)),
+      hasRepeats: flags.hasArrays.some((is, field) => is && !isOneValue(bounds[field]!)),
       isCovered: needed?.every((path) => path === "_id" || found.keepsValuesOf(path)) === true,
       needsId: needed?.includes("_id") === true,
       skippedField: distinctField ?? groupedField,
@@ -204,11 +204,11 @@ export class PlanSearch {
 
   /** The fewest fields to merge, so that those behind them give the order of the sort. */
   #order(found: IndexBounds): Order {
-    const { bounds, rangeFields, markers } = found;
+    const { bounds, rangeFields, flags } = found;
     for (let mergedFields = 0; mergedFields <= rangeFields; mergedFields++) {
       const streams = productOf(bounds, mergedFields);
       // Long keys are cut at another place of their later fields in each stream.
-      if (streams > (markers.hasCutKeys ? 1 : MERGED_RANGES_MAX)) break;
+      if (streams > (flags.hasCutKeys ? 1 : MERGED_RANGES_MAX)) break;
       const direction = this.#direction(found, this.#query.sort, mergedFields, streams);
       if (direction !== undefined) return { isSorted: true, direction, mergedFields };
       if (!arePoints(bounds[mergedFields] ?? ALL)) break;
@@ -251,11 +251,10 @@ export class PlanSearch {
   /** The field whose values are the groups of the query, if a seek can lead from one to the next. */
   #groupedField(found: IndexBounds): number | undefined {
     const { groups, sort } = this.#query;
-    const { index, markers } = found;
-    if (groups === undefined || !found.isExact || markers.hasArrays.includes(true))
-      return undefined;
+    const { index, flags } = found;
+    if (groups === undefined || !found.isExact || flags.hasArrays.includes(true)) return undefined;
     const field = found.reachedPlaceOf(groups.path);
-    if (field === undefined || (groups.wantsLast && markers.hasCutKeys)) return undefined;
+    if (field === undefined || (groups.wantsLast && flags.hasCutKeys)) return undefined;
     if (field === index.fields.length - 1) return index.isUnique ? undefined : field;
     // Without a sort, the first document is that of the least id, and a later field would put another first.
     return groups.wantsFirst && (groups.order ?? sort).length === 0 ? undefined : field;
@@ -294,7 +293,7 @@ const NO_ORDER: Order = { ...ANY_ORDER, isSorted: false };
 /** The bounds that a filter gives to all fields of one index. */
 class IndexBounds {
   readonly index: PlannedIndex;
-  readonly markers: IndexMarkers;
+  readonly flags: IndexFlags;
   readonly bounds: Intervals[] = [];
   rangeFields = 0;
   testsKeys = false;
@@ -308,9 +307,9 @@ class IndexBounds {
   /** Of the longest key that the ranges begin or end with. */
   #keyBytes = 0;
 
-  constructor(index: PlannedIndex, markers: IndexMarkers, values: ValueBounds) {
+  constructor(index: PlannedIndex, flags: IndexFlags, values: ValueBounds) {
     this.index = index;
-    this.markers = markers;
+    this.flags = flags;
     this.#values = values;
   }
 
@@ -345,7 +344,7 @@ class IndexBounds {
     const { fields, collation } = this.index;
     if (field === fields.length) return Number(path === "_id" && collation === undefined);
     const { order, path: own } = fields[field]!;
-    return own.text !== path || order === "hashed" || this.markers.hasArrays[field] === true
+    return own.text !== path || order === "hashed" || this.flags.hasArrays[field] === true
       ? 0
       : order;
   }
@@ -371,7 +370,7 @@ class IndexBounds {
   #boundNext(conditions: readonly FilterNode[]): void {
     const field = this.bounds.length;
     const { path, order } = this.index.fields[field]!;
-    const hasArrays = this.markers.hasArrays[field] === true;
+    const hasArrays = this.flags.hasArrays[field] === true;
     const keys = {
       path: path.text,
       hasArrays,
@@ -392,7 +391,7 @@ class IndexBounds {
 
   /** Two fields within one array have an entry for each element, and their conditions may hold for different ones. */
   #goesWithEarlier(field: number, { element }: FieldBounds): boolean {
-    const { hasArrays } = this.markers;
+    const { hasArrays } = this.flags;
     if (hasArrays[field] !== true) return true;
     const { fields } = this.index;
     return this.#used.every((earlier, at) => {
@@ -421,8 +420,8 @@ class IndexBounds {
       this.rangeFields++;
       return true;
     }
-    this.testsKeys ||= !this.markers.hasCutKeys;
-    return !this.markers.hasCutKeys;
+    this.testsKeys ||= !this.flags.hasCutKeys;
+    return !this.flags.hasCutKeys;
   }
 }
 

@@ -2,8 +2,8 @@ import { type Turns } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
 import { type CollectionView } from "./collection-view.ts";
 import { type Index } from "../indexes/index-definition.ts";
-import { arrayMarker, cutMarker } from "../indexes/index-rows.ts";
-import { type ChoiceCache, type IndexMarkers, NO_MARKERS } from "./choice-cache.ts";
+import { multikeyFlag, cutKeyFlag } from "../indexes/index-rows.ts";
+import { type ChoiceCache, type IndexFlags, NO_FLAGS } from "./choice-cache.ts";
 import { type Equality, equalityOf } from "./equality-plans.ts";
 import { type Hint, hintedIndex } from "./hint.ts";
 import {
@@ -23,7 +23,7 @@ import { shapeOf } from "./query-shape.ts";
 /** What a query will read. */
 export interface Choice {
   readonly plans: Plans;
-  readonly sieve?: Sieve | undefined;
+  readonly intersection?: Intersection | undefined;
   readonly isCached: boolean;
   /** All entries within the bounds, if they were read on the way. */
   readonly entries?: readonly Entry[];
@@ -40,11 +40,11 @@ export interface Fallback {
 export interface Estimate {
   readonly plans: Plans;
   readonly rows: number;
-  readonly sieve?: Sieve | undefined;
+  readonly intersection?: Intersection | undefined;
 }
 
 /** A second index, which is intersected with that of the plan. */
-export interface Sieve {
+export interface Intersection {
   readonly plan: IndexPlan;
   readonly rows: number;
   /** Of all documents. The conditions are taken to be independent. */
@@ -55,7 +55,7 @@ export interface Sieve {
 const Cost = {
   SEEK: 1,
   KEY: 0.1,
-  SIEVED: 0.2,
+  INTERSECTED: 0.2,
   COVERED: 0.6,
   FETCH: 1.2,
   SCANNED: 0.15,
@@ -69,7 +69,7 @@ const GUESSED_SHARE = 0.25;
  */
 const CHEAP_COST = 2000;
 /** A cheaper plan gains too little from a second index to pay for the estimates. */
-const SIEVED_COST_MIN = 500;
+const INTERSECTED_COST_MIN = 500;
 /** A plan that reads only what it returns, and at most this much, is taken without an estimate. */
 const FEW_ROWS = 1024;
 /** Ranges of a plan that are estimated; the others are taken to be alike. */
@@ -79,7 +79,7 @@ const SHORT_ROWS = 8;
 /**
  * Chooses how one query reads its collection.
  *
- * 1. Plans are made from the catalog and the markers as of the query's moment. A transaction has read those.
+ * 1. Plans are made from the catalog and the flags as of the query's moment. A transaction has read those.
  * 2. Among several, the one with the least estimated cost wins. Estimates come from the newest tree, and are no reads.
  * 3. The winner is cached for the shape of the query. Each use estimates that one plan with its own values, and chooses
  *    again if it has grown: so changed data and a frequent value both end a cached choice before it costs time.
@@ -139,7 +139,7 @@ export class Planner {
     if (equality === undefined) return undefined;
     const [plan, other] = this.#plans;
     const isAlone = plan !== undefined && other === undefined;
-    if (isAlone && this.#search.markers.get(plan.index) === NO_MARKERS)
+    if (isAlone && this.#search.flags.get(plan.index) === NO_FLAGS)
       this.#cache.equalities.note(equality, plan);
     else this.#cache.equalities.delete(equality);
     return undefined;
@@ -192,11 +192,11 @@ export class Planner {
   }
 
   #learn(plans: Plans): Promise<unknown> | undefined {
-    const { markers, values } = this.#search;
+    const { flags, values } = this.#search;
     const reading: Promise<unknown>[] = [];
     for (const { index } of plans) {
-      if (isIdIndex(index) || markers.has(index)) continue;
-      const read = this.#readMarkers(index as Index);
+      if (isIdIndex(index) || flags.has(index)) continue;
+      const read = this.#readFlags(index as Index);
       if (read !== undefined) reading.push(read);
     }
     if (reading.length === 0 && !values.lacksLists) return undefined;
@@ -204,20 +204,20 @@ export class Planner {
   }
 
   /** @returns `undefined` if the index has none. */
-  #readMarkers(index: Index): Promise<unknown> | undefined {
+  #readFlags(index: Index): Promise<unknown> | undefined {
     const { rows } = this.#view;
     const { timestamp } = rows;
-    const note = (markers: IndexMarkers): Promise<void> | undefined => {
-      this.#search.markers.set(index, markers);
-      if (timestamp !== undefined) this.#cache.markers.set(index.space, { timestamp, markers });
-      return markers === NO_MARKERS ? undefined : Promise.resolve();
+    const note = (flags: IndexFlags): Promise<void> | undefined => {
+      this.#search.flags.set(index, flags);
+      if (timestamp !== undefined) this.#cache.flags.set(index.space, { timestamp, flags });
+      return flags === NO_FLAGS ? undefined : Promise.resolve();
     };
-    const known = this.#cache.markers.get(index.space);
-    if (known !== undefined && known.timestamp === timestamp) return note(known.markers);
-    const found = index.fields.map((_, field) => rows.read(arrayMarker(index, field)));
-    found.push(rows.read(cutMarker(index)));
-    if (found.every((row) => row === undefined)) return note(NO_MARKERS);
-    this.#search.markers.set(index, NO_MARKERS); // so that other plans on it do not read them, too
+    const known = this.#cache.flags.get(index.space);
+    if (known !== undefined && known.timestamp === timestamp) return note(known.flags);
+    const found = index.fields.map((_, field) => rows.read(multikeyFlag(index, field)));
+    found.push(rows.read(cutKeyFlag(index)));
+    if (found.every((row) => row === undefined)) return note(NO_FLAGS);
+    this.#search.flags.set(index, NO_FLAGS); // so that other plans on it do not read them, too
     return Promise.all(found.map(async (row) => (await row) !== undefined)).then((are) =>
       note({ hasArrays: are.slice(0, -1), hasCutKeys: are.at(-1)! }),
     );
@@ -267,11 +267,12 @@ export class Planner {
       const rows = await this.#rowsOf(plan);
       if (rows <= 2 * cached.rows + SHORT_ROWS) return { plans: [plan], isCached: true };
     }
-    const { plans, rows, sieve, fallback } = await this.#best();
-    const isKept = plans.length === 1 && !sieve && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
+    const { plans, rows, intersection, fallback } = await this.#best();
+    const isKept =
+      plans.length === 1 && !intersection && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
     if (isKept) choices.set(shape, plans[0]!.index.name, rows);
     else choices.delete(shape);
-    return { plans, sieve, fallback, isCached: false };
+    return { plans, intersection, fallback, isCached: false };
   }
 
   async #best(): Promise<Estimate & Pick<Choice, "fallback">> {
@@ -314,15 +315,15 @@ export class Planner {
   ): Promise<Estimate> {
     const best = least(all, costOf);
     const partners =
-      costOf(best) > SIEVED_COST_MIN ? all.filter((other) => canSieve(best, other)) : [];
+      costOf(best) > INTERSECTED_COST_MIN ? all.filter((other) => canIntersect(best, other)) : [];
     const mayScan = costOf(best) > CHEAP_COST && !all.some(readsDocuments);
     if (partners.length === 0 && !mayScan) return best;
     const scan = await this.#scan();
-    const sieved = partners.map(({ plans, rows }) => ({
+    const intersected = partners.map(({ plans, rows }) => ({
       ...best,
-      sieve: { plan: plans[0]!, rows, share: Math.min(1, rows / Math.max(1, scan.rows)) },
+      intersection: { plan: plans[0]!, rows, share: Math.min(1, rows / Math.max(1, scan.rows)) },
     }));
-    return least([best, ...sieved, ...(mayScan ? [scan] : [])], costOf);
+    return least([best, ...intersected, ...(mayScan ? [scan] : [])], costOf);
   }
 
   async #estimates(): Promise<Estimate[]> {
@@ -345,12 +346,14 @@ export class Planner {
   }
 
   /** @param matches How many documents the filter is taken to match. */
-  #cost({ plans, rows, sieve }: Estimate, matches: number): number {
+  #cost({ plans, rows, intersection }: Estimate, matches: number): number {
     const { wanted, sort } = this.#query;
     const filling =
-      sieve === undefined ? 0 : sieve.plan.rangeCount * Cost.SEEK + sieve.rows * Cost.SIEVED;
+      intersection === undefined
+        ? 0
+        : intersection.plan.rangeCount * Cost.SEEK + intersection.rows * Cost.INTERSECTED;
     const reading = plans.reduce(
-      (sum, plan) => sum + readingCost(plan, rows / plans.length, sieve?.share),
+      (sum, plan) => sum + readingCost(plan, rows / plans.length, intersection?.share),
       0,
     );
     if (plans[0]!.skippedField !== undefined) return reading;
@@ -415,7 +418,7 @@ function readsDocuments({ plans }: Estimate): boolean {
 }
 
 /** Whether the second plan bounds a field that the first does not, which has to read documents to know. */
-function canSieve(first: Estimate, second: Estimate): boolean {
+function canIntersect(first: Estimate, second: Estimate): boolean {
   const [main, other] = [first.plans[0]!, second.plans[0]!];
   if (first.plans.length + second.plans.length > 2 || main.isExact || main.isCovered) return false;
   if (isIdIndex(main.index) || isIdIndex(other.index) || other.bounds[0] === ALL) return false;
@@ -423,7 +426,7 @@ function canSieve(first: Estimate, second: Estimate): boolean {
   return !main.index.fields.some(({ path }, at) => path.text === text && main.bounds[at] !== ALL);
 }
 
-/** @param share Of the entries that pass a sieve. */
+/** @param share Of the entries that pass a intersection. */
 function readingCost(plan: IndexPlan, rows: number, share = 1): number {
   const seeks = plan.rangeCount * Cost.SEEK;
   if (isIdIndex(plan.index)) return seeks + rows * Cost.SCANNED;

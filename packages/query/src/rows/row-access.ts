@@ -49,7 +49,7 @@ export interface RowAccess {
   /** Whether `enable` is known to have nothing to do. */
   isEnabled(feature: Feature): boolean;
   /**
-   * As `EngineParts.enable`; `undefined` if it is on. `evaluate` of `write` may call it, which keeps the write's place.
+   * As `EngineDependencies.enable`; `undefined` if it is on. `evaluate` of `write` may call it, which keeps the write's place.
    */
   enable(feature: Feature): Promise<void> | undefined;
   /**

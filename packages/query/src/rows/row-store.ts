@@ -29,7 +29,7 @@ import {
 import { NotedWrite } from "./noted-write.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
-import { OwnTransactions } from "./own-transactions.ts";
+import { ImplicitTransactions } from "./implicit-transactions.ts";
 import { type RowAccess, type RowView, type SlowQueryLog, type WriteScope } from "./row-access.ts";
 
 /** What is read: a store, or something that reads like one. */
@@ -48,7 +48,7 @@ export interface EnginePipe extends CommitPipe {
   isLogging?(): boolean;
 }
 
-export interface RowStoreParts {
+export interface RowStoreDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones?: TimeZones | undefined;
@@ -59,7 +59,7 @@ export interface RowStoreParts {
   readonly slowQueries?: SlowQueryLog | undefined;
   readonly trace?: Trace;
   readonly pipe: EnginePipe;
-  /** As `EngineParts.enable`. */
+  /** As `EngineDependencies.enable`. */
   readonly enable: (feature: Feature) => Promise<void>;
 }
 
@@ -80,29 +80,29 @@ export class RowStore extends ManyFields implements RowAccess {
   readonly trace: Trace;
   readonly transactions: Transactions;
   readonly #rows: RowSource;
-  readonly #own = new OwnTransactions(this);
+  readonly #own = new ImplicitTransactions(this);
   readonly #copies = new ByteSlabs();
   readonly #pipe: EnginePipe;
-  readonly #enable: RowStoreParts["enable"];
+  readonly #enable: RowStoreDependencies["enable"];
   /** Features up to this format are known to be on. */
   #format = FIRST_FORMAT;
   #openWalks = 0;
 
-  constructor(parts: RowStoreParts) {
+  constructor(deps: RowStoreDependencies) {
     super();
-    this.clock = parts.clock;
-    this.random = parts.valueSource?.random ?? parts.random;
-    this.valueSource = parts.valueSource;
-    this.timeZones = parts.timeZones;
-    this.budget = TurnBudget.of(parts.clock);
-    this.sortSpace = parts.sortSpace;
-    this.slowQueries = parts.slowQueries;
-    this.trace = parts.trace ?? noTrace;
-    this.uuids = new UuidSource(parts.clock, parts.random);
-    this.#rows = parts.rows;
-    this.transactions = parts.transactions;
-    this.#pipe = parts.pipe;
-    this.#enable = parts.enable;
+    this.clock = deps.clock;
+    this.random = deps.valueSource?.random ?? deps.random;
+    this.valueSource = deps.valueSource;
+    this.timeZones = deps.timeZones;
+    this.budget = TurnBudget.of(deps.clock);
+    this.sortSpace = deps.sortSpace;
+    this.slowQueries = deps.slowQueries;
+    this.trace = deps.trace ?? noTrace;
+    this.uuids = new UuidSource(deps.clock, deps.random);
+    this.#rows = deps.rows;
+    this.transactions = deps.transactions;
+    this.#pipe = deps.pipe;
+    this.#enable = deps.enable;
   }
 
   /** The newest timestamp that readers see. */

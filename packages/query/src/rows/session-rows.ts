@@ -36,7 +36,7 @@ import {
   type VersionedValue,
   timestampToMs,
 } from "@kvs/txn";
-import { Chore } from "./chore.ts";
+import { BackgroundTask } from "./background-task.ts";
 import { type RowAccess } from "./row-access.ts";
 import { type RowStore } from "./row-store.ts";
 import { SPACE_SESSIONS, answerParts, keyOfRow, rowKey, rowRange } from "./rows.ts";
@@ -61,11 +61,11 @@ interface Result {
 
 export class SessionRows {
   readonly #rows: RowStore;
-  readonly #sweeps: Chore;
+  readonly #sweeps: BackgroundTask;
 
   constructor(rows: RowStore) {
     this.#rows = rows;
-    this.#sweeps = new Chore(rows.clock, () => this.#sweep());
+    this.#sweeps = new BackgroundTask(rows.clock, () => this.#sweep());
   }
 
   /** Begins to remove what earlier leaders have stored. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec";
 import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Entry, type Mutation, type Timestamp, UNORDERED, timestampToMs } from "@kvs/txn";
-import { Chore } from "./chore.ts";
+import { BackgroundTask } from "./background-task.ts";
 import { type RowStore } from "./row-store.ts";
 import { SPACE_ANSWERS, SPACE_BYTES, answerParts, rowRange } from "./rows.ts";
 import { SessionRows } from "./session-rows.ts";
@@ -29,12 +29,12 @@ export class StoredAnswers {
   /** The answers of writes that a gateway numbers. They start and stop with these. */
   readonly sessions: SessionRows;
   readonly #rows: RowStore;
-  readonly #sweeps: Chore;
+  readonly #sweeps: BackgroundTask;
 
   constructor(rows: RowStore) {
     this.sessions = new SessionRows(rows);
     this.#rows = rows;
-    this.#sweeps = new Chore(rows.clock, () => this.#sweep());
+    this.#sweeps = new BackgroundTask(rows.clock, () => this.#sweep());
   }
 
   /** Begins to remove what earlier leaders have stored. */

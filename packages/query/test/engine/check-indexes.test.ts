@@ -7,9 +7,9 @@ import { collect, newStorage } from "../fixture.ts";
 import { catalogOf, withThings } from "../indexes/fixture.ts";
 
 const value = Uint8Array.of(0, 1);
-/** From the keys of the index: a marker, and two entries. */
+/** From the keys of the index: a flag, and two entries. */
 const DAMAGE: [string, (keys: Uint8Array[]) => Mutation][] = [
-  ["lacks a marker", (keys) => ({ type: "delete", key: keys[0]! })],
+  ["lacks a flag", (keys) => ({ type: "delete", key: keys[0]! })],
   ['lacks an entry of the document "a"', (keys) => ({ type: "delete", key: keys[1]! })],
   ['lacks an entry of the document "a"', (keys) => ({ type: "put", key: keys[2]!, value })],
   [

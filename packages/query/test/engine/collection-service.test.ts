@@ -2,7 +2,7 @@ import { createRandom, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { enginePartsOf } from "../../src/engine/open-database.ts";
+import { engineDependenciesOf } from "../../src/engine/open-database.ts";
 import { FIRST_SPACE, SPACE_CATALOG, rowRange } from "../../src/rows/rows.ts";
 import { DatabaseEngine } from "../../src/index.ts";
 import { checkIndexes } from "../../src/engine/check-indexes.ts";
@@ -172,7 +172,7 @@ test("only a large drop turns format 2 on, and it is one commit", () =>
 
 test("where format 2 cannot be turned on, what needs it is refused and a large drop works", () =>
   withRows(newStorage(), async (_rows, store, environment) => {
-    const parts = { ...(await enginePartsOf(environment, store, "data")) };
+    const parts = { ...(await engineDependenciesOf(environment, store, "data")) };
     delete parts.enable;
     const database = (await DatabaseEngine.open(environment, parts)).database("default");
     await fill(database, "a", 15_000);

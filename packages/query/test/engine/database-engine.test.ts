@@ -2,7 +2,7 @@ import { KvsError } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { DatabaseEngine, enginePartsOf } from "../../src/index.ts";
+import { DatabaseEngine, engineDependenciesOf } from "../../src/index.ts";
 import { SMALL, newStorage } from "../fixture.ts";
 
 test("what transactions ask for after their engine was closed gets the reason, even if the store is closed", async () => {
@@ -10,7 +10,7 @@ test("what transactions ask for after their engine was closed gets the reason, e
   const world = new InstantWorld(newStorage());
   await world.run(async (environment) => {
     const store = await Store.open(environment, { path: "data", ...SMALL });
-    const parts = await enginePartsOf(environment, store, "data");
+    const parts = await engineDependenciesOf(environment, store, "data");
     const engine = await DatabaseEngine.open(environment, parts);
     const database = engine.database("app");
     const transactions = await Promise.all([1, 2, 3, 4].map(() => database.begin()));

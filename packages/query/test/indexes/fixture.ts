@@ -15,7 +15,7 @@ import {
 import { type DatabaseEngine, openEngine } from "../../src/index.ts";
 import { Catalog } from "../../src/indexes/catalog.ts";
 import { IndexKeys } from "../../src/indexes/index-keys.ts";
-import { FIRST_ENTRY, arrayMarker, cutMarker } from "../../src/indexes/index-rows.ts";
+import { FIRST_ENTRY, multikeyFlag, cutKeyFlag } from "../../src/indexes/index-rows.ts";
 import { headOf } from "../../src/language/sort/sorted-runs.ts";
 import { collect } from "../fixture.ts";
 
@@ -87,24 +87,24 @@ export async function catalogOf(store: Store): Promise<Catalog> {
   );
 }
 
-/** Expects each index that is ready to hold exactly the entries of the documents, and their markers. */
+/** Expects each index that is ready to hold exactly the entries of the documents, and their flags. */
 export async function expectIndexesWhole(store: Store): Promise<void> {
   const documents = await collect(store.scan(rowRange(FIRST_SPACE, undefined, undefined)));
   const keys = new IndexKeys();
   for (const index of (await catalogOf(store)).indexes.filter(({ state }) => state === "ready")) {
-    const markers = { arrays: 0, isCut: false };
+    const flags = { arrays: 0, isCut: false };
     const wanted = documents.flatMap(({ key, value }) => {
       const document = storedDocument(key, value);
       const members = decodeExactInto(document.data, headOf(document)) as never;
-      return [...keys.entries(index, members, keyOfRow(key), markers)].map(shown);
+      return [...keys.entries(index, members, keyOfRow(key), flags)].map(shown);
     });
     const stored = await collect(store.scan(rowRange(index.space, FIRST_ENTRY, undefined)));
     expect(stored.map(shown).toSorted(), index.name).toEqual([...new Set(wanted)].toSorted());
     const needed = index.fields.flatMap((_, at) =>
-      (markers.arrays >> at) & 1 ? [arrayMarker(index, at)] : [],
+      (flags.arrays >> at) & 1 ? [multikeyFlag(index, at)] : [],
     );
-    if (markers.isCut) needed.push(cutMarker(index));
-    for (const marker of needed) expect(await store.get(marker), index.name).toBeDefined();
+    if (flags.isCut) needed.push(cutKeyFlag(index));
+    for (const flag of needed) expect(await store.get(flag), index.name).toBeDefined();
   }
 }
 

@@ -4,9 +4,9 @@ import { type RowAccess } from "../../src/rows/row-access.ts";
 import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";
 import { IndexChanges } from "../../src/indexes/index-changes.ts";
 import { compileIndex, namesOf } from "../../src/indexes/index-definition.ts";
-import { arrayMarker } from "../../src/indexes/index-rows.ts";
+import { multikeyFlag } from "../../src/indexes/index-rows.ts";
 
-test("a marker that was only proposed when it was read is written again, whatever is published meanwhile", async () => {
+test("a flag that was only proposed when it was read is written again, whatever is published meanwhile", async () => {
   const index = compileIndex({ key: [["tags", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
   const rows = {
     publishedTs: 1,
@@ -23,5 +23,5 @@ test("a marker that was only proposed when it was read is written again, whateve
 
   await changes.find([{ type: "put", key, value, before: undefined }]);
 
-  expect(changes.keys).toContainEqual(arrayMarker(index, 0));
+  expect(changes.keys).toContainEqual(multikeyFlag(index, 0));
 });

@@ -13,9 +13,9 @@ function entriesOf(
 ) {
   const key = paths.split(" ").map((path) => [path, 1] as const);
   const index = compileIndex({ key, ...options, name: "i" }, 17, "ready");
-  const markers = { arrays: 0, isCut: false };
-  const entries = [...new IndexKeys().entries(index, document, encodeKey(id), markers)];
-  return { entries, values: entries.map(({ values }) => values), markers };
+  const flags = { arrays: 0, isCut: false };
+  const entries = [...new IndexKeys().entries(index, document, encodeKey(id), flags)];
+  return { entries, values: entries.map(({ values }) => values), flags };
 }
 
 const MISSING = undefined;
@@ -50,10 +50,10 @@ test.each<[string, DocumentObject, unknown[][], number]>([
 ])(
   "the index of %s has for %j the entries of MongoDB's rules",
   (paths, document, wanted, arrays) => {
-    const { values, markers } = entriesOf(paths, document);
+    const { values, flags } = entriesOf(paths, document);
 
     expect(values).toEqual(wanted);
-    expect(markers.arrays).toBe(arrays);
+    expect(flags.arrays).toBe(arrays);
   },
 );
 
@@ -94,5 +94,5 @@ test("long fields and ids are cut to keys that the store takes, and stay differe
   expect(one.entries[0]!.key.length).toBe(4 + 768 + 16 + 240 + 16);
   expect(one.entries[0]!.key).not.toEqual(other.entries[0]!.key);
   expect(idKeyOfEntry(one.entries[0]!)).toEqual(encodeKey(id));
-  expect([one.markers.isCut, isCovering(one.entries[0]!.value)]).toEqual([true, false]);
+  expect([one.flags.isCut, isCovering(one.entries[0]!.value)]).toEqual([true, false]);
 });

@@ -1,5 +1,5 @@
-const UPKEEP = "packages/query/test/engine/collection-upkeep.test.ts";
-const WHILE_WRITING = { [UPKEEP]: "indexes that are built while all kinds of writes go on" };
+const BUILDER = "packages/query/test/engine/index-builder.test.ts";
+const WHILE_WRITING = { [BUILDER]: "indexes that are built while all kinds of writes go on" };
 
 /** Deliberate bugs of indexes, catalogs and stored answers, and the tests and seeds that notice them. */
 export const mutants = [
@@ -13,7 +13,7 @@ export const mutants = [
     seeds: { documents: 1 },
   },
   {
-    id: "indexes.skip-marker",
+    id: "indexes.skip-flag",
     breaks: "an index does not note that a field has held an array",
     file: "packages/query/src/indexes/index-changes.ts",
     find: 'this.#note({ type: "put", key, value: NOTHING });',
@@ -36,40 +36,42 @@ export const mutants = [
     file: "packages/query/src/indexes/index-changes.ts",
     find: "} else if (other === undefined) freed.set(name, key);",
     replace: "} else freed.set(name, key);",
-    tests: { [UPKEEP]: "a document that the build has not reached gives up no key of another" },
+    tests: { [BUILDER]: "a document that the build has not reached gives up no key of another" },
   },
   {
     id: "indexes.build-without-locks",
     breaks: "a build writes the entries of documents that others change meanwhile",
-    file: "packages/query/src/engine/collection-upkeep.ts",
+    file: "packages/query/src/engine/index-builder.ts",
     find: "await rows.write(keys, async (): Promise<Evaluated> => {\n      const basis",
     replace: "await rows.write([], async (): Promise<Evaluated> => {\n      const basis",
-    tests: { [UPKEEP]: "a build waits for a transaction that has changed a document of its slice" },
+    tests: {
+      [BUILDER]: "a build waits for a transaction that has changed a document of its slice",
+    },
     seeds: { documents: 5 },
   },
   {
     id: "indexes.build-from-old-slice",
     breaks: "a build writes the entries of documents that have changed since it read them",
-    file: "packages/query/src/engine/collection-upkeep.ts",
+    file: "packages/query/src/engine/index-builder.ts",
     find: " && isUnwritten(read)",
     replace: "",
-    tests: { [UPKEEP]: "a build has no old entry of a document that is" },
+    tests: { [BUILDER]: "a build has no old entry of a document that is" },
   },
   {
     id: "indexes.build-in-doubt",
     breaks: "a build begins before the documents that precede it can be seen",
-    file: "packages/query/src/engine/collection-upkeep.ts",
+    file: "packages/query/src/engine/index-builder.ts",
     find: "if (version > this.#rows.publishedTs) {",
     replace: "if (false) {",
-    tests: { [UPKEEP]: "a build has the documents that a full disk left in doubt" },
+    tests: { [BUILDER]: "a build has the documents that a full disk left in doubt" },
   },
   {
     id: "indexes.expire-moved",
     breaks: "a document expires whose date was moved while expiry waited for it",
-    file: "packages/query/src/engine/collection-upkeep.ts",
+    file: "packages/query/src/engine/index-builder.ts",
     find: "entry?.version === entries[at]!.version",
     replace: "true",
-    tests: { [UPKEEP]: "a document stays whose date is moved while expiry waits for it" },
+    tests: { [BUILDER]: "a document stays whose date is moved while expiry waits for it" },
     seeds: { documents: 4 },
   },
   {
@@ -78,7 +80,7 @@ export const mutants = [
     file: "packages/query/src/indexes/catalog.ts",
     find: "if (current !== undefined) current.isCurrent = false;",
     replace: "",
-    tests: { [UPKEEP]: "a transaction that wrote before an index was created does not commit" },
+    tests: { [BUILDER]: "a transaction that wrote before an index was created does not commit" },
     seeds: { documents: 2 },
   },
   {
@@ -87,7 +89,7 @@ export const mutants = [
     file: "packages/query/src/indexes/catalog.ts",
     find: "if (prepared === undefined) break;",
     replace: "break;",
-    tests: { [UPKEEP]: "an index waits for a prepared transaction that wrote without it" },
+    tests: { [BUILDER]: "an index waits for a prepared transaction that wrote without it" },
   },
   {
     id: "indexes.forget-answer",

@@ -51,7 +51,7 @@ export const mutants = [
     tests: { "packages/query/test/plans/planner.test.ts": "the narrower index wins, or two" },
   },
   {
-    id: "query.equality-ignores-markers",
+    id: "query.equality-ignores-flags",
     breaks: "an equality takes the plan of the one before although its index has met arrays since",
     file: "packages/query/src/plans/planner.ts",
     find: "const marking = this.#learn(this.#plans);",

@@ -32,7 +32,7 @@ import { type Applied, Applier } from "./applier.ts";
 import { broken, stopped } from "./driver-error.ts";
 import { type GroupOptions, makeCore, type StartPoint } from "./group-options.ts";
 import { LogFlusher } from "./log-flusher.ts";
-import { LogShortener } from "./log-shortener.ts";
+import { LogCompaction } from "./log-compaction.ts";
 import { type NodeHost } from "./node-host.ts";
 import { Snapshots } from "./snapshots.ts";
 import { type Submitter, Waiters } from "./waiters.ts";
@@ -187,8 +187,8 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    */
   shortenLog(upTo?: LogIndex): void {
     if (this.isStopped) return;
-    if (upTo === undefined) this.#working.shortener.free();
-    else this.#working.shortener.freeUpTo(upTo);
+    if (upTo === undefined) this.#working.compaction.free();
+    else this.#working.compaction.freeUpTo(upTo);
   }
 
   /** Why the replica stopped by itself, if it did: an error of disk or state machine, or `RAFT_BROKEN`. */
@@ -337,7 +337,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
     this.#waiters?.endTurn(this.#ticks);
     if (this.#waiters?.isEmpty === true) this.#waiters = undefined;
-    if (this.core.isWitness) this.#workers?.shortener.applied(this.core.appliedIndex);
+    if (this.core.isWitness) this.#workers?.compaction.applied(this.core.appliedIndex);
   }
 
   /** @internal For workers: whether nobody else could lead while its disk hangs. */
@@ -455,7 +455,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     this.#waiters?.applied(batches, index);
     this.#tellCommitted();
     this.wake();
-    this.#working.shortener.applied(index); // 10
+    this.#working.compaction.applied(index); // 10
   }
 
   #tellCommitted(): void {
@@ -466,7 +466,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   /** The log begins behind `index` now, durably. */
   async #onCut(index: LogIndex): Promise<void> {
     await this.#forgetSnapshots(index);
-    if (!this.isStopped) await this.#working.shortener.prune();
+    if (!this.isStopped) await this.#working.compaction.prune();
   }
 
   /** Nobody needs snapshots of entries before `index`. */
@@ -546,7 +546,7 @@ class Workers {
   /** Absent on witnesses, as are snapshots. */
   readonly applier: Applier | undefined;
   readonly snapshots: Snapshots | undefined;
-  readonly shortener: LogShortener;
+  readonly compaction: LogCompaction;
 
   constructor(node: RaftNode) {
     const { host, core, options, savedIndex } = node;
@@ -558,7 +558,7 @@ class Workers {
       this.snapshots = new Snapshots({ host, machine, store, applier: this.applier }, savedIndex);
     }
     this.flusher = new LogFlusher(node, this.snapshots);
-    this.shortener = new LogShortener(node, this.snapshots);
+    this.compaction = new LogCompaction(node, this.snapshots);
   }
 
   /** Whether nothing is under way, and nothing would be forgotten. */

@@ -34,7 +34,7 @@ const CHUNK_BYTES: number = 1 << 20;
 /** Between two attempts on a full disk. */
 const RETRY_MS = 100;
 
-export interface SnapshotParts {
+export interface SnapshotDependencies {
   readonly host: Pick<NodeHost, "clock" | "budget">;
   readonly machine: StateMachine<Results>;
   readonly applier: Applier;
@@ -56,7 +56,7 @@ interface Arriving {
 }
 
 export class Snapshots {
-  readonly #parts: SnapshotParts;
+  readonly #deps: SnapshotDependencies;
   #savedIndex: LogIndex;
   /** What peers may ask chunks of. */
   #snapshot: StoredSnapshot | undefined;
@@ -69,8 +69,8 @@ export class Snapshots {
   /** On a full disk: when the next snapshot may be tried. */
   #retryMs = 0;
 
-  constructor(parts: SnapshotParts, savedIndex: LogIndex) {
-    this.#parts = parts;
+  constructor(deps: SnapshotDependencies, savedIndex: LogIndex) {
+    this.#deps = deps;
     this.#savedIndex = savedIndex;
   }
 
@@ -91,7 +91,7 @@ export class Snapshots {
 
   /** The last entry whose effect survives a crash: the log may be cut up to it. */
   get durableIndex(): LogIndex {
-    const { machine } = this.#parts;
+    const { machine } = this.#deps;
     if (machine.durablePoint === undefined) return this.#savedIndex;
     return machine.durablePoint()?.index ?? 0;
   }
@@ -106,7 +106,7 @@ export class Snapshots {
    * if the disk is full: whoever needs it asks again.
    */
   async make(): Promise<StoredSnapshot | undefined> {
-    const { clock } = this.#parts.host;
+    const { clock } = this.#deps.host;
     if (this.#making !== undefined || this.#isInstalling || this.#isClosed) return undefined;
     if (clock.monotonicMs() < this.#retryMs) return undefined;
     const { promise: ended, resolve: end } = Promise.withResolvers<undefined>();
@@ -138,7 +138,7 @@ export class Snapshots {
       await arriving?.draft.discard();
       this.#arriving = undefined;
       arriving = await this.#files.run(async () => {
-        this.#arriving = { snapshot, draft: await this.#parts.store.draft("received") };
+        this.#arriving = { snapshot, draft: await this.#deps.store.draft("received") };
         return this.#arriving;
       });
     }
@@ -163,7 +163,7 @@ export class Snapshots {
       }
       const { index, term, configuration } = snapshot;
       const point = { index, term, configuration };
-      await this.#parts.applier.exclusively(() => this.#install(point, draft));
+      await this.#deps.applier.exclusively(() => this.#install(point, draft));
       return true;
     } finally {
       this.#isInstalling = false;
@@ -175,7 +175,7 @@ export class Snapshots {
    * memory starts from it all the same. Returns whether there was one.
    */
   async forget(index: LogIndex): Promise<boolean> {
-    const { machine, store } = this.#parts;
+    const { machine, store } = this.#deps;
     if (this.#isAtWork) return false;
     if (this.#snapshot === undefined || this.#snapshot.point.index >= index) return false;
     this.#snapshot = undefined;
@@ -194,7 +194,7 @@ export class Snapshots {
 
   /** Begins a snapshot, on the disk. */
   #draft(name: DraftName): Promise<SnapshotDraft> {
-    return this.#files.run(() => this.#parts.store.draft(name));
+    return this.#files.run(() => this.#deps.store.draft(name));
   }
 
   async #giveUp(): Promise<void> {
@@ -205,7 +205,7 @@ export class Snapshots {
   }
 
   async #make(making: Making): Promise<StoredSnapshot | undefined> {
-    const { machine, applier } = this.#parts;
+    const { machine, applier } = this.#deps;
     const draft = await this.#draft("made");
     try {
       const { point, snapshot } = await applier.exclusively((reached) => {
@@ -232,12 +232,12 @@ export class Snapshots {
   async #append(draft: SnapshotDraft, chunk: Uint8Array): Promise<void> {
     for (let at = 0; at < chunk.length; at += CHUNK_BYTES) {
       await draft.append(chunk.subarray(at, at + CHUNK_BYTES));
-      await this.#parts.host.budget.wait();
+      await this.#deps.host.budget.wait();
     }
   }
 
   async #install(point: LogPoint, draft: SnapshotDraft): Promise<void> {
-    const { machine, applier } = this.#parts;
+    const { machine, applier } = this.#deps;
     const snapshot = await this.#untilRoom(() => draft.save(point));
     await this.#untilRoom(async () => {
       await machine.restore(chunksOf(snapshot), point);
@@ -254,7 +254,7 @@ export class Snapshots {
         return await body();
       } catch (error) {
         if (!isKvsError(error) || !error.retryable || this.#isClosed) throw error;
-        await sleep(this.#parts.host.clock, RETRY_MS);
+        await sleep(this.#deps.host.clock, RETRY_MS);
       }
     }
   }

@@ -16,7 +16,7 @@ import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
 import { type Need, Rights, grantsOf } from "./rights.ts";
 import { RightsGuard } from "./rights-guard.ts";
 
-export interface AccessParts {
+export interface AccessDependencies {
   readonly environment: Environment;
   /** Absent on a server whose databases are a program's own. */
   readonly accounts: Accounts | undefined;
@@ -47,7 +47,7 @@ const SESSIONS_PER_SECOND = 32;
  *    connections after a change only frees what the idle ones hold.
  */
 export class Access {
-  readonly #parts: AccessParts;
+  readonly #deps: AccessDependencies;
   readonly #guards = new Map<Caller, RightsGuard>();
   /** By database and roles, for these definitions of roles. */
   readonly #remembered = new Map<string, Rights>();
@@ -62,9 +62,9 @@ export class Access {
   readonly #oldWrites = new Set<Promise<void>>();
   readonly #unsubscribe: (() => void) | undefined;
 
-  constructor(parts: AccessParts) {
-    this.#parts = parts;
-    this.#unsubscribe = parts.accounts?.onChange(() => this.#changed());
+  constructor(deps: AccessDependencies) {
+    this.#deps = deps;
+    this.#unsubscribe = deps.accounts?.onChange(() => this.#changed());
   }
 
   /** Whether a principal may do something now. */
@@ -87,7 +87,7 @@ export class Access {
    * stay the same, as a rule.
    */
   rightsOf(principal: Principal, database: string | undefined): Rights | undefined {
-    const { environment, accounts, isLoginNeeded } = this.#parts;
+    const { environment, accounts, isLoginNeeded } = this.#deps;
     const { type, expiresAtMs = Infinity } = principal;
     if (expiresAtMs <= environment.clock.wallMs()) return undefined;
     if (type === "anonymous") {
@@ -116,7 +116,7 @@ export class Access {
     };
     if (refusal() === undefined) return undefined;
     // The right may have been granted just now, at the leader.
-    return (this.#parts.accounts?.catchUp() ?? Promise.resolve()).then(() => {
+    return (this.#deps.accounts?.catchUp() ?? Promise.resolve()).then(() => {
       const error = refusal();
       if (error !== undefined) throw error;
     });
@@ -124,7 +124,7 @@ export class Access {
 
   /** Checks the requests of a connection. */
   readonly guard: Guard = (inner, caller) => {
-    const { environment, accounts, isLoginNeeded } = this.#parts;
+    const { environment, accounts, isLoginNeeded } = this.#deps;
     const isOpenForGood = accounts === undefined && !isLoginNeeded();
     if (isOpenForGood && caller.principal.type === "anonymous") return inner;
     const guard = new RightsGuard(inner, caller, {
@@ -163,7 +163,7 @@ export class Access {
 
   /** @throws {KvsError} `RATE_LIMITED`, and as the replica. */
   async #openSession(replica: HostedReplica, owner: number, opened: Bucket): Promise<number> {
-    const { clock } = this.#parts.environment;
+    const { clock } = this.#deps.environment;
     const max = SESSIONS_PER_SECOND;
     const retryAfterMs = Math.ceil(opened.waitMs(max, clock.monotonicMs()));
     if (retryAfterMs > 0) {
@@ -185,7 +185,7 @@ export class Access {
     await this.#pass;
     if (this.#oldWrites.size === 0) return;
     const { promise: late, resolve } = Promise.withResolvers<void>();
-    const timer = this.#parts.environment.clock.schedule(OLD_WRITES_MS, resolve);
+    const timer = this.#deps.environment.clock.schedule(OLD_WRITES_MS, resolve);
     await Promise.race([Promise.all(this.#oldWrites), late]);
     timer.cancel();
   }
@@ -196,7 +196,7 @@ export class Access {
 
   /** The roles of a user or a key; `undefined` unless its account is the one that was proven, and is in use. */
   #rolesOf({ type, name, keyId = "", stamp }: Principal): readonly string[] | undefined {
-    const { accounts } = this.#parts;
+    const { accounts } = this.#deps;
     const account = type === "key" ? accounts?.key(keyId) : accounts?.user(name);
     if (account === undefined || account.stamp !== stamp) return undefined;
     return "isDisabled" in account && account.isDisabled ? undefined : account.roles;
@@ -215,7 +215,7 @@ export class Access {
   }
 
   #forgetIfRedefined(): void {
-    const { accounts } = this.#parts;
+    const { accounts } = this.#deps;
     if (accounts === undefined || accounts.revision === this.#revision) return;
     const { roles, revision } = accounts;
     const isSame =
@@ -231,7 +231,7 @@ export class Access {
   ownerOf(principal: Principal): number | undefined {
     const { type, name } = principal;
     if (type === "anonymous" || type === "node") return undefined;
-    const { accounts } = this.#parts;
+    const { accounts } = this.#deps;
     const user = type === "user" ? accounts?.user(name) : undefined;
     if (user === undefined || accounts?.tokenKey === undefined)
       return this.#hashOf(principal, user);
@@ -241,7 +241,7 @@ export class Access {
   }
 
   #hashOf({ type, name, keyId }: Principal, user: UserAccount | undefined): number {
-    const { environment, accounts } = this.#parts;
+    const { environment, accounts } = this.#deps;
     const who = encodeUtf8(JSON.stringify([type, name, keyId, user?.createdAtMs]));
     // With a key, nobody can search for a subject of a JWT that has the bits of another.
     const hash = hashesOf(environment).hmacSha256(accounts?.tokenKey ?? new Uint8Array(0), who);
@@ -252,7 +252,7 @@ export class Access {
   #changed(): void {
     if (this.#isPassDue) return;
     this.#isPassDue = true;
-    const turns = TurnBudget.of(this.#parts.environment.clock);
+    const turns = TurnBudget.of(this.#deps.environment.clock);
     this.#pass = this.#pass.then(async () => {
       this.#isPassDue = false;
       for (const guard of this.#guards.values()) {
@@ -267,6 +267,6 @@ export class Access {
  * The accounts of the node among these parts of a server. A program that wraps the node as a provider of databases still
  * passes it as `clusterControl` or `peers`, and must not lose the logins by that.
  */
-export function accountsOf(...parts: readonly (object | undefined)[]): Accounts | undefined {
-  return parts.find((part) => part instanceof ReplicatedNode)?.accounts;
+export function accountsOf(...deps: readonly (object | undefined)[]): Accounts | undefined {
+  return deps.find((part) => part instanceof ReplicatedNode)?.accounts;
 }

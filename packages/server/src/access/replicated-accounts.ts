@@ -14,7 +14,7 @@ import {
 import { KeyFollower } from "@kvs/query/engine";
 import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
-import { CLUSTER_DATABASE, listsMember } from "../replication/member-book.ts";
+import { CLUSTER_DATABASE, listsMember } from "../replication/membership-store.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
 import { type StoreCopy } from "../replication/replica-state.ts";
 import { AccountRows } from "./account-rows.ts";

@@ -39,7 +39,7 @@ import {
 } from "./refusals.ts";
 import { type Rights } from "./rights.ts";
 
-export interface RightsGuardParts {
+export interface RightsGuardDependencies {
   readonly clock: Clock;
   readonly accounts: Accounts | undefined;
   /** As `NumberedWrite.owner`. */
@@ -76,7 +76,7 @@ export class RightsGuard implements DatabaseExecutor {
   principal: Principal;
   readonly #caller: Caller;
   readonly #inner: DatabaseExecutor;
-  readonly #parts: RightsGuardParts;
+  readonly #deps: RightsGuardDependencies;
   readonly #accounts: Pick<Accounts, "revision" | "isLeading" | "isComplete">;
   #revision: number;
   /** `undefined` once the principal is void, which is for good. */
@@ -88,14 +88,14 @@ export class RightsGuard implements DatabaseExecutor {
   readonly #changes = new Set<RequestOf<"changeAccounts">>();
 
   /** @throws {KvsError} `UNAUTHENTICATED` if the principal is void. */
-  constructor(inner: DatabaseExecutor, caller: Caller, parts: RightsGuardParts) {
+  constructor(inner: DatabaseExecutor, caller: Caller, deps: RightsGuardDependencies) {
     this.#caller = caller;
     this.principal = caller.principal;
     this.#inner = inner;
-    this.#parts = parts;
-    this.#accounts = parts.accounts ?? { revision: 0, isLeading: true, isComplete: true };
+    this.#deps = deps;
+    this.#accounts = deps.accounts ?? { revision: 0, isLeading: true, isComplete: true };
     this.#revision = this.#accounts.revision;
-    this.#rights = parts.rightsOf(caller.principal);
+    this.#rights = deps.rightsOf(caller.principal);
     if (this.#rights === undefined) throw loggedOut(caller.principal);
   }
 
@@ -131,12 +131,12 @@ export class RightsGuard implements DatabaseExecutor {
     this.#revision = this.#accounts.revision;
     if (this.#rights === undefined) return;
     this.#adoptOwnPassword();
-    const rights = this.#parts.rightsOf(this.principal);
+    const rights = this.#deps.rightsOf(this.principal);
     if (rights === this.#rights) return;
     this.#rights = rights;
     const writes = this.#writes;
     this.#writes = { count: 0 };
-    if (writes.count > 0) this.#parts.outlasting(new Promise((ended) => (writes.ended = ended)));
+    if (writes.count > 0) this.#deps.outlasting(new Promise((ended) => (writes.ended = ended)));
     for (const watched of this.#transactions) this.#check(watched);
     if (rights === undefined && this.#changes.size === 0) this.#end();
   }
@@ -163,7 +163,7 @@ export class RightsGuard implements DatabaseExecutor {
     if (this.#accounts.isLeading || this.#rights === undefined) return decide();
     // The bytes of a synchronous answer are views, which would not outlast the promise.
     const linearizable = (): unknown => ownedAnswer(request, decide());
-    return this.#parts.accounts!.catchUp().then(linearizable);
+    return this.#deps.accounts!.catchUp().then(linearizable);
   }
 
   /** Executes a request that is allowed now. */
@@ -231,7 +231,7 @@ export class RightsGuard implements DatabaseExecutor {
 
   /** The context with what its session has to know of its owner. */
   #owned(context: RequestContext): RequestContext {
-    const { owner } = this.#parts;
+    const { owner } = this.#deps;
     if (context.retryable !== undefined && !this.#rights!.writesAnywhere)
       return { ...context, retryable: { ...context.retryable, isReadOnly: true } };
     if (owner === undefined || context.write === undefined) return context;
@@ -261,7 +261,7 @@ export class RightsGuard implements DatabaseExecutor {
       this.refresh();
       this.#changes.delete(request);
       if (this.#rights === undefined && this.#changes.size === 0) {
-        const timer = this.#parts.clock.schedule(LAST_ANSWER_MS, () => this.#end());
+        const timer = this.#deps.clock.schedule(LAST_ANSWER_MS, () => this.#end());
         this.#caller.onEnd(() => timer.cancel());
       }
     }
@@ -270,7 +270,7 @@ export class RightsGuard implements DatabaseExecutor {
   /** A new password voids the user's connections, except for the one that has set it. */
   #adoptOwnPassword(): void {
     const { type, name } = this.principal;
-    const user = type === "user" ? this.#parts.accounts?.user(name) : undefined;
+    const user = type === "user" ? this.#deps.accounts?.user(name) : undefined;
     if (user?.scram === undefined) return;
     for (const { change } of this.#changes) {
       const { storedKey } = change.verifier ?? {};

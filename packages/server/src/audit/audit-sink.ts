@@ -6,7 +6,7 @@ export interface AuditSink {
   note(event: AuditEvent): void;
 }
 
-/** Something that happened at a door of the server, or to the server itself. */
+/** Something that happened at a listener of the server, or to the server itself. */
 export interface AuditEvent {
   readonly category: "login" | "admin";
   /** What was tried, in a fixed word: `login`, `http`, `reload-certificates`. */

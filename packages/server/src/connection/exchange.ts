@@ -116,7 +116,7 @@ interface Repeatable<T> {
   readonly again: () => T | Promise<T>;
 }
 
-export interface ExchangeParts {
+export interface ExchangeDependencies {
   readonly executor: DatabaseExecutor;
   readonly replica: HostedReplica | undefined;
   readonly principal: Principal;
@@ -157,7 +157,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly cursors: CursorTable;
   readonly transactions: TransactionTable;
   readonly itemsMax: number;
-  readonly #parts: ExchangeParts;
+  readonly #deps: ExchangeDependencies;
   readonly #inFlight = new InFlightList();
   readonly #fence = new WriteFence();
   #inFlightBytes = 0;
@@ -188,17 +188,17 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly #begun: number[] = countsByCode();
   readonly #answeredAtOnce: number[] = countsByCode();
 
-  constructor(parts: ExchangeParts) {
+  constructor(deps: ExchangeDependencies) {
     super();
-    const { limits, hooks } = parts;
-    this.#parts = parts;
-    this.executor = parts.executor;
-    this.replica = parts.replica;
+    const { limits, hooks } = deps;
+    this.#deps = deps;
+    this.executor = deps.executor;
+    this.replica = deps.replica;
     this.itemsMax = hooks.buggify("server.small-cursor-steps") ? 3 : CURSOR_BATCH_MAX;
     this.cursors = new CursorTable({
       cursorsMax: limits.cursorsMax,
       idleMs: limits.cursorIdleMs,
-      clock: parts.clock,
+      clock: deps.clock,
     });
     this.transactions = new TransactionTable({
       transactionsMax: limits.transactionsMax,
@@ -212,11 +212,11 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   get context(): RequestContext {
     return {
-      principal: this.#parts.principal,
+      principal: this.#deps.principal,
       deadlineMs: this.#deadlineMs,
       consistency: this.#consistency,
       write: this.#number,
-      memoryBytes: this.#parts.throttle?.queryMemoryBytes,
+      memoryBytes: this.#deps.throttle?.queryMemoryBytes,
       hold: this.#hold,
     };
   }
@@ -268,7 +268,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   /** Whether another request may begin; if not, the connection waits for `settled` or for drainage. */
   get canBegin(): boolean {
-    const { limits, outbox } = this.#parts;
+    const { limits, outbox } = this.#deps;
     if (this.#isHeld || outbox.isBlocked || this.#inFlight.size >= limits.connectionRequestsMax)
       return false;
     if (this.#isRepeating || this.#putOff.length > 0) return false;
@@ -287,8 +287,8 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#reader = reader;
     this.#reservation = reservation;
     this.#arrivedMs = arrivedMs;
-    this.#nowMs = this.#parts.clock.monotonicMs();
-    const { throttle } = this.#parts;
+    this.#nowMs = this.#deps.clock.monotonicMs();
+    const { throttle } = this.#deps;
     throttle?.refresh();
     this.#throttle = throttle?.isActive === true ? throttle : undefined;
     let isEnd = false;
@@ -318,7 +318,7 @@ export class Exchange extends ManyFields implements HandledRequest {
         resume();
       }
     } catch (error) {
-      this.#parts.outbox.abort();
+      this.#deps.outbox.abort();
       if (error instanceof AssertionFailure) throw error;
       this.#refuse(reader.id, toKvsError(error, "none"), this.#sequence);
     }
@@ -336,7 +336,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   #isTurnSpent(requestsLeft: number): boolean {
     const isDue = this.#kind.code !== RequestCode.GET || requestsLeft % UNTIMED_GETS === 0;
-    return isDue && this.#parts.budget.isSpent();
+    return isDue && this.#deps.budget.isSpent();
   }
 
   answer<T>(value: T, writer: AnswerWriter<T>): void {
@@ -357,7 +357,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     const writeCount = this.#writeCount;
     promise.then(
       (value) => {
-        const mayWait = this.#parts.outbox.isOverfull && writeCount === this.#writeCount;
+        const mayWait = this.#deps.outbox.isOverfull && writeCount === this.#writeCount;
         if (mayWait && !this.#isAbandoned && this.#isLong(value, writer)) {
           this.#putOff.push({ request, writer, again });
         } else this.#succeed(request, value, writer);
@@ -368,7 +368,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   /** Whether an answer is long. It is written to learn that, and taken back. */
   #isLong<T>(value: T, writer: AnswerWriter<T>): boolean {
-    const frame = this.#parts.outbox.writer();
+    const frame = this.#deps.outbox.writer();
     const before = frame.sizeBytes;
     try {
       frame.beginResponse(writer.fields, NO_REQUEST);
@@ -383,7 +383,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   /** Repeats the next read that was put off, if the client has taken its earlier answers. */
   catchUp(): void {
-    if (this.#isRepeating || this.#parts.outbox.isBlocked) return;
+    if (this.#isRepeating || this.#deps.outbox.isBlocked) return;
     const next = this.#putOff.shift();
     if (next === undefined) return;
     this.#isRepeating = true;
@@ -392,7 +392,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   async #repeat({ request, writer, again }: Repeatable<unknown>): Promise<void> {
     try {
-      await this.#parts.budget.wait();
+      await this.#deps.budget.wait();
       const found = request.isAnswered ? undefined : again(); // a view, unless it is a promise
       const value = found instanceof Promise ? await found : found;
       this.#isRepeating = false;
@@ -401,7 +401,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       this.#isRepeating = false;
       this.#fail(request, error);
     }
-    this.#parts.outbox.flush(); // so that it is known whether the client keeps up
+    this.#deps.outbox.flush(); // so that it is known whether the client keeps up
     this.catchUp();
   }
 
@@ -423,16 +423,16 @@ export class Exchange extends ManyFields implements HandledRequest {
     };
     this.#inFlight.add(request);
     this.#inFlightBytes += request.bytes;
-    this.#parts.admission.enter(shortBytes(request));
+    this.#deps.admission.enter(shortBytes(request));
     return request;
   }
 
   #write<T>(id: number, kind: RequestKind, value: T, writer: AnswerWriter<T>): void {
-    const frame = this.#parts.outbox.writer();
+    const frame = this.#deps.outbox.writer();
     frame.beginResponse(writer.fields, id);
     writer.write(frame, value);
     frame.end();
-    this.#parts.outbox.compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer);
+    this.#deps.outbox.compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer);
     if (this.#throttle === undefined || this.#isNeverLimited(kind)) return;
     this.#throttle.payBytes(frame.sizeBytes - frame.messageFrom);
   }
@@ -451,13 +451,13 @@ export class Exchange extends ManyFields implements HandledRequest {
       isOver = true;
       this.#isHeld = false;
       const isHandling = this.#reader !== undefined; // then the frame goes on by itself
-      if (!isHandling) this.#parts.settled();
+      if (!isHandling) this.#deps.settled();
     };
   };
 
   /** Closes idle cursors, and answers requests whose deadline has passed. */
   sweep(nowMs: number): void {
-    this.#parts.metrics.expiredCursors.add(this.cursors.expire(nowMs));
+    this.#deps.metrics.expiredCursors.add(this.cursors.expire(nowMs));
     for (const request of this.#inFlight.toArray()) {
       if (request.isAnswered || nowMs < request.deadlineMs) continue;
       request.isAnswered = true;
@@ -473,7 +473,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#resume = undefined;
     this.#isAbandoned = true;
     for (const { request } of this.#putOff.splice(0)) this.#leave(request);
-    this.#parts.throttle?.abandon();
+    this.#deps.throttle?.abandon();
     this.cursors.closeAll();
     for (const request of this.#inFlight.toArray()) request.cancel?.();
     this.transactions.abandon();
@@ -502,14 +502,14 @@ export class Exchange extends ManyFields implements HandledRequest {
   }
 
   #renew(reader: FrameReader): void {
-    const welcome = this.#parts.renew(reader.bytes());
+    const welcome = this.#deps.renew(reader.bytes());
     if (welcome === undefined) throw secondHello();
     this.later(welcome, { fields: 1, write: (frame, document) => frame.message(document) });
   }
 
   /** @throws {KvsError} `RATE_LIMITED`; nothing was written. */
   #checkRates(throttle: Throttle, kind: RequestKind, reader: FrameReader): void {
-    if (this.#parts.isClosing()) return; // the client is to go elsewhere, not to wait
+    if (this.#deps.isClosing()) return; // the client is to go elsewhere, not to wait
     const asked = { id: reader.id, kind, bytes: reader.wholeBytes, deadlineMs: this.#deadlineMs };
     if (this.#isNeverLimited(kind)) throttle.payBytes(Math.max(0, asked.bytes - FREE_BYTES));
     else if (kind.code === RequestCode.OPEN_SESSION) throttle.admitSession(this.#nowMs);
@@ -519,7 +519,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   /** A node that is known as one has no throttle. Where no login is needed, one that joins is anonymous. */
   #isNeverLimited({ code }: RequestKind): boolean {
-    if (code === RequestCode.CLUSTER_JOIN) return this.#parts.principal.type === "anonymous";
+    if (code === RequestCode.CLUSTER_JOIN) return this.#deps.principal.type === "anonymous";
     return NEVER_LIMITED.has(code);
   }
 
@@ -540,7 +540,7 @@ export class Exchange extends ManyFields implements HandledRequest {
    * @throws {KvsError} `SHUTTING_DOWN`, `OVERLOADED`, `DEADLINE_EXCEEDED`; nothing was written.
    */
   #checkAdmission(kind: RequestKind, reader: FrameReader): void {
-    const { admission, isClosing } = this.#parts;
+    const { admission, isClosing } = this.#deps;
     if (isClosing() && !ENDS_SOON.has(kind.code)) throw shuttingDown();
     const isLate = this.#nowMs > this.#deadlineMs;
     if (!isLate && (admission.hasCapacity || FREES_CAPACITY.has(kind.code))) return;
@@ -554,27 +554,27 @@ export class Exchange extends ManyFields implements HandledRequest {
       try {
         this.#write(request.id, request.kind, value, writer);
       } catch (error) {
-        this.#parts.outbox.abort();
-        if (error instanceof AssertionFailure) this.#parts.crash(error);
+        this.#deps.outbox.abort();
+        if (error instanceof AssertionFailure) this.#deps.crash(error);
         else this.#refuse(request.id, unwritable(request.kind, error));
       }
     }
-    this.#parts.settled();
+    this.#deps.settled();
   }
 
   #fail(request: InFlight, error: unknown): void {
     this.#leave(request);
     if (error instanceof AssertionFailure) {
-      this.#parts.crash(error);
+      this.#deps.crash(error);
       return;
     }
     const known = toKvsError(error, request.kind.isWrite ? "unknown" : "none");
     if (!request.isAnswered) this.#refuse(request.id, known, request.sequence);
-    this.#parts.settled();
+    this.#deps.settled();
   }
 
   #leave(request: InFlight): void {
-    const { admission, metrics, clock } = this.#parts;
+    const { admission, metrics, clock } = this.#deps;
     this.#inFlight.delete(request);
     this.#inFlightBytes -= request.bytes;
     admission.leave(shortBytes(request));
@@ -584,12 +584,12 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   #refuse(id: number, error: KvsError, sequence = 0): void {
     if (sequence !== 0) this.#fence.refused(sequence, error);
-    this.#parts.metrics.error(error.code);
-    writeError(this.#parts.outbox.writer(), id, error);
+    this.#deps.metrics.error(error.code);
+    writeError(this.#deps.outbox.writer(), id, error);
   }
 
   #count(): void {
-    const { metrics, clock } = this.#parts;
+    const { metrics, clock } = this.#deps;
     const tookMs = clock.monotonicMs() - this.#arrivedMs;
     for (const kind of REQUEST_KINDS) {
       const begun = this.#begun[kind.code]!;

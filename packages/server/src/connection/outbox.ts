@@ -51,7 +51,7 @@ export class AnswerFlusher {
   }
 }
 
-export interface OutboxParts {
+export interface OutboxDependencies {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly flusher: AnswerFlusher;
@@ -77,7 +77,7 @@ export interface NotedVersions {
  * 2. Unread answers count against the memory budget, which holds back the long frames of other connections.
  */
 export class Outbox {
-  readonly #parts: OutboxParts;
+  readonly #deps: OutboxDependencies;
   #writer: FrameWriter | undefined;
   #isBlocked = false;
   /** Frames that wait for the connection to be drained. */
@@ -93,12 +93,12 @@ export class Outbox {
   #stalledSinceMs = 0;
   #stalledBytes = 0;
 
-  constructor(parts: OutboxParts) {
-    this.#parts = parts;
+  constructor(deps: OutboxDependencies) {
+    this.#deps = deps;
   }
 
   get compression(): AnswerCompression | undefined {
-    return this.#parts.compression;
+    return this.#deps.compression;
   }
 
   get isBlocked(): boolean {
@@ -107,7 +107,7 @@ export class Outbox {
 
   /** Whether the unread answers take so much of the memory budget that other clients could have to wait for them. */
   get isOverfull(): boolean {
-    const limitBytes = this.#parts.memory?.limitBytes ?? Infinity;
+    const limitBytes = this.#deps.memory?.limitBytes ?? Infinity;
     return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;
   }
 
@@ -121,10 +121,10 @@ export class Outbox {
     const held = this.#writer;
     const isFull = held !== undefined && held.count >= ANSWERS_MAX;
     if (isFull || (held !== undefined && held.sizeBytes >= SEND_BUFFER_BYTES)) this.flush();
-    if (held !== undefined && this.#parts.sendsSingly) this.flush();
+    if (held !== undefined && this.#deps.sendsSingly) this.flush();
     if (this.#writer !== undefined) return this.#writer;
-    this.#writer = this.#parts.flusher.takeWriter();
-    this.#parts.flusher.flushSoon(this);
+    this.#writer = this.#deps.flusher.takeWriter();
+    this.#deps.flusher.flushSoon(this);
     return this.#writer;
   }
 
@@ -135,7 +135,7 @@ export class Outbox {
 
   /** Sends what is there, now. */
   flush(): void {
-    const { flusher, metrics } = this.#parts;
+    const { flusher, metrics } = this.#deps;
     const writer = this.#writer;
     if (writer === undefined) return;
     this.#writer = undefined;
@@ -153,13 +153,13 @@ export class Outbox {
   /** Sends everything, because the connection is about to close. */
   flushAll(): void {
     this.flush();
-    for (const frame of this.#queue) this.#parts.connection.send(frame);
+    for (const frame of this.#queue) this.#deps.connection.send(frame);
     this.#hold([]);
   }
 
   /** Sends frames for as long as the connection takes them. */
   #sendAll(frames: readonly Uint8Array[]): void {
-    const { connection, clock } = this.#parts;
+    const { connection, clock } = this.#deps;
     let sent = 0;
     while (sent < frames.length && !this.#isBlocked) {
       if (connection.send(frames[sent++]!)) continue;
@@ -184,12 +184,12 @@ export class Outbox {
   }
 
   get #unsentBytes(): number {
-    return this.#queuedBytes + this.#parts.connection.bufferedBytes;
+    return this.#queuedBytes + this.#deps.connection.bufferedBytes;
   }
 
   /** Charges the unread bytes to the budget. */
   account(): void {
-    const { memory } = this.#parts;
+    const { memory } = this.#deps;
     if (memory === undefined) return;
     const bytes = this.#isClosed ? 0 : this.#unsentBytes;
     const more = bytes - this.#countedBytes;
@@ -227,7 +227,7 @@ export class Outbox {
   /** Whether the client has read none of its pending answers for `patienceMs`, or has gone without them. */
   isStalled(nowMs: number, patienceMs: number): boolean {
     if (!this.#isBlocked) return false;
-    if (this.#parts.connection.isOpen === false) return true;
+    if (this.#deps.connection.isOpen === false) return true;
     const unsentBytes = this.#unsentBytes;
     if (unsentBytes < this.#stalledBytes) this.#stalledSinceMs = nowMs;
     this.#stalledBytes = unsentBytes;

@@ -35,7 +35,7 @@ import {
 import * as z from "zod/mini";
 import { plainAddress } from "../limits/networks.ts";
 import { type Origin } from "../login/login-log.ts";
-import type { GatewayHost } from "./gateway-door.ts";
+import type { GatewayDependencies } from "./gateways.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 
 export const FORWARD_PATH = "/cluster/write";
@@ -84,14 +84,14 @@ type Result =
  * @param refusal That `NOT_LEADER`. It is thrown if no leader takes the write.
  */
 export async function forwardToLeader(
-  host: GatewayHost,
+  host: GatewayDependencies,
   { request, ...caller }: Order,
   { refusal, signal }: { readonly refusal: KvsError; readonly signal: CancelSignal | undefined },
 ): Promise<boolean> {
   const { members, nodeName } = host.cluster.status();
   const leader = members.find(({ isLeader, name }) => isLeader && name !== nodeName);
   if (leader === undefined) throw refusal;
-  if (host.logins.isNeeded && host.tlsDoor === undefined) {
+  if (host.logins.isNeeded && host.tlsListener === undefined) {
     const message =
       "this node does not lead, and without TLS it cannot pass a user's write to the leader; " +
       "run $out and $merge with the read preference primary";
@@ -113,7 +113,11 @@ export async function forwardToLeader(
   return result.hasWritten;
 }
 
-async function ask(host: GatewayHost, address: string, question: object): Promise<HttpResponse> {
+async function ask(
+  host: GatewayDependencies,
+  address: string,
+  question: object,
+): Promise<HttpResponse> {
   const options = {
     method: "POST",
     body: encodeDocument(question as DocumentValue),
@@ -141,11 +145,11 @@ interface RunningWrite {
 
 /** The leader's side. */
 export class ForwardedWrites {
-  readonly #host: GatewayHost;
+  readonly #host: GatewayDependencies;
   /** By the id that the follower has drawn. */
   readonly #running = new Map<string, RunningWrite>();
 
-  constructor(host: GatewayHost) {
+  constructor(host: GatewayDependencies) {
     this.#host = host;
   }
 

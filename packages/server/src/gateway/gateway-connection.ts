@@ -24,7 +24,7 @@ import { longestRequest } from "../connection/frame-reservation.ts";
 import { plainAddress } from "../limits/networks.ts";
 import { NOBODY, type Origin } from "../login/login-log.ts";
 import { type DatabaseLease } from "../open-databases.ts";
-import { type GatewayHost } from "./gateway-door.ts";
+import { type GatewayDependencies } from "./gateways.ts";
 import { forwardToLeader } from "./forwarded-writes.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
@@ -34,8 +34,8 @@ import { MeteredStream } from "./metered-stream.ts";
 const STRANGER_BYTES_MAX: number = 16 << 10;
 
 /** What the connections of one port share. */
-export interface PortParts {
-  readonly host: GatewayHost;
+export interface PortDependencies {
+  readonly host: GatewayDependencies;
   readonly name: string;
   readonly commonDatabase: string;
   readonly metrics: GatewayMetrics;
@@ -51,8 +51,8 @@ export class GatewayConnection implements GatewayClient {
   software = "";
   /** When it last began a step of a cursor. */
   steppedMs: number = -Infinity;
-  readonly #port: PortParts;
-  readonly #host: GatewayHost;
+  readonly #port: PortDependencies;
+  readonly #host: GatewayDependencies;
   readonly #identity: ByteStream["identity"];
   /** Why its certificate is refused, which the answer to its first message says. */
   readonly #refusal: KvsError | undefined;
@@ -64,7 +64,7 @@ export class GatewayConnection implements GatewayClient {
   /** What the current command counts as in the server's admission. */
   #admittedBytes: number | undefined;
 
-  constructor(port: PortParts, stream: ByteStream, refusal: KvsError | undefined) {
+  constructor(port: PortDependencies, stream: ByteStream, refusal: KvsError | undefined) {
     const { environment } = port.host;
     this.id = stream.id;
     this.remote = stream.remote;

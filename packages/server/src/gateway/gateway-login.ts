@@ -19,7 +19,7 @@ import { withCluster } from "../cluster-control.ts";
 import { type Caller, guarded } from "../connection/guard.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { type DatabaseLease } from "../open-databases.ts";
-import { type GatewayHost } from "./gateway-door.ts";
+import { type GatewayDependencies } from "./gateways.ts";
 
 /** Databases that a connection keeps between its commands. */
 const KEPT_MAX = 4;
@@ -31,13 +31,13 @@ export class GatewayLogin {
   readonly owner: string;
   /** Absent where no limit of a caller or an address can apply. */
   readonly throttle: Throttle | undefined;
-  readonly #host: GatewayHost;
+  readonly #host: GatewayDependencies;
   readonly #own: HeldCaller;
   /** By name, the oldest first. */
   readonly #kept = new Map<string, KeptDatabase>();
 
   /** @throws {KvsError} `RATE_LIMITED` if the account or the address has all the connections that it may. */
-  constructor(host: GatewayHost, who: Pick<Caller, "principal" | "client" | "end">) {
+  constructor(host: GatewayDependencies, who: Pick<Caller, "principal" | "client" | "end">) {
     this.#host = host;
     this.principal = who.principal;
     this.owner = String(host.access.ownerOf(who.principal) ?? 0);

@@ -9,17 +9,17 @@ import {
 } from "@kvs/protocol";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
 import { serverError } from "../server-error.ts";
-import { GatewayConnection, type PortParts } from "./gateway-connection.ts";
-import { type GatewayHost } from "./gateway-door.ts";
+import { GatewayConnection, type PortDependencies } from "./gateway-connection.ts";
+import { type GatewayDependencies } from "./gateways.ts";
 import { GatewayFinder } from "./gateway-finder.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
 
 /** The port of one gateway, with the lists of networks, the TLS and the limits of the server's own. */
 export class OpenPort implements GatewayPort {
   readonly name: string;
-  readonly #host: GatewayHost;
+  readonly #host: GatewayDependencies;
   readonly #options: GatewayPortOptions;
-  readonly #parts: PortParts;
+  readonly #deps: PortDependencies;
   readonly #finder: GatewayFinder;
   /** The oldest first. */
   readonly #connections = new Set<GatewayConnection>();
@@ -28,7 +28,7 @@ export class OpenPort implements GatewayPort {
   #acceptedCount = 0;
   #closing: Promise<void> | undefined;
 
-  constructor(host: GatewayHost, options: GatewayPortOptions, metrics: GatewayMetrics) {
+  constructor(host: GatewayDependencies, options: GatewayPortOptions, metrics: GatewayMetrics) {
     const { name, commonDatabase } = options;
     this.name = name;
     this.#host = host;
@@ -37,7 +37,7 @@ export class OpenPort implements GatewayPort {
       if (isWatched && this.#closing === undefined) this.#keepChanges();
       this.#tell();
     });
-    this.#parts = {
+    this.#deps = {
       host,
       name,
       commonDatabase,
@@ -51,7 +51,7 @@ export class OpenPort implements GatewayPort {
 
   /** @throws {KvsError} `BAD_OPTION`; as `Network.listen`. */
   async listen(): Promise<void> {
-    const { environment, listensOn, limits, gate, tlsDoor, cluster, accounts } = this.#host;
+    const { environment, listensOn, limits, gate, tlsListener, cluster, accounts } = this.#host;
     const { network, trace } = environment;
     if (network.listenStreams === undefined) {
       throw protocolError("BAD_OPTION", "a gateway needs a network that has listenStreams");
@@ -59,14 +59,14 @@ export class OpenPort implements GatewayPort {
     this.#listener = await network.listenStreams({
       host: listensOn,
       port: this.#options.port,
-      ...(tlsDoor && { tls: tlsDoor.serverTls }),
+      ...(tlsListener && { tls: tlsListener.serverTls }),
       connectionsMax: limits.connectionsMax + 1, // the last one makes room, or is refused
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
       admitSocket: (from) => gate.admit(from),
       stream: (stream) => this.#accept(stream),
     });
     this.#unsubscribes.push(
-      tlsDoor?.keepCurrent(this.#listener),
+      tlsListener?.keepCurrent(this.#listener),
       cluster.onLeadership?.(() => this.#look()),
       accounts?.onChange(() => this.#checkAccounts()),
     );
@@ -185,16 +185,16 @@ export class OpenPort implements GatewayPort {
   }
 
   #accept(stream: ByteStream): void {
-    const { tlsDoor, limits, crash } = this.#host;
-    const { metrics } = this.#parts;
+    const { tlsListener, limits, crash } = this.#host;
+    const { metrics } = this.#deps;
     const { remote, isEncrypted, identity, certificateProblem } = stream;
     const arrival = { remote, isEncrypted, identity, certificateProblem };
-    const reason = tlsDoor?.refusalOf({ type: "connection", path: WIRE_PATH, ...arrival });
+    const reason = tlsListener?.refusalOf({ type: "connection", path: WIRE_PATH, ...arrival });
     const refusal = reason === undefined ? undefined : serverError("CERTIFICATE_REFUSED", reason);
-    const connection = new GatewayConnection(this.#parts, stream, refusal);
+    const connection = new GatewayConnection(this.#deps, stream, refusal);
     const key = `gateway ${stream.id}`;
     if (refusal === undefined) {
-      tlsDoor?.watch(key, { connection: stream, end: (error) => connection.end(error) });
+      tlsListener?.watch(key, { connection: stream, end: (error) => connection.end(error) });
     }
     metrics.connections.add();
     metrics.openCount++;
@@ -203,7 +203,7 @@ export class OpenPort implements GatewayPort {
     const forget = (): void => {
       connection.close();
       this.#connections.delete(connection);
-      tlsDoor?.forget(key);
+      tlsListener?.forget(key);
       metrics.openCount--;
     };
     this.#options.serve(connection).then(forget).catch(crash);

@@ -16,7 +16,7 @@ export interface NetworkRules {
   readonly resolve?: (name: string) => Promise<readonly string[]>;
 }
 
-export interface AddressGateParts {
+export interface AddressGateDependencies {
   readonly environment: Environment;
   readonly metrics: Metrics;
   /** Absent where there are no other nodes. */
@@ -53,7 +53,7 @@ interface NodeAddress {
 
 /** Decides about each socket by its address, before anything is read from it. */
 export class AddressGate {
-  readonly #parts: AddressGateParts;
+  readonly #deps: AddressGateDependencies;
   readonly #allow: NetworkList;
   readonly #deny: NetworkList;
   readonly #socketsMax: number;
@@ -67,9 +67,9 @@ export class AddressGate {
   #isLooking = false;
 
   /** @throws {KvsError} `BAD_OPTION` for a malformed network, or if the lists refuse the address of another node. */
-  constructor(parts: AddressGateParts) {
-    const { metrics, rules = {}, connections = 0 } = parts;
-    this.#parts = parts;
+  constructor(deps: AddressGateDependencies) {
+    const { metrics, rules = {}, connections = 0 } = deps;
+    this.#deps = deps;
     this.#allow = new NetworkList("networks.allow", rules.allow ?? []);
     this.#deny = new NetworkList("networks.deny", rules.deny ?? []);
     this.#socketsMax = connections === 0 ? Infinity : connections + SPARE_SOCKETS;
@@ -92,7 +92,7 @@ export class AddressGate {
   /** Whether there is a list, a limit or a login. The last can come while the server runs. */
   get #isNeeded(): boolean {
     const hasRules = !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
-    return hasRules || this.#parts.logins?.isNeeded === true;
+    return hasRules || this.#deps.logins?.isNeeded === true;
   }
 
   /** As `ListenOptions.admitSocket`. The sockets of other nodes are not counted. */
@@ -102,7 +102,7 @@ export class AddressGate {
     if (listed !== undefined) return this.#refuse(host, listed);
     const address = plainAddress(host);
     if (this.#nodes.some((node) => node.address === address)) return uncounted;
-    const { logins } = this.#parts;
+    const { logins } = this.#deps;
     if (logins?.isNeeded === true && !logins.log.floods.admits(address))
       return this.#refuse(host, "logins");
     if (this.#socketsMax === Infinity) return uncounted;
@@ -125,7 +125,7 @@ export class AddressGate {
       this.#periodEndsMs = nowMs + PERIOD_MS;
       this.#told.clear();
     }
-    const membersVersion = this.#parts.cluster?.membersVersion;
+    const membersVersion = this.#deps.cluster?.membersVersion;
     if (this.#isLooking || (!isDue && membersVersion === this.#membersVersion)) return;
     this.#membersVersion = membersVersion;
     void this.#findNodes();
@@ -137,7 +137,7 @@ export class AddressGate {
   }
 
   #refuse(host: string, reason: Reason): undefined {
-    const { environment, audit } = this.#parts;
+    const { environment, audit } = this.#deps;
     this.#refused[reason].add();
     const name = countedAddress(host);
     if (this.#told.has(name) || this.#told.size >= TOLD_MAX) return;
@@ -156,7 +156,7 @@ export class AddressGate {
 
   /** The other nodes, with the hosts at which they are reached. */
   #members(): NodeAddress[] {
-    const { cluster, nodeId } = this.#parts;
+    const { cluster, nodeId } = this.#deps;
     const others = cluster?.status().members.filter(({ name }) => name !== nodeId) ?? [];
     return others.map(({ name, address }) => {
       const host = address.replace(/:\d+$/u, "").replace(/^\[(.*)\]$/u, "$1");
@@ -182,7 +182,7 @@ export class AddressGate {
 
   /** One name after the other: the system resolves them on the threads that the disk needs, too. */
   async #findNodes(): Promise<void> {
-    const { environment, rules } = this.#parts;
+    const { environment, rules } = this.#deps;
     this.#isLooking = true;
     const nodes: NodeAddress[] = [];
     for (const member of this.#members()) {

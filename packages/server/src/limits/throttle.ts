@@ -30,7 +30,7 @@ export interface Share {
   limits: Required<CallerLimits>;
 }
 
-export interface ThrottleParts {
+export interface ThrottleDependencies {
   readonly clock: Clock;
   readonly refusals: Refusals;
   readonly shares: readonly Share[];
@@ -65,23 +65,23 @@ export class Throttle {
   queryMemoryBytes: number | undefined;
   /** The most bytes in one step of a cursor. */
   stepBytes: number = CURSOR_BATCH_BYTES;
-  readonly #parts: ThrottleParts;
+  readonly #deps: ThrottleDependencies;
   readonly #ended = new CancelSource();
   #turn: Turn | undefined;
   #hasOpenedSession = false;
 
-  constructor(parts: ThrottleParts) {
-    this.#parts = parts;
+  constructor(deps: ThrottleDependencies) {
+    this.#deps = deps;
     this.refresh();
   }
 
   /** Reads the limits anew. Call it before each frame. */
   refresh(): void {
-    const memoryBytes = this.#parts.reload();
+    const memoryBytes = this.#deps.reload();
     this.queryMemoryBytes = memoryBytes === 0 ? undefined : memoryBytes;
     this.isActive = this.#turn !== undefined;
     this.stepBytes = CURSOR_BATCH_BYTES;
-    for (const { limits } of this.#parts.shares) {
+    for (const { limits } of this.#deps.shares) {
       const { requestsPerSecond, bytesPerSecond } = limits;
       if (requestsPerSecond > 0 || bytesPerSecond > 0) this.isActive = true;
       if (bytesPerSecond === 0) continue;
@@ -91,17 +91,17 @@ export class Throttle {
 
   /** Pays for a request that its client can repeat. @throws {KvsError} `RATE_LIMITED`. */
   admit(asked: Asked, nowMs: number): void {
-    const { refusals } = this.#parts;
+    const { refusals } = this.#deps;
     if (this.#turn !== undefined && nowMs >= this.#turn.untilMs) this.#turn = undefined;
     const turn = this.#turn;
-    const excess = excessOf(this.#parts.shares, nowMs);
+    const excess = excessOf(this.#deps.shares, nowMs);
     if (turn?.id === asked.id && (nowMs >= turn.dueMs || excess === undefined)) {
       this.#turn = undefined;
       return;
     }
     if (turn !== undefined) this.#keepOrder(turn, asked, nowMs);
     if (excess === undefined) {
-      pay(this.#parts.shares, 1, asked.bytes, nowMs);
+      pay(this.#deps.shares, 1, asked.bytes, nowMs);
       return;
     }
     if (turn === undefined) this.#promise(asked, excess, nowMs);
@@ -110,7 +110,7 @@ export class Throttle {
 
   /** @throws {KvsError} `RATE_LIMITED` if the request is the promised one, or must not pass it. */
   #keepOrder(turn: Turn, { id, kind }: Asked, nowMs: number): void {
-    const { refusals, repeatsInOrder } = this.#parts;
+    const { refusals, repeatsInOrder } = this.#deps;
     if (!repeatsInOrder && id !== turn.id) return;
     if (repeatsInOrder && kind.isWrite) turn.untilMs = turn.deadlineMs;
     throw refusals.refuse({ ...turn.excess, waitMs: Math.max(0, turn.dueMs - nowMs) });
@@ -119,8 +119,8 @@ export class Throttle {
   #promise({ id, kind, bytes, deadlineMs }: Asked, excess: Excess, nowMs: number): void {
     const dueMs = nowMs + excess.waitMs;
     if (dueMs + WORK_MS >= deadlineMs) return;
-    pay(this.#parts.shares, 1, bytes, nowMs);
-    const isOrdered = this.#parts.repeatsInOrder && kind.isWrite;
+    pay(this.#deps.shares, 1, bytes, nowMs);
+    const isOrdered = this.#deps.repeatsInOrder && kind.isWrite;
     const untilMs = isOrdered ? deadlineMs : Math.min(deadlineMs, dueMs + LATE_MS);
     this.#turn = { id, excess, dueMs, deadlineMs, untilMs };
   }
@@ -135,7 +135,7 @@ export class Throttle {
     { bytes, deadlineMs }: Pick<Asked, "bytes" | "deadlineMs">,
     advice: string,
   ): Promise<void> | undefined {
-    const { clock, refusals, shares } = this.#parts;
+    const { clock, refusals, shares } = this.#deps;
     const nowMs = clock.monotonicMs();
     const excess = excessOf(shares, nowMs);
     if (excess !== undefined && nowMs + excess.waitMs + WORK_MS >= deadlineMs) {
@@ -154,7 +154,7 @@ export class Throttle {
    * @throws {KvsError} `RATE_LIMITED`.
    */
   admitSession(nowMs: number): void {
-    const { refusals, shares } = this.#parts;
+    const { refusals, shares } = this.#deps;
     const excess = this.#hasOpenedSession ? excessOf(shares, nowMs) : undefined;
     if (excess !== undefined) throw refusals.refuse(excess);
     this.#hasOpenedSession = true;
@@ -163,7 +163,7 @@ export class Throttle {
 
   /** Pays for bytes that are not refused: an answer, or a request that is never limited. */
   payBytes(bytes: number): void {
-    pay(this.#parts.shares, 0, bytes, this.#parts.clock.monotonicMs());
+    pay(this.#deps.shares, 0, bytes, this.#deps.clock.monotonicMs());
   }
 
   /** The connection is over: what waits fails. */

@@ -8,7 +8,7 @@ import { Floods } from "./login-throttle.ts";
 export interface Origin extends Pick<Principal, "connection" | "address"> {
   /** Of a verified certificate. */
   readonly identity: PeerIdentity | undefined;
-  /** The door, as the audit log names it. */
+  /** The listener, as the audit log names it. */
   readonly action: "login" | "http";
   readonly details: Readonly<Record<string, string>>;
 }

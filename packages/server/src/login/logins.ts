@@ -1,11 +1,11 @@
 /**
- * Turns credentials into a principal, for every door of a server. It knows no wire.
+ * Turns credentials into a principal, for every listener of a server. It knows no wire.
  *
  * 1. An unknown user, a disabled one and a wrong password get the same challenge, work and words.
  * 2. A refusal is final only if the node has caught up with its leader since the attempt began. Otherwise it is
  *    retryable: the account may be too new for this node.
  * 3. Wrong credentials are refused even where none are needed.
- * 4. Every refusal is counted and logged here. The door logs a success, once it knows what came of it.
+ * 4. Every refusal is counted and logged here. The listener logs a success, once it knows what came of it.
  */
 import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, type KvsError, hashesOf, isKvsError, sleep } from "@kvs/env";
@@ -52,7 +52,7 @@ const NO_CREDENTIALS =
 const NO_ACCOUNTS = "the server has no accounts";
 const SETUP_ADVICE = "run `kvsctl setup` with the code in the log of the server that leads";
 
-export interface LoginParts {
+export interface LoginDependencies {
   readonly options: LoginOptions;
   /** Absent where the databases are not a cluster's. */
   readonly accounts?: Accounts | undefined;
@@ -94,16 +94,16 @@ export class Logins {
   /** Ends each connection that has not logged in yet, the oldest first. */
   readonly unproven: Set<() => void> = new Set();
   readonly #environment: Environment;
-  readonly #parts: LoginParts;
+  readonly #deps: LoginDependencies;
   readonly #throttle: LoginThrottle;
   readonly #first: FirstAdministrator | undefined;
   #jwts: JwtVerifier | undefined;
   #passwords: PasswordCheck | undefined;
 
-  constructor(environment: Environment, parts: LoginParts) {
-    const { accounts, options, audit } = parts;
+  constructor(environment: Environment, deps: LoginDependencies) {
+    const { accounts, options, audit } = deps;
     this.#environment = environment;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#throttle = new LoginThrottle(environment.clock);
     this.log = new LoginLog(environment, audit);
     const created = (name: string): void => this.#created({ connection: 0, address: "" }, name);
@@ -114,7 +114,7 @@ export class Logins {
 
   /** Whether a caller without credentials is refused. */
   get isNeeded(): boolean {
-    const { options, isExposed = false } = this.#parts;
+    const { options, isExposed = false } = this.#deps;
     const { mode = "auto", jwt, firstAdministrator } = options;
     if (mode !== "auto") return mode === "required";
     const isConfigured = jwt !== undefined || firstAdministrator !== undefined;
@@ -122,17 +122,17 @@ export class Logins {
   }
 
   get hasAccounts(): boolean {
-    return this.#parts.accounts?.hasAccounts === true;
+    return this.#deps.accounts?.hasAccounts === true;
   }
 
   /** Whether this node votes without data, and so without accounts. */
   get isWitness(): boolean {
-    return this.#parts.status().role === "witness";
+    return this.#deps.status().role === "witness";
   }
 
   /** Whether this node came with an empty disk, and still has the accounts of the past. */
   get isBehind(): boolean {
-    const { accounts } = this.#parts;
+    const { accounts } = this.#deps;
     return accounts !== undefined && !this.isWitness && !accounts.isComplete;
   }
 
@@ -143,7 +143,7 @@ export class Logins {
 
   /** Loads what JWTs need, if any are accepted. @throws {KvsError} as `JwtVerifier.open`. */
   async start(): Promise<void> {
-    const { jwt } = this.#parts.options;
+    const { jwt } = this.#deps.options;
     if (jwt === undefined) return;
     const { JwtVerifier } = await import("./jwt-verifier.ts");
     this.#jwts = await JwtVerifier.open(this.#environment, jwt);
@@ -157,7 +157,7 @@ export class Logins {
 
   /** `NOT_LEADER`, which sends a client to the leader. */
   redirect(): KvsError {
-    return notLeader(this.#parts.status().members.find(({ isLeader }) => isLeader));
+    return notLeader(this.#deps.status().members.find(({ isLeader }) => isLeader));
   }
 
   /** The node or the user that the certificate names; else anonymous. @throws {KvsError} `UNAUTHENTICATED`. */
@@ -205,11 +205,11 @@ export class Logins {
   }
 
   #key(text: string): Claim | undefined {
-    const parts = parseApiKey(text);
-    if (parts === undefined) return undefined;
+    const deps = parseApiKey(text);
+    if (deps === undefined) return undefined;
     const hashes = hashesOf(this.#environment);
-    const key = this.#parts.accounts?.key(parts.id);
-    const isRight = hashes.areEqual(hashes.sha256(parts.secret), key?.hash ?? new Uint8Array(32));
+    const key = this.#deps.accounts?.key(deps.id);
+    const isRight = hashes.areEqual(hashes.sha256(deps.secret), key?.hash ?? new Uint8Array(32));
     if (key === undefined || !isRight) return undefined;
     const { name, id: keyId, stamp, expiresAtMs } = key;
     const ending = expiresAtMs === undefined ? {} : { expiresAtMs };
@@ -239,7 +239,7 @@ export class Logins {
   /** The user of a valid token; `undefined` for any other text. */
   withToken(origin: Origin, token: string): Principal | undefined {
     const hashes = hashesOf(this.#environment);
-    const key = this.#parts.accounts?.tokenKey;
+    const key = this.#deps.accounts?.tokenKey;
     const claims = key && readToken(hashes, key, token);
     if (claims === undefined || claims.expiresAtMs <= this.#environment.clock.wallMs()) {
       return undefined;
@@ -253,7 +253,7 @@ export class Logins {
   #tokenFor({ name, stamp }: Principal, clientKey: Uint8Array): string {
     const expiresAtMs = this.#environment.clock.wallMs() + TOKEN_MS;
     const claims = { name, stamp: stamp!, expiresAtMs, clientKey };
-    return signToken(hashesOf(this.#environment), this.#parts.accounts!.tokenKey!, claims);
+    return signToken(hashesOf(this.#environment), this.#deps.accounts!.tokenKey!, claims);
   }
 
   /**
@@ -314,14 +314,14 @@ export class Logins {
     const isCurrent = await (isKnown ? this.#catchUpWithin(CATCH_UP_KNOWN_MS) : this.#catchUp());
     await this.#prepareFirst();
     const attempt = { origin, claim, isCurrent };
-    const key = this.#parts.accounts?.tokenKey;
-    if (key === undefined && this.#parts.options.firstAdministrator !== undefined) {
+    const key = this.#deps.accounts?.tokenKey;
+    if (key === undefined && this.#deps.options.firstAdministrator !== undefined) {
       const message = "the first administrator is not created yet; the leader's log says why";
       throw protocolError("UNAUTHENTICATED", message, { retryable: true });
     }
     if (key === undefined) throw this.#refuse(attempt, NO_ACCOUNTS);
     const decoy = this.#decoy(key, name);
-    const user = this.#parts.accounts?.user(name); // a disabled user keeps the salt
+    const user = this.#deps.accounts?.user(name); // a disabled user keeps the salt
     return { attempt, stamp: user?.scram && user.stamp, verifier: user?.scram ?? decoy };
   }
 
@@ -344,7 +344,7 @@ export class Logins {
 
   /** Where no login is needed, anybody may create accounts, and needs no code. */
   async #setUp(origin: Origin, name: string, setup: Setup): Promise<void> {
-    const { accounts } = this.#parts;
+    const { accounts } = this.#deps;
     const attempt: Attempt = {
       origin,
       claim: { type: "user", name, method: "setup" },
@@ -364,7 +364,7 @@ export class Logins {
   }
 
   #prepareFirst(): Promise<void> | undefined {
-    const isWanted = this.isNeeded || this.#parts.options.firstAdministrator !== undefined;
+    const isWanted = this.isNeeded || this.#deps.options.firstAdministrator !== undefined;
     return isWanted ? this.#first?.prepare() : undefined;
   }
 
@@ -372,24 +372,24 @@ export class Logins {
     const principal: Principal = { type: "user", name, method: "setup", connection, address };
     const message = "the first administrator is created";
     this.#environment.trace.event("info", "server.login", message, { user: name });
-    this.#parts.audit?.note({ category: "admin", action: "setup", principal, outcome: "ok" });
+    this.#deps.audit?.note({ category: "admin", action: "setup", principal, outcome: "ok" });
   }
 
   /** The roles of a principal now. */
   rolesOf({ type, name, keyId = "", roles = [] }: Principal): readonly string[] {
     if (type === "user") return this.#user(name)?.roles ?? [];
-    return type === "key" ? (this.#parts.accounts?.key(keyId)?.roles ?? []) : roles;
+    return type === "key" ? (this.#deps.accounts?.key(keyId)?.roles ?? []) : roles;
   }
 
   /** A user who may log in. */
   #user(name: string): UserAccount | undefined {
-    const user = this.#parts.accounts?.user(name);
+    const user = this.#deps.accounts?.user(name);
     return user?.isDisabled === true ? undefined : user;
   }
 
   /** Whether nobody could log in before there is a first administrator. */
   get #lacksAccounts(): boolean {
-    const { accounts, options } = this.#parts;
+    const { accounts, options } = this.#deps;
     const hasOtherWay = options.jwt !== undefined || options.firstAdministrator !== undefined;
     return accounts?.hasAccounts === false && !hasOtherWay && !this.isWitness;
   }
@@ -406,7 +406,7 @@ export class Logins {
   }
 
   #catchUpWithin(patienceMs: number): Promise<boolean> {
-    const { accounts } = this.#parts;
+    const { accounts } = this.#deps;
     if (accounts === undefined) return Promise.resolve(true);
     return new Promise((resolve, reject) => {
       const timer = this.#environment.clock.schedule(patienceMs, () => resolve(false));

@@ -2,7 +2,7 @@ import { isKvsError } from "@kvs/env";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { BatchReader, MAIN_TREE } from "@kvs/txn";
 import { decodeCommand } from "./command.ts";
-import { CLUSTER_DATABASE } from "./member-book.ts";
+import { CLUSTER_DATABASE } from "./membership-store.ts";
 
 /** Rows of indexes and of expiry name no database. After this many of them, a command stays plain. */
 const ROWS_MAX = 4096;

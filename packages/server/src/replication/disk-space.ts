@@ -27,7 +27,7 @@ const GIVE_WAY_MS = 60_000;
 const CUTS = 2;
 const CUT_MS = 50;
 
-export interface DiskSpaceParts {
+export interface DiskSpaceDependencies {
   readonly environment: Environment;
   /** The data directory. */
   readonly path: string;
@@ -50,7 +50,7 @@ export interface DiskSpaceParts {
  * the reserve of both logs.
  */
 export class DiskSpace extends ManyFields {
-  readonly #parts: DiskSpaceParts;
+  readonly #deps: DiskSpaceDependencies;
   readonly #plentyBytes: number;
   #freeBytes = 0;
   #lookedMs = -Infinity;
@@ -67,14 +67,14 @@ export class DiskSpace extends ManyFields {
   #releases: (() => void)[] = [];
   #isClosed = false;
 
-  private constructor(parts: DiskSpaceParts) {
+  private constructor(deps: DiskSpaceDependencies) {
     super();
-    this.#parts = parts;
-    this.#plentyBytes = PLENTY_BYTES + PLENTY_SEGMENTS * parts.log.segmentBytes;
+    this.#deps = deps;
+    this.#plentyBytes = PLENTY_BYTES + PLENTY_SEGMENTS * deps.log.segmentBytes;
   }
 
-  static async open(parts: DiskSpaceParts): Promise<DiskSpace> {
-    const space = new DiskSpace(parts);
+  static async open(deps: DiskSpaceDependencies): Promise<DiskSpace> {
+    const space = new DiskSpace(deps);
     await space.#look();
     return space;
   }
@@ -109,7 +109,7 @@ export class DiskSpace extends ManyFields {
    * @throws {KvsError} `DISK_FULL` (retryable, outcome none).
    */
   async takeLater<T>(batch: Uint8Array, propose: () => Promise<T>): Promise<T> {
-    const untilMs = this.#parts.environment.clock.monotonicMs() + PATIENCE_MS;
+    const untilMs = this.#deps.environment.clock.monotonicMs() + PATIENCE_MS;
     const { proposed } = await this.#waiting.run(async () => {
       if (!this.#hasSpace(batch)) await this.#untilFits(batch, untilMs);
       this.take(batch.length);
@@ -127,7 +127,7 @@ export class DiskSpace extends ManyFields {
   /** Whether there is space for entries from the leader. If not, they are dropped and the leader sends them again. */
   hasSpaceForEntries(bytes: number): boolean {
     if (this.#isPlenty(bytes)) return true;
-    const { store, log } = this.#parts;
+    const { store, log } = this.#deps;
     const missing = log.missingBytes(bytes) + store().replicated.missingBytes(bytes);
     if (missing === 0) return true;
     void this.#look(); // for the next ones
@@ -147,7 +147,7 @@ export class DiskSpace extends ManyFields {
 
   /** Writes in flight usually reserve more than they use, so this one waits for them before it is refused. */
   async #untilFits(batch: Uint8Array, untilMs: number): Promise<void> {
-    const { environment, node } = this.#parts;
+    const { environment, node } = this.#deps;
     const { clock } = environment;
     // Once another node leads, the write is sent there.
     while (node()?.role === "leader" && !(await this.#fits(batch))) {
@@ -165,7 +165,7 @@ export class DiskSpace extends ManyFields {
     const before = this.#missingFor(batch);
     await this.#look();
     const missing = Math.max(before, this.#missingFor(batch));
-    const isUrgent = this.#parts.store().replicated.makesRoom(batch);
+    const isUrgent = this.#deps.store().replicated.makesRoom(batch);
     const margin = isUrgent ? 0 : MARGIN_BYTES;
     const fits = missing === 0 || missing + margin <= this.#freeBytes;
     if (fits && !isUrgent) this.#noteSpace();
@@ -179,14 +179,14 @@ export class DiskSpace extends ManyFields {
 
   #refusal(): KvsError {
     this.#noteFull();
-    const { path } = this.#parts;
+    const { path } = this.#deps;
     const message = `the disk with "${path}" is full: writes are refused, reads go on; free space there, or delete what is not needed`;
     const options = { outcome: "none", retryable: true, details: { path } } as const;
     return new KvsError("DISK_FULL", message, options);
   }
 
   #missingFor(batch: Uint8Array): number {
-    const { store, log } = this.#parts;
+    const { store, log } = this.#deps;
     const { replicated } = store();
     const urgent = replicated.makesRoom(batch);
     const bytes = this.#pendingBytes + batch.length + ENTRY_BYTES;
@@ -195,7 +195,7 @@ export class DiskSpace extends ManyFields {
 
   /** Whether so much is free that nothing has to be counted. */
   #isPlenty(bytes: number): boolean {
-    if (this.#parts.environment.clock.monotonicMs() - this.#lookedMs > LOOK_MS) void this.#look();
+    if (this.#deps.environment.clock.monotonicMs() - this.#lookedMs > LOOK_MS) void this.#look();
     const taken = COPIES * (this.#recentBytes + this.#pendingBytes + bytes);
     return taken + this.#plentyBytes <= this.#freeBytes;
   }
@@ -214,7 +214,7 @@ export class DiskSpace extends ManyFields {
   }
 
   async #ask(): Promise<void> {
-    const { environment, path } = this.#parts;
+    const { environment, path } = this.#deps;
     this.#lookedMs = environment.clock.monotonicMs();
     this.#recentBytes = 0;
     try {
@@ -228,20 +228,20 @@ export class DiskSpace extends ManyFields {
     if (this.#isFull) return;
     this.#isFull = true;
     const message = "the disk is full: writes are refused, reads go on; free space there";
-    const fields = { path: this.#parts.path, freeBytes: this.#freeBytes };
-    this.#parts.environment.trace.event("error", "server.cluster", message, fields);
+    const fields = { path: this.#deps.path, freeBytes: this.#freeBytes };
+    this.#deps.environment.trace.event("error", "server.cluster", message, fields);
   }
 
   #noteSpace(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
-    const { environment, path } = this.#parts;
+    const { environment, path } = this.#deps;
     const message = "there is room on the disk again: writes go on";
     environment.trace.event("info", "server.cluster", message, { path });
   }
 
   get #mayClearUp(): boolean {
-    const nowMs = this.#parts.environment.clock.monotonicMs();
+    const nowMs = this.#deps.environment.clock.monotonicMs();
     return !this.#isClosed && (this.#clearing !== undefined || nowMs >= this.#clearUpMs);
   }
 
@@ -249,22 +249,22 @@ export class DiskSpace extends ManyFields {
   #clearUp(): Promise<void> {
     this.#clearing ??= this.#dropLog().finally(() => {
       this.#clearing = undefined;
-      this.#clearUpMs = this.#parts.environment.clock.monotonicMs() + CLEAR_UP_MS;
+      this.#clearUpMs = this.#deps.environment.clock.monotonicMs() + CLEAR_UP_MS;
     });
     return this.#clearing;
   }
 
   /** Returns whether another node leads. */
   async #giveWay(): Promise<boolean> {
-    const nowMs = this.#parts.environment.clock.monotonicMs();
+    const nowMs = this.#deps.environment.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#gaveWayMs < GIVE_WAY_MS) return false;
     this.#gaveWayMs = nowMs;
-    await this.#parts.handOver()?.catch(() => undefined); // nobody took it
-    return this.#parts.node()?.role !== "leader";
+    await this.#deps.handOver()?.catch(() => undefined); // nobody took it
+    return this.#deps.node()?.role !== "leader";
   }
 
   async #dropLog(): Promise<void> {
-    const { environment, store, log, node } = this.#parts;
+    const { environment, store, log, node } = this.#deps;
     try {
       await store().checkpoint();
       for (let cut = 0; cut < CUTS && !this.#isClosed; cut++) {

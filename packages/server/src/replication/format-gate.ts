@@ -2,7 +2,7 @@ import { type Feature, FIRST_FORMAT, newestFormat } from "@kvs/codec";
 import { type Environment, Mutex, sleep } from "@kvs/env";
 import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol";
 import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
-import { type MemberBook } from "./member-book.ts";
+import { type MembershipStore } from "./membership-store.ts";
 import { type NodeFile } from "./node-file.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./roster.ts";
@@ -12,11 +12,11 @@ const LOOK_MS = 20;
 /** How long a member has to report its format: enough for many heartbeats and a slow disk. */
 const SILENT_MS = 10_000;
 
-export interface FormatGateParts {
+export interface FormatGateDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly roster: Roster;
-  readonly book: MemberBook;
+  readonly book: MembershipStore;
   readonly file: NodeFile;
   readonly state: ReplicaState;
 }
@@ -41,7 +41,7 @@ export interface FormatGateParts {
  *    several members, so that no feature's first use needs a node that is down.
  */
 export class FormatGate {
-  readonly #parts: FormatGateParts;
+  readonly #deps: FormatGateDependencies;
   readonly #newest: number;
   readonly #enabling = new Mutex();
   /** The format that the log has turned on, permanently. */
@@ -54,9 +54,9 @@ export class FormatGate {
   /** The last refusal in the log. A busy application meets the same one with every write. */
   #logged = "";
 
-  constructor(parts: FormatGateParts) {
-    this.#parts = parts;
-    this.#newest = newestFormat(parts.environment.hooks);
+  constructor(deps: FormatGateDependencies) {
+    this.#deps = deps;
+    this.#newest = newestFormat(deps.environment.hooks);
     this.#tell();
   }
 
@@ -69,7 +69,7 @@ export class FormatGate {
   async enable(feature: Feature): Promise<void> {
     if (feature.format <= this.#enabled) return;
     await this.#enabling.run(async () => {
-      this.#enabled = Math.max(this.#enabled, await this.#parts.book.format());
+      this.#enabled = Math.max(this.#enabled, await this.#deps.book.format());
       if (feature.format <= this.#enabled) return;
       await this.#untilAll(feature, ({ newest }) => newest);
       await this.#raise(feature.format);
@@ -80,7 +80,7 @@ export class FormatGate {
 
   /** Takes the next step towards the format with which the cluster was founded, if it can without waiting. Called now and then on the leader. */
   async raiseNewCluster(): Promise<void> {
-    const { book, file, roster } = this.#parts;
+    const { book, file, roster } = this.#deps;
     const format = Math.min(file.foundingFormat ?? 0, this.#newest);
     if (format <= this.#enabled || roster.members.length === 1) return;
     this.#enabled = Math.max(this.#enabled, await book.format());
@@ -95,7 +95,7 @@ export class FormatGate {
   }
 
   async #record(feature: Feature): Promise<void> {
-    const { book, environment } = this.#parts;
+    const { book, environment } = this.#deps;
     await book.change(async (change) => {
       const { members } = await change.members();
       const missing = this.#membersBelow(feature.format, members, ({ current }) => current);
@@ -108,7 +108,7 @@ export class FormatGate {
 
   /** A follower raises its data to the format of its leader's. Called now and then. */
   async follow(): Promise<void> {
-    const { node, file } = this.#parts;
+    const { node, file } = this.#deps;
     const { leaderFormat, role } = node.core.state;
     const isBehind = leaderFormat > file.format && leaderFormat <= this.#newest;
     if (role !== "leader" && isBehind) await this.#raise(leaderFormat);
@@ -119,20 +119,20 @@ export class FormatGate {
    * the job.
    */
   async #raise(format: number): Promise<void> {
-    const { file, state } = this.#parts;
+    const { file, state } = this.#deps;
     await file.raiseFormat(format);
     await state.store.raiseFormat(file.format);
     this.#tell();
   }
 
   #tell(): void {
-    const { node, file } = this.#parts;
+    const { node, file } = this.#deps;
     node.tellFormats({ newest: this.#newest, current: file.format });
   }
 
   /** Waits until every member has reported a format that is new enough. */
   async #untilAll(feature: Feature, tell: (formats: Formats) => number): Promise<void> {
-    const { environment, node, roster } = this.#parts;
+    const { environment, node, roster } = this.#deps;
     const { clock } = environment;
     const { term } = node.core;
     const startMs = clock.monotonicMs();
@@ -164,7 +164,7 @@ export class FormatGate {
     const error = refused(feature, missing);
     if (error.message !== this.#logged) {
       const fields = { ...feature, reason: (this.#logged = error.message) };
-      this.#parts.environment.trace.event("warn", "server.cluster", "a feature stays off", fields);
+      this.#deps.environment.trace.event("warn", "server.cluster", "a feature stays off", fields);
     }
     return error;
   }
@@ -176,7 +176,7 @@ export class FormatGate {
     tell: (formats: Formats) => number,
     since = 0,
   ): MissingMember[] {
-    const { node, roster } = this.#parts;
+    const { node, roster } = this.#deps;
     const ids = new Set([...members.map(({ id }) => id), ...membersOf(node.configuration)]);
     const missing: MissingMember[] = [];
     for (const id of ids) {
@@ -189,7 +189,7 @@ export class FormatGate {
 
   /** @param since Only reports after this round of heartbeats count. */
   #formatsOf(id: NodeId, since: number): Formats {
-    const { state } = this.#parts.node.core;
+    const { state } = this.#deps.node.core;
     if (id === state.self) return state.formats;
     const progress = state.leading?.peers.get(id);
     if (progress === undefined || progress.ackedRound <= since) return { newest: 0, current: 0 };

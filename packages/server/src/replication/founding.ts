@@ -65,7 +65,7 @@ type Verdict =
 /** Keyed by the node that was asked. Another node may have answered, because addresses get reassigned. */
 type Answers = ReadonlyMap<NodeId, ClusterStatus>;
 
-export interface FoundingParts {
+export interface FoundingDependencies {
   readonly environment: Environment;
   readonly file: NodeFile;
   /** Knows where the founders are, should they have moved. */
@@ -80,7 +80,7 @@ export interface FoundingParts {
 
 /** A node's part in founding its cluster. While the node waits, it asks the other founders, again and again. */
 export class Founding {
-  readonly #parts: FoundingParts;
+  readonly #deps: FoundingDependencies;
   readonly #beganMs: number;
   /** The founders found in the last round, as the others are told. */
   #known: readonly Founder[] = [];
@@ -90,15 +90,15 @@ export class Founding {
   #isClosed = false;
   #told = "";
 
-  constructor(parts: FoundingParts) {
-    this.#parts = parts;
-    this.#beganMs = parts.environment.clock.monotonicMs();
-    if (parts.file.isFounding) this.#schedule();
+  constructor(deps: FoundingDependencies) {
+    this.#deps = deps;
+    this.#beganMs = deps.environment.clock.monotonicMs();
+    if (deps.file.isFounding) this.#schedule();
   }
 
   /** What this node tells the others; `undefined` if it was not there when the cluster began. */
   get record(): FoundingRecord | undefined {
-    const { diskId, founders } = this.#parts.file;
+    const { diskId, founders } = this.#deps.file;
     if (diskId === undefined) return undefined;
     return { diskId, founders: founders ?? this.#known, isDone: founders !== undefined };
   }
@@ -110,17 +110,17 @@ export class Founding {
   }
 
   #schedule(): void {
-    this.#timer = this.#parts.environment.clock.schedule(this.#delayMs, () => {
+    this.#timer = this.#deps.environment.clock.schedule(this.#delayMs, () => {
       void this.#ask().catch((error: unknown) => {
         if (this.#isClosed) return;
         if (isKvsError(error) && error.retryable) this.#schedule(); // a full disk may have space later
-        else this.#parts.failed(error);
+        else this.#deps.failed(error);
       });
     });
   }
 
   async #ask(): Promise<void> {
-    const { environment, file, roster, path } = this.#parts;
+    const { environment, file, roster, path } = this.#deps;
     const { identity, diskId } = file;
     const { members } = roster;
     const { clusterId, nodeId } = identity!;
@@ -143,7 +143,7 @@ export class Founding {
 
   /** The disk comes first: as soon as the node is a member it may vote. */
   async #end(founders: readonly Founder[] | undefined): Promise<void> {
-    const { environment, file, founded } = this.#parts;
+    const { environment, file, founded } = this.#deps;
     await file.setFounders(founders);
     environment.trace.event("info", "server.cluster", "the cluster has begun");
     founded();
@@ -151,9 +151,9 @@ export class Founding {
 
   /** Logs which nodes this one is waiting for, once the wait is long, and again when they change. */
   #tell(answers: Answers): void {
-    const { clock, trace } = this.#parts.environment;
+    const { clock, trace } = this.#deps.environment;
     if (clock.monotonicMs() - this.#beganMs < PATIENCE_MS) return;
-    const { file, roster } = this.#parts;
+    const { file, roster } = this.#deps;
     const { clusterId, nodeId } = file.identity!;
     const missing = roster.members.flatMap(({ id, name, address }) => {
       if (id === nodeId || this.#known.some((each) => each.id === id)) return [];

@@ -11,7 +11,7 @@ const AHEAD_GETS_MAX = 64;
 /** Values that wait for their confirmation. The one that exceeds this is the last. */
 const AHEAD_BYTES_MAX: number = 256 << 10;
 
-export interface GetRoundsParts {
+export interface GetRoundsDependencies {
   readonly budget: Pick<TurnBudget, "defer">;
   /** The index that the state has applied; `undefined` while it lacks entries that are known to be committed. */
   readonly currentIndex: () => number | undefined;
@@ -45,13 +45,13 @@ interface Round {
  *    would hold ever more values.
  */
 export class GetRounds {
-  readonly #parts: GetRoundsParts;
+  readonly #deps: GetRoundsDependencies;
   /** The latest round, until it is over. */
   #latest: Round | undefined;
   #openCount = 0;
 
-  constructor(parts: GetRoundsParts) {
-    this.#parts = parts;
+  constructor(deps: GetRoundsDependencies) {
+    this.#deps = deps;
   }
 
   /** @param confirmed Resolves with a read index that was asked for in this turn, once the state has applied it. */
@@ -64,7 +64,7 @@ export class GetRounds {
     const round: Round = { confirmed, gets: [], ahead: [], aheadIndex: -1, isOver: false };
     this.#latest = round;
     // Behind Raft's turn, which sends the heartbeats.
-    if (this.#openCount++ === 0) this.#parts.budget.defer(() => this.#readAhead(round));
+    if (this.#openCount++ === 0) this.#deps.budget.defer(() => this.#readAhead(round));
     confirmed.then(
       (index) => this.#answer(round, index),
       (error: unknown) => {
@@ -76,7 +76,7 @@ export class GetRounds {
   }
 
   #readAhead(round: Round): void {
-    const index = this.#parts.currentIndex();
+    const index = this.#deps.currentIndex();
     if (index === undefined || round.isOver) return;
     round.aheadIndex = index;
     let bytes = 0;
@@ -105,12 +105,12 @@ export class GetRounds {
       const found = get();
       return found instanceof Promise ? found.catch(this.#rethrow) : found;
     } catch (error) {
-      return Promise.reject(this.#parts.explain(error));
+      return Promise.reject(this.#deps.explain(error));
     }
   }
 
   readonly #rethrow = (error: unknown): never => {
-    throw this.#parts.explain(error);
+    throw this.#deps.explain(error);
   };
 
   #end(round: Round): void {

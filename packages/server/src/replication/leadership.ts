@@ -1,5 +1,5 @@
 import { type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
-import { DatabaseEngine, type EngineParts } from "@kvs/query/engine";
+import { DatabaseEngine, type EngineDependencies } from "@kvs/query/engine";
 import { type LeaderHint, notLeader } from "@kvs/protocol";
 import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
 import { type DiskSpace } from "./disk-space.ts";
@@ -10,13 +10,13 @@ import { type StoreMachine } from "./store-machine.ts";
 /** Pause after a failed attempt to take over. */
 const RETRY_MS = 20;
 
-export interface LeadershipParts {
+export interface LeadershipDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
   /** The parts of an engine on the current store. */
-  readonly engineParts: () => Promise<EngineParts>;
+  readonly engineParts: () => Promise<EngineDependencies>;
   readonly leader: () => LeaderHint | undefined;
 }
 
@@ -35,15 +35,15 @@ interface LeaderTerm {
  * If the data cannot be opened for writes, the replica stops: such a leader could serve no client.
  */
 export class Leadership {
-  readonly #parts: LeadershipParts;
+  readonly #deps: LeadershipDependencies;
   #leading: LeaderTerm | undefined;
   readonly #ending = new Set<Promise<void>>();
   readonly #listeners = new Set<() => void>();
   #waiting: PromiseWithResolvers<void>[] = [];
   #isClosed = false;
 
-  constructor(parts: LeadershipParts) {
-    this.#parts = parts;
+  constructor(deps: LeadershipDependencies) {
+    this.#deps = deps;
   }
 
   /** The engine for writes; `undefined` while this node does not lead, or does not lead yet. */
@@ -56,7 +56,7 @@ export class Leadership {
    * and until the end of the turn in which this node is deposed.
    */
   get takesWrites(): boolean {
-    const { term, state } = this.#parts.node.core;
+    const { term, state } = this.#deps.node.core;
     if (this.#leading?.engine === undefined || this.#leading.term !== term) return false;
     return state.leading !== undefined && state.leading.transfer === undefined;
   }
@@ -65,7 +65,7 @@ export class Leadership {
   async transfer(to: NodeId | undefined): Promise<void> {
     if (to === undefined) return;
     this.#tell();
-    await this.#parts.node.transferLeadership(to).finally(() => this.#tell());
+    await this.#deps.node.transferLeadership(to).finally(() => this.#tell());
   }
 
   /** The pipe of the current term. @throws {KvsError} `NOT_LEADER`. */
@@ -73,12 +73,12 @@ export class Leadership {
     const pipe = this.#leading?.pipe;
     if (pipe !== undefined) return pipe;
     const isTakingOver = this.#leading !== undefined; // the hint would name this node
-    throw notLeader(isTakingOver ? undefined : this.#parts.leader());
+    throw notLeader(isTakingOver ? undefined : this.#deps.leader());
   }
 
   /** Call it when the role or term has changed. */
   look(): void {
-    const { node } = this.#parts;
+    const { node } = this.#deps;
     const { role } = node;
     const { term } = node.core;
     if (this.#leading !== undefined && (role !== "leader" || this.#leading.term !== term))
@@ -109,7 +109,7 @@ export class Leadership {
   }
 
   async #begin(leading: LeaderTerm): Promise<void> {
-    const { environment } = this.#parts;
+    const { environment } = this.#deps;
     while (this.#leading === leading) {
       try {
         const pipe = await this.#openPipe(leading.term);
@@ -136,32 +136,32 @@ export class Leadership {
   }
 
   #giveUp(error: KvsError): void {
-    const { node } = this.#parts;
+    const { node } = this.#deps;
     node.fail(error);
     for (const ready of this.#waiting.splice(0)) ready.reject(node.failure ?? error);
   }
 
   async #openPipe(term: Term): Promise<RaftPipe> {
-    const { environment, node, machine, diskSpace, leader } = this.#parts;
+    const { environment, node, machine, diskSpace, leader } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
     return new RaftPipe({ clock: environment.clock, node, machine, diskSpace, term, leader });
   }
 
   async #openEngine(pipe: RaftPipe): Promise<DatabaseEngine> {
-    const { environment, engineParts } = this.#parts;
+    const { environment, engineParts } = this.#deps;
     return DatabaseEngine.open(environment, { ...(await engineParts()), pipe });
   }
 
   /** At the end of the turn: the role changes within a step of Raft. */
   #tell(): void {
-    for (const listener of this.#listeners) this.#parts.environment.clock.defer(listener);
+    for (const listener of this.#listeners) this.#deps.environment.clock.defer(listener);
   }
 
   #end(): void {
     const { engine, term } = this.#leading!;
     this.#leading = undefined;
-    const { trace } = this.#parts.environment;
+    const { trace } = this.#deps.environment;
     trace.event("info", "server.cluster", "this node leads no more", { term });
     if (engine === undefined) return;
     this.#tell();

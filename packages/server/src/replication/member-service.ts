@@ -4,8 +4,8 @@ import { askNode } from "./ask-node.ts";
 import { type ClusterOptions, addressOf } from "./cluster-options.ts";
 import { FormatGate } from "./format-gate.ts";
 import { type JoinOptions } from "./identify.ts";
-import { CLUSTER_DATABASE, MemberBook, entryOf } from "./member-book.ts";
-import { MemberKeeper, type VersionedList } from "./member-keeper.ts";
+import { CLUSTER_DATABASE, MembershipStore, entryOf } from "./membership-store.ts";
+import { MembershipReconciler, type VersionedList } from "./membership-reconciler.ts";
 import { Membership } from "./membership.ts";
 import { DEFAULT_MEMBERSHIP, type MembershipSettings } from "./membership-settings.ts";
 import { type NodeFile } from "./node-file.ts";
@@ -16,7 +16,7 @@ import { type ReplicaState } from "./replica-state.ts";
 import { ReplicatedDatabase } from "./replicated-database.ts";
 import { type Roster } from "./roster.ts";
 
-export interface MemberServiceParts {
+export interface MemberServiceDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly roster: Roster;
@@ -36,7 +36,7 @@ export interface MemberServiceParts {
 export interface MemberService {
   readonly membership: Membership;
   readonly quorum: Quorum;
-  readonly book: MemberBook;
+  readonly book: MembershipStore;
   /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
   handOver(): Promise<void>;
   /** Tells where this node is reached: host and port. */
@@ -47,14 +47,14 @@ export interface MemberService {
 }
 
 /** Starts following the member list, and applying it to the Raft group while this node leads. */
-export function openMembers(parts: MemberServiceParts): MemberService {
-  const { environment, node, roster, replica, state, file, options, transport } = parts;
+export function openMembers(deps: MemberServiceDependencies): MemberService {
+  const { environment, node, roster, replica, state, file, options, transport } = deps;
   const { cluster, join } = options;
   const settings = { ...DEFAULT_MEMBERSHIP, ...options.membership };
   const { clock, random } = environment;
   const shared = new ReplicatedDatabase(CLUSTER_DATABASE, { clock, random, replica });
   const local = () => replica.engine.database(CLUSTER_DATABASE);
-  const book = new MemberBook({ environment, local, shared, file });
+  const book = new MembershipStore({ environment, local, shared, file });
   const formats = new FormatGate({ environment, node, roster, book, file, state });
   replica.enable = (feature) => formats.enable(feature);
   const quorum = new Quorum(clock, node, settings);
@@ -81,7 +81,7 @@ export function openMembers(parts: MemberServiceParts): MemberService {
     ...(isRenamed(roster, cluster) && { name: cluster.nodeName }),
   });
   const handOver = (): Promise<void> => replica.leadership.transfer(quorum.successor());
-  const keeper = new MemberKeeper({
+  const keeper = new MembershipReconciler({
     environment,
     node,
     roster,

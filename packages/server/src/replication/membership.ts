@@ -12,13 +12,13 @@ import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type AddNodeOptions } from "../cluster-control.ts";
 import { fromHex, toHex } from "../hex.ts";
 import {
-  type MemberBook,
+  type MembershipStore,
   type MemberEntry,
   type MemberList,
   type TokenRecord,
   changeMember,
   entryOf,
-} from "./member-book.ts";
+} from "./membership-store.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
 import { type NodeFile } from "./node-file.ts";
 import { parseAddress } from "./cluster-options.ts";
@@ -32,25 +32,25 @@ const TOKEN_MS_MAX: number = 30 * 24 * 3_600_000;
 /** Nodes generate shorter ids than this. */
 const ATTEMPT_LENGTH_MAX = 64;
 
-export interface MembershipParts {
+export interface MembershipDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly roster: Roster;
-  readonly book: MemberBook;
+  readonly book: MembershipStore;
   readonly quorum: Quorum;
   readonly settings: MembershipSettings;
   readonly file: NodeFile;
 }
 
 /**
- * Admits and removes members. A decision is committed before it is answered, and `MemberKeeper` carries it out. Nodes
+ * Admits and removes members. A decision is committed before it is answered, and `MembershipReconciler` carries it out. Nodes
  * other than the leader answer `NOT_LEADER`.
  */
 export class Membership {
-  readonly #parts: MembershipParts;
+  readonly #deps: MembershipDependencies;
 
-  constructor(parts: MembershipParts) {
-    this.#parts = parts;
+  constructor(deps: MembershipDependencies) {
+    this.#deps = deps;
   }
 
   /** Gives out a token with which one node may join. */
@@ -59,7 +59,7 @@ export class Membership {
     if (!Number.isSafeInteger(ttlMs) || ttlMs < 1 || ttlMs > TOKEN_MS_MAX) {
       throw protocolError("BAD_OPTION", `a token lives for 1 to ${TOKEN_MS_MAX} ms, not ${ttlMs}`);
     }
-    const { environment, book, roster } = this.#parts;
+    const { environment, book, roster } = this.#deps;
     const own = roster.node(roster.self)?.address ?? "";
     if (/^(?:0\.0\.0\.0|\[::\]):/.test(own)) {
       const message = `this node listens at ${own}, where no other finds it; start it with --node-address host:port`;
@@ -78,13 +78,13 @@ export class Membership {
       return await this.#join(request);
     } catch (error) {
       if (!isKvsError(error, "NODE_EXISTS")) throw error;
-      if (!(await this.#parts.quorum.provesSilent(error.details["id"] as NodeId))) throw error;
+      if (!(await this.#deps.quorum.provesSilent(error.details["id"] as NodeId))) throw error;
       return this.#join(request);
     }
   }
 
   async #join(request: JoinRequest): Promise<Invitation> {
-    const { environment, book } = this.#parts;
+    const { environment, book } = this.#deps;
     checkRequest(request);
     const proof = proofOf(environment, request.token);
     if (proof === undefined) throw badToken();
@@ -109,7 +109,7 @@ export class Membership {
 
   /** Marks a node as leaving. It is removed soon after. */
   async leave(name: string): Promise<void> {
-    const { node, quorum, book } = this.#parts;
+    const { node, quorum, book } = this.#deps;
     await Promise.all(node.configuration.incoming.map((id) => quorum.provesSilent(id)));
     return book.change(async (change) => {
       const list = await change.members();
@@ -126,7 +126,7 @@ export class Membership {
 
   /** Once the leader has raised its data format, every joining node must support that format. */
   #checkFormat({ name, newestFormat = FIRST_FORMAT }: JoinRequest): void {
-    const { format } = this.#parts.file;
+    const { format } = this.#deps.file;
     if (newestFormat >= format) return;
     const message = `the program of ${name} is too old for the cluster's data; use the one of the other nodes`;
     throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
@@ -148,7 +148,7 @@ export class Membership {
     list: MemberList,
     request: Pick<JoinRequest, "name" | "address" | "attempt">,
   ): { readonly next: MemberList; readonly member: MemberEntry } {
-    const { node, quorum, settings } = this.#parts;
+    const { node, quorum, settings } = this.#deps;
     const { name, address, attempt } = request;
     const before = list.members.filter((each) => each.name === name || each.address === address);
     const alive = before.find(({ id }) => quorum.isActive(id));
@@ -169,7 +169,7 @@ export class Membership {
 
   /** Whether all wanted voters are present, their number is even, and no witness breaks a tie. */
   #lacksWitness({ members }: MemberList): boolean {
-    const { replicationFactor } = this.#parts.settings;
+    const { replicationFactor } = this.#deps.settings;
     const staying = members.filter(({ isLeaving }) => !isLeaving);
     const withData = staying.filter(({ isWitness }) => !isWitness).length;
     return (
@@ -179,7 +179,7 @@ export class Membership {
 
   #invitation({ members }: MemberList, { id, name, isWitness }: MemberEntry): Invitation {
     const known = members.map((each) => ({ id: each.id, name: each.name, address: each.address }));
-    const { roster, file } = this.#parts;
+    const { roster, file } = this.#deps;
     const { clusterId } = roster;
     const { format } = file;
     const invitation = { clusterId, nodeId: id, nodeName: name, isWitness, members: known };

@@ -4,14 +4,14 @@
  *
  * 1. The log holds more than `logBytesMax`: the oldest entries go, and a quarter stays for followers that lag.
  * 2. The log is quiet, and long for the data (`IdleLog`): all entries go that the store has and no follower lacks.
- * 3. Another node was told to `compact`, and has asked all to do the same, by a row of the member book.
+ * 3. Another node was told to `compact`, and has asked all to do the same, by a row of the membership store.
  */
 import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep, sleep } from "@kvs/env";
 import { type CompactionResult } from "@kvs/protocol";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
-import { type MemberBook } from "./member-book.ts";
+import { type MembershipStore } from "./membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./roster.ts";
 import { type StoreMachine } from "./store-machine.ts";
@@ -25,7 +25,7 @@ const MARK_SHARE = 1 / 64;
 /** The pause before it looks again whether a cut is written. */
 const CUT_MS = 10;
 
-export interface NodeCompactorParts {
+export interface NodeCompactorDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly log: WalLogStore;
@@ -33,7 +33,7 @@ export interface NodeCompactorParts {
   readonly machine: StoreMachine;
   readonly state: ReplicaState;
   readonly roster: Roster;
-  readonly book: MemberBook;
+  readonly book: MembershipStore;
   readonly logBytesMax: number | undefined;
 }
 
@@ -44,7 +44,7 @@ interface Mark {
 }
 
 export class NodeCompactor {
-  readonly #parts: NodeCompactorParts;
+  readonly #deps: NodeCompactorDependencies;
   readonly #logBytesMax: number;
   readonly #idleLog: IdleLog;
   readonly #jobs = new Mutex();
@@ -54,10 +54,10 @@ export class NodeCompactor {
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(parts: NodeCompactorParts) {
-    this.#parts = parts;
-    this.#logBytesMax = parts.logBytesMax ?? LOG_BYTES_MAX_DEFAULT;
-    this.#idleLog = new IdleLog(parts.environment.clock);
+  constructor(deps: NodeCompactorDependencies) {
+    this.#deps = deps;
+    this.#logBytesMax = deps.logBytesMax ?? LOG_BYTES_MAX_DEFAULT;
+    this.#idleLog = new IdleLog(deps.environment.clock);
     void this.#look();
   }
 
@@ -65,7 +65,7 @@ export class NodeCompactor {
   async compact(): Promise<CompactionResult> {
     const askedNodes = await this.#askOthers();
     const bytesFreed = await this.#compactOwn();
-    return { bytesFreed, node: this.#parts.roster.name, askedNodes };
+    return { bytesFreed, node: this.#deps.roster.name, askedNodes };
   }
 
   /** Begins nothing more. What is under way ends when the store and the log close. */
@@ -75,7 +75,7 @@ export class NodeCompactor {
   }
 
   async #askOthers(): Promise<readonly string[]> {
-    const { node, roster, book } = this.#parts;
+    const { node, roster, book } = this.#deps;
     const { witnesses } = node.configuration;
     const others = roster.members.filter(({ id }) => id !== roster.self && !witnesses.includes(id));
     if (others.length === 0 || node.role !== "leader") return [];
@@ -89,7 +89,7 @@ export class NodeCompactor {
   }
 
   #compactOwn(): Promise<number> {
-    const { state, log } = this.#parts;
+    const { state, log } = this.#deps;
     const fileBytes = (): number => state.store.stats().fileBytes + log.fileBytes;
     return this.#jobs.run(async () => {
       const before = fileBytes();
@@ -100,13 +100,13 @@ export class NodeCompactor {
   }
 
   async #look(): Promise<void> {
-    const { clock } = this.#parts.environment;
+    const { clock } = this.#deps.environment;
     await this.#tracing(async () => {
       this.#cutLongLog();
       await this.#followRequest();
       if (!this.#jobs.isHeld) await this.#jobs.run(() => this.#shrinkIdleLog());
     });
-    if (this.#isClosed || this.#parts.node.isStopped) return;
+    if (this.#isClosed || this.#deps.node.isStopped) return;
     this.#timer = scheduleUpkeep(clock, RECLAIM_LOOK_MS, () => void this.#look());
   }
 
@@ -116,14 +116,14 @@ export class NodeCompactor {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       if (this.#isClosed) return;
-      const { trace } = this.#parts.environment;
+      const { trace } = this.#deps.environment;
       trace.event("warn", "server.cluster", "space could not be given back", { code: error.code });
     }
   }
 
   /** The log is cut only as far as the saved sessions, and a cut saves them: so the next look goes on. */
   #cutLongLog(): void {
-    const { node, log, groupLog } = this.#parts;
+    const { node, log, groupLog } = this.#deps;
     const { head, end } = log.extent;
     const marks = (this.#marks = this.#marks.filter(({ index }) => index > groupLog.baseIndex));
     if (end - (marks.at(-1)?.position ?? head) >= this.#logBytesMax * MARK_SHARE) {
@@ -135,7 +135,7 @@ export class NodeCompactor {
   }
 
   async #followRequest(): Promise<void> {
-    const { book, roster } = this.#parts;
+    const { book, roster } = this.#deps;
     if (roster.members.length === 1 && this.#requestVersion !== undefined) return;
     const request = await book.compactionRequest();
     const isNew =
@@ -145,7 +145,7 @@ export class NodeCompactor {
   }
 
   async #shrinkIdleLog(): Promise<void> {
-    const { log, state, node, groupLog } = this.#parts;
+    const { log, state, node, groupLog } = this.#deps;
     const { dataBytes } = state.store.stats();
     if (!this.#idleLog.isDue({ endLsn: log.extent.end, fileBytes: log.fileBytes, dataBytes }))
       return;
@@ -156,7 +156,7 @@ export class NodeCompactor {
   }
 
   async #shrinkLog(): Promise<void> {
-    const { environment, node, machine, log, groupLog, state } = this.#parts;
+    const { environment, node, machine, log, groupLog, state } = this.#deps;
     await state.store.checkpoint();
     // The first cut saves the sessions, or finds an earlier save under way. The last one goes as far as they are saved.
     for (let cut = 0; cut < 3; cut++) {

@@ -13,14 +13,14 @@ const LOOK_MS_MAX = 5000;
 const HINTS_MAX = 200;
 const ADDRESS = /^[\w.:[\]-]+:\d{1,5}$/;
 /** A node logs a warning after this many failed searches in a row, about five seconds. */
-const PATIENT_LOOKS = 4;
+const MISSED_LOOKS_MAX = 4;
 /**
  * A learner without a leader asks the voters, and so many others in case the voters have changed. Each answer lists all
  * members: if a hundred nodes asked each other, one search would take 120 MB.
  */
 const LEARNERS_ASKED_MAX = 2;
 
-export interface PeerFinderParts {
+export interface PeerFinderDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly roster: Roster;
@@ -45,7 +45,7 @@ export interface PeerFinderParts {
  * that say where they listen, and from the answers.
  */
 export class PeerFinder {
-  readonly #parts: PeerFinderParts;
+  readonly #deps: PeerFinderDependencies;
   readonly #hints = new Set<string>();
   /** Nodes of other clusters that were looked at. */
   readonly #refused = new Set<string>();
@@ -56,8 +56,8 @@ export class PeerFinder {
   #looking: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  constructor(parts: PeerFinderParts) {
-    this.#parts = parts;
+  constructor(deps: PeerFinderDependencies) {
+    this.#deps = deps;
     this.#schedule();
   }
 
@@ -79,7 +79,7 @@ export class PeerFinder {
    * and is empty.
    */
   refused(address: string): void {
-    const { roster } = this.#parts;
+    const { roster } = this.#deps;
     if (roster.members.length > 1 || this.#refused.has(address) || !ADDRESS.test(address)) return;
     if (this.#refused.size >= HINTS_MAX) return;
     this.#refused.add(address);
@@ -87,7 +87,7 @@ export class PeerFinder {
   }
 
   async #tellStranger(address: string): Promise<void> {
-    const { environment, roster } = this.#parts;
+    const { environment, roster } = this.#deps;
     const status = await askNode(environment, address);
     if (this.#isClosed) return;
     const own = roster.members[0]?.address;
@@ -108,7 +108,7 @@ export class PeerFinder {
   }
 
   #schedule(): void {
-    this.#timer = this.#parts.environment.clock.schedule(this.#delayMs, () => {
+    this.#timer = this.#deps.environment.clock.schedule(this.#delayMs, () => {
       this.#looking = this.#look().then(() => {
         if (!this.#isClosed) this.#schedule();
       });
@@ -116,7 +116,7 @@ export class PeerFinder {
   }
 
   async #look(): Promise<void> {
-    const { environment, roster, told } = this.#parts;
+    const { environment, roster, told } = this.#deps;
     const missing = this.#missing();
     this.#missedLooks = missing.size === 0 ? 0 : this.#missedLooks + 1;
     if (missing.size === 0) {
@@ -146,7 +146,7 @@ export class PeerFinder {
 
   /** A voter that has moved tells its address as it campaigns. A learner or a witness would stay silent for ever. */
   #greetLeader(answers: ReadonlyMap<string, ClusterStatus>): void {
-    const { node, roster, greet } = this.#parts;
+    const { node, roster, greet } = this.#deps;
     const { learners, witnesses } = node.configuration;
     if (node.leader !== undefined || ![...learners, ...witnesses].includes(roster.self)) return;
     for (const status of answers.values()) {
@@ -157,7 +157,7 @@ export class PeerFinder {
 
   /** Whether the node that answered appears to belong to this cluster. */
   #isOwn({ clusterId, founding }: ClusterStatus): boolean {
-    const { roster, founders } = this.#parts;
+    const { roster, founders } = this.#deps;
     if (clusterId !== roster.clusterId) return false;
     const own = originOf(founders());
     return own === 0 || founding?.isDone !== true || originOf(founding.founders) === own;
@@ -168,7 +168,7 @@ export class PeerFinder {
    * leader. A follower may hear a leader that has moved while its answers still go to the old address.
    */
   #missing(): ReadonlySet<NodeId> {
-    const { environment, node, roster, quorum, reaches } = this.#parts;
+    const { environment, node, roster, quorum, reaches } = this.#deps;
     const { leader } = node;
     const others = roster.members.map(({ id }) => id).filter((id) => id !== roster.self);
     if (node.role === "leader") {
@@ -187,7 +187,7 @@ export class PeerFinder {
 
   /** Records which node answered at which address. @returns Whether a member has moved. */
   #note(missing: ReadonlySet<NodeId>, answers: ReadonlyMap<string, ClusterStatus>): boolean {
-    const { roster } = this.#parts;
+    const { roster } = this.#deps;
     const found = new Map<NodeId, string>();
     for (const [address, status] of answers) {
       for (const member of status.members) this.hint(member.address);
@@ -203,7 +203,7 @@ export class PeerFinder {
 
   /** @returns Whether a member was found at another address than it had. */
   #move(found: ReadonlyMap<NodeId, string>): boolean {
-    const { environment, roster } = this.#parts;
+    const { environment, roster } = this.#deps;
     let hasMoved = false;
     for (const [id, address] of found) {
       const member = roster.node(id);
@@ -222,8 +222,8 @@ export class PeerFinder {
 
   /** Logs why there is no leader, if that persists. */
   #tell(missing: ReadonlySet<NodeId>, answers: ReadonlyMap<string, ClusterStatus>): void {
-    const { environment, node, roster } = this.#parts;
-    if (node.leader !== undefined || this.#missedLooks < PATIENT_LOOKS) return;
+    const { environment, node, roster } = this.#deps;
+    if (node.leader !== undefined || this.#missedLooks < MISSED_LOOKS_MAX) return;
     const there = new Set([...answers.values()].map(idOf));
     const { learners } = node.configuration;
     const silent = roster.members.filter(({ id }) => {

@@ -16,7 +16,7 @@ import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./write-claims.ts";
 
-export interface RaftPipeParts {
+export interface RaftPipeDependencies {
   readonly clock: Clock;
   readonly node: RaftNode;
   readonly machine: StoreMachine;
@@ -35,7 +35,7 @@ export interface RaftPipeParts {
  */
 export class RaftPipe implements EnginePipe {
   readonly claims: WriteClaims;
-  readonly #parts: RaftPipeParts;
+  readonly #deps: RaftPipeDependencies;
   readonly #encoder = new CommandEncoder();
   /**
    * All commands of earlier terms are applied, and no other node assigns timestamps in this term. Time continues from
@@ -45,15 +45,15 @@ export class RaftPipe implements EnginePipe {
   /** Settles when all proposals so far are decided. The next proposal clears it. */
   #barrier: Promise<unknown> | undefined;
 
-  constructor(parts: RaftPipeParts) {
-    const { clock, machine } = parts;
-    this.#parts = parts;
+  constructor(deps: RaftPipeDependencies) {
+    const { clock, machine } = deps;
+    this.#deps = deps;
     this.#time = new HybridClock(clock, machine.nowTs);
     this.claims = new WriteClaims(machine.sessions);
   }
 
   get waitsForSpace(): boolean {
-    return this.#parts.diskSpace.isAwaited;
+    return this.#deps.diskSpace.isAwaited;
   }
 
   nowMs(): number {
@@ -81,12 +81,12 @@ export class RaftPipe implements EnginePipe {
   }
 
   takesBlind(batch: Uint8Array): boolean {
-    return this.#parts.diskSpace.canTake(batch);
+    return this.#deps.diskSpace.canTake(batch);
   }
 
   /** @param origin The number of the write. */
   proposeBlind(batch: Uint8Array, origin: object, writer: BlindWriter): void {
-    this.#parts.diskSpace.take(batch.length);
+    this.#deps.diskSpace.take(batch.length);
     this.#submit(batch, origin as NumberedWrite, writer);
   }
 
@@ -95,7 +95,7 @@ export class RaftPipe implements EnginePipe {
     write: NumberedWrite | undefined,
     link: BatchLink | undefined,
   ): Promise<{ readonly version: Timestamp }> {
-    const { diskSpace } = this.#parts;
+    const { diskSpace } = this.#deps;
     if (diskSpace.tryTake(batch)) return this.#propose(batch, write, link);
     return diskSpace.takeLater(batch, () => this.#propose(batch, write, link));
   }
@@ -122,7 +122,7 @@ export class RaftPipe implements EnginePipe {
     writer: BlindWriter,
     link?: BatchLink,
   ): void {
-    const { node, term, diskSpace } = this.#parts;
+    const { node, term, diskSpace } = this.#deps;
     let timestamp: Timestamp;
     try {
       timestamp = this.#next();
@@ -133,7 +133,7 @@ export class RaftPipe implements EnginePipe {
       return;
     }
     this.#barrier = undefined;
-    const submission = new Submission(this.#parts, this.claims, {
+    const submission = new Submission(this.#deps, this.claims, {
       timestamp,
       write,
       writer,
@@ -148,7 +148,7 @@ export class RaftPipe implements EnginePipe {
   async openSession(owner?: number): Promise<number> {
     const timestamp = this.#next();
     const number = { session: owner ?? timestamp, sequence: 0, floor: 0 };
-    await this.#send(this.#encoder.encode({ term: this.#parts.term, timestamp }, NO_BATCH, number));
+    await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, number));
     return timestamp;
   }
 
@@ -157,24 +157,24 @@ export class RaftPipe implements EnginePipe {
     const timestamp = this.#next();
     this.claims.close(write, timestamp);
     this.#barrier = undefined;
-    await this.#send(this.#encoder.encode({ term: this.#parts.term, timestamp }, NO_BATCH, write));
+    await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, write));
   }
 
   /** Waits until all earlier proposals are decided. */
   async settle(): Promise<void> {
-    const { term } = this.#parts;
+    const { term } = this.#deps;
     this.#barrier ??= this.#send(this.#encoder.encode({ term, timestamp: this.#next() }, NO_BATCH));
     await this.#barrier;
   }
 
   #next(): Timestamp {
-    const { node, term, leader } = this.#parts;
+    const { node, term, leader } = this.#deps;
     if (node.role !== "leader" || node.core.term !== term) throw notLeader(leader());
     return this.#time.next();
   }
 
   async #send(command: Uint8Array): Promise<void> {
-    const { node, leader } = this.#parts;
+    const { node, leader } = this.#deps;
     try {
       if ((await node.submit(command)) === "refused") throw notLeader(leader());
     } catch (error) {
@@ -194,15 +194,15 @@ interface Submitted {
 /** One batch from its proposal until it is decided. */
 class Submission implements Submitter<CommandResult> {
   readonly link: BatchLink | undefined;
-  readonly #parts: RaftPipeParts;
+  readonly #deps: RaftPipeDependencies;
   readonly #claims: WriteClaims;
   readonly #timestamp: Timestamp;
   readonly #write: NumberedWrite | undefined;
   readonly #writer: BlindWriter;
   readonly #bytes: number;
 
-  constructor(parts: RaftPipeParts, claims: WriteClaims, submitted: Submitted) {
-    this.#parts = parts;
+  constructor(deps: RaftPipeDependencies, claims: WriteClaims, submitted: Submitted) {
+    this.#deps = deps;
     this.link = submitted.link;
     this.#claims = claims;
     this.#timestamp = submitted.timestamp;
@@ -212,22 +212,22 @@ class Submission implements Submitter<CommandResult> {
   }
 
   committed(term: Term): boolean {
-    if (term !== this.#parts.term) return false; // it will be refused
+    if (term !== this.#deps.term) return false; // it will be refused
     if (this.#writer.onCommitted?.(this.#timestamp) !== true) return false;
-    this.#parts.machine.answeredTs = this.#timestamp;
+    this.#deps.machine.answeredTs = this.#timestamp;
     return true;
   }
 
   resolve(result: CommandResult): void {
     // Leadership may have moved and come back before the entry was made: then it had no effect.
-    if (result === "refused") return this.reject(notLeader(this.#parts.leader()));
-    this.#parts.diskSpace.release(this.#bytes);
+    if (result === "refused") return this.reject(notLeader(this.#deps.leader()));
+    this.#deps.diskSpace.release(this.#bytes);
     this.#writer.onPublished(this.#timestamp);
   }
 
   /** A write that certainly had no effect may be repeated. */
   reject(error: unknown): void {
-    const { diskSpace, leader } = this.#parts;
+    const { diskSpace, leader } = this.#deps;
     diskSpace.release(this.#bytes);
     const isOver = isKvsError(error) && error.outcome === "none";
     if (this.#write !== undefined && isOver) this.#claims.release(this.#write);

@@ -1,5 +1,5 @@
 import { type Environment, type Timer, TurnBudget, isKvsError } from "@kvs/env";
-import { DatabaseEngine, type EngineParts, enginePartsOf } from "@kvs/query/engine";
+import { DatabaseEngine, type EngineDependencies, engineDependenciesOf } from "@kvs/query/engine";
 import {
   type Freshness,
   type LocalReplica,
@@ -13,7 +13,7 @@ import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
-import { CLUSTER_DATABASE } from "./member-book.ts";
+import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { PacedQuestions } from "./paced-questions.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
@@ -32,7 +32,7 @@ const CATCH_UP_MS = 2000;
  */
 const CONTACT_MS = 1000;
 
-export interface ReplicaAccessParts {
+export interface ReplicaAccessDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly machine: StoreMachine;
@@ -40,7 +40,7 @@ export interface ReplicaAccessParts {
   readonly state: ReplicaState;
   readonly roster: Roster;
   /** Compacts the node's files, not only those of its store. */
-  readonly compact: NonNullable<EngineParts["compact"]>;
+  readonly compact: NonNullable<EngineDependencies["compact"]>;
   /** Open once the node is a member: until then its empty store says nothing about the cluster's data. */
   readonly gate: Pick<PeerGate, "isOpen">;
 }
@@ -52,8 +52,8 @@ export interface ReplicaAccessParts {
 export class ReplicaAccess implements LocalReplica {
   readonly leadership: Leadership;
   /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
-  enable: EngineParts["enable"];
-  readonly #parts: ReplicaAccessParts;
+  enable: EngineDependencies["enable"];
+  readonly #deps: ReplicaAccessDependencies;
   readonly #questions: PacedQuestions;
   readonly #gets: GetRounds;
   #confirming: Promise<number> | undefined;
@@ -65,10 +65,10 @@ export class ReplicaAccess implements LocalReplica {
   #contactTimer: Timer | undefined;
   #reader: DatabaseEngine;
 
-  private constructor(parts: ReplicaAccessParts, reader: DatabaseEngine) {
-    this.#parts = parts;
+  private constructor(deps: ReplicaAccessDependencies, reader: DatabaseEngine) {
+    this.#deps = deps;
     this.#reader = reader;
-    const { environment, node, machine, diskSpace, state } = parts;
+    const { environment, node, machine, diskSpace, state } = deps;
     this.#questions = new PacedQuestions(environment.clock, () => this.#readIndex());
     this.#gets = new GetRounds({
       budget: TurnBudget.of(environment.clock),
@@ -82,7 +82,7 @@ export class ReplicaAccess implements LocalReplica {
       machine,
       diskSpace,
       engineParts: async () => ({
-        ...(await partsOf(parts)),
+        ...(await partsOf(deps)),
         enable: (feature) => this.enable!(feature),
         unloggedDatabase: CLUSTER_DATABASE,
       }),
@@ -92,8 +92,8 @@ export class ReplicaAccess implements LocalReplica {
     this.#keepContact();
   }
 
-  static async open(parts: ReplicaAccessParts): Promise<ReplicaAccess> {
-    return new ReplicaAccess(parts, await openReader(parts));
+  static async open(deps: ReplicaAccessDependencies): Promise<ReplicaAccess> {
+    return new ReplicaAccess(deps, await openReader(deps));
   }
 
   /** For reads: the leader's engine, or the one that only reads. */
@@ -103,17 +103,17 @@ export class ReplicaAccess implements LocalReplica {
 
   /** The version of the newest data that reads see here. */
   get version(): Timestamp {
-    return this.#parts.state.store.publishedTs;
+    return this.#deps.state.store.publishedTs;
   }
 
   /** The version that a client must demand of later reads, so that they see all that it has learnt here. */
   get toldVersion(): Timestamp {
-    return Math.max(this.version, this.#parts.machine.answeredTs);
+    return Math.max(this.version, this.#deps.machine.answeredTs);
   }
 
   /** Whether this node has acknowledged a put that it has not applied yet. `confirm` waits for it. */
   get isBehindAnswers(): boolean {
-    return this.version < this.#parts.machine.answeredTs;
+    return this.version < this.#deps.machine.answeredTs;
   }
 
   /** Whether this node has had all acknowledged writes at some moment since it started. */
@@ -123,7 +123,7 @@ export class ReplicaAccess implements LocalReplica {
 
   /** A node that has not been in contact since it started knows only the time of its newest commit. */
   get currentAtMs(): number {
-    if (this.#isAlone) return this.#parts.environment.clock.wallMs();
+    if (this.#isAlone) return this.#deps.environment.clock.wallMs();
     return this.hasCaughtUp ? this.#confirmed.wallMs : timestampToMs(this.version);
   }
 
@@ -145,13 +145,13 @@ export class ReplicaAccess implements LocalReplica {
    * @param freshness `undefined`: the read is linearizable.
    */
   isFresh(freshness: Freshness | undefined): boolean {
-    if (!this.#parts.gate.isOpen) return false;
+    if (!this.#deps.gate.isOpen) return false;
     if (this.#isAlone) return !this.isBehindAnswers;
     if (freshness === undefined || this.version < freshness.minVersion) return false;
     const { maxStalenessMs } = freshness;
     if (maxStalenessMs === Infinity) return true;
     // The monotonic clock stops while the machine sleeps, and the wall clock may be set back.
-    const { clock } = this.#parts.environment;
+    const { clock } = this.#deps.environment;
     const { monotonicMs, wallMs } = this.#confirmed;
     const ageMs = Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs);
     return ageMs <= maxStalenessMs;
@@ -165,7 +165,7 @@ export class ReplicaAccess implements LocalReplica {
    */
   confirm(freshness?: Freshness): Promise<void> {
     if (this.isFresh(freshness)) return Promise.resolve();
-    const { node, roster } = this.#parts;
+    const { node, roster } = this.#deps;
     if (node.role !== "leader") return this.#questions.join(roster.members.length - 1);
     return this.#confirmAsLeader().then(() => undefined);
   }
@@ -185,7 +185,7 @@ export class ReplicaAccess implements LocalReplica {
    * expired meanwhile.
    */
   readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
-    const { node, environment } = this.#parts;
+    const { node, environment } = this.#deps;
     const { lease } = node.core.state.settings;
     if (lease === undefined || freshness !== undefined) return this.read(freshness, body);
     return readByLease(environment, node, body).catch((error: unknown) => {
@@ -195,7 +195,7 @@ export class ReplicaAccess implements LocalReplica {
 
   /** As `readShortly`, of one key on a node that is not fresh. */
   get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined> {
-    const { node } = this.#parts;
+    const { node } = this.#deps;
     const asksQuorum = node.role === "leader" && node.core.state.settings.lease === undefined;
     return asksQuorum
       ? this.#gets.add(this.#confirmAsLeader(), get)
@@ -265,13 +265,13 @@ export class ReplicaAccess implements LocalReplica {
 
   /** Whether this node leads a cluster of one: nobody else could have newer data. */
   get #isAlone(): boolean {
-    const { incoming, outgoing } = this.#parts.node.configuration;
+    const { incoming, outgoing } = this.#deps.node.configuration;
     return incoming.length === 1 && outgoing.length === 0 && this.leadership.engine !== undefined;
   }
 
   /** Asks again and again how new the data here are, so that a node that is cut off knows how old they can be. */
   #keepContact(): void {
-    const { environment, node, roster } = this.#parts;
+    const { environment, node, roster } = this.#deps;
     this.#contactTimer = environment.clock.schedule(CONTACT_MS, () => {
       const isAsked = !this.#isAlone && !node.configuration.witnesses.includes(roster.self);
       const asked = isAsked ? this.#readIndex() : Promise.resolve();
@@ -286,7 +286,7 @@ export class ReplicaAccess implements LocalReplica {
   }
 
   async #readIndex(): Promise<number> {
-    const { clock } = this.#parts.environment;
+    const { clock } = this.#deps.environment;
     const asked = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     try {
       const index = await this.#catchUp();
@@ -299,7 +299,7 @@ export class ReplicaAccess implements LocalReplica {
 
   /** Waits until the state has what is committed now. @throws {KvsError} as `confirm`. */
   #catchUp(): Promise<number> {
-    const { environment, node, roster } = this.#parts;
+    const { environment, node, roster } = this.#deps;
     const { promise, resolve, reject } = Promise.withResolvers<number>();
     const leave = (): void => {
       const isTakingOver = node.leader === roster.self; // the hint would name this node
@@ -318,7 +318,7 @@ export class ReplicaAccess implements LocalReplica {
   }
 
   get #hint(): ReturnType<Roster["hint"]> {
-    const { node, roster } = this.#parts;
+    const { node, roster } = this.#deps;
     return roster.hint(node.leader);
   }
 
@@ -332,22 +332,26 @@ export class ReplicaAccess implements LocalReplica {
   async #confirmLeading(engine: DatabaseEngine | undefined): Promise<void> {
     await this.confirm();
     if (this.leadership.engine === engine) return;
-    const { node, roster } = this.#parts;
+    const { node, roster } = this.#deps;
     throw notLeader(node.leader === roster.self ? undefined : this.#hint);
   }
 
   async #readAgain(): Promise<void> {
     const before = this.#reader;
-    this.#reader = await openReader(this.#parts);
+    this.#reader = await openReader(this.#deps);
     await before.close();
   }
 }
 
-async function openReader(parts: ReplicaAccessParts): Promise<DatabaseEngine> {
-  const { preparedTree: _prepared, ...engineParts } = await partsOf(parts);
-  return DatabaseEngine.open(parts.environment, { ...engineParts, isReadOnly: true });
+async function openReader(deps: ReplicaAccessDependencies): Promise<DatabaseEngine> {
+  const { preparedTree: _prepared, ...engineParts } = await partsOf(deps);
+  return DatabaseEngine.open(deps.environment, { ...engineParts, isReadOnly: true });
 }
 
-async function partsOf({ environment, state, compact }: ReplicaAccessParts): Promise<EngineParts> {
-  return { ...(await enginePartsOf(environment, state.store, state.path)), compact };
+async function partsOf({
+  environment,
+  state,
+  compact,
+}: ReplicaAccessDependencies): Promise<EngineDependencies> {
+  return { ...(await engineDependenciesOf(environment, state.store, state.path)), compact };
 }

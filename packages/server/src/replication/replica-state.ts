@@ -9,7 +9,7 @@ const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
 /** Between two attempts to open a snapshot's keys. Each attempt restores the snapshot again, and asks a key service. */
 const KEYS_RETRY_MS = 2000;
 
-export interface ReplicaStateParts {
+export interface ReplicaStateDependencies {
   readonly environment: Environment;
   /** How to open the store, wherever it is. */
   readonly options: Omit<StoreOptions, "path" | "isReplicated">;
@@ -31,21 +31,21 @@ export interface StoreCopy {
  * then `node.json` is updated, and only then is the old store removed. So a crash leaves one or the other.
  */
 export class ReplicaState {
-  readonly #parts: ReplicaStateParts;
+  readonly #deps: ReplicaStateDependencies;
   #store: Store;
   #onReplaced: () => Promise<void> = () => Promise.resolve();
 
-  private constructor(parts: ReplicaStateParts, store: Store) {
-    this.#parts = parts;
+  private constructor(deps: ReplicaStateDependencies, store: Store) {
+    this.#deps = deps;
     this.#store = store;
   }
 
   /** @throws {KvsError} `SERVER_LOST_DATA`; as `Store.open` and `NodeFile.otherStates`. */
-  static async open(parts: ReplicaStateParts): Promise<ReplicaState> {
-    const { environment, file } = parts;
+  static async open(deps: ReplicaStateDependencies): Promise<ReplicaState> {
+    const { environment, file } = deps;
     await requireStoreOrWholeLog(environment, file);
     // First its lock: what looks left over may be the snapshot that a running node installs.
-    const { store, useCopy } = await openStore(parts, file.statePath);
+    const { store, useCopy } = await openStore(deps, file.statePath);
     try {
       for (const name of await file.otherStates())
         await removeStore(environment, file.pathOf(name));
@@ -54,12 +54,12 @@ export class ReplicaState {
       throw error;
     }
     useCopy?.();
-    return new ReplicaState(parts, store);
+    return new ReplicaState(deps, store);
   }
 
   /** Absent if the node keeps none. */
   get copy(): StoreCopy | undefined {
-    return this.#parts.copy;
+    return this.#deps.copy;
   }
 
   get store(): Store {
@@ -68,7 +68,7 @@ export class ReplicaState {
 
   /** The store's directory. */
   get path(): string {
-    return this.#parts.file.statePath;
+    return this.#deps.file.statePath;
   }
 
   /** @param tell Called when there is a new store, before anything is applied to it. */
@@ -88,13 +88,13 @@ export class ReplicaState {
    * @throws {KvsError} `TXN_DAMAGED_COPY`, `KEY_UNAVAILABLE`; errors of the disk. The state is as it was.
    */
   async replace(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
-    const { environment, file } = this.#parts;
+    const { environment, file } = this.#deps;
     const [oldStore, oldPath] = [this.#store, file.statePath];
     const name = file.nextStateName();
     await file.settle();
     await removeStore(environment, file.pathOf(name)); // what a failure left
     await restoreCopy(environment, snapshot, file.pathOf(name));
-    const { store, useCopy } = await openStore(this.#parts, file.pathOf(name)).catch(
+    const { store, useCopy } = await openStore(this.#deps, file.pathOf(name)).catch(
       (error: unknown) => waitForKeys(environment, error),
     );
     if (store.publishedTs < oldStore.publishedTs) {
@@ -138,7 +138,7 @@ async function requireStoreOrWholeLog(environment: Environment, file: NodeFile):
  * older snapshot; `node.json` may lag if a program opened the store directly.
  */
 async function openStore(
-  { environment, options, file, copy }: ReplicaStateParts,
+  { environment, options, file, copy }: ReplicaStateDependencies,
   path: string,
 ): Promise<{ readonly store: Store; readonly useCopy: (() => void) | undefined }> {
   const store = await Store.open(environment, { ...options, path, isReplicated: true });

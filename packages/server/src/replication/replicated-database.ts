@@ -13,7 +13,7 @@ import { type ReplicaAccess } from "./replica-access.ts";
 import { ReplicatedExecutor } from "./replicated-executor.ts";
 import { outcomeOf } from "./repeat-write.ts";
 
-export interface ReplicatedDatabaseParts {
+export interface ReplicatedDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly replica: ReplicaAccess;
@@ -23,7 +23,7 @@ export interface ReplicatedDatabaseParts {
 export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplica {
   readonly #replica: ReplicaAccess;
 
-  constructor(name: string, { clock, random, replica }: ReplicatedDatabaseParts) {
+  constructor(name: string, { clock, random, replica }: ReplicatedDatabaseDependencies) {
     let engine: DatabaseEngine | undefined;
     let inEngine: DatabaseExecutor | undefined;
     const local = (): DatabaseExecutor => {

@@ -29,7 +29,7 @@ import {
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
-import { CLUSTER_DATABASE } from "./member-book.ts";
+import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { type ReplicaAccess } from "./replica-access.ts";
 import { type Recall, type WriteAnswers } from "./repeat-write.ts";
 import { toClientError } from "./replication-error.ts";

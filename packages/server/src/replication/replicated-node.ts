@@ -58,7 +58,7 @@ import { isCompressibleCommand } from "./compressible-command.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { Founding, PeerGate, originOf } from "./founding.ts";
 import { type JoinOptions, hasData, identify } from "./identify.ts";
-import { CLUSTER_DATABASE } from "./member-book.ts";
+import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { type MemberService, openMembers } from "./member-service.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
 import { NodeCompactor } from "./node-compactor.ts";
@@ -109,7 +109,7 @@ export interface ReplicatedNodeOptions {
   readonly onFailure?: (error: unknown) => void;
 }
 
-interface NodeParts {
+interface NodeDependencies {
   readonly environment: Environment;
   readonly file: NodeFile;
   readonly roster: Roster;
@@ -139,11 +139,11 @@ interface NodeParts {
  * How it works: ARCHITECTURE.md; what it promises: docs/consistency.md.
  */
 export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
-  readonly #parts: NodeParts;
+  readonly #deps: NodeDependencies;
   #closing: Promise<void> | undefined;
 
-  private constructor(parts: NodeParts) {
-    this.#parts = parts;
+  private constructor(deps: NodeDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -169,32 +169,32 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   /** What this node is called. */
   get name(): string {
-    return this.#parts.roster.name;
+    return this.#deps.roster.name;
   }
 
   /** Tells where this node is reached, once it is known: host and port. */
   listensAt(address: string): void {
-    this.#parts.members.listensAt(address);
+    this.#deps.members.listensAt(address);
   }
 
   /** The replica's store. */
   get store(): Store {
-    return this.#parts.state.store;
+    return this.#deps.state.store;
   }
 
   /** The directory of the replica's store: the data directory, or one below it. */
   get statePath(): string {
-    return this.#parts.state.path;
+    return this.#deps.state.path;
   }
 
   /** The users, roles and API keys of the cluster. A server that is given this node enforces them. */
   get accounts(): Accounts {
-    return this.#parts.accounts;
+    return this.#deps.accounts;
   }
 
   /** The replica in its group. */
   get raft(): RaftNode {
-    return this.#parts.node;
+    return this.#deps.node;
   }
 
   /** Whether a connection at this path is that of another node. */
@@ -204,13 +204,13 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   /** Takes a connection that another node opened, in the turn in which it was handed out. */
   acceptPeer(connection: Connection): void {
-    this.#parts.transport.accept(connection);
+    this.#deps.transport.accept(connection);
   }
 
   /** @throws {KvsError} `BAD_DATABASE_NAME`; `NOT_LEADER` on a witness, which has no data. */
   open(name: string): Promise<HostedDatabase> {
     checkDatabaseName(name);
-    const { environment, replica, isWitness, roster, node } = this.#parts;
+    const { environment, replica, isWitness, roster, node } = this.#deps;
     const { clock, random } = environment;
     if (name === CLUSTER_DATABASE) {
       const message = `${name} is the cluster's own; choose another name`;
@@ -221,35 +221,35 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   get replica(): LocalReplica {
-    return this.#parts.replica;
+    return this.#deps.replica;
   }
 
   transactionFigures(): TransactionFigures {
-    return this.#parts.replica.engine.transactionFigures();
+    return this.#deps.replica.engine.transactionFigures();
   }
 
   status(): ClusterStatus {
-    const { roster, node, founding } = this.#parts;
+    const { roster, node, founding } = this.#deps;
     const record = founding.record;
     return { ...roster.status(node), ...(record !== undefined && { founding: record }) };
   }
 
   get membersVersion(): number {
-    return this.#parts.roster.version;
+    return this.#deps.roster.version;
   }
 
   get isLeading(): boolean {
-    return this.#parts.replica.leadership.takesWrites;
+    return this.#deps.replica.leadership.takesWrites;
   }
 
   onLeadership(listener: () => void): () => void {
-    return this.#parts.replica.leadership.onChange(listener);
+    return this.#deps.replica.leadership.onChange(listener);
   }
 
   async transferLeadership(to: string | undefined): Promise<string> {
-    const { roster, replica } = this.#parts;
+    const { roster, replica } = this.#deps;
     replica.leadership.require();
-    const target = to === undefined ? this.#parts.members.quorum.successor() : roster.idOf(to);
+    const target = to === undefined ? this.#deps.members.quorum.successor() : roster.idOf(to);
     if (target === undefined) {
       const message =
         to === undefined
@@ -273,28 +273,28 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
    * @throws {KvsError} `CLUSTER_VERSION` if a node is too old for it; `NOT_LEADER`; errors of the disk.
    */
   async enable(feature: Feature): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     replica.leadership.require();
     await replica.engine.enable(feature);
   }
 
   addNode(options: AddNodeOptions): Promise<JoinToken> {
-    return this.#parts.members.membership.addNode(options);
+    return this.#deps.members.membership.addNode(options);
   }
 
   joinCluster(request: JoinRequest): Promise<Invitation> {
-    return this.#parts.members.membership.join(request);
+    return this.#deps.members.membership.join(request);
   }
 
   leaveCluster(name: string): Promise<void> {
-    return this.#parts.members.membership.leave(name);
+    return this.#deps.members.membership.leave(name);
   }
 
   /**
    * Call it before shutting down: transfers leadership if another node can take it, and sends waiting reads elsewhere.
    */
   async handOver(): Promise<void> {
-    const { replica, members } = this.#parts;
+    const { replica, members } = this.#deps;
     if (replica.leadership.engine !== undefined && members.quorum.successor() !== undefined) {
       await this.transferLeadership(undefined).catch(() => undefined); // shutdown goes on without a successor
     }
@@ -312,10 +312,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   async #close(): Promise<void> {
-    const { replica, machine, raft, node, log, groupLog, state, members, founding } = this.#parts;
+    const { replica, machine, raft, node, log, groupLog, state, members, founding } = this.#deps;
     machine.stop();
-    this.#parts.diskSpace.close();
-    this.#parts.compactor.close();
+    this.#deps.diskSpace.close();
+    this.#deps.compactor.close();
     await founding.close();
     const kept = members.close();
     const closed = replica.close();
@@ -326,7 +326,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     if (node.failure === undefined) {
       await noteCommitted(groupLog, node.core.commitIndex);
       const { isSoleVoter, membership } = node.core.state;
-      if (isSoleVoter && membership.current.learners.length === 0) await dropApplied(this.#parts);
+      if (isSoleVoter && membership.current.learners.length === 0) await dropApplied(this.#deps);
     }
     await log.close();
     await state.close();
@@ -335,7 +335,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   /** Whether the cluster never had another member, and the closed store has every committed write. */
   get #isStandalone(): boolean {
-    const { node, state, file } = this.#parts;
+    const { node, state, file } = this.#deps;
     const { members, nextId } = this.status();
     const wasAlone =
       members.length === 1 && nextId <= 2 && node.core.state.isSoleVoter && !file.isInvited;
@@ -348,7 +348,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   /** Lets `open` write in this folder. Without the note it only reads, so a full disk is no reason to fail. */
   async #noteStandalone(): Promise<void> {
-    const { environment, state, log } = this.#parts;
+    const { environment, state, log } = this.#deps;
     try {
       await noteStandalone(environment, state.path, log.extent.end);
     } catch (error) {
@@ -369,7 +369,7 @@ async function openParts(
   environment: Environment,
   options: ReplicatedNodeOptions,
   opened: Closable[],
-): Promise<NodeParts> {
+): Promise<NodeDependencies> {
   const { path, ...storeOptions } = options.store;
   const { cluster, join, tls } = options;
   const file = await NodeFile.open(environment, path);
@@ -419,15 +419,15 @@ async function openParts(
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
-  const parts = { environment, node, machine, state, roster };
+  const deps = { environment, node, machine, state, roster };
   const compact = (): Promise<CompactionResult> => compactor.compact();
-  replica = await ReplicaAccess.open({ ...parts, diskSpace, gate, compact });
+  replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact });
   accounts.serveBy(replica);
   replica.leadership.look();
   if (node.core.state.isSoleVoter) await replica.leadership.untilReady();
-  members = openMembers({ ...parts, replica, file, options, transport });
+  members = openMembers({ ...deps, replica, file, options, transport });
   const { logBytesMax } = options;
-  const compactor = new NodeCompactor({ ...parts, log, groupLog, book: members.book, logBytesMax });
+  const compactor = new NodeCompactor({ ...deps, log, groupLog, book: members.book, logBytesMax });
   const ends = { founded: () => gate.open(), failed: onFailure };
   const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { environment, roster, state, log, groupLog, machine, diskSpace, raft, transport };

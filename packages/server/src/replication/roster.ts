@@ -5,7 +5,7 @@ import {
   type NodeRecord,
 } from "@kvs/protocol";
 import { type Configuration, type NodeId, type RaftNode, membersOf } from "@kvs/raft";
-import { type MemberList } from "./member-book.ts";
+import { type MemberList } from "./membership-store.ts";
 
 /** Path of the connections among nodes, beside that of clients. */
 export const PEER_PATH = "/peer";
@@ -22,13 +22,13 @@ export class Roster {
   readonly self: NodeId;
   readonly clusterId: number;
   #members: readonly RosterEntry[];
-  /** Where this node is reached, once it knows better than the book. */
+  /** Where this node is reached, once it knows better than the membership store. */
   #ownAddress: string | undefined;
-  /** Members that answered at another address than the book's. That address counts until the book's changes. */
+  /** Members that answered at another address than the membership store's. That address counts until the membership store's changes. */
   readonly #found = new Map<NodeId, { readonly address: string; readonly inBook: string }>();
   /** Members that joined after this node's list was written, as a known member told. */
   #newcomers: readonly NodeRecord[] = [];
-  /** As of the book; 0 before it was read. */
+  /** As of the membership store; 0 before it was read. */
   #nextId: NodeId = 0;
   /** The version of the member list. It grows with every change, and is the same on all nodes. */
   version = 0;
@@ -64,7 +64,7 @@ export class Roster {
     this.#members = this.#members.map((each) => (each.id === id ? { ...each, address } : each));
   }
 
-  /** Where another member was found, if the book does not say so yet. */
+  /** Where another member was found, if the membership store does not say so yet. */
   foundAt(id: NodeId): string | undefined {
     return this.#found.get(id)?.address;
   }

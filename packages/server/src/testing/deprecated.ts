@@ -100,7 +100,7 @@ export class MemoryDatabases implements DatabaseProvider {
   }
 }
 
-interface MemoryDatabaseParts {
+interface MemoryDatabaseDependencies {
   readonly name: string;
   readonly storage: MemoryStorage;
   readonly commitMs: number;
@@ -113,18 +113,18 @@ export class MemoryDatabase implements HostedDatabase {
   readonly name: string;
   readonly kv: KeyValue;
   readonly #environment: Environment;
-  readonly #parts: MemoryDatabaseParts;
+  readonly #deps: MemoryDatabaseDependencies;
   readonly #table: MemoryTable;
   readonly #collections: Map<string, MemoryDocuments>;
   #queue: (() => void)[] = [];
   #openCursors = 0;
   #idCount = 0;
 
-  constructor(environment: Environment, parts: MemoryDatabaseParts) {
-    const { name, storage } = parts;
+  constructor(environment: Environment, deps: MemoryDatabaseDependencies) {
+    const { name, storage } = deps;
     this.name = name;
     this.#environment = environment;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#table = storage.tables.get(name) ?? new MemoryTable();
     this.#collections = storage.collections.get(name) ?? new Map();
     storage.tables.set(name, this.#table);
@@ -147,7 +147,7 @@ export class MemoryDatabase implements HostedDatabase {
   }
 
   getRaw(key: Uint8Array): RawEntry | undefined | Promise<RawEntry | undefined> {
-    if (!this.#parts.readsLater) return this.#live(this.#table.get(key));
+    if (!this.#deps.readsLater) return this.#live(this.#table.get(key));
     const asked = key.slice();
     return new Promise((resolve) => {
       this.#environment.clock.defer(() => resolve(this.#live(this.#table.get(asked))));
@@ -184,7 +184,7 @@ export class MemoryDatabase implements HostedDatabase {
         if (operation.type === "delete") this.#table.delete(operation.key);
         else this.#put(operation.key, operation.value, operation.ttlMs);
       }
-      return this.#parts.storage.version;
+      return this.#deps.storage.version;
     });
   }
 
@@ -264,7 +264,7 @@ export class MemoryDatabase implements HostedDatabase {
     return {
       name: this.name,
       collections: collections.map(([name]) => name).toSorted(),
-      version: this.#parts.storage.version,
+      version: this.#deps.storage.version,
       diskBytes: 0,
       memoryBytes: this.#table.count,
       logBytes: 0,
@@ -275,7 +275,7 @@ export class MemoryDatabase implements HostedDatabase {
 
   async close(): Promise<void> {
     await this.#commit(() => undefined);
-    this.#parts.closed();
+    this.#deps.closed();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -300,7 +300,7 @@ export class MemoryDatabase implements HostedDatabase {
   }
 
   #put(key: Uint8Array, value: Uint8Array, ttlMs: number | undefined): number {
-    const { version } = this.#parts.storage;
+    const { version } = this.#deps.storage;
     const expiresMs = ttlMs === undefined ? undefined : this.#environment.clock.wallMs() + ttlMs;
     this.#table.put({ key, value, version, expiresMs });
     return version;
@@ -310,10 +310,10 @@ export class MemoryDatabase implements HostedDatabase {
   #commit<T>(apply: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#queue.push(() => {
-        this.#parts.storage.version++;
+        this.#deps.storage.version++;
         try {
           const result = apply();
-          this.#parts.storage.commitCount++;
+          this.#deps.storage.commitCount++;
           resolve(result);
         } catch (error) {
           reject(error);
@@ -321,7 +321,7 @@ export class MemoryDatabase implements HostedDatabase {
       });
       if (this.#queue.length > 1) return;
       const { clock } = this.#environment;
-      const { commitMs } = this.#parts;
+      const { commitMs } = this.#deps;
       if (commitMs === 0) clock.defer(() => this.#applyQueue());
       else clock.schedule(commitMs, () => this.#applyQueue());
     });
@@ -464,12 +464,12 @@ class MemoryCollection<T extends object> {
 
   constructor(
     name: string,
-    parts: { documents: MemoryDocuments; commit: MemoryCommit; newId: () => string },
+    deps: { documents: MemoryDocuments; commit: MemoryCommit; newId: () => string },
   ) {
     this.name = name;
-    this.#documents = parts.documents;
-    this.#commit = parts.commit;
-    this.#newId = parts.newId;
+    this.#documents = deps.documents;
+    this.#commit = deps.commit;
+    this.#newId = deps.newId;
   }
 
   drop(): Promise<boolean> {

@@ -1,6 +1,6 @@
 import { type Environment, MemoryDisk, sleep } from "@kvs/env";
 import { type DatabaseProvider } from "@kvs/protocol";
-import { DatabaseEngine, type LocalDatabase, enginePartsOf } from "@kvs/query/engine";
+import { DatabaseEngine, type LocalDatabase, engineDependenciesOf } from "@kvs/query/engine";
 import { type CommitPipe, Store } from "@kvs/txn";
 
 export { LocalDatabase as EngineDatabase } from "@kvs/query/engine";
@@ -75,7 +75,7 @@ export class EngineDatabases implements DatabaseProvider {
   async #openEngine(): Promise<DatabaseEngine> {
     const environment = { ...this.#environment, disk: await this.storage.takeDisk() };
     const store = await Store.open(environment, STORE);
-    const parts = await enginePartsOf(environment, store, PATH);
+    const parts = await engineDependenciesOf(environment, store, PATH);
     const engine = await DatabaseEngine.open(environment, { ...parts, pipe: this.#pipeOf(store) });
     this.replica = engine.replica;
     return engine;

@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest";
 import { type AuditEvent } from "../../src/audit/audit-sink.ts";
 import {
   AddressGate,
-  type AddressGateParts,
+  type AddressGateDependencies,
   SPARE_SOCKETS,
 } from "../../src/limits/address-gate.ts";
 import { Metrics } from "../../src/observe/metrics.ts";
@@ -20,7 +20,10 @@ interface Fixture {
   readonly setNodes: (nodes: Record<string, string>) => void;
 }
 
-function gateOf(parts: Partial<AddressGateParts>, known: Record<string, string> = {}): Fixture {
+function gateOf(
+  parts: Partial<AddressGateDependencies>,
+  known: Record<string, string> = {},
+): Fixture {
   const [metrics, logged, audited] = [new Metrics(), [] as unknown[][], [] as AuditEvent[]];
   const event: Trace["event"] = (level, _component, ...rest) => void logged.push([level, ...rest]);
   let nodes = known;

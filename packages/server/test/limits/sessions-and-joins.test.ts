@@ -9,7 +9,7 @@ import {
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { Access } from "../../src/access/access.ts";
-import { Exchange, type ExchangeParts } from "../../src/connection/exchange.ts";
+import { Exchange, type ExchangeDependencies } from "../../src/connection/exchange.ts";
 import { ANN, withHost } from "../audit-world.ts";
 
 test("a connection of an account opens 32 sessions a second, and failures do not count", () =>
@@ -52,7 +52,7 @@ test.for([
       outbox: { abort() {}, writer: () => new FrameWriter() },
       metrics: { error: (each: string) => codes.push(each) },
       isClosing: () => false,
-    } as unknown as ExchangeParts);
+    } as unknown as ExchangeDependencies);
     const request = { id: 1, code: RequestCode.CLUSTER_JOIN, messageBytes: 0, wholeBytes: 0 };
     const reader = { ...request, next: () => codes.length === 0, uint: () => 1000 };
 

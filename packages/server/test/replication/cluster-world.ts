@@ -211,7 +211,7 @@ function worldOf(nodes: Nodes): ClusterWorld {
   };
 }
 
-interface NodesParts {
+interface NodesDependencies {
   readonly simulation: Simulation;
   readonly environment: Environment;
   readonly joining: Joining;
@@ -226,16 +226,16 @@ class Nodes {
   readonly environment: Environment;
   readonly joining: Joining;
   readonly ports: Map<string, number>;
-  readonly #mains: NodesParts["mains"];
+  readonly #mains: NodesDependencies["mains"];
   readonly #nodes: Map<string, ReplicatedNode>;
 
-  constructor(parts: NodesParts) {
-    this.#mains = parts.mains;
-    this.simulation = parts.simulation;
-    this.environment = parts.environment;
-    this.joining = parts.joining;
-    this.#nodes = parts.nodes;
-    this.ports = parts.ports;
+  constructor(deps: NodesDependencies) {
+    this.#mains = deps.mains;
+    this.simulation = deps.simulation;
+    this.environment = deps.environment;
+    this.joining = deps.joining;
+    this.#nodes = deps.nodes;
+    this.ports = deps.ports;
   }
 
   node(name: string): ReplicatedNode {

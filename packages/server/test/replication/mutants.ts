@@ -79,7 +79,7 @@ export const mutants = [
   {
     id: "server.promote-early",
     breaks: "a node votes before it has caught up",
-    file: "packages/server/src/replication/member-keeper.ts",
+    file: "packages/server/src/replication/membership-reconciler.ts",
     find: "changeMembership(operations);",
     replace: "changeMembership(operations, { allowLagging: true });",
     tests: {
@@ -288,8 +288,8 @@ export const mutants = [
     id: "server.trust-addresses",
     breaks: "a node looks for the others only at their old addresses",
     file: "packages/server/src/replication/peer-finder.ts",
-    find: "this.#parts = parts;\n    this.#schedule();",
-    replace: "this.#parts = parts;",
+    find: "this.#deps = deps;\n    this.#schedule();",
+    replace: "this.#deps = deps;",
     tests: {
       "packages/server/test/replication/moved-members.test.ts":
         "nodes that all come back at new addresses find each other",

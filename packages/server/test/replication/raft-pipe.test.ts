@@ -3,7 +3,7 @@ import { type RaftNode, type Submitter } from "@kvs/raft";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { decodeCommand } from "../../src/replication/command.ts";
-import { DiskSpace, type DiskSpaceParts } from "../../src/replication/disk-space.ts";
+import { DiskSpace, type DiskSpaceDependencies } from "../../src/replication/disk-space.ts";
 import { RaftPipe } from "../../src/replication/raft-pipe.ts";
 import { type StoreMachine } from "../../src/replication/store-machine.ts";
 
@@ -38,7 +38,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
       },
       node: () => node,
       handOver: () => undefined,
-    } as unknown as DiskSpaceParts);
+    } as unknown as DiskSpaceDependencies);
     const machine = { nowTs: 0 } as StoreMachine;
     const pipe = new RaftPipe({
       clock,

@@ -22,7 +22,7 @@ import { keyName } from "./key-name.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type CallsUnderWay } from "./single-writes.ts";
 
-export interface BlindWritesParts {
+export interface BlindWritesDependencies {
   readonly pipe: CommitPipe;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
@@ -37,18 +37,18 @@ export interface BlindWritesParts {
 }
 
 export class BlindWrites {
-  readonly #parts: BlindWritesParts;
+  readonly #deps: BlindWritesDependencies;
   /** In the order of their proposals. `#endedCount` of them are over. */
   #unlocked: BlindWrite[] = [];
   #endedCount = 0;
 
-  constructor(parts: BlindWritesParts) {
-    this.#parts = parts;
+  constructor(deps: BlindWritesDependencies) {
+    this.#deps = deps;
   }
 
   /** See `Transactions.writeBlind`. */
   run(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
-    const { pipe, locks, underWay, isUnobserved } = this.#parts;
+    const { pipe, locks, underWay, isUnobserved } = this.#deps;
     if (pipe.takesBlind?.(batch) !== true || !isUnobserved()) return undefined;
     if (!locks.isEmpty && !locks.isFree(keyName(MAIN_TREE, key))) return undefined;
     const write = new BlindWrite(this, key, underWay.begin());
@@ -60,7 +60,7 @@ export class BlindWrites {
   /** Gives those under way their locks and their entries in the window. */
   lockAll(): void {
     if (this.#unlocked.length === 0) return;
-    const { locks, window, nextAge } = this.#parts;
+    const { locks, window, nextAge } = this.#deps;
     const writes = this.#unlocked;
     this.#unlocked = []; // first: asking for a lock calls this again
     this.#endedCount = 0;
@@ -81,24 +81,24 @@ export class BlindWrites {
 
   /** For its writes alone: rule 4. */
   get mayAnswer(): boolean {
-    return this.#parts.isUnobserved();
+    return this.#deps.isUnobserved();
   }
 
   /** For its writes alone. */
   published(write: BlindWrite, version: Timestamp): void {
-    if (write.locked !== undefined) this.#parts.window.settle(write.locked.entry, version);
+    if (write.locked !== undefined) this.#deps.window.settle(write.locked.entry, version);
     this.#end(write);
   }
 
   /** For its writes alone. One whose outcome is unknown stays in the window, as any other. */
   failed(write: BlindWrite, error: unknown): void {
     this.lockAll();
-    this.#parts.settleFailed(write.locked!.entry, error);
+    this.#deps.settleFailed(write.locked!.entry, error);
     this.#end(write);
   }
 
   #end(write: BlindWrite): void {
-    const { locks, underWay, settled } = this.#parts;
+    const { locks, underWay, settled } = this.#deps;
     const { locked } = write;
     write.isEnded = true;
     underWay.end(write.isCounted);

@@ -65,7 +65,7 @@ export class FilteredRead {
   }
 }
 
-export interface FilteredReadsParts {
+export interface FilteredReadsDependencies {
   readonly source: Pick<Store, "read" | "publishedTs">;
   readonly window: ConflictWindow;
   readonly turns: TurnBudget;
@@ -79,7 +79,7 @@ type Steps<T> = Generator<Promise<Found> | undefined, T, Found>;
 
 /** The queries of one serializable transaction. */
 export class FilteredReads {
-  readonly #parts: FilteredReadsParts;
+  readonly #deps: FilteredReadsDependencies;
   readonly #snapshot: () => Snapshot | undefined;
   readonly #queries: FilteredRead[] = [];
   readonly #quota: ReadQuota = { used: 0 };
@@ -87,8 +87,8 @@ export class FilteredReads {
   #stepCount = 0;
 
   /** @param snapshot Gives the transaction's, which may be replaced by a newer one. */
-  constructor(parts: FilteredReadsParts, snapshot: () => Snapshot | undefined) {
-    this.#parts = parts;
+  constructor(deps: FilteredReadsDependencies, snapshot: () => Snapshot | undefined) {
+    this.#deps = deps;
     this.#snapshot = snapshot;
   }
 
@@ -115,7 +115,7 @@ export class FilteredReads {
       let step = steps.next();
       while (step.done !== true) {
         if (++this.#stepCount > STEPS_MAX) break;
-        const waiting = step.value ?? this.#parts.turns.begin(); // others wait for its locks
+        const waiting = step.value ?? this.#deps.turns.begin(); // others wait for its locks
         hasWaited ||= waiting !== undefined;
         if (waiting === undefined) step = steps.next();
         else
@@ -183,22 +183,22 @@ export class FilteredReads {
   #isOutdated(query: FilteredRead, countsUnread: boolean): boolean {
     const timestamp = this.#snapshot()?.timestamp;
     if (timestamp === undefined) return false;
-    const { window } = this.#parts;
+    const { window } = this.#deps;
     query.isOutdated ||= query.reads.firstChange(window, timestamp, countsUnread) !== undefined;
     return query.isOutdated;
   }
 
   /** Rule 2, where everything counts as matching. */
   #anyChange({ range }: FilteredRead): string | undefined {
-    return this.#parts.window.writtenInRange(range, this.#snapshot()!.timestamp);
+    return this.#deps.window.writtenInRange(range, this.#snapshot()!.timestamp);
   }
 
   /** Rule 2. @returns The name of a row that matches. */
   *#findMatch(query: FilteredRead): Steps<string | undefined> {
-    const { window } = this.#parts;
+    const { window } = this.#deps;
     try {
       for (;;) {
-        if (this.#parts.isInDoubt()) return this.#anyChange(query);
+        if (this.#deps.isInDoubt()) return this.#anyChange(query);
         const entry = window.nextEntry(query.testedSequence, this.#snapshot()!.timestamp);
         if (entry === undefined) return window.writtenInRange(query.range, Infinity);
         const name = yield* this.#findMatchIn(entry, query);
@@ -216,7 +216,7 @@ export class FilteredReads {
    * of a row only the newest counts.
    */
   *#findMatchIn(entry: WindowEntry, query: FilteredRead): Steps<string | undefined> {
-    const { source, window } = this.#parts;
+    const { source, window } = this.#deps;
     const { range, filter } = query;
     const inBatch = yield* findMatchInBatch(entry, query);
     if (typeof inBatch === "string") return inBatch;
@@ -234,7 +234,7 @@ export class FilteredReads {
 
   /** @param snapshot `undefined` for the newest published value. */
   *#matchesAt(snapshot: Snapshot | undefined, key: Uint8Array, filter: RowFilter): Steps<boolean> {
-    const reading = this.#parts.source.read(key, {
+    const reading = this.#deps.source.read(key, {
       ...(snapshot && { snapshot }),
       holdsLocks: true,
     });

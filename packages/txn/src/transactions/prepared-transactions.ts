@@ -31,7 +31,7 @@ export interface InDoubt {
   readonly keyCount: number;
 }
 
-export interface PreparedTransactionsParts {
+export interface PreparedTransactionsDependencies {
   readonly source: TransactionSource;
   readonly clock: Clock;
   readonly locks: LockTable;
@@ -78,7 +78,7 @@ interface Held {
  * Source: Gray & Reuter, "Transaction Processing" (1993), §7.5, presumed abort.
  */
 export class PreparedTransactions {
-  readonly #parts: PreparedTransactionsParts;
+  readonly #deps: PreparedTransactionsDependencies;
   readonly #held = new Map<string, Held>();
   /** By id: what each has read or locked, from its validation on, which is before it is held. */
   readonly #reads = new Map<string, Footprint>();
@@ -88,21 +88,21 @@ export class PreparedTransactions {
   /** Those that are on their way to `#held`. */
   #preparing = 0;
 
-  constructor(parts: PreparedTransactionsParts) {
-    this.#parts = parts;
-    this.#memory = new DecisionMemory(parts.source, parts.tree);
+  constructor(deps: PreparedTransactionsDependencies) {
+    this.#deps = deps;
+    this.#memory = new DecisionMemory(deps.source, deps.tree);
   }
 
   /** Takes up what was prepared before a restart, with its locks. Call it before anything else. */
   async load(): Promise<void> {
-    const { source, tree } = this.#parts;
+    const { source, tree } = this.#deps;
     for await (const batch of source.scanBatches({ tree })) {
       for (let index = 0; index < batch.count; index++) {
         const row = decodePreparedRow(batch.value(index));
         if (row.state !== "prepared") continue;
         const globalId = decodeUtf8(batch.key(index));
         const held = this.#lockAll(globalId, namesOfBatch(row.batch));
-        this.#parts.locks.guard(held.owner, guardedBy(row.reads));
+        this.#deps.locks.guard(held.owner, guardedBy(row.reads));
         this.#reads.set(globalId, row.reads);
         this.#held.set(globalId, { ...held, row, preparedAt: batch.version(index) });
       }
@@ -116,7 +116,7 @@ export class PreparedTransactions {
 
   /** Milliseconds since the oldest of them was prepared; 0 if there is none. */
   get oldestMs(): number {
-    const nowMs = this.#parts.clock.wallMs();
+    const nowMs = this.#deps.clock.wallMs();
     let oldestMs = 0;
     for (const { row } of this.#held.values()) {
       oldestMs = Math.max(oldestMs, nowMs - row.preparedAtMs);
@@ -158,7 +158,7 @@ export class PreparedTransactions {
     return this.#turns.run(globalId, async () => {
       this.#checkId(globalId);
       if ((await this.#memory.find(globalId)) !== undefined) throw existsError(globalId);
-      const countMax = this.#parts.countMax ?? PREPARED_MAX;
+      const countMax = this.#deps.countMax ?? PREPARED_MAX;
       if (this.#held.size + this.#preparing >= countMax) throw tooManyError(countMax);
       this.#preparing++;
       try {
@@ -171,11 +171,11 @@ export class PreparedTransactions {
 
   /** Has a transaction locked, checked, and made durable as prepared, and takes it over. */
   async #prepare(transaction: Transaction, globalId: string, coordinator: string): Promise<void> {
-    const { window, tree, propose, clock } = this.#parts;
+    const { window, tree, propose, clock } = this.#deps;
     const key = encodeUtf8(globalId);
     const takeOver = (held: Omit<Held, "owner">): void => {
       const owner = this.#ownerOf(globalId);
-      this.#parts.locks.transfer(transaction, owner);
+      this.#deps.locks.transfer(transaction, owner);
       this.#held.set(globalId, { owner, ...held });
       transaction.handOver(globalId);
     };
@@ -209,7 +209,7 @@ export class PreparedTransactions {
 
   /** From now on nobody writes what a transaction has read or locked. @returns what that is. */
   #guard(transaction: Transaction, written: NameSet, readSet: ReadSet | undefined): Footprint {
-    const { locks } = this.#parts;
+    const { locks } = this.#deps;
     const read = readSet?.footprint(FOOTPRINT_BYTES_MAX) ?? { points: [], ranges: [] };
     const points = [...read.points, ...locks.keysOf(transaction)];
     const unwritten = new Set(points.filter((name) => !written.has(name))); // the others stay locked
@@ -236,7 +236,7 @@ export class PreparedTransactions {
   async #commit(globalId: string): Promise<PreparedOutcome> {
     const held = this.#held.get(globalId);
     if (held === undefined) return this.#memory.recall(globalId, "committed");
-    const { tree, propose } = this.#parts;
+    const { tree, propose } = this.#deps;
     const key = encodeUtf8(globalId);
     const row = { tree, key, value: encodePreparedRow({ state: "committed" }) };
     const version = await decide(globalId, held, "committed", () =>
@@ -263,7 +263,7 @@ export class PreparedTransactions {
     const held = this.#held.get(globalId);
     const found = held === undefined ? await this.#memory.find(globalId) : undefined;
     if (found !== undefined) return this.#memory.recall(globalId, "rolled-back");
-    const { tree, propose } = this.#parts;
+    const { tree, propose } = this.#deps;
     const key = encodeUtf8(globalId);
     const state = held === undefined ? "barred" : "rolled-back";
     const value = encodePreparedRow({ state });
@@ -299,7 +299,7 @@ export class PreparedTransactions {
       const found = await this.#memory.find(globalId);
       if (found === undefined || (version ?? found.version) !== found.version) return;
       if (found.row.state === "prepared") throw existsError(globalId);
-      const { tree, propose } = this.#parts;
+      const { tree, propose } = this.#deps;
       const key = encodeUtf8(globalId);
       await propose([], (writer) => writeOne(writer, { tree, key, value: undefined }));
     });
@@ -316,7 +316,7 @@ export class PreparedTransactions {
   }
 
   #lockAll(globalId: string, names: readonly string[]): Pick<Held, "owner" | "names" | "nameSet"> {
-    const { locks, window } = this.#parts;
+    const { locks, window } = this.#deps;
     const owner = this.#ownerOf(globalId);
     const nameSet = names.length > SEPARATE_NAMES_MAX ? new Set(names) : undefined;
     window.pin(names, nameSet);
@@ -330,16 +330,16 @@ export class PreparedTransactions {
   #ownerOf(globalId: string): LockOwner {
     return {
       id: `prepared ${globalId}`,
-      age: this.#parts.nextAge(),
+      age: this.#deps.nextAge(),
       onVictim: () => assert(false, "what is prepared waits for nobody"),
     };
   }
 
   #letGo(globalId: string, { owner, names, nameSet }: Held): void {
-    this.#parts.window.unpin(names, nameSet);
+    this.#deps.window.unpin(names, nameSet);
     this.#held.delete(globalId);
     this.#reads.delete(globalId);
-    this.#parts.locks.releaseAll(owner);
+    this.#deps.locks.releaseAll(owner);
   }
 
   #checkId(globalId: string): void {

@@ -60,7 +60,7 @@ interface Reservation {
   timer: Timer;
 }
 
-export interface RetriesParts {
+export interface RetriesDependencies {
   readonly clock: Clock;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
@@ -71,7 +71,7 @@ export interface RetriesParts {
 const NOTHING: Footprint = { points: [], ranges: [] };
 
 export class Retries {
-  readonly #parts: RetriesParts;
+  readonly #deps: RetriesDependencies;
   /** By the id of the transaction, the oldest first. */
   readonly #failed = new Map<string, FailedAttempt>();
   #failedSize = 0;
@@ -79,8 +79,8 @@ export class Retries {
   /** The oldest first. */
   #waiting: Reservation[] = [];
 
-  constructor(parts: RetriesParts) {
-    this.#parts = parts;
+  constructor(deps: RetriesDependencies) {
+    this.#deps = deps;
   }
 
   /** What a retry inherits. Only one retry gets it, and only in the same database: ids are easy to guess. */
@@ -101,7 +101,7 @@ export class Retries {
       transaction.attempts = { ...before, conflictCount };
       return;
     }
-    const { window } = this.#parts;
+    const { window } = this.#deps;
     const isWhole = conflictCount > CONFLICTS_BEFORE_RESERVING;
     const timestamp = isWhole ? undefined : transaction.readTimestamp;
     let { points, ranges } = transaction.dependencies();
@@ -120,7 +120,7 @@ export class Retries {
     const { database } = transaction.options;
     if (!hasFailed || database === undefined) return;
     const attempts = attemptsOf(transaction);
-    const endedMs = this.#parts.clock.monotonicMs();
+    const endedMs = this.#deps.clock.monotonicMs();
     // A reservation may have made the attempt longer: its body may wait for a write that it holds up.
     const ownMs =
       attempts.conflictCount > CONFLICTS_BEFORE_RESERVING ? 0 : endedMs - transaction.beganMs;
@@ -138,7 +138,7 @@ export class Retries {
   }
 
   async #reserve(transaction: Transaction, { contended, durationMs }: Attempts): Promise<void> {
-    const { clock, locks } = this.#parts;
+    const { clock, locks } = this.#deps;
     const { points, ranges } = contended;
     const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
     const waitMs = Math.min(TURN_WAIT_MS, transaction.options.timeoutMs / 2);
@@ -154,7 +154,7 @@ export class Retries {
       await sleep(clock, 1);
     if (!this.#holding.has(transaction)) return;
     const inRanges = (name: string): boolean => ranges.some((range) => isInRange(name, range));
-    await this.#parts.guard(transaction, {
+    await this.#deps.guard(transaction, {
       points,
       covers: ranges.length > 0 ? inRanges : undefined,
     });
@@ -198,7 +198,7 @@ export class Retries {
   }
 
   #forgetOld(): void {
-    const oldestMs = this.#parts.clock.monotonicMs() - REMEMBERED_MS;
+    const oldestMs = this.#deps.clock.monotonicMs() - REMEMBERED_MS;
     for (const [id, failed] of this.#failed) {
       if (failed.endedMs >= oldestMs && this.#failedSize <= REMEMBERED_SIZE_MAX) return;
       this.#forget(id, failed);

@@ -54,7 +54,7 @@ export interface WriteCall {
 /** Of writes that no caller asked for, or that a caller's write needs: others do not wait for them. */
 export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
-export interface SingleWritesParts {
+export interface SingleWritesDependencies {
   readonly clock: Clock;
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
@@ -95,10 +95,10 @@ interface Rest {
  * Cost: mostly all of it happens within the call, and one promise is made here.
  */
 export class SingleWrites {
-  readonly #parts: SingleWritesParts;
+  readonly #deps: SingleWritesDependencies;
 
-  constructor(parts: SingleWritesParts) {
-    this.#parts = parts;
+  constructor(deps: SingleWritesDependencies) {
+    this.#deps = deps;
   }
 
   /** See `Transactions.write`. */
@@ -108,8 +108,8 @@ export class SingleWrites {
     pipe: CommitPipe,
     call: WriteCall | undefined,
   ): Promise<Timestamp | undefined> {
-    const { locks, proposed, callSite: site, nextAge, underWay, readsNewest } = this.#parts;
-    const order = call === UNORDERED ? undefined : this.#parts.order;
+    const { locks, proposed, callSite: site, nextAge, underWay, readsNewest } = this.#deps;
+    const order = call === UNORDERED ? undefined : this.#deps.order;
     const distinct = call?.nameSet ?? (keys.length === 1 ? undefined : new Set(keys.map(nameOf)));
     const names = distinct === undefined ? [nameOf(keys[0]!)] : [...distinct];
     const nameSet = names.length > SEPARATE_NAMES_MAX ? distinct : undefined;
@@ -139,7 +139,7 @@ export class SingleWrites {
 
   /** See `Transactions.nameKeys`. */
   async nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
-    const turns = TurnBudget.of(this.#parts.clock);
+    const turns = TurnBudget.of(this.#deps.clock);
     const nameSet = new Set<string>();
     for (let at = 0; at < keys.length; at++) {
       if (at % SLICE_NAMES === 0) await turns.wait();
@@ -176,7 +176,7 @@ export class SingleWrites {
     place: WritePlace,
     rest: Pick<Rest, "evaluate" | "pipe">,
   ): Promise<Timestamp | undefined> {
-    const order = this.#parts.order!;
+    const order = this.#deps.order!;
     const mayLock = order.untilLocking(place);
     if (mayLock !== undefined) await mayLock;
     const waiting = write.lock();
@@ -186,7 +186,7 @@ export class SingleWrites {
 
   /** One that has to wait. A large one has a turn for each of its steps. */
   async #runInTurns(write: SingleWrite, rest: Rest): Promise<Timestamp | undefined> {
-    const { submit, order } = this.#parts;
+    const { submit, order } = this.#deps;
     const { place, waiting, evaluate, pipe } = rest;
     let batch: Uint8Array | undefined;
     try {
@@ -244,7 +244,7 @@ export class SingleWrites {
     const isFirst = this.#untilFirst(write, place, 0);
     if (isFirst !== undefined) await isFirst;
     write.waitsForTurn = false;
-    const turns = TurnBudget.of(this.#parts.clock);
+    const turns = TurnBudget.of(this.#deps.clock);
     const names = [...write.names];
     try {
       for (const key of further.keys) {
@@ -270,13 +270,13 @@ export class SingleWrites {
     place: WritePlace | undefined,
     batchBytes: number,
   ): Promise<void> | undefined {
-    const isFirst = place && this.#parts.order!.untilFirst(place, batchBytes);
+    const isFirst = place && this.#deps.order!.untilFirst(place, batchBytes);
     write.waitsForTurn = isFirst !== undefined;
     return isFirst;
   }
 
   #encode(mutations: readonly Mutation[], isLarge: boolean): Uint8Array | Promise<Uint8Array> {
-    const { clock, encode } = this.#parts;
+    const { clock, encode } = this.#deps;
     if (!isLarge) return encode(mutations);
     return encodeBatchInTurns(mutations, TurnBudget.of(clock)).then(async (batch) => {
       await this.#nextTurn();
@@ -285,7 +285,7 @@ export class SingleWrites {
   }
 
   async #nextTurn(): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     await yieldTurn(clock);
     await TurnBudget.of(clock).wait();
   }
@@ -295,7 +295,7 @@ export class SingleWrites {
     waiting: Promise<void>,
     place: WritePlace | undefined,
   ): Promise<void> {
-    const { locks, order } = this.#parts;
+    const { locks, order } = this.#deps;
     if (place === undefined) return waiting;
     const onAsked = (): void => order!.yieldIf(place, () => locks.isStuck(write));
     write.onAsked = onAsked;
@@ -305,7 +305,7 @@ export class SingleWrites {
   }
 
   #untilDurable(write: SingleWrite): Promise<unknown> | undefined {
-    const certain = this.#parts.readsNewest ? this.#parts.untilCertain() : undefined;
+    const certain = this.#deps.readsNewest ? this.#deps.untilCertain() : undefined;
     if (!write.hasFollowed) return certain;
     return Promise.all([write.untilFollowed(), certain]);
   }
@@ -315,7 +315,7 @@ export class SingleWrites {
     mutations: readonly Mutation[],
     pipe: CommitPipe,
   ): Promise<Timestamp | undefined> {
-    const { encode, submit } = this.#parts;
+    const { encode, submit } = this.#deps;
     if (mutations.length > 0) return submit(write, encode(mutations), pipe);
     return this.#endWithoutEffect(write);
   }
@@ -323,7 +323,7 @@ export class SingleWrites {
   /** Answers once that is durable which it has read. */
   #endWithoutEffect(write: SingleWrite, error?: unknown): Promise<undefined> {
     const durable = this.#untilDurable(write);
-    this.#parts.end(write);
+    this.#deps.end(write);
     if (durable === undefined)
       return error === undefined ? Promise.resolve(undefined) : Promise.reject(error);
     return durable.then(
@@ -365,7 +365,7 @@ function nameOf({ tree, key }: TreeKey): string {
   return keyName(tree ?? MAIN_TREE, key);
 }
 
-export interface SingleWriteParts {
+export interface SingleWriteDependencies {
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
   readonly age: number;
@@ -406,17 +406,17 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
   /** The keys that its batch may write: with the further ones, if it has any. */
-  written: Pick<SingleWriteParts, "names" | "nameSet">;
-  readonly #parts: SingleWriteParts;
+  written: Pick<SingleWriteDependencies, "names" | "nameSet">;
+  readonly #deps: SingleWriteDependencies;
   /** By key: from whom it has the lock, if that one is not decided. */
   #followed: Map<string, LockOwner> | undefined = undefined;
 
-  constructor(parts: SingleWriteParts) {
+  constructor(deps: SingleWriteDependencies) {
     super();
-    this.#parts = parts;
-    this.written = parts;
+    this.#deps = deps;
+    this.written = deps;
     // One that is in order may have to wait for its turn, and a set for keys that it has not looked at yet.
-    this.endsByItself = !parts.isOrdered && parts.nameSet === undefined;
+    this.endsByItself = !deps.isOrdered && deps.nameSet === undefined;
   }
 
   get id(): string {
@@ -424,33 +424,33 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
   }
 
   get age(): number {
-    return this.#parts.age;
+    return this.#deps.age;
   }
 
   get isCounted(): boolean {
-    return this.#parts.isCounted;
+    return this.#deps.isCounted;
   }
 
   get names(): readonly string[] {
-    return this.#parts.names;
+    return this.#deps.names;
   }
 
   get nameSet(): ReadonlySet<string> | undefined {
-    return this.#parts.nameSet;
+    return this.#deps.nameSet;
   }
 
   /** Following takes an entry for each key. A large write waits for the disk instead. */
   get mayFollow(): boolean {
-    return this.#parts.readsNewest && this.nameSet === undefined;
+    return this.#deps.readsNewest && this.nameSet === undefined;
   }
 
   onVictim(error: KvsError): void {
-    this.#parts.locks.releaseAll(this, () => error);
+    this.#deps.locks.releaseAll(this, () => error);
   }
 
   follow(key: string, holder: LockOwner): void {
     (this.#followed ??= new Map()).set(key, holder);
-    if (holder instanceof SingleWrite && holder.version !== 0) this.#parts.proposed.show(holder);
+    if (holder instanceof SingleWrite && holder.version !== 0) this.#deps.proposed.show(holder);
   }
 
   get link(): BatchLink {
@@ -468,7 +468,7 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
    * refused, too, and so on for as long as anybody waits for the key.
    */
   onProposed(version: Timestamp): void {
-    if (!this.#parts.mayLead || this.written.names.length > TURN_KEYS_MAX) return;
+    if (!this.#deps.mayLead || this.written.names.length > TURN_KEYS_MAX) return;
     if (this.after?.some(({ refusal }) => refusal !== undefined) === true) return;
     this.version = version;
     this.onPlaced();
@@ -501,16 +501,16 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
   /** It is over, and keeps nobody in memory. */
   end(): void {
     this.isDecided = true;
-    if (this.shownNames !== undefined) this.#parts.proposed.hide(this);
+    if (this.shownNames !== undefined) this.#deps.proposed.hide(this);
     this.batch = undefined;
-    this.#parts.locks.releaseAll(this);
+    this.#deps.locks.releaseAll(this);
     this.#followed = undefined;
   }
 
   /** All later batches are behind its own: what it wrote can be read by who comes next. */
   onPlaced(): void {
     this.isPlaced = true;
-    this.#parts.locks.passToFollowers(this);
+    this.#deps.locks.passToFollowers(this);
   }
 
   /**
@@ -525,20 +525,20 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
 
   /** Locks one more key. @returns As `LockTable.acquire`. */
   lockFurther(key: string): Promise<void> | undefined {
-    const { locks, site } = this.#parts;
+    const { locks, site } = this.#deps;
     const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
     return locks.acquire({ owner: this, key, timeoutMs, isPatient: true, site });
   }
 
   /** Gives up its locks after a wait has failed. The victim of a deadlock tries again: it keeps its age, so it wins at last. */
   mayTryAgain(error: unknown): boolean {
-    this.#parts.locks.releaseAll(this, isKvsError(error) ? () => error : undefined);
+    this.#deps.locks.releaseAll(this, isKvsError(error) ? () => error : undefined);
     return isKvsError(error, "TXN_DEADLOCK");
   }
 
   #acquire(): Promise<void>[] | undefined {
-    const { locks, names, nameSet } = this.#parts;
-    const site = names.length > 1 ? once(this.#parts.site) : this.#parts.site;
+    const { locks, names, nameSet } = this.#deps;
+    const site = names.length > 1 ? once(this.#deps.site) : this.#deps.site;
     let waits: Promise<void>[] | undefined;
     const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
     if (nameSet !== undefined && locks.takesSet(nameSet.size)) {
@@ -569,7 +569,7 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
 }
 
 /** Finding a call site takes 50 µs, and all keys of a write have the same. */
-function once(site: SingleWriteParts["site"]): SingleWriteParts["site"] {
+function once(site: SingleWriteDependencies["site"]): SingleWriteDependencies["site"] {
   let found: { readonly place: string | undefined } | undefined;
   return () => (found ??= { place: site?.() }).place;
 }

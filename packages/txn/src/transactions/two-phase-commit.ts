@@ -29,7 +29,7 @@ export interface Participant {
   forget(globalId: string): Promise<void>;
 }
 
-export interface TwoPhaseCommitParts {
+export interface TwoPhaseCommitDependencies {
   readonly clock: Clock;
   readonly random: Random;
   /** @deprecated Nothing asks them any more. */
@@ -62,13 +62,13 @@ export type Decision = "committed" | "rolled-back" | "undecided";
  * System" (1986), presumed abort.
  */
 export class TwoPhaseCommit {
-  readonly #parts: TwoPhaseCommitParts;
+  readonly #deps: TwoPhaseCommitDependencies;
   readonly #active = new Set<string>();
   readonly #telling = new Set<Promise<void>>();
   #isStopped = false;
 
-  constructor(parts: TwoPhaseCommitParts) {
-    this.#parts = parts;
+  constructor(deps: TwoPhaseCommitDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -83,7 +83,7 @@ export class TwoPhaseCommit {
   async run(globalId: string, participants: readonly Participant[]): Promise<void> {
     this.#active.add(globalId);
     const prepared = await Promise.allSettled(
-      participants.map((participant) => participant.prepare(globalId, this.#parts.name)),
+      participants.map((participant) => participant.prepare(globalId, this.#deps.name)),
     );
     const failed = prepared.find((result) => result.status === "rejected");
     if (failed !== undefined) {
@@ -99,14 +99,14 @@ export class TwoPhaseCommit {
   /** What is decided about an id: for a participant that is in doubt. */
   async decision(globalId: string): Promise<Decision> {
     if (this.#active.has(globalId)) return "undecided";
-    const { source, tree } = this.#parts;
+    const { source, tree } = this.#deps;
     const found = await source.read(encodeUtf8(globalId), { tree });
     return found === undefined ? "rolled-back" : "committed";
   }
 
   /** Goes on with what was decided before a restart. Call it before `run` and `decision`. */
   async resume(): Promise<void> {
-    const { source, tree, participant } = this.#parts;
+    const { source, tree, participant } = this.#deps;
     for await (const batch of source.scanBatches({ tree })) {
       for (let index = 0; index < batch.count; index++) {
         const names = decodeNames(batch.value(index));
@@ -127,7 +127,7 @@ export class TwoPhaseCommit {
   }
 
   async #decide(globalId: string, participants: readonly Participant[]): Promise<void> {
-    const { pipe, tree } = this.#parts;
+    const { pipe, tree } = this.#deps;
     const value = encodeNames(participants.map(({ name }) => name));
     const written = pipe.propose(batchOf({ type: "put", tree, key: encodeUtf8(globalId), value }));
     try {
@@ -182,7 +182,7 @@ export class TwoPhaseCommit {
   ): Promise<void> {
     if (this.#isStopped) return;
     if (what === "commit") {
-      const { pipe, tree } = this.#parts;
+      const { pipe, tree } = this.#deps;
       await this.#repeat(() =>
         pipe.propose(batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
       );
@@ -193,7 +193,7 @@ export class TwoPhaseCommit {
 
   /** Calls until it answers, or what it answers is final. @throws {KvsError} `TXN_PREPARED_DECIDED`. */
   async #repeat(call: () => Promise<unknown>): Promise<void> {
-    const { clock, random } = this.#parts;
+    const { clock, random } = this.#deps;
     for (let pauseMs = RETRY_MS_FIRST; !this.#isStopped;) {
       try {
         await call();
@@ -233,3 +233,6 @@ function decodeNames(bytes: Uint8Array): string[] {
   const reader = new ByteReader(bytes);
   return Array.from({ length: reader.varint() }, () => decodeUtf8(reader.varBytes()));
 }
+
+/** @deprecated Use `TwoPhaseCommitDependencies`. */
+export type TwoPhaseCommitParts = TwoPhaseCommitDependencies;

@@ -57,7 +57,7 @@ async function failOneDisk(context: ScenarioContext, disk: ThinDisk, tally: Tall
   const constants = drawStore(random, join(disk.folder, "store"), sandbox.folder);
   const store: StoreSettings = { ...constants, ...drawLife(random) };
   const expected = { acknowledged, asked: askedAfter(acknowledged), hasGaps: true };
-  const settings = { store, mutants, expected, chores: [], pauseMs: 0 };
+  const settings = { store, mutants, expected, tasks: [], pauseMs: 0 };
   const writer = WriterProcess.start(settings, { sandbox, mayFail: true });
   await writer.until(() => writer.isWriting);
   await wait(random.below(300));

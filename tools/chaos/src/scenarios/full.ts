@@ -12,11 +12,11 @@ import { drawLife, drawStore } from "../store-settings.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
 import { type Expected } from "../verify.ts";
 import { WriterProcess, askedAfter } from "../writer-process.ts";
-import { type Chore } from "../writer-settings.ts";
+import { type Task } from "../writer-settings.ts";
 
 /** Callers that write, in the parts with a process of its own. */
 const CALLERS = 8;
-const CHORE_PAUSE_MS = 30;
+const TASK_PAUSE_MS = 30;
 /** Kills on one full disk. */
 const KILLS = 3;
 
@@ -146,8 +146,8 @@ async function fillByOthers(context: ScenarioContext, disk: FullDisk, tally: Tal
   let acknowledged: readonly number[] = Array.from({ length: CALLERS }, () => 0);
   const start = (): WriterProcess => {
     const expected: Expected = { acknowledged, asked: askedAfter(acknowledged), hasGaps: true };
-    const chores: readonly Chore[] = random.chance(0.5) ? ["checkpoint"] : [];
-    const settings = { store, mutants, expected, chores, pauseMs: CHORE_PAUSE_MS };
+    const tasks: readonly Task[] = random.chance(0.5) ? ["checkpoint"] : [];
+    const settings = { store, mutants, expected, tasks, pauseMs: TASK_PAUSE_MS };
     return WriterProcess.start(settings, { sandbox });
   };
   const end = async (writer: WriterProcess): Promise<void> => {

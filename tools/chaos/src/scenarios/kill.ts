@@ -5,7 +5,7 @@ import { type Scenario, type ScenarioContext, type ScenarioResult } from "../sce
 import { type StoreSettings, drawLife, drawStore } from "../store-settings.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
 import { lookAtStore } from "../verify.ts";
-import { type Chore, type Phase } from "../writer-settings.ts";
+import { type Task, type Phase } from "../writer-settings.ts";
 import { WriterProcess, askedAfter } from "../writer-process.ts";
 
 /** Rounds on one store; then a new one begins, so that its making is cut off, too. */
@@ -45,7 +45,7 @@ async function killOneStore(context: ScenarioContext, number: number, tally: Tal
         store,
         mutants: context.mutants,
         expected: { acknowledged, asked: askedAfter(acknowledged) },
-        chores: drawChores(random, store, moment.phase),
+        tasks: drawTasks(random, store, moment.phase),
         pauseMs: 1 + random.below(40),
       },
       context,
@@ -57,7 +57,7 @@ async function killOneStore(context: ScenarioContext, number: number, tally: Tal
     tally.rounds++;
     tally.acknowledged += writer.ackCount;
     note(tally, `killed while ${writer.phase}`);
-    for (const [chore, count] of writer.chores) note(tally, NAMES[chore], count);
+    for (const [task, count] of writer.tasks) note(tally, NAMES[task], count);
     tally.violations.push(...writer.violations.map((text) => `store ${number}: ${text}`));
     if (tally.rounds % PROGRESS_ROUNDS === 0) {
       context.progress(`${tally.rounds} kills, ${tally.acknowledged} batches answered`);
@@ -69,7 +69,7 @@ async function killOneStore(context: ScenarioContext, number: number, tally: Tal
   tally.violations.push(...violations.map((text) => `store ${number}, at the end: ${text}`));
 }
 
-/** When a process dies: so long after it began to open, verify, write or do a chore. */
+/** When a process dies: so long after it began to open, verify, write or do a task. */
 function drawMoment(
   random: Random,
   { masterKeyFile }: StoreSettings,
@@ -85,18 +85,18 @@ function drawMoment(
   return { phase: "writing", afterMs: random.below(400) };
 }
 
-/** What a process does beside writing; at least the chore in which it is to die. */
-function drawChores(
+/** What a process does beside writing; at least the task in which it is to die. */
+function drawTasks(
   random: Random,
   { masterKeyFile }: StoreSettings,
   phase: Phase,
-): readonly Chore[] {
-  const all: readonly Chore[] =
+): readonly Task[] {
+  const all: readonly Task[] =
     masterKeyFile === undefined ? ["checkpoint", "copy"] : ["checkpoint", "copy", "rotation"];
-  return all.filter((chore) => chore === phase || random.chance(0.3));
+  return all.filter((task) => task === phase || random.chance(0.3));
 }
 
-const NAMES: Readonly<Record<Chore, string>> = {
+const NAMES: Readonly<Record<Task, string>> = {
   checkpoint: "checkpoints",
   copy: "copies restored and verified",
   rotation: "changes of keys",

@@ -17,7 +17,7 @@ import { watchClock } from "./watched-clock.ts";
 import { LEDGER_PORT, type Witness } from "./witness.ts";
 
 /** How often a node reads a record back, looks at its disk, and takes notes. */
-const CHORES_INTERVAL_MS = 300;
+const TASKS_INTERVAL_MS = 300;
 /** A node looks this often whether its store still works. */
 const HEALTH_INTERVAL_MS = 50;
 
@@ -78,20 +78,20 @@ interface Watched {
 /** Looks after the store until it fails, and throws why. */
 async function watchStore(environment: Environment, watched: Watched): Promise<never> {
   const { clock } = environment;
-  let nextChoresMs = clock.monotonicMs() + CHORES_INTERVAL_MS;
+  let nextTasksMs = clock.monotonicMs() + TASKS_INTERVAL_MS;
   while (watched.store.failure === undefined) {
     await sleep(clock, HEALTH_INTERVAL_MS);
-    if (clock.monotonicMs() < nextChoresMs) continue;
-    nextChoresMs = clock.monotonicMs() + CHORES_INTERVAL_MS;
-    await doChores(environment, watched).catch((error: unknown) => {
-      // A bad moment of the disk, or a bad sector: the chores are not worth the node's life.
+    if (clock.monotonicMs() < nextTasksMs) continue;
+    nextTasksMs = clock.monotonicMs() + TASKS_INTERVAL_MS;
+    await runTasks(environment, watched).catch((error: unknown) => {
+      // A bad moment of the disk, or a bad sector: the tasks are not worth the node's life.
       if (!isKvsError(error, "DISK_IO", "DISK_FULL", "DISK_TOO_MANY_FILES")) throw error;
     });
   }
   throw watched.store.failure;
 }
 
-async function doChores(environment: Environment, watched: Watched): Promise<void> {
+async function runTasks(environment: Environment, watched: Watched): Promise<void> {
   const { node, store, journal, witness } = watched;
   await writeNotes(environment, { epoch: store.epoch, recordCount: journal.recordCount });
   const { freeBytes, totalBytes } = await environment.disk.space(LEDGER_FOLDER);

@@ -68,7 +68,7 @@ interface Sent {
   readonly decided: Proposed;
 }
 
-export interface ChangeLogParts {
+export interface ChangeLogDependencies {
   readonly clock: Clock;
   readonly source: RowSource;
   readonly readNewest: Transactions["readNewest"];
@@ -88,16 +88,16 @@ export class ChangeLog {
   maxBytes: number = Infinity;
   /** Called when the log has grown, or has turned itself off. */
   onChange: (() => void) | undefined;
-  readonly #parts: ChangeLogParts;
+  readonly #deps: ChangeLogDependencies;
   readonly #turns: TurnBudget;
   readonly #queue = new Mutex();
   #waitingBytes = 0;
   #changes: BatchChanges | undefined;
 
-  constructor(parts: ChangeLogParts) {
-    const { pipe } = parts;
-    this.#parts = parts;
-    this.#turns = TurnBudget.of(parts.clock);
+  constructor(deps: ChangeLogDependencies) {
+    const { pipe } = deps;
+    this.#deps = deps;
+    this.#turns = TurnBudget.of(deps.clock);
     const through = (via: CommitPipe): CommitPipe => ({
       propose: (batch, origin, writer) =>
         this.isOn || this.#queue.isHeld
@@ -126,8 +126,8 @@ export class ChangeLog {
   /** Goes on where the last writer stopped. Call it before the first write. */
   async load(rows: Rows): Promise<void> {
     const head = await firstRow(rows, { ...headsFrom(0), reverse: true });
-    const parts = { gte: logKey(Tag.PART), lt: logKey(Tag.PART + 1), reverse: true };
-    const part = await firstRow(rows, parts);
+    const deps = { gte: logKey(Tag.PART), lt: logKey(Tag.PART + 1), reverse: true };
+    const part = await firstRow(rows, deps);
     if (head !== undefined) this.end = offsetOf(head.key) + readHead(head).bytes;
     if (part !== undefined) this.end = Math.max(this.end, offsetOf(part.key) + 1);
     this.isOn = (await readState(rows)) !== undefined;
@@ -136,7 +136,7 @@ export class ChangeLog {
   /** Turns the log on unless it is, and adds a commit without changes. */
   turnOn(usedMs: number): Promise<void> {
     return this.#queue.run(async () => {
-      const { source } = this.#parts;
+      const { source } = this.#deps;
       const state = await readState({ read: (key) => source.read(key, { isNewest: true }) });
       const [offset, wasOn] = [this.end, this.isOn];
       const value = encodeDocument({ start: state?.start ?? offset, usedMs });
@@ -214,7 +214,7 @@ export class ChangeLog {
     rows: readonly Mutation[],
     writer: BatchWriter | undefined,
   ): Promise<Sent> {
-    const { pipe } = this.#parts;
+    const { pipe } = this.#deps;
     const placed = Promise.withResolvers<void>();
     const onPlaced = (): void => {
       placed.resolve();
@@ -257,19 +257,19 @@ export class ChangeLog {
   }
 
   async #loadNames(): Promise<BatchChanges> {
-    const { source, readNewest, pipe, unloggedDatabase } = this.#parts;
+    const { source, readNewest, pipe, unloggedDatabase } = this.#deps;
     await pipe.sync?.(); // a full disk may have left a change of them in doubt
     return new BatchChanges(readNewest, this.#turns, unloggedDatabase).load(source);
   }
 
   async #write(mutations: readonly Mutation[]): Promise<void> {
     const bytes = await this.#encode(mutations);
-    await this.#charged(ROW_COPIES * bytes.length, this.#parts.pipe.propose(bytes));
+    await this.#charged(ROW_COPIES * bytes.length, this.#deps.pipe.propose(bytes));
   }
 
   /** Rule 5. */
   #charged<T>(bytes: number, work: Promise<T>): Promise<T> {
-    const { memory } = this.#parts;
+    const { memory } = this.#deps;
     if (memory === undefined || bytes <= UNCHARGED_BYTES) return work;
     memory.charge(bytes);
     return work.finally(() => memory.give(bytes));

@@ -30,7 +30,7 @@ import {
   positionOf,
   tokenOf,
 } from "../../rows/change-log-rows.ts";
-import { type Teller, tellerOf } from "./tellers.ts";
+import { type EventEncoder, encoderOf } from "./event-encoders.ts";
 
 /** What a step passes of the log, and what it keeps while memory is short. */
 const PASSED_BYTES_MAX: number = 4 << 20;
@@ -90,8 +90,8 @@ export class Watchers {
       new DocumentRows({ database: name, rows: this.#rows, spaces: this.#spaces });
     const run = new PipelineRun(documentsOf(database), context.memoryBytes);
     try {
-      const teller = await tellerOf(request, run, documentsOf);
-      const { changes, place } = await this.#untilChanges(request, context, teller);
+      const encoder = await encoderOf(request, run, documentsOf);
+      const { changes, place } = await this.#untilChanges(request, context, encoder);
       const { version, ordinal, count, phase } = place;
       return {
         changes,
@@ -108,18 +108,18 @@ export class Watchers {
   async #untilChanges(
     request: WatchRequest,
     context: RequestContext,
-    teller: Teller,
+    encoder: EventEncoder,
   ): Promise<Step> {
     const { clock } = this.#rows;
     const { signal, deadlineMs = Infinity } = context;
     const startMs = clock.monotonicMs();
     let endMs = startMs + Math.min(request.waitMs, CHANGES_WAIT_MS, (deadlineMs - startMs) / 2);
-    let from = request.from === undefined ? undefined : teller.resume(positionOf(request.from));
+    let from = request.from === undefined ? undefined : encoder.resume(positionOf(request.from));
     const itemsMax = from === undefined ? 0 : Math.min(request.itemsMax, CURSOR_BATCH_MAX);
     const isOver = (): boolean => this.#isClosed || signal?.aborted === true;
     for (;;) {
       const seenTs = this.#rows.publishedTs;
-      const step = await this.#step(from, itemsMax, teller);
+      const step = await this.#step(from, itemsMax, encoder);
       const { place, isAll } = step;
       if (itemsMax === 0 || step.changes.length > 0 || place.phase === 2) return step;
       // A reader that has a part of a commit learns at once that this was all of it.
@@ -131,23 +131,23 @@ export class Watchers {
     }
   }
 
-  async #step(from: Position | undefined, itemsMax: number, teller: Teller): Promise<Step> {
-    const read = await this.#reading.run(() => this.#read(from, itemsMax, teller));
+  async #step(from: Position | undefined, itemsMax: number, encoder: EventEncoder): Promise<Step> {
+    const read = await this.#reading.run(() => this.#read(from, itemsMax, encoder));
     const { start, found, place, isAll, heldBytes } = read;
     const step = { changes: [], place, isAll, beganWithin: start.ordinal < start.count };
     const { memory } = this.#rows.sortSpace;
     memory.charge(COPIES * heldBytes);
     try {
       if (itemsMax === 0 || start.phase !== 1)
-        return { ...step, ...(await tellAll(start, found, teller)) };
+        return { ...step, ...(await tellAll(start, found, encoder)) };
       const end = { ...start, phase: 2 };
-      return { ...step, changes: await teller.invalidate(end), place: end };
+      return { ...step, changes: await encoder.invalidate(end), place: end };
     } finally {
       memory.give(COPIES * heldBytes);
     }
   }
 
-  async #read(from: Position | undefined, itemsMax: number, teller: Teller): Promise<Read> {
+  async #read(from: Position | undefined, itemsMax: number, encoder: EventEncoder): Promise<Read> {
     await this.#rows.budget.wait();
     const { memory } = this.#rows.sortSpace;
     const bytesMax =
@@ -156,13 +156,13 @@ export class Watchers {
     let [heldBytes, passedBytes] = [0, 0];
     const view = this.#rows.view();
     try {
-      const start = await locate(view, from, teller.fromVersion);
+      const start = await locate(view, from, encoder.fromVersion);
       let [place, isAll] = [start, true];
       if (itemsMax === 0 || start.phase === 1) return { start, found, place, isAll, heldBytes };
       for await (const [after, change] of changesAfter(view, start)) {
         const bytes = bytesOf(change);
         place = after;
-        if (change !== undefined && teller.wants(change, after)) {
+        if (change !== undefined && encoder.wants(change, after)) {
           found.push([after, change]);
           heldBytes += bytes;
         }
@@ -200,13 +200,13 @@ export class Watchers {
 async function tellAll(
   start: Place,
   found: readonly Found[],
-  teller: Teller,
+  encoder: EventEncoder,
 ): Promise<Pick<Step, "changes"> & Partial<Step>> {
   const changes: RawChange[] = [];
   let [before, bytes] = [start, 0];
   for (const [after, change] of found) {
-    const place = teller.isLast(change) ? { ...after, phase: 1 } : after;
-    const told = await teller.tell(change, place);
+    const place = encoder.isLast(change) ? { ...after, phase: 1 } : after;
+    const told = await encoder.tell(change, place);
     if (told !== undefined) {
       bytes += bytesOf(told);
       if (changes.length > 0 && bytes > CURSOR_BATCH_BYTES)

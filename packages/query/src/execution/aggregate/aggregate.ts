@@ -20,7 +20,7 @@ import { queryError } from "../../language/query-error.ts";
 import { type StoredDocument, bytesOfAll } from "../../language/sort/sorted-runs.ts";
 import { PipelineRun } from "./pipeline-run.ts";
 import { type Pipeline, compilePipeline } from "./pipeline.ts";
-import { NO_INPUT, StageCall, type Surroundings, givenStages } from "./stage.ts";
+import { NO_INPUT, StageCall, type PipelineContext, givenStages } from "./stage.ts";
 import { type Writer, compileWriter } from "./write-stages.ts";
 
 /** The results of a pipeline, which begins with the first step. */
@@ -122,11 +122,7 @@ export async function begin(
   const { hint, comment, maxTimeMS = 0 } = aggregation;
   run.maxTimeMS = toPlain(maxTimeMS) as number;
   checkInteger("maxTimeMS", run.maxTimeMS, 0);
-  const within = surroundingsOf(
-    aggregation,
-    run,
-    collection === "" ? undefined : run.firstCollation,
-  );
+  const within = contextOf(aggregation, run, collection === "" ? undefined : run.firstCollation);
   const stages = givenStages(aggregation.pipeline as never, "pipeline");
   const last = stages.at(-1);
   const writes = last?.name === "$out" || last?.name === "$merge";
@@ -157,13 +153,13 @@ export async function decodeAggregation(bytes: Uint8Array, run: PipelineRun): Pr
 }
 
 /** @param own The collation of the pipeline's collection. */
-export function surroundingsOf(
+export function contextOf(
   aggregation: Aggregation,
   run: PipelineRun,
   own: object | undefined,
-): Surroundings {
+): PipelineContext {
   const variables = new Map<string, DocumentValue>();
-  const within: Surroundings = {
+  const within: PipelineContext = {
     run,
     collation: parseCollation(aggregation.collation ?? own),
     scope: { ...run.scope, variables },

@@ -1,7 +1,7 @@
 import { ByteSlabs, type DocumentValue, MemberNames } from "@kvs/codec";
 import { compilePath, parsePath } from "../../language/document-path.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type Stream, type Surroundings, keyBytes, keyOf } from "./stage.ts";
+import { type Stream, type PipelineContext, keyBytes, keyOf } from "./stage.ts";
 
 /** What the table takes for a document beside its bytes, and for one more position under a key. */
 const DOCUMENT_BYTES = 200;
@@ -15,12 +15,12 @@ export interface JoinKey {
 
 /** All documents of a collection, with a hash table for each of some paths. It stays until the pipeline ends. */
 export class JoinTable {
-  readonly #within: Surroundings;
+  readonly #within: PipelineContext;
   readonly #documents: StoredDocument[] = [];
   /** By path, and then by value: places in `#documents`, ascending. */
   readonly #positions: ReadonlyMap<string, Map<string | number, number[]>>;
 
-  constructor(within: Surroundings, paths: readonly string[]) {
+  constructor(within: PipelineContext, paths: readonly string[]) {
     this.#within = within;
     this.#positions = new Map(paths.map((path) => [path, new Map()]));
   }

@@ -9,7 +9,7 @@ import { isArray } from "../../language/expression/evaluation.ts";
 import { type Need } from "../../plans/document-search.ts";
 import { comparisonOf, withComparisons } from "../../plans/expression-bounds.ts";
 import { conditionsOf } from "../../plans/field-bounds.ts";
-import { type Taker } from "../../plans/plan-reader.ts";
+import { type Sink } from "../../plans/plan-reader.ts";
 import { sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type SortField, isByScore } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
@@ -19,7 +19,7 @@ import {
   JOIN_STAGE,
   StageCall,
   type Stream,
-  type Surroundings,
+  type PipelineContext,
   mapped,
   planWithin,
 } from "./stage.ts";
@@ -38,7 +38,7 @@ const TABLE_PATHS_MAX = 4;
 /** Takes the leading stages out of the list: filters and one sort in any order, then skips and limits. */
 export function takeQuery(
   stages: GivenStage[],
-  within: Surroundings,
+  within: PipelineContext,
   { collection, ...options }: PipelineSource,
 ): PipelineQuery {
   const isNext = (name: string): boolean => stages[0]?.name === name;
@@ -106,7 +106,7 @@ export function joinFilter({ path, values }: JoinKey): AnyDocument {
 export class PipelineQuery {
   /** What the next stage reads of each document. */
   need: Need = "whole";
-  readonly #within: Surroundings;
+  readonly #within: PipelineContext;
   readonly #source: DocumentSource;
   readonly #plan: QueryPlan;
   /** Where a document must have one of the values of the join. */
@@ -120,7 +120,7 @@ export class PipelineQuery {
   #examined = 0;
   #collectionRows: number | undefined;
 
-  constructor(within: Surroundings, source: DocumentSource, plan: QueryPlan, joinPath?: string) {
+  constructor(within: PipelineContext, source: DocumentSource, plan: QueryPlan, joinPath?: string) {
     this.#within = within;
     this.#source = source;
     this.#plan = plan;
@@ -135,10 +135,10 @@ export class PipelineQuery {
 
   /** One run, which begins when the stream is read. */
   found(): Stream {
-    let taker: Taker | undefined;
+    let sink: Sink | undefined;
     return {
-      [Symbol.asyncIterator]: () => this.#found(taker),
-      offerTo: (offered) => void (taker = offered),
+      [Symbol.asyncIterator]: () => this.#found(sink),
+      offerTo: (offered) => void (sink = offered),
     };
   }
 
@@ -154,14 +154,14 @@ export class PipelineQuery {
     return execution.count().finally(() => this.#note(execution));
   }
 
-  async *#found(taker: Taker | undefined): AsyncGenerator<readonly StoredDocument[]> {
+  async *#found(sink: Sink | undefined): AsyncGenerator<readonly StoredDocument[]> {
     const fromTable = this.#wasted > 0 ? await this.#fromTable() : undefined;
     if (fromTable !== undefined) {
       yield* fromTable;
       return;
     }
     const execution = this.#execute();
-    if (taker !== undefined) execution.offerTo(taker);
+    if (sink !== undefined) execution.offerTo(sink);
     try {
       yield* execution.found(this.need);
     } finally {

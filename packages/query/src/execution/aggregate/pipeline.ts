@@ -19,7 +19,7 @@ import {
   StageCall,
   type Stages,
   type Stream,
-  type Surroundings,
+  type PipelineContext,
 } from "./stage.ts";
 import { STREAM_STAGES } from "./stream-stages.ts";
 import { WINDOW_STAGES } from "./windows.ts";
@@ -80,7 +80,7 @@ export interface Pipeline {
  */
 export async function compilePipeline(
   given: readonly GivenStage[],
-  within: Surroundings,
+  within: PipelineContext,
   source?: PipelineSource,
 ): Promise<Pipeline> {
   checkPlaces(given, within);
@@ -115,7 +115,7 @@ const WRITER_CODES: Readonly<Record<string, number>> = {
   $unionWith: 31_441,
 };
 
-function checkPlaces(given: readonly GivenStage[], { run, parents }: Surroundings): void {
+function checkPlaces(given: readonly GivenStage[], { run, parents }: PipelineContext): void {
   run.stageCount += given.filter(({ name }) => name !== JOIN_STAGE).length;
   if (run.stageCount > STAGES_MAX)
     throw queryError(

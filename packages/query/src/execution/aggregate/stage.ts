@@ -37,7 +37,7 @@ import {
   readExpression,
 } from "../../language/expression/expression-compiler.ts";
 import { Call, describe, errorAt } from "../../language/expression/operator.ts";
-import { type Taker } from "../../plans/plan-reader.ts";
+import { type Sink } from "../../plans/plan-reader.ts";
 import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
@@ -47,7 +47,7 @@ import { scoreOf, withScore } from "../../language/text/text-score.ts";
 /** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
 export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
   /** Of the query at the start of a pipeline. Call it before reading. */
-  readonly offerTo?: (taker: Taker) => void;
+  readonly offerTo?: (sink: Sink) => void;
 }
 
 /** A compiled stage or pipeline. In a sub-pipeline it is called again for each document, after the last stream has ended. */
@@ -79,7 +79,7 @@ export interface Join {
 }
 
 /** Where a pipeline stands. */
-export interface Surroundings {
+export interface PipelineContext {
   readonly run: PipelineRun;
   readonly collation: Collation | undefined;
   /** It has every variable from the start. A join changes their values for each document. */
@@ -93,14 +93,14 @@ export interface Surroundings {
   /** Compiles a sub-pipeline: of a collection, or else of the input of its stage. */
   readonly compile: (
     stages: readonly GivenStage[],
-    within: Surroundings,
+    within: PipelineContext,
     collection?: string,
   ) => Promise<Stage>;
 }
 
 /** One use of a stage. */
 export class StageCall extends Call {
-  readonly within: Surroundings;
+  readonly within: PipelineContext;
   readonly run: PipelineRun;
   /** The stages after it. */
   readonly following: readonly GivenStage[];
@@ -110,7 +110,7 @@ export class StageCall extends Call {
   /** All constants of a stage share one limit of work. */
   #constants: Evaluation | undefined;
 
-  constructor(given: GivenStage, within: Surroundings, following: readonly GivenStage[] = []) {
+  constructor(given: GivenStage, within: PipelineContext, following: readonly GivenStage[] = []) {
     const compiler = new ExpressionCompiler(expressionOptions(within));
     super(given.name, given.operand, given.at, compiler);
     this.#compiler = compiler;
@@ -219,8 +219,8 @@ export class StageCall extends Call {
     throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 238);
   }
 
-  /** The surroundings of a sub-pipeline or of expressions with more variables. `enter` gives them their values. */
-  inner(variables: Iterable<string> = []): Surroundings {
+  /** The context of a sub-pipeline or of expressions with more variables. `enter` gives them their values. */
+  inner(variables: Iterable<string> = []): PipelineContext {
     const { within } = this;
     const all = new Map(within.scope.variables);
     for (const name of variables) all.set(name, null);
@@ -229,7 +229,7 @@ export class StageCall extends Call {
     return { ...within, scope, outermost, parents: [...within.parents, this.name] };
   }
 
-  enter(inner: Surroundings, variables: Iterable<readonly [string, Value]> = []): void {
+  enter(inner: PipelineContext, variables: Iterable<readonly [string, Value]> = []): void {
     const all = inner.scope.variables as Map<string, Value>;
     for (const [name, value] of this.within.scope.variables) all.set(name, value);
     for (const [name, value] of variables) all.set(name, value);
@@ -254,7 +254,7 @@ export function wholeOf(value: NumberValue): number {
   return roundDouble(toDouble(value), value instanceof Decimal128 ? "even" : "zero");
 }
 
-export function expressionOptions({ collation, scope }: Surroundings): ExpressionOptions {
+export function expressionOptions({ collation, scope }: PipelineContext): ExpressionOptions {
   return { collation, variables: [...scope.variables.keys()] };
 }
 
@@ -283,7 +283,7 @@ export function givenStages(pipeline: Value, at: string, noStageCode = 14): Give
 
 /** The plan of a query that has the collation and the variables of a pipeline. @param known As in `planOf`. */
 export function planWithin(
-  { collation, scope }: Surroundings,
+  { collation, scope }: PipelineContext,
   query: FindQuery,
   known?: Conditions,
 ): QueryPlan {

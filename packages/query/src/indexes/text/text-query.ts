@@ -110,7 +110,7 @@ async function planOn(
     isDistinct: false,
     groups: undefined,
   });
-  search.markers.set(index, { hasArrays: [], hasCutKeys: true });
+  search.flags.set(index, { hasArrays: [], hasCutKeys: true });
   let [plan] = search.plans([index]);
   while (search.values.lacksLists) {
     await search.values.prepareLists(turns);

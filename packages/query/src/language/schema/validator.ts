@@ -7,7 +7,7 @@ import { SlicedFilter } from "../filter/sliced-filter.ts";
 import { type CompiledSchema, type SchemaViolation, compileSchema } from "./compile-schema.ts";
 
 /** What a validator's expressions know beside the document. */
-export interface ValidatorMeans {
+export interface ValidatorDependencies {
   readonly budget: Turns;
   readonly random?: Random;
   readonly timeZones?: TimeZones | undefined;
@@ -37,10 +37,10 @@ export class Validator {
   async check(
     document: DocumentValue,
     bytes: number,
-    means: ValidatorMeans,
+    deps: ValidatorDependencies,
   ): Promise<SchemaViolation | undefined> {
-    const { budget, random, timeZones } = means;
-    const nowMs = Math.floor((means.valueSource ?? means).nowMs?.() ?? 0);
+    const { budget, random, timeZones } = deps;
+    const nowMs = Math.floor((deps.valueSource ?? deps).nowMs?.() ?? 0);
     Object.assign(this.#scope, { nowMs, random, timeZones });
     this.#filter ??= new SlicedFilter(budget, this.#collation, this.#scope);
     for (const { node, schema } of this.#conditions) {

@@ -36,14 +36,14 @@ interface Run {
  * An update by stages, such as `[{$set: {total: {$add: ["$net", "$tax"]}}}]`.
  *
  * Only the top-level members that the pipeline may name are decoded. A stage treats all others alike: it keeps them in
- * place or drops them. So each run of them goes through the stages as one member with a marker as its value, and is
- * copied if the marker comes out.
+ * place or drops them. So each run of them goes through the stages as one member with a flag as its value, and is
+ * copied if the flag comes out.
  */
 export class PipelineUpdate {
   readonly #stages: readonly Reshape[];
   /** `undefined`: all members. */
   readonly #named: ReadonlySet<string> | undefined;
-  readonly #marker: Uint8Array = new Uint8Array(0);
+  readonly #flag: Uint8Array = new Uint8Array(0);
 
   constructor(stages: readonly unknown[], options: UpdateOptions) {
     const { arrayFilters, collation, variables } = options;
@@ -76,7 +76,7 @@ export class PipelineUpdate {
     let count = 0;
     rewrite.write(EMPTY_OBJECT);
     for (const [name, member] of entriesOf(value as AnyDocument)) {
-      const run = member === this.#marker ? runs.get(name) : undefined;
+      const run = member === this.#flag ? runs.get(name) : undefined;
       count += run?.count ?? 1;
       if (run !== undefined) {
         yield* rewrite.copy(document, run.from, run.to);
@@ -113,7 +113,7 @@ export class PipelineUpdate {
       if (members.length > PIPELINE_MEMBERS_MAX) throw tooManyMembers();
     }
     const decoded = yield* rewrite.decodeAll(members);
-    return decoded.map((member) => (runs.has(member[0]) ? [member[0], this.#marker] : member));
+    return decoded.map((member) => (runs.has(member[0]) ? [member[0], this.#flag] : member));
   }
 }
 

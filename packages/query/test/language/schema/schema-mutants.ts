@@ -4,7 +4,7 @@ export const mutants = [
     id: "schema.moderate-excuses-all",
     breaks: "at the level moderate, a valid document may become invalid",
     file: "packages/query/src/indexes/collection-schema.ts",
-    find: "await this.check(storedDocument(change.key, excusing), means)",
+    find: "await this.check(storedDocument(change.key, excusing), deps)",
     replace: "true",
     tests: { "packages/query/test/indexes/collection-schema.test.ts": "the level moderate" },
   },

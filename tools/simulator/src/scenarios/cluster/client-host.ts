@@ -9,7 +9,7 @@ const RECONNECT_MS = 100;
 /** What a machine of clients does: some that share a connection, and now and then an operator. */
 export async function runClientHost(fleet: ClusterFleet, environment: Environment): Promise<void> {
   const database = await connect(fleet, environment);
-  runWorkers(fleet, environment, { database, count: fleet.parts.knobs.clientsPerHost });
+  runWorkers(fleet, environment, { database, count: fleet.deps.knobs.clientsPerHost });
   await operate(fleet, environment, database);
 }
 
@@ -18,14 +18,14 @@ export async function connect(
   fleet: ClusterFleet,
   environment: Environment,
 ): Promise<ConnectedDatabase> {
-  const { nodes, timeoutMs } = fleet.parts.knobs;
+  const { nodes, timeoutMs } = fleet.deps.knobs;
   const url = `kvs://${nodes.map((name) => `${name}:${fleet.portOf(name)}`).join()}/${DATABASE}`;
   for (;;) {
     try {
       return await connectWith(environment, url, { timeoutMs, connectTimeoutMs: timeoutMs });
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      fleet.parts.notes.refused(error);
+      fleet.deps.notes.refused(error);
       await sleep(environment.clock, RECONNECT_MS);
     }
   }
@@ -37,7 +37,7 @@ async function operate(
   environment: Environment,
   database: ConnectedDatabase,
 ): Promise<void> {
-  const { knobs, notes } = fleet.parts;
+  const { knobs, notes } = fleet.deps;
   const random = environment.random.split("operator");
   while (knobs.canTransfer) {
     await sleep(environment.clock, 100 + random.below(2000));

@@ -20,7 +20,7 @@ export class ClientTrouble {
 
   /** @param meanMs Between two cuts. */
   start(meanMs: number): void {
-    const { simulation, knobs } = this.#fleet.parts;
+    const { simulation, knobs } = this.#fleet.deps;
     simulation.after(meanMs * (0.3 + 1.4 * this.#random.nextFloat()), () => {
       if (this.#isOver) return;
       const client = pick(this.#random, knobs.clientHosts);

@@ -10,7 +10,7 @@ type Change = Exclude<KeyValueOperation, { type: "get" }>;
 /** How clients behave. */
 export type ClientKnobs = Pick<ClusterKnobs, "registers" | "readShare" | "pauseMs" | "timeoutMs">;
 
-export interface ClientParts {
+export interface ClientDependencies {
   readonly environment: Environment;
   readonly database: Database;
   readonly history: ClusterHistory;
@@ -25,21 +25,21 @@ export interface ClientParts {
  */
 export class ClusterClient {
   readonly environment: Environment;
-  readonly database: ClientParts["database"];
+  readonly database: ClientDependencies["database"];
   readonly history: ClusterHistory;
   readonly notes: ClusterNotes;
   readonly knobs: ClientKnobs;
   readonly random: Random;
   #process: number;
 
-  constructor(parts: ClientParts) {
-    this.environment = parts.environment;
-    this.database = parts.database;
-    this.history = parts.history;
-    this.notes = parts.notes;
-    this.knobs = parts.knobs;
-    this.random = parts.random;
-    this.#process = parts.history.newProcess();
+  constructor(deps: ClientDependencies) {
+    this.environment = deps.environment;
+    this.database = deps.database;
+    this.history = deps.history;
+    this.notes = deps.notes;
+    this.knobs = deps.knobs;
+    this.random = deps.random;
+    this.#process = deps.history.newProcess();
   }
 
   async get(key: string): Promise<ValueEntry<number> | undefined> {

@@ -18,7 +18,7 @@ const FIRST_PORT = 5000;
 const TAKE_SPACE: ReadonlySet<string> = new Set(["writeAt", "writeDurableAt", "allocate"]);
 const NO_SPACE = { type: "error", code: "DISK_FULL" } as const;
 
-export interface FleetParts {
+export interface FleetDependencies {
   readonly knobs: ClusterKnobs;
   readonly simulation: Simulation;
   readonly judge: RaftJudge;
@@ -29,7 +29,7 @@ export interface FleetParts {
 }
 
 export class ClusterFleet {
-  readonly parts: FleetParts;
+  readonly deps: FleetDependencies;
   /** Whether clients and operators are at work. */
   isBusy = true;
   /** What clients are doing, each with the environment of its process. */
@@ -49,22 +49,22 @@ export class ClusterFleet {
   /** Asks the process of a node to end in good order. */
   readonly stops: Map<string, () => void> = new Map();
 
-  constructor(parts: FleetParts) {
-    this.parts = parts;
+  constructor(deps: FleetDependencies) {
+    this.deps = deps;
   }
 
   /** The same cluster in another world, where nobody works with it. */
   inAnother(simulation: Simulation): ClusterFleet {
-    const knobs = { ...this.parts.knobs, residents: 0 };
+    const knobs = { ...this.deps.knobs, residents: 0 };
     const judge = new RaftJudge(() => undefined);
-    const fleet = new ClusterFleet({ ...this.parts, knobs, judge, simulation });
+    const fleet = new ClusterFleet({ ...this.deps, knobs, judge, simulation });
     for (const [name, port] of this.#ports) fleet.#ports.set(name, port);
     fleet.isBusy = false;
     return fleet;
   }
 
   host(name: string): SimHost {
-    return this.parts.simulation.host(name);
+    return this.deps.simulation.host(name);
   }
 
   /** The disk of a node, wherever it is. */
@@ -82,7 +82,7 @@ export class ClusterFleet {
   }
 
   addHosts(): void {
-    const { simulation, knobs } = this.parts;
+    const { simulation, knobs } = this.deps;
     for (const name of knobs.nodes) {
       simulation.addHost(name, {
         main: (environment) => runNode(this, name, environment),
@@ -99,7 +99,7 @@ export class ClusterFleet {
   forget(name: string): void {
     this.nodes.delete(name);
     this.stops.delete(name);
-    this.parts.judge.members.delete(this.idOf(name));
+    this.deps.judge.members.delete(this.idOf(name));
   }
 
   /** A node is at work. */
@@ -108,7 +108,7 @@ export class ClusterFleet {
     const host = this.host(name);
     const { generation } = host;
     const id = this.idOf(name);
-    this.parts.judge.members.set(id, {
+    this.deps.judge.members.set(id, {
       id,
       host: id,
       isUp: () => host.isAlive && host.generation === generation && this.nodes.has(name),
@@ -124,7 +124,7 @@ export class ClusterFleet {
     this.forget(name);
     const host = this.host(name);
     const { generation } = host;
-    this.parts.simulation.after(1, () => {
+    this.deps.simulation.after(1, () => {
       if (host.generation !== generation) return;
       host.kill();
       if (!this.down.has(name)) host.restart();
@@ -133,22 +133,22 @@ export class ClusterFleet {
 
   /** Whether no client waits for anything; what dead ones waited for does not count. */
   get isIdle(): boolean {
-    const living = this.parts.simulation.hosts.filter(({ isAlive }) => isAlive);
+    const living = this.deps.simulation.hosts.filter(({ isAlive }) => isAlive);
     const environments = new Set(living.map(({ environment }) => environment));
     return [...this.steps].every(({ environment }) => !environments.has(environment));
   }
 
   idOf(name: string): number {
-    return this.parts.knobs.nodes.indexOf(name) + 1;
+    return this.deps.knobs.nodes.indexOf(name) + 1;
   }
 
   /** What an error means that ended a process: it starts again, unless it should not have ended. */
   onFailure(host: SimHost, error: unknown): "fail" | "kill" {
     const isRefused = this.unmounted.has(host.name) && isKvsError(error, "SERVER_LOST_DATA");
     if (!isKvsError(error) || (!isRefused && !isDiskFailure(error))) return "fail"; // a bug, not a fault
-    this.parts.notes.probe(`ended-by.${error.code}`);
+    this.deps.notes.probe(`ended-by.${error.code}`);
     this.forget(host.name);
-    this.parts.simulation.after(SUPERVISOR_MS, () => {
+    this.deps.simulation.after(SUPERVISOR_MS, () => {
       if (!host.isAlive && !this.down.has(host.name)) host.restart();
     });
     return "kill";

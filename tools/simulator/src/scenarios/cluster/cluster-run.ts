@@ -118,7 +118,7 @@ export class ClusterRun {
   }
 
   async #safety(): Promise<void> {
-    const { plan, safetyMs, fillsFollowers } = this.fleet.parts.knobs;
+    const { plan, safetyMs, fillsFollowers } = this.fleet.deps.knobs;
     const nemesis = startNemesis(this.simulation, plan);
     const troubles = this.#startTroubles();
     if (fillsFollowers) fillFollowers(this.fleet);
@@ -130,7 +130,7 @@ export class ClusterRun {
   /** Faults that a nemesis does not know. */
   #startTroubles(): { stop(): void }[] {
     const { fleet, simulation } = this;
-    const { cutsMs, canRoll, losesMounts, canMove, diskBytes, nodes } = fleet.parts.knobs;
+    const { cutsMs, canRoll, losesMounts, canMove, diskBytes, nodes } = fleet.deps.knobs;
     const random = this.#random.split("troubles");
     const troubles: { stop(): void }[] = [];
     if (cutsMs !== undefined) {
@@ -162,7 +162,7 @@ export class ClusterRun {
   /** A majority of the nodes is well, as are all clients, and the rest dead or cut off. */
   #healCore(nemesis: Nemesis): void {
     const { fleet, simulation } = this;
-    const { nodes, clientHosts } = fleet.parts.knobs;
+    const { nodes, clientHosts } = fleet.deps.knobs;
     const random = this.#random.split("core");
     const most = Math.ceil(nodes.length / 2) - 1;
     const rest = shuffle(random, [...nodes]).slice(0, random.below(most + 1));
@@ -201,7 +201,7 @@ export class ClusterRun {
     fleet.isBusy = false;
     fleet.down.clear();
     simulation.heal(simulation.hosts.map(({ name }) => name));
-    const { timeoutMs } = fleet.parts.knobs;
+    const { timeoutMs } = fleet.deps.knobs;
     const isIdle = await this.#until(() => fleet.isIdle, LIVENESS_MS + 3 * timeoutMs);
     if (!isIdle) notes.broke("whoever waits is answered", `somebody is not`);
     // Clients have gone, or done what they wanted: no transaction is left, and no lock.
@@ -241,11 +241,11 @@ export class ClusterRun {
 
   /** Whether each node has applied all that there is. */
   #areEqual(): boolean {
-    const { nodes, stops, parts } = this.fleet;
+    const { nodes, stops, deps } = this.fleet;
     const cores = [...nodes.values()].map(({ raft }) => raft.core);
     const last = Math.max(...cores.map(({ lastIndex }) => lastIndex));
     const isLed = cores.some(({ role }) => role === "leader");
-    const count = parts.knobs.nodes.length;
+    const count = deps.knobs.nodes.length;
     const isAll = nodes.size === count && stops.size === count; // none is being restarted
     return isAll && isLed && cores.every(({ appliedIndex }) => appliedIndex === last);
   }
@@ -254,7 +254,7 @@ export class ClusterRun {
     const { fleet, notes } = this;
     const isDone = await this.#perform(async (environment) => {
       const database = await connect(fleet, environment);
-      const { history, knobs } = fleet.parts;
+      const { history, knobs } = fleet.deps;
       const { random } = environment;
       const client = new ClusterClient({ environment, database, history, notes, knobs, random });
       for (const workload of this.#workloads) {
@@ -269,7 +269,7 @@ export class ClusterRun {
   async #coldRestart(): Promise<void> {
     const { fleet } = this;
     const random = this.#random.split("cold");
-    const { nodes } = fleet.parts.knobs;
+    const { nodes } = fleet.deps.knobs;
     for (const name of nodes) {
       fleet.host(name).crash(random.chance(0.5) ? "worst-case" : undefined);
       fleet.forget(name);

@@ -36,7 +36,7 @@ export class DurableAnswers {
   /** A client is told that a key has this version. */
   onAcknowledged(key: string, version: number): void {
     if (this.#moments.length >= MOMENTS_MAX || !this.#random.chance(MOMENT_PROBABILITY)) return;
-    const { nodes } = this.#fleet.parts.knobs;
+    const { nodes } = this.#fleet.deps.knobs;
     const majority = shuffle(this.#random, [...nodes]).slice(0, Math.floor(nodes.length / 2) + 1);
     const images = majority.map((name) => [name, this.#fleet.diskOf(name).worstCase()] as const);
     this.#moments.push({ key, version, images: new Map(images) });
@@ -48,7 +48,7 @@ export class DurableAnswers {
   }
 
   async #recover({ key, version, images }: Moment): Promise<void> {
-    const { notes, knobs } = this.#fleet.parts;
+    const { notes, knobs } = this.#fleet.deps;
     const simulation = new Simulation({
       seed: this.#random.nextUint32(),
       knobs: { traceLevel: "error" },

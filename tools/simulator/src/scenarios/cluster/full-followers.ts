@@ -8,7 +8,7 @@ export const FULL_FOLLOWERS_MS = 12_000;
 
 /** Makes the disks of all nodes but the leader refuse each write, once and for long. */
 export function fillFollowers(fleet: ClusterFleet): void {
-  const { knobs, simulation } = fleet.parts;
+  const { knobs, simulation } = fleet.deps;
   for (const name of knobs.nodes) {
     if (fleet.nodes.get(name)?.raft.core.role !== "leader") fleet.full.add(name);
   }

@@ -41,7 +41,7 @@ export class MissingDisk {
 
   /** One node dies first, and misses what the others still answer. */
   #cutPower(): void {
-    const [bare, behind, ...others] = shuffle(this.#random, [...this.#fleet.parts.knobs.nodes]);
+    const [bare, behind, ...others] = shuffle(this.#random, [...this.#fleet.deps.knobs.nodes]);
     this.#crash(behind!);
     this.#later(MISSED_MS_MAX, () => {
       for (const name of [bare!, ...others]) this.#crash(name);
@@ -61,7 +61,7 @@ export class MissingDisk {
     this.#fleet.unmounted.set(name, host.storage);
     host.replaceStorage(new SimStorage({ random: this.#random.split("empty folder") }));
     host.restart();
-    this.#fleet.parts.simulation.countFault(MISSING_DISK_FAULT);
+    this.#fleet.deps.simulation.countFault(MISSING_DISK_FAULT);
   }
 
   #crash(name: string): void {
@@ -85,7 +85,7 @@ export class MissingDisk {
   }
 
   #later(withinMs: number, action: () => void): void {
-    this.#fleet.parts.simulation.after(1 + this.#random.below(withinMs), () => {
+    this.#fleet.deps.simulation.after(1 + this.#random.below(withinMs), () => {
       if (!this.#isOver) action();
     });
   }

@@ -24,9 +24,9 @@ export class NewAddresses {
   }
 
   start(): void {
-    this.#fleet.parts.simulation.after(1 + this.#random.below(PEACE_MS_MAX), () => {
+    this.#fleet.deps.simulation.after(1 + this.#random.below(PEACE_MS_MAX), () => {
       if (this.#isOver) return;
-      const { nodes } = this.#fleet.parts.knobs;
+      const { nodes } = this.#fleet.deps.knobs;
       const isAll = nodes.length === 1 || this.#random.chance(0.5);
       this.#move(isAll ? nodes : [pick(this.#random, nodes)]);
       this.start();
@@ -38,7 +38,7 @@ export class NewAddresses {
   }
 
   #move(names: readonly string[]): void {
-    const { simulation, knobs } = this.#fleet.parts;
+    const { simulation, knobs } = this.#fleet.deps;
     const { clientHosts, nodes } = knobs;
     for (const name of names) {
       this.#fleet.host(name).crash();

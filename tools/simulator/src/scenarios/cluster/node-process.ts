@@ -17,7 +17,7 @@ export async function runNode(
   name: string,
   world: Environment,
 ): Promise<void> {
-  const { knobs, observer } = fleet.parts;
+  const { knobs, observer } = fleet.deps;
   const { uncommittedMaxBytes } = knobs;
   const environment = withMemory(fleet, name, world);
   fleet.forget(name);
@@ -50,7 +50,7 @@ export async function runNode(
     limits: { transactionTimeoutMsMax: TRANSACTION_TIMEOUT_MS },
   });
   fleet.opened(name, node);
-  if (knobs.hasIndexes) void auditIndexes(node.store, fleet.parts.notes, true); // what recovery has left
+  if (knobs.hasIndexes) void auditIndexes(node.store, fleet.deps.notes, true); // what recovery has left
   fleet.stops.set(name, stopped.resolve);
   runWorkers(fleet, world, { database: await node.open(DATABASE), count: knobs.residents });
   await stopped.promise;
@@ -61,7 +61,7 @@ export async function runNode(
 }
 
 function withMemory(fleet: ClusterFleet, name: string, environment: Environment): Environment {
-  const { requestBytes } = fleet.parts.knobs;
+  const { requestBytes } = fleet.deps.knobs;
   if (requestBytes === undefined) return environment;
   const memory = new MemoryBudget(requestBytes);
   fleet.budgets.set(name, memory);

@@ -17,7 +17,7 @@ export class RollingRestart {
   }
 
   start(): void {
-    const { simulation, knobs } = this.#fleet.parts;
+    const { simulation, knobs } = this.#fleet.deps;
     simulation.after(LOOK_MS, () => {
       if (this.#isOver) return;
       this.start();

@@ -1,5 +1,5 @@
 import { type Environment, sleep } from "@kvs/env";
-import { ClusterClient, type ClientParts } from "./cluster-client.ts";
+import { ClusterClient, type ClientDependencies } from "./cluster-client.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 import { type Workload } from "./workload.ts";
 
@@ -7,9 +7,12 @@ import { type Workload } from "./workload.ts";
 export function runWorkers(
   fleet: ClusterFleet,
   environment: Environment,
-  { database, count }: { readonly database: ClientParts["database"]; readonly count: number },
+  {
+    database,
+    count,
+  }: { readonly database: ClientDependencies["database"]; readonly count: number },
 ): void {
-  const { history, notes, knobs } = fleet.parts;
+  const { history, notes, knobs } = fleet.deps;
   for (let at = 0; at < count; at++) {
     const random = environment.random.split(`worker:${at}`);
     const client = new ClusterClient({ environment, database, history, notes, knobs, random });
@@ -18,7 +21,7 @@ export function runWorkers(
 }
 
 async function work(fleet: ClusterFleet, client: ClusterClient): Promise<void> {
-  const { workloads, knobs } = fleet.parts;
+  const { workloads, knobs } = fleet.deps;
   const { environment, random } = client;
   for (;;) {
     await sleep(environment.clock, knobs.thinkMs * 2 * random.nextFloat());

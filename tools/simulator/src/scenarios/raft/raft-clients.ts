@@ -7,7 +7,7 @@ import { type RegisterMachine } from "./register-machine.ts";
 /** Clients of one process. */
 const CLIENTS = 2;
 
-interface ClientParts {
+interface ClientDependencies {
   readonly fleet: RaftFleet;
   readonly environment: Environment;
   readonly node: RaftNode;
@@ -18,27 +18,27 @@ interface ClientParts {
  * Clients that live in the process of a replica: they read there, wherever the leader is, and write if
  * it leads. A pause, a stall and a crash are theirs, too.
  */
-export function runClients(parts: ClientParts): void {
-  const { machine } = parts;
+export function runClients(deps: ClientDependencies): void {
+  const { machine } = deps;
   if (machine === undefined) return;
-  for (let at = 0; at < CLIENTS; at++) void new Client({ ...parts, machine }, at).run();
+  for (let at = 0; at < CLIENTS; at++) void new Client({ ...deps, machine }, at).run();
 }
 
 class Client {
-  readonly #parts: ClientParts & { readonly machine: RegisterMachine };
+  readonly #deps: ClientDependencies & { readonly machine: RegisterMachine };
   readonly #random: Environment["random"];
   #process: number;
   /** What was read last, for compare-and-set. */
   readonly #seen = new Map<string, number | null>();
 
-  constructor(parts: ClientParts & { readonly machine: RegisterMachine }, at: number) {
-    this.#parts = parts;
-    this.#random = parts.environment.random.split(`client:${at}`);
-    this.#process = parts.fleet.history.newProcess();
+  constructor(deps: ClientDependencies & { readonly machine: RegisterMachine }, at: number) {
+    this.#deps = deps;
+    this.#random = deps.environment.random.split(`client:${at}`);
+    this.#process = deps.fleet.history.newProcess();
   }
 
   async run(): Promise<void> {
-    const { fleet, environment, node } = this.#parts;
+    const { fleet, environment, node } = this.#deps;
     const { knobs, history } = fleet;
     for (;;) {
       await sleep(environment.clock, knobs.thinkMs * (0.5 + this.#random.nextFloat()));
@@ -54,7 +54,7 @@ class Client {
   }
 
   async #read(key: string): Promise<void> {
-    const { fleet, node } = this.#parts;
+    const { fleet, node } = this.#deps;
     const { history, judge } = fleet;
     const call = history.invoke(this.#process, { f: "read", value: [key, null] });
     const floor = judge.maxCommitted;
@@ -75,7 +75,7 @@ class Client {
 
   /** By a lease, if there are any. */
   async #readState(key: string): Promise<{ index: number; value: number | null }> {
-    const { fleet, environment, node, machine } = this.#parts;
+    const { fleet, environment, node, machine } = this.#deps;
     const read = (): { index: number; value: number | null } => {
       return { index: machine.appliedIndex, value: machine.read(key) };
     };
@@ -89,7 +89,7 @@ class Client {
   }
 
   async #write(key: string): Promise<void> {
-    const { fleet, node, machine } = this.#parts;
+    const { fleet, node, machine } = this.#deps;
     const { history, judge } = fleet;
     const value = history.newValue();
     const expected = this.#random.chance(0.4) ? this.#seen.get(key) : undefined;

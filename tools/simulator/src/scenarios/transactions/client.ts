@@ -5,7 +5,7 @@ import { type RunNotes } from "./run-notes.ts";
 import { type TransactionKnobs } from "./transaction-knobs.ts";
 import { WitnessedTransaction } from "./witnessed-transaction.ts";
 
-export interface ClientParts {
+export interface ClientDependencies {
   readonly environment: Environment;
   readonly random: Random;
   readonly live: LiveStore;
@@ -32,7 +32,7 @@ export class Client {
   readonly #ended: Set<string>;
   #process: number;
 
-  constructor({ environment, random, live, knobs, notes, ended }: ClientParts) {
+  constructor({ environment, random, live, knobs, notes, ended }: ClientDependencies) {
     this.environment = environment;
     this.random = random;
     this.live = live;

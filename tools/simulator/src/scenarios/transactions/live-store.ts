@@ -9,7 +9,7 @@ import { type WitnessedTransaction } from "./witnessed-transaction.ts";
 const PREPARED_TREE = "prepared";
 const DECISIONS_TREE = "decisions";
 
-export interface LiveStoreParts {
+export interface LiveStoreDependencies {
   readonly environment: Environment;
   readonly witness: StoreWitness;
   readonly knobs: TransactionKnobs;
@@ -24,11 +24,11 @@ export class LiveStore implements Participant {
   readonly transactions: Transactions;
   readonly decisionsTree: number;
   /** Transactions that are to be prepared, by global id. */
-  readonly parts: Map<string, WitnessedTransaction> = new Map<string, WitnessedTransaction>();
+  readonly deps: Map<string, WitnessedTransaction> = new Map<string, WitnessedTransaction>();
   readonly #notes: RunNotes;
 
   private constructor(
-    { witness, notes }: LiveStoreParts,
+    { witness, notes }: LiveStoreDependencies,
     store: Store,
     transactions: Transactions,
   ) {
@@ -40,8 +40,8 @@ export class LiveStore implements Participant {
     this.#notes = notes;
   }
 
-  static async open(parts: LiveStoreParts): Promise<LiveStore> {
-    const { environment, witness, knobs } = parts;
+  static async open(deps: LiveStoreDependencies): Promise<LiveStore> {
+    const { environment, witness, knobs } = deps;
     const { windowKeysMax, snapshotAgeMsMax, readsNewest } = knobs;
     const store = await Store.open(environment, { ...knobs.store, path: witness.name });
     await store.openTree(DECISIONS_TREE);
@@ -53,11 +53,11 @@ export class LiveStore implements Participant {
       readsNewest,
       ...(windowKeysMax === undefined ? {} : { windowKeysMax }),
     });
-    return new LiveStore(parts, store, transactions);
+    return new LiveStore(deps, store, transactions);
   }
 
   async prepare(globalId: string, coordinator: string): Promise<void> {
-    const part = this.parts.get(globalId)!;
+    const part = this.deps.get(globalId)!;
     part.askForCommit();
     part.record.phase = "prepared";
     const { prepared } = this.witness;
@@ -85,7 +85,7 @@ export class LiveStore implements Participant {
   }
 
   async rollback(globalId: string): Promise<void> {
-    await this.parts.get(globalId)?.rollback();
+    await this.deps.get(globalId)?.rollback();
     const note = this.witness.prepared.get(globalId);
     if (note !== undefined) note.decision ??= "rollback";
     await this.transactions.prepared.rollback(globalId);

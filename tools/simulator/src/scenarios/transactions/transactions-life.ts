@@ -15,7 +15,7 @@ const TWO_STORES_SHARE = 0.06;
 /** Of these transactions, how many are followed by a crash. */
 const CRASH_SHARE = 0.04;
 
-export interface LifeParts {
+export interface LifeDependencies {
   readonly environment: Environment;
   readonly random: Random;
   readonly knobs: TransactionKnobs;
@@ -32,20 +32,20 @@ export interface LifeParts {
 
 /** One opening of all stores, until they are closed in good order. */
 export class TransactionsLife {
-  readonly #parts: LifeParts;
+  readonly #deps: LifeDependencies;
   readonly #ended = new Set<string>();
   readonly #live: LiveStore[] = [];
   /** The same stores, as the coordinator reaches them. */
   readonly #participants: Participant[] = [];
   #left: number;
 
-  constructor(parts: LifeParts) {
-    this.#parts = parts;
-    this.#left = parts.isLast ? 0 : parts.knobs.transactionsPerLife;
+  constructor(deps: LifeDependencies) {
+    this.#deps = deps;
+    this.#left = deps.isLast ? 0 : deps.knobs.transactionsPerLife;
   }
 
   async run(): Promise<void> {
-    const { environment, knobs, notes, witnesses, isLast } = this.#parts;
+    const { environment, knobs, notes, witnesses, isLast } = this.#deps;
     for (const witness of witnesses) {
       this.#live.push(await LiveStore.open({ environment, witness, knobs, notes }));
     }
@@ -71,18 +71,18 @@ export class TransactionsLife {
     const found = await witness.audit(store);
     checkInDoubt(this.#client(at, "opener"), true);
     await checkLocks(this.#client(at, "opener"));
-    if (this.#parts.isLast) return;
+    if (this.#deps.isLast) return;
     if (found.size === 0) await this.#client(at, "first").attempt((tx) => tx.get("r/0"));
-    for (const workload of this.#parts.workloads[at]!) {
+    for (const workload of this.#deps.workloads[at]!) {
       await workload.prepare?.(this.#client(at, "setter"), found);
     }
   }
 
   #coordinator(): TwoPhaseCommit {
-    const { clock, random, hooks } = this.#parts.environment;
+    const { clock, random, hooks } = this.#deps.environment;
     const [first] = this.#live;
-    const { farMs } = this.#parts.knobs;
-    const chance = this.#parts.random.split("coordinator");
+    const { farMs } = this.#deps.knobs;
+    const chance = this.#deps.random.split("coordinator");
     const far = (): Promise<void> => sleep(clock, farMs * chance.nextFloat());
     const participants = this.#live.map((one) => farAway(one, far));
     this.#participants.push(...participants);
@@ -104,19 +104,19 @@ export class TransactionsLife {
   }
 
   #client(at: number, name: string): Client {
-    const { environment, knobs, notes } = this.#parts;
-    const random = this.#parts.random.split(`${name}-${at}`);
+    const { environment, knobs, notes } = this.#deps;
+    const random = this.#deps.random.split(`${name}-${at}`);
     const live = this.#live[at]!;
     return new Client({ environment, random, live, knobs, notes, ended: this.#ended });
   }
 
   async #work(together: TwoPhaseCommit): Promise<void> {
-    const { knobs } = this.#parts;
+    const { knobs } = this.#deps;
     const clients: Promise<void>[] = [];
     for (let at = 0; at < knobs.clients; at++) {
       const place = at % this.#live.length;
       const client = this.#client(place, `client-${at}`);
-      clients.push(this.#serve(client, this.#parts.workloads[place]!, together));
+      clients.push(this.#serve(client, this.#deps.workloads[place]!, together));
     }
     await Promise.all(clients);
   }
@@ -132,7 +132,7 @@ export class TransactionsLife {
       this.#left--;
       await client.pause();
       if (this.#live.length > 1 && random.chance(TWO_STORES_SHARE)) {
-        const { twoStores, crashAfter } = this.#parts;
+        const { twoStores, crashAfter } = this.#deps;
         if (random.chance(CRASH_SHARE)) crashAfter(1 + random.below(30));
         await twoStores.step(client, { stores: this.#live, reached: this.#participants, together });
         continue;
@@ -145,7 +145,7 @@ export class TransactionsLife {
 
   /** Nobody does anything any more: forgotten transactions are given up, and all locks are free. */
   async #requireQuiet(): Promise<void> {
-    const { environment, notes } = this.#parts;
+    const { environment, notes } = this.#deps;
     const { clock } = environment;
     const untilMs = clock.monotonicMs() + QUIET_MS;
     const open = (): number =>
@@ -163,7 +163,7 @@ export class TransactionsLife {
   }
 
   async #checkAll(): Promise<void> {
-    const { notes, twoStores, workloads } = this.#parts;
+    const { notes, twoStores, workloads } = this.#deps;
     const accounts: (string | undefined)[] = [];
     for (const [at, live] of this.#live.entries()) {
       checkInDoubt(this.#client(at, "last"), false);

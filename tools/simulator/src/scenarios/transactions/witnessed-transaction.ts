@@ -15,7 +15,7 @@ import { type TaggedValue, behind, readTag, tagText, toBytes, toText } from "./t
 const LIST_PREFIX = "l/";
 
 /** What a transaction is used through, so that a witness sees it all. */
-export interface TransactionParts {
+export interface TransactionDependencies {
   readonly store: Store;
   readonly witness: StoreWitness;
   readonly transaction: Transaction;
@@ -44,13 +44,13 @@ export interface WitnessedSavepoint {
 export class WitnessedTransaction {
   readonly transaction: Transaction;
   readonly record: TransactionRecord;
-  readonly #parts: TransactionParts;
+  readonly #deps: TransactionDependencies;
   #scanCount = 0;
 
-  constructor(parts: TransactionParts) {
-    this.#parts = parts;
-    this.transaction = parts.transaction;
-    this.record = parts.record;
+  constructor(deps: TransactionDependencies) {
+    this.#deps = deps;
+    this.transaction = deps.transaction;
+    this.record = deps.record;
   }
 
   async get(key: string): Promise<TaggedValue | undefined> {
@@ -62,9 +62,9 @@ export class WitnessedTransaction {
   }
 
   async scan(range: WitnessedRange): Promise<(readonly [key: string, value: TaggedValue])[]> {
-    this.#parts.onOperation();
+    this.#deps.onOperation();
     const { from, to, reverse = false, limit = Number.POSITIVE_INFINITY } = range;
-    const before = this.#parts.store.publishedTs;
+    const before = this.#deps.store.publishedTs;
     const found = new Map<string, string>();
     const bounds = { gte: toBytes(from), lt: toBytes(to), reverse };
     const { writes } = this.record;
@@ -74,7 +74,7 @@ export class WitnessedTransaction {
     for await (const { key, value, version } of scan) {
       last = toText(key);
       found.set(last, toText(value));
-      if (version !== 0) this.#parts.witness.whiteBox.addVersion(toText(value), version);
+      if (version !== 0) this.#deps.witness.whiteBox.addVersion(toText(value), version);
     }
     const isCut = found.size === limit;
     const seen = {
@@ -105,7 +105,7 @@ export class WitnessedTransaction {
   ): void {
     const { from, to } = seen;
     const { record } = this;
-    for (const key of this.#parts.witness.keys) {
+    for (const key of this.#deps.witness.keys) {
       if (key < from || key >= to) continue;
       if (record.writes.has(key)) how.sawOwn = true;
       else {
@@ -120,10 +120,10 @@ export class WitnessedTransaction {
   }
 
   async put(key: string, meaning: string): Promise<number> {
-    const number = this.#parts.nextNumber();
+    const number = this.#deps.nextNumber();
     const text = tagText(number, meaning);
-    this.#parts.onOperation();
-    this.#parts.witness.keys.add(key);
+    this.#deps.onOperation();
+    this.#deps.witness.keys.add(key);
     await this.#refreshing(() => this.transaction.put(toBytes(key), toBytes(text)));
     this.record.writes.set(key, text);
     if (key.startsWith(LIST_PREFIX)) this.record.add(["append", key, number]);
@@ -133,18 +133,18 @@ export class WitnessedTransaction {
 
   /** Appends to a list, whose elements so far were read. */
   async append(key: string, before: readonly number[]): Promise<void> {
-    const number = this.#parts.nextNumber();
+    const number = this.#deps.nextNumber();
     const text = tagText(number, [...before, number].join(","));
-    this.#parts.onOperation();
-    this.#parts.witness.keys.add(key);
+    this.#deps.onOperation();
+    this.#deps.witness.keys.add(key);
     await this.#refreshing(() => this.transaction.put(toBytes(key), toBytes(text)));
     this.record.writes.set(key, text);
     this.record.add(["append", key, number]);
   }
 
   async delete(key: string): Promise<void> {
-    this.#parts.onOperation();
-    this.#parts.witness.keys.add(key);
+    this.#deps.onOperation();
+    this.#deps.witness.keys.add(key);
     await this.#refreshing(() => this.transaction.delete(toBytes(key)));
     this.record.writes.set(key, undefined);
   }
@@ -160,8 +160,8 @@ export class WitnessedTransaction {
 
   async commit(): Promise<number> {
     const { record, transaction } = this;
-    const { witness } = this.#parts;
-    this.#parts.onOperation();
+    const { witness } = this.#deps;
+    this.#deps.onOperation();
     this.askForCommit();
     try {
       const { version } = await transaction.commit();
@@ -178,14 +178,14 @@ export class WitnessedTransaction {
   askForCommit(): void {
     const { record, transaction } = this;
     record.phase = "committing";
-    record.commitAskedAt = this.#parts.witness.now();
+    record.commitAskedAt = this.#deps.witness.now();
     record.readTimestamp = transaction.readTimestamp;
   }
 
   async rollback(): Promise<void> {
     if (this.record.phase !== "open") return;
     await this.transaction.rollback();
-    this.#parts.witness.failed(this.record);
+    this.#deps.witness.failed(this.record);
   }
 
   async #read(
@@ -193,15 +193,15 @@ export class WitnessedTransaction {
     isLocked: boolean,
     call: () => Promise<VersionedValue | undefined>,
   ): Promise<TaggedValue | undefined> {
-    this.#parts.onOperation();
-    const before = this.#parts.store.publishedTs;
+    this.#deps.onOperation();
+    const before = this.#deps.store.publishedTs;
     const entry = await this.#refreshing(call);
     const text = entry === undefined ? undefined : toText(entry.value);
     const sawOwn = this.record.writes.has(key);
     if (!sawOwn) {
       const timestamp = this.#timestampSince(before);
       this.record.reads.push({ key, text, timestamp, isLocked });
-      if (entry !== undefined) this.#parts.witness.whiteBox.addVersion(text!, entry.version);
+      if (entry !== undefined) this.#deps.witness.whiteBox.addVersion(text!, entry.version);
     }
     const value = text === undefined ? undefined : readTag(text);
     if (key.startsWith(LIST_PREFIX)) this.record.add(["r", key, elementsOf(value)], sawOwn);
@@ -215,14 +215,14 @@ export class WitnessedTransaction {
   #timestampSince(before: number): number | undefined {
     const own = this.transaction.readTimestamp;
     if (own !== undefined) return own;
-    return this.#parts.store.publishedTs === before ? before : undefined;
+    return this.#deps.store.publishedTs === before ? before : undefined;
   }
 
   async #refreshing<T>(call: () => Promise<T>): Promise<T> {
     const before = this.transaction.readTimestamp;
     const result = await call();
     if (before !== undefined && this.transaction.readTimestamp !== before) {
-      this.#parts.onRefresh();
+      this.#deps.onRefresh();
     }
     return result;
   }

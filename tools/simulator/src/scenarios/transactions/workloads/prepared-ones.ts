@@ -34,7 +34,7 @@ async function prepareSome(client: Client, globalId: string): Promise<boolean> {
     await client.pause();
     await tx.put(`r/${random.below(knobs.registers)}`, "prepared");
     await tx.put(`g/${globalId}`, "");
-    live.parts.set(globalId, tx);
+    live.deps.set(globalId, tx);
     await live.prepare(globalId, "own");
     notes.count("prepared");
     return true;
@@ -43,7 +43,7 @@ async function prepareSome(client: Client, globalId: string): Promise<boolean> {
     client.noteFailure(error, tx);
     return false;
   } finally {
-    live.parts.delete(globalId);
+    live.deps.delete(globalId);
   }
 }
 

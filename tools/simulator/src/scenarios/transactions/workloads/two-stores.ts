@@ -52,14 +52,14 @@ export class TwoStores {
         transactions.push(tx);
         await change(client, tx, at === 0 ? -1 : 1);
         await tx.put(`g/${globalId}`, "");
-        store.parts.set(globalId, tx);
+        store.deps.set(globalId, tx);
       }
       await this.#commit(client, { globalId, inOrder, participants, together, transactions });
     } catch (error) {
       for (const tx of transactions) await tx.rollback();
       if (transactions.length > 0) client.noteFailure(error, transactions[0]!);
     } finally {
-      for (const store of stores) store.parts.delete(globalId);
+      for (const store of stores) store.deps.delete(globalId);
     }
   }
 

@@ -28,7 +28,7 @@ import {
 } from "./access-world.ts";
 
 /** A request without its type, where it needs a grant, and for which operations. */
-type Door<T extends RequestType> = readonly [
+type Sample<T extends RequestType> = readonly [
   fields: Omit<RequestOf<T>, "type">,
   place: "keys" | "collection" | "part" | "server" | "nowhere",
   ...needs: `${Grant["access"]} ${string}`[],
@@ -43,7 +43,7 @@ const WATCH = { from: undefined, waitMs: 0, itemsMax: 1, selection: undefined };
 const node = { token: "t", name: "n9", address: "n9:1", attempt: "a", version: CLUSTER_VERSION };
 
 /** Written down apart from the server's table, so that each checks the other. */
-const DOORS: { readonly [T in RequestType]: Door<T> } = {
+const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   get: [{ key }, "keys", "read get"],
   put: [{ key, value: 1 }, "keys", "write put"],
   delete: [{ key }, "keys", "write delete"],
@@ -120,7 +120,7 @@ const DOORS: { readonly [T in RequestType]: Door<T> } = {
   clusterStatus: [{}, "nowhere"],
 };
 
-const TYPES = Object.keys(DOORS) as RequestType[];
+const TYPES = Object.keys(REQUESTS) as RequestType[];
 const OPERATIONS = [
   ...new Set(TYPES.flatMap((type) => needsOf(type).map(({ operations }) => operations![0]!))),
 ];
@@ -142,7 +142,7 @@ function onWire(type: RequestType, transaction = 1): Asked {
   const { kind, fields, scope, write, answer } = REQUEST_FORMATS[type] as RequestFormat;
   const frame = new FrameWriter();
   frame.beginRequest(fields, 1, kind.code, 0);
-  write(frame, { type, ...DOORS[type][0] } as DataRequest);
+  write(frame, { type, ...REQUESTS[type][0] } as DataRequest);
   frame.end();
   const written = (decodeDocument(frame.take().slice()) as DocumentValue[][])[0]!.slice(3);
   const before = scope === "transaction" ? [transaction] : [];
@@ -151,7 +151,7 @@ function onWire(type: RequestType, transaction = 1): Asked {
 
 /** The least grants that allow a request. */
 function needsOf(type: RequestType): Grant[] {
-  const [, place, ...needs] = DOORS[type];
+  const [, place, ...needs] = REQUESTS[type];
   return needs.map((need) => ({
     access: need.split(" ")[0] as Grant["access"],
     operations: [need.split(" ")[1]!],
@@ -163,7 +163,7 @@ function needsOf(type: RequestType): Grant[] {
 /** Grants that come close to allowing a request. */
 function wrongFor(type: RequestType): Grant[][] {
   const needs = needsOf(type);
-  const place = DOORS[type][1];
+  const place = REQUESTS[type][1];
   const elsewhere: Grant[] = [{ access: "admin", database: "other" }];
   if (place === "server") elsewhere.push({ access: "admin", database: "app" });
   if (place === "server" || place === "keys") elsewhere.push({ access: "admin", collection });

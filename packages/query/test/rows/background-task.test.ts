@@ -1,22 +1,22 @@
 import { KvsError, sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { Chore } from "../../src/rows/chore.ts";
+import { BackgroundTask } from "../../src/rows/background-task.ts";
 
-test("a step that fails is followed by a pause, also if it has woken its own chore", async () => {
+test("a step that fails is followed by a pause, also if it has woken its own task", async () => {
   const simulation = new Simulation({ seed: 1 });
   const beganMs: number[] = [];
   simulation.addHost("host", {
     main: async ({ clock }) => {
-      const chore: Chore = new Chore(clock, async () => {
+      const task: BackgroundTask = new BackgroundTask(clock, async () => {
         if (beganMs.push(clock.monotonicMs()) === 3) return undefined;
         await Promise.resolve();
-        chore.wake(); // as a change of the catalog does whose outcome is not known
+        task.wake(); // as a change of the catalog does whose outcome is not known
         throw new KvsError("DISK_FULL", "the disk is full", { outcome: "none", retryable: true });
       });
-      chore.wake();
+      task.wake();
       await sleep(clock, 5000);
-      await chore.stop();
+      await task.stop();
     },
   });
 

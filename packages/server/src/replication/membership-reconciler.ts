@@ -8,12 +8,12 @@ import {
 import { askNode } from "./ask-node.ts";
 import { whyStranger } from "./identify.ts";
 import {
-  type MemberBook,
+  type MembershipStore,
   type MemberEntry,
   type MemberList,
   changeMember,
   dropMember,
-} from "./member-book.ts";
+} from "./membership-store.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
@@ -39,11 +39,11 @@ export interface VersionedList {
   readonly version: number;
 }
 
-export interface MemberKeeperParts {
+export interface MembershipReconcilerDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly roster: Roster;
-  readonly book: MemberBook;
+  readonly book: MembershipStore;
   /** The members as this node has them; `undefined` before there is a list. */
   readonly read: () => Promise<VersionedList | undefined>;
   readonly quorum: Quorum;
@@ -54,18 +54,18 @@ export interface MemberKeeperParts {
   readonly handOver: () => Promise<void>;
   /** Called when the list has changed. */
   readonly changed: (list: MemberList) => Promise<void>;
-  /** Whether the book is out of date because it comes from another cluster. */
+  /** Whether the membership store is out of date because it comes from another cluster. */
   readonly isBeginning: () => boolean;
   /** Raises this node's data format to the leader's. */
   readonly follow: () => Promise<void>;
   /** Raises the format of a new cluster, a step at each call. */
   readonly raiseNewCluster: () => Promise<void>;
-  /** This node's own name and address, if known. They override the book while it leads. */
+  /** This node's own name and address, if known. They override the membership store while it leads. */
   readonly self: () => Partial<Pick<MemberEntry, "name" | "address">>;
 }
 
 /**
- * Brings the Raft configuration in line with the book, one change at a time. Every node reads the book; only the leader
+ * Brings the Raft configuration in line with the membership store, one change at a time. Every node reads the membership store; only the leader
  * acts. The next check, on this leader or another, finishes a change that was interrupted.
  *
  *                                          ┌────────silent for long──────────┐
@@ -73,16 +73,16 @@ export interface MemberKeeperParts {
  *   invited ──answers at its address──▶ learner ──caught up, and wanted──▶ voter ──leaving──▶ gone
  *      └──────────(as witness)──────────────────────────────────────────▶ witness ─────┘
  */
-export class MemberKeeper {
-  readonly #parts: MemberKeeperParts;
+export class MembershipReconciler {
+  readonly #deps: MembershipReconcilerDependencies;
   #version = 0;
   #leaderless = 0;
   #timer: Timer | undefined;
   #isClosed = false;
   #looking: Promise<void> = Promise.resolve();
 
-  constructor(parts: MemberKeeperParts) {
-    this.#parts = parts;
+  constructor(deps: MembershipReconcilerDependencies) {
+    this.#deps = deps;
     this.#schedule(LOOK_MS);
   }
 
@@ -93,7 +93,7 @@ export class MemberKeeper {
   }
 
   #schedule(delayMs: number): void {
-    this.#timer = this.#parts.environment.clock.schedule(delayMs, () => {
+    this.#timer = this.#deps.environment.clock.schedule(delayMs, () => {
       this.#looking = this.#look().then(() => {
         if (!this.#isClosed) this.#schedule(LOOK_MS);
       });
@@ -102,16 +102,16 @@ export class MemberKeeper {
 
   async #look(): Promise<void> {
     try {
-      await this.#parts.follow();
-      const list = this.#parts.isBeginning() ? undefined : await this.#read();
+      await this.#deps.follow();
+      const list = this.#deps.isBeginning() ? undefined : await this.#read();
       await this.#lookOutside();
-      if (this.#isClosed || !this.#parts.isLeading()) return;
-      if (list === undefined) await this.#parts.book.begin();
+      if (this.#isClosed || !this.#deps.isLeading()) return;
+      if (list === undefined) await this.#deps.book.begin();
       else await this.#act(list);
     } catch (error) {
       if (!isKvsError(error)) throw error; // after a change of leader or a conflict, the next check retries
       const fields = { error: error.message };
-      this.#parts.environment.trace.event(
+      this.#deps.environment.trace.event(
         "debug",
         "server.members",
         "a look was broken off",
@@ -122,7 +122,7 @@ export class MemberKeeper {
 
   /** A removed node gets no more messages, not even about its removal. So a node that has no leader for a while asks. */
   async #lookOutside(): Promise<void> {
-    const { environment, node, roster } = this.#parts;
+    const { environment, node, roster } = this.#deps;
     this.#leaderless = node.leader === undefined ? this.#leaderless + 1 : 0;
     if (this.#leaderless !== LEADERLESS_LOOKS) return;
     const isVoter = ({ id }: { readonly id: NodeId }): number =>
@@ -139,17 +139,17 @@ export class MemberKeeper {
   }
 
   async #read(): Promise<MemberList | undefined> {
-    const found = await this.#parts.read();
+    const found = await this.#deps.read();
     if (found === undefined || found.version === this.#version) return found?.value;
-    this.#parts.roster.update(found.value, found.version);
-    await this.#parts.changed(found.value);
+    this.#deps.roster.update(found.value, found.version);
+    await this.#deps.changed(found.value);
     this.#version = found.version;
     return found.value;
   }
 
   /** Makes the first change that is due. */
   async #act(list: MemberList): Promise<void> {
-    const { configuration } = this.#parts.node;
+    const { configuration } = this.#deps.node;
     if (configuration.outgoing.length > 0) return; // a change is under way
     const isDone =
       (await this.#correct(list)) ||
@@ -157,12 +157,12 @@ export class MemberKeeper {
       (await this.#takeIn(list, configuration)) ||
       (await this.#promote(list, configuration));
     if (!isDone) await this.#giveUp(list);
-    await this.#parts.raiseNewCluster();
+    await this.#deps.raiseNewCluster();
   }
 
-  /** Updates the book: which members have received entries, this node's name, and new addresses. */
+  /** Updates the membership store: which members have received entries, this node's name, and new addresses. */
   async #correct({ members }: MemberList): Promise<boolean> {
-    const { roster, book, self, quorum } = this.#parts;
+    const { roster, book, self, quorum } = this.#deps;
     const changes = new Map<NodeId, Partial<MemberEntry>>();
     for (const member of members) {
       const own = member.id === roster.self ? self() : {};
@@ -182,7 +182,7 @@ export class MemberKeeper {
 
   /** Removes a leaving member that has no successor to wait for. */
   async #letGo(list: MemberList, configuration: Configuration): Promise<boolean> {
-    const { node, roster, book, handOver } = this.#parts;
+    const { node, roster, book, handOver } = this.#deps;
     const leaving = list.members.find(({ isLeaving, id, successor }) => {
       return isLeaving && (successor === 0 || !isMember(configuration, id));
     });
@@ -210,13 +210,13 @@ export class MemberKeeper {
     if (before !== undefined && isMember(configuration, before.id)) {
       operations.push({ type: "remove", node: before.id });
     }
-    await this.#parts.node.changeMembership(operations, { allowLagging: witness !== undefined });
+    await this.#deps.node.changeMembership(operations, { allowLagging: witness !== undefined });
     for (const member of taken) this.#tell("a node joins", member);
     return true;
   }
 
   async #isThere(member: MemberEntry): Promise<boolean> {
-    const { environment, roster } = this.#parts;
+    const { environment, roster } = this.#deps;
     const found = await askNode(environment, member.address);
     if (found?.clusterId !== roster.clusterId) return false;
     return found.members.some(({ id, name }) => id === member.id && name === found.nodeName);
@@ -224,7 +224,7 @@ export class MemberKeeper {
 
   /** Promotes a learner if a voter is needed, or in exchange for a silent one. Raft refuses one that has not caught up. */
   async #promote({ members }: MemberList, configuration: Configuration): Promise<boolean> {
-    const { node, settings, quorum } = this.#parts;
+    const { node, settings, quorum } = this.#deps;
     const { incoming, witnesses, learners } = configuration;
     const hasRoom = incoming.length - witnesses.length < settings.replicationFactor;
     const silentIds = quorum.silentFor(SILENT_VOTER_MS);
@@ -256,7 +256,7 @@ export class MemberKeeper {
 
   /** Removes a member that has been silent for too long, if the cluster can spare it. */
   async #giveUp({ members }: MemberList): Promise<void> {
-    const { quorum, settings, book } = this.#parts;
+    const { quorum, settings, book } = this.#deps;
     const silent = quorum.silentFor(settings.removeAfterMs);
     const lost = members.find(({ id, isLeaving }) => !isLeaving && silent.includes(id));
     if (settings.removeAfterMs === 0 || lost === undefined) return;
@@ -266,7 +266,7 @@ export class MemberKeeper {
   }
 
   #tell(what: string, { id, name, address }: MemberEntry): void {
-    const { trace } = this.#parts.environment;
+    const { trace } = this.#deps.environment;
     trace.event("info", "server.members", what, { id, name, address });
   }
 }

@@ -50,7 +50,7 @@ const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"] as const;
  * 3. For that, a slice is proposed only if nobody has written in its range since it was read. Otherwise, and in a unique
  *    index, it locks its documents and reads them again. So a build advances under any load.
  */
-export class CollectionUpkeep {
+export class IndexBuilder {
   readonly #rows: RowStore;
   readonly #catalogs: Catalogs;
   readonly #space: number;
@@ -74,7 +74,7 @@ export class CollectionUpkeep {
     this.#space = space;
   }
 
-  /** As `Chore` takes it. */
+  /** As `BackgroundTask` takes it. */
   async step(): Promise<number | undefined> {
     if (this.isGone) return undefined;
     await this.#rows.budget.wait();

@@ -16,7 +16,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Entry, type Mutation, UNORDERED, timestampToMs } from "@kvs/txn";
-import { Chore } from "../../rows/chore.ts";
+import { BackgroundTask } from "../../rows/background-task.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { SPACE_CHANGES, rowRange } from "../../rows/rows.ts";
 import { type ChangeLog } from "./change-log.ts";
@@ -45,10 +45,10 @@ const UNUSED_MS_MIN = 600_000;
 const EXPECTED_MS = 600_000;
 const EXPECTED_BYTES: number = 32 << 20;
 
-export class LogKeeper {
+export class LogRetention {
   readonly #rows: RowStore;
   readonly #log: ChangeLog;
-  readonly #chore: Chore;
+  readonly #task: BackgroundTask;
   readonly #switching = new Mutex();
   #usedMs = 0;
   /** The time, and the end of the log, up to which a reader is expected. */
@@ -61,10 +61,10 @@ export class LogKeeper {
   constructor(rows: RowStore, log: ChangeLog) {
     this.#rows = rows;
     this.#log = log;
-    this.#chore = new Chore(rows.clock, () => this.#step());
+    this.#task = new BackgroundTask(rows.clock, () => this.#step());
     log.onChange = () => {
       const grownMax = Math.min(log.maxBytes / 16, EXPECTED_BYTES / 2);
-      if (!log.isOn || log.end - this.#seenEnd > grownMax) this.#chore.wake();
+      if (!log.isOn || log.end - this.#seenEnd > grownMax) this.#task.wake();
     };
   }
 
@@ -73,18 +73,18 @@ export class LogKeeper {
     if ((await firstRow(rows, rowRange(SPACE_CHANGES, undefined, undefined))) === undefined) return;
     await this.#log.load(rows);
     this.#log.maxBytes = (await readRetention(rows)).maxBytes;
-    this.#chore.wake();
+    this.#task.wake();
   }
 
   stop(): Promise<void> {
-    return this.#chore.stop();
+    return this.#task.stop();
   }
 
   /** Notes a reader. The first is stored at once: its program may not run for long. */
   noteUse(): void {
     const isFirst = this.#usedMs === 0;
     this.#usedMs = Math.floor(this.#rows.nowMs());
-    if (isFirst && this.#log.isOn) this.#chore.wake();
+    if (isFirst && this.#log.isOn) this.#task.wake();
   }
 
   /** For a reader. @throws {KvsError} `CHANGES_OFF`, `CLUSTER_VERSION`. */
@@ -96,7 +96,7 @@ export class LogKeeper {
     await this.#rows.enable(CHANGES);
     this.noteUse();
     await this.#switch(true);
-    this.#chore.wake();
+    this.#task.wake();
   }
 
   /** As `LocalReplica.expectWatch`. */
@@ -107,7 +107,7 @@ export class LogKeeper {
     this.#expected = { untilMs: rows.nowMs() + EXPECTED_MS, end: log.end + EXPECTED_BYTES };
     if ((await readState(rows)) !== undefined) return;
     await this.#switch(true);
-    this.#chore.wake();
+    this.#task.wake();
   }
 
   get #expectsReader(): boolean {
@@ -126,7 +126,7 @@ export class LogKeeper {
       const message = "the retention is set, and the log will be turned on or off later";
       throw new KvsError(cause.code, message, { outcome: "applied", cause });
     } finally {
-      this.#chore.wake();
+      this.#task.wake();
     }
     return true;
   }

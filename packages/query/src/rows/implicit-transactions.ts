@@ -52,7 +52,7 @@ interface Request<T> {
   lastTry?: string;
 }
 
-export class OwnTransactions {
+export class ImplicitTransactions {
   readonly #rows: RowStore;
   /** By the space of a collection. */
   readonly #writers = new Map<number, Writers>();

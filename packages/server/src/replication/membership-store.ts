@@ -31,7 +31,7 @@ export interface TokenRecord {
   readonly attempt: string;
 }
 
-/** The operations of one transaction on the book. */
+/** The operations of one transaction on the membership store. */
 export interface BookChange {
   members(): Promise<MemberList>;
   setMembers(list: MemberList): Promise<void>;
@@ -41,7 +41,7 @@ export interface BookChange {
   setFormat(format: number): Promise<void>;
 }
 
-export interface MemberBookParts {
+export interface MembershipStoreDependencies {
   readonly environment: Environment;
   /** The database as this node has it, for reading at any time. */
   readonly local: () => HostedDatabase;
@@ -52,44 +52,41 @@ export interface MemberBookParts {
 }
 
 /** The cluster's members and tokens, as rows of the replicated store. */
-export class MemberBook {
-  readonly #parts: MemberBookParts;
+export class MembershipStore {
+  readonly #deps: MembershipStoreDependencies;
 
-  constructor(parts: MemberBookParts) {
-    this.#parts = parts;
+  constructor(deps: MembershipStoreDependencies) {
+    this.#deps = deps;
   }
 
   /** This node's copy of the member list, which may be stale; `undefined` before there is one. */
   async read(): Promise<ValueEntry<MemberList> | undefined> {
-    return this.#parts.local().kv.getEntry<MemberList>(MEMBERS_KEY);
+    return this.#deps.local().kv.getEntry<MemberList>(MEMBERS_KEY);
   }
 
   /** Features up to this format are on, as far as this node knows. */
   async format(): Promise<number> {
-    return (await this.#parts.local().kv.get<number>(FORMAT_KEY)) ?? FIRST_FORMAT;
+    return (await this.#deps.local().kv.get<number>(FORMAT_KEY)) ?? FIRST_FORMAT;
   }
 
   /** Asks all nodes to compact their files. Releases up to `fabda1a8` ignore it. @throws {KvsError} as any write. */
   async requestCompaction(asker: NodeId): Promise<void> {
-    await this.#parts.shared.kv.put(COMPACTION_KEY, asker);
+    await this.#deps.shared.kv.put(COMPACTION_KEY, asker);
   }
 
   /** The latest such request that this node has applied: who asked, and under which version. */
   compactionRequest(): Promise<ValueEntry<NodeId> | undefined> {
-    return this.#parts.local().kv.getEntry<NodeId>(COMPACTION_KEY);
+    return this.#deps.local().kv.getEntry<NodeId>(COMPACTION_KEY);
   }
 
   /**
-   * Changes the book in one transaction.
+   * Changes the membership store in one transaction.
    *
    * @throws {KvsError} `NOT_LEADER`, and what `body` throws: nothing is changed then.
    */
   async change<T>(body: (change: BookChange) => Promise<T>): Promise<T> {
     await this.begin();
-    return this.#parts.shared.transaction(
-      (tx) => body(changeOf(tx, this.#parts.environment)),
-      ONCE,
-    );
+    return this.#deps.shared.transaction((tx) => body(changeOf(tx, this.#deps.environment)), ONCE);
   }
 
   /** Changes the members alone; no change is written if they stay as they are. */
@@ -103,10 +100,10 @@ export class MemberBook {
 
   /**
    * Writes the first list unless there is one: the founders, or this node alone if it has seceded and still has the old
-   * cluster's book. The old cluster's node ids are not reused.
+   * cluster's membership store. The old cluster's node ids are not reused.
    */
   async begin(): Promise<void> {
-    const { shared, file } = this.#parts;
+    const { shared, file } = this.#deps;
     await shared.transaction(async (tx) => {
       const found = await tx.getForUpdate<MemberList>(MEMBERS_KEY);
       if (found !== undefined && !file.isSeceded) return;

@@ -19,7 +19,7 @@ interface ShortenerOwner {
   fail(error: unknown): void;
 }
 
-export class LogShortener {
+export class LogCompaction {
   readonly #owner: ShortenerOwner;
   readonly #snapshots: Snapshots | undefined;
   /** What was applied when cutting was tried last. */

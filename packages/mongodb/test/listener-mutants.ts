@@ -1,10 +1,10 @@
 const LOGIN = "packages/mongodb/test/login.test.ts";
 const CONNECTION = "packages/mongodb/test/connection.test.ts";
 
-/** Deliberate bugs of the gateway's door, and the tests that notice them. How to add one: tools/mutants/README.md. */
+/** Deliberate bugs of the gateway's listener, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
   {
-    id: "mongodb.door-no-guards",
+    id: "mongodb.listener-no-guards",
     breaks: "commands of the gateway pass no guards",
     file: "packages/server/src/gateway/gateway-login.ts",
     find: "cluster), guards, caller);",
@@ -12,7 +12,7 @@ export const mutants = [
     tests: { [LOGIN]: "every command is refused without a login" },
   },
   {
-    id: "mongodb.door-one-owner",
+    id: "mongodb.listener-one-owner",
     breaks: "an account can step the cursors of another",
     file: "packages/server/src/gateway/gateway-login.ts",
     find: "String(host.access.ownerOf(who.principal) ?? 0)",
@@ -20,7 +20,7 @@ export const mutants = [
     tests: { [LOGIN]: "a cursor outlives its connection" },
   },
   {
-    id: "mongodb.door-long-strangers",
+    id: "mongodb.listener-long-strangers",
     breaks: "a stranger fills the server's memory",
     file: "packages/server/src/gateway/gateway-connection.ts",
     find: "heldBytes <= STRANGER_BYTES_MAX ||",

@@ -14,7 +14,7 @@ import type { DatabaseExecutor } from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
 import type { Principal } from "../security/principal.ts";
 
-export interface GatewayDoor {
+export interface GatewayHost {
   /**
    * Listens on another port of the server's host, until the port or the server is closed.
    *
@@ -177,3 +177,6 @@ export interface GatewayUse {
   /** Called once, at any time, also after the connection has closed. */
   release(): void;
 }
+
+/** @deprecated Use `GatewayHost`. */
+export type GatewayDoor = GatewayHost;

@@ -21,7 +21,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { timestampFromMs, timestampToMs } from "@kvs/txn";
-import { decodeAggregation, surroundingsOf } from "../../execution/aggregate/aggregate.ts";
+import { decodeAggregation, contextOf } from "../../execution/aggregate/aggregate.ts";
 import { type PipelineRun, resultTooLarge } from "../../execution/aggregate/pipeline-run.ts";
 import { checkStageName, compilePipeline } from "../../execution/aggregate/pipeline.ts";
 import { type GivenStage, givenStages } from "../../execution/aggregate/stage.ts";
@@ -44,11 +44,11 @@ const INTERNAL_DATABASES: ReadonlySet<string> = new Set(["admin", "config", "loc
 type Pass = (data: Uint8Array) => Promise<Uint8Array | undefined>;
 
 /** @throws {KvsError} `QUERY_…`. */
-export async function tellerOf(
+export async function encoderOf(
   request: WatchRequest,
   run: PipelineRun,
   documentsOf: (database: string) => DocumentRows,
-): Promise<Teller> {
+): Promise<EventEncoder> {
   const collection = request.type === "watch" ? request.collection : undefined;
   if (collection !== undefined) checkCollectionName(collection);
   const query: WatchQuery = request.selection
@@ -61,7 +61,7 @@ export async function tellerOf(
   const own = isOfCollection
     ? await documentsOf(run.database).source(collection).collation?.()
     : undefined;
-  const { stage } = await compilePipeline(stages, surroundingsOf(query, run, own));
+  const { stage } = await compilePipeline(stages, contextOf(query, run, own));
   const pass: Pass = async (data) => {
     await run.wait();
     if (stages.length === 0) return data;
@@ -76,8 +76,8 @@ export async function tellerOf(
     collection,
     withKeys: request.type === "watch" && request.withKeys,
   };
-  if (query.stream === undefined) return new Teller(scope, pass);
-  return new EventTeller(scope, pass, toPlain(query.stream as never) as never, documentsOf);
+  if (query.stream === undefined) return new EventEncoder(scope, pass);
+  return new StreamEventEncoder(scope, pass, toPlain(query.stream as never) as never, documentsOf);
 }
 
 function checkStage(stage: GivenStage): void {
@@ -94,7 +94,7 @@ interface Scope {
 }
 
 /** Tells changes as `ChangeFeed` delivers them. */
-export class Teller {
+export class EventEncoder {
   readonly fromVersion: number | undefined;
   protected readonly reader: LoggedChange["onlyFor"] = "feeds";
   protected readonly scope: Scope;
@@ -153,7 +153,7 @@ export class Teller {
   }
 }
 
-class EventTeller extends Teller {
+class StreamEventEncoder extends EventEncoder {
   protected override readonly reader = "streams";
   readonly #options: StreamOptions;
   readonly #documentsOf: (database: string) => DocumentRows;

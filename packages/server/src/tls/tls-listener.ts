@@ -23,7 +23,7 @@ const EXPIRY_LOG_MS = 86_400_000;
 /** The probes of Kubernetes and of load balancers have no certificate. */
 const PROBE_PATH = /^\/(?:health|ready)\/?$/;
 
-export interface TlsDoorParts {
+export interface TlsListenerDependencies {
   readonly environment: Environment;
   readonly tls: NetworkTls;
   readonly registry: Metrics;
@@ -39,22 +39,22 @@ interface Client {
  * Applies a server's TLS to its port. Certificates are refused after the handshake and not in it, where a server can
  * only hang up: this way the client learns the cause.
  */
-export class TlsDoor {
-  readonly #parts: TlsDoorParts;
+export class TlsListener {
+  readonly #deps: TlsListenerDependencies;
   /** By connection id. */
   readonly #clients = new Map<string, Client>();
   readonly #counts = { renewed: 0, "not-renewed": 0, refused: 0 };
   readonly #listeners = new Set<Listener>();
   #told: { readonly problem: string; readonly atMs: number } | undefined;
 
-  constructor(parts: TlsDoorParts) {
-    this.#parts = parts;
+  constructor(deps: TlsListenerDependencies) {
+    this.#deps = deps;
     this.#addMetrics();
   }
 
   /** What the listener is opened with. */
   get serverTls(): ServerTls {
-    const { credentials, isRequired } = this.#parts.tls;
+    const { credentials, isRequired } = this.#deps.tls;
     const { certificate, key, authority } = credentials;
     return {
       certificate,
@@ -68,12 +68,12 @@ export class TlsDoor {
   get status(): CheckStatus {
     const problem = this.#ownProblem();
     if (problem === undefined) return "ok";
-    return problem === "has expired" && this.#parts.tls.isRequired ? "fail" : "warn";
+    return problem === "has expired" && this.#deps.tls.isRequired ? "fail" : "warn";
   }
 
   /** Keeps the listener's certificates current, until `close`. */
   open(listener: Listener): void {
-    this.#parts.tls.listen((event) => this.#note(event));
+    this.#deps.tls.listen((event) => this.#note(event));
     this.keepCurrent(listener);
   }
 
@@ -85,14 +85,14 @@ export class TlsDoor {
   }
 
   close(): void {
-    this.#parts.tls.listen(undefined);
+    this.#deps.tls.listen(undefined);
   }
 
   /** As `ListenOptions.refusalOf`. */
   refusalOf(arrival: Arrival): string | undefined {
     const reason = this.#whyNot(arrival);
     const { remote, identity } = arrival;
-    if (reason !== undefined) this.#parts.tls.refuse({ host: remote.host, identity, reason });
+    if (reason !== undefined) this.#deps.tls.refuse({ host: remote.host, identity, reason });
     return reason;
   }
 
@@ -107,7 +107,7 @@ export class TlsDoor {
 
   /** Ends the connections of clients whose certificates no longer count. */
   sweep(nowMs: number): void {
-    const { tls } = this.#parts;
+    const { tls } = this.#deps;
     for (const [id, { connection, end }] of this.#clients) {
       const { identity, remote } = connection;
       const reason = identity && prefixed("the certificate", tls.problemOf(identity));
@@ -120,7 +120,7 @@ export class TlsDoor {
   }
 
   #whyNot({ type, path, isEncrypted, identity, certificateProblem }: Arrival): string | undefined {
-    const { tls } = this.#parts;
+    const { tls } = this.#deps;
     if (!isEncrypted) return undefined; // the listener has refused it if TLS is required
     if (certificateProblem !== undefined) return certificateProblem;
     const isOfPeers = type === "connection" && path !== WIRE_PATH;
@@ -136,7 +136,7 @@ export class TlsDoor {
   }
 
   #ownProblem(): string | undefined {
-    const { environment, tls } = this.#parts;
+    const { environment, tls } = this.#deps;
     const { identity, validFromMs, revoked } = tls.credentials;
     const { expiresAtMs, serials } = identity.chain;
     const leftMs = expiresAtMs - environment.clock.wallMs();
@@ -150,7 +150,7 @@ export class TlsDoor {
   }
 
   #logOwnProblem(nowMs: number): void {
-    const { environment, tls } = this.#parts;
+    const { environment, tls } = this.#deps;
     const problem = this.#ownProblem();
     const told = this.#told;
     if (problem === undefined) return;
@@ -164,7 +164,7 @@ export class TlsDoor {
   }
 
   #note(event: TlsEvent): void {
-    const { audit, tls } = this.#parts;
+    const { audit, tls } = this.#deps;
     this.#counts[event.type]++;
     if (event.type === "renewed")
       for (const each of this.#listeners) each.renewTls?.(this.serverTls);
@@ -173,7 +173,7 @@ export class TlsDoor {
   }
 
   #addMetrics(): void {
-    const { registry, tls } = this.#parts;
+    const { registry, tls } = this.#deps;
     const counts = this.#counts;
     registry.gauge(
       "kvs_tls_certificate_expiry_timestamp_seconds",

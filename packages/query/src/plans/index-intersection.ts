@@ -15,7 +15,7 @@ const STEP_ROWS = 512;
  *
  * A set of the ids themselves takes half as long to fill as the documents take to read, and has no bound.
  */
-export class IdSieve {
+export class IndexIntersection {
   /** Whether it has all ids. */
   isFilled = false;
   readonly #reader: RowReader;

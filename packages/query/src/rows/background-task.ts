@@ -4,7 +4,7 @@ import { type Clock, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 const RETRY_MS = 1000;
 
 /** Work in the background, one step at a time. Its pauses keep no process alive. */
-export class Chore {
+export class BackgroundTask {
   readonly #clock: Clock;
   readonly #step: () => Promise<number | undefined>;
   #timer: Timer | undefined;
@@ -60,7 +60,7 @@ export class Chore {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       this.failure = error;
-      this.#dueMs = Infinity; // the step may have woken its own chore, and would fail again at once
+      this.#dueMs = Infinity; // the step may have woken its own task, and would fail again at once
       return RETRY_MS;
     }
   }
