@@ -30,7 +30,7 @@ import { type Index } from "./index-definition.ts";
  * 5. A flag is written in the batch of the first entry that needs it, and stays. So a reader that finds no flag
  *    finds no such entry.
  *
- * Format: docs/formats/index.md.
+ * Format: docs/formats/index-rows.md.
  */
 export interface IndexEntry {
   readonly key: Uint8Array;

@@ -1,6 +1,6 @@
 /**
  * How a text becomes the terms of a text index. Terms are stored, so any change here, or in the stemmer, changes the
- * format: docs/formats/index.md. For that reason the classes of characters are written out: Unicode's grow with Node.js.
+ * format: docs/formats/index-rows.md. For that reason the classes of characters are written out: Unicode's grow with Node.js.
  *
  * Source: MongoDB manual, "Text Index Properties"; the stemmer and the stop words are Snowball's.
  */
