@@ -8,6 +8,7 @@ import {
 } from "./command-line.ts";
 import { describeMachine } from "./machine.ts";
 import { type Report, toJson, toText } from "./report.ts";
+import { listRows } from "./row-list.ts";
 import { rowIdsOf, runMeasures } from "./runner.ts";
 import { type Suite } from "./suite.ts";
 
@@ -31,7 +32,13 @@ export async function bench(
 ): Promise<number> {
   try {
     const request = parseArguments(given, suites, console.folder);
-    const report = await runRequest(request, suites, console);
+    const suite = suites.find(({ name }) => name === request.suite)!;
+    checkFilters(request.filters, rowIdsOf(suite.measures));
+    if (request.isListing) {
+      console.print(listRows(suite, (id) => matchesFilters(id, request.filters)));
+      return 0;
+    }
+    const report = await runRequest(request, suite, console);
     console.print(toText(report));
     if (request.jsonPath !== undefined) writeFileSync(request.jsonPath, toJson(report));
     return 0;
@@ -45,12 +52,10 @@ export async function bench(
 
 async function runRequest(
   request: BenchRequest,
-  suites: readonly Suite[],
+  { measures }: Suite,
   console: BenchConsole,
 ): Promise<Report> {
-  const { measures } = suites.find(({ name }) => name === request.suite)!;
   const { filters, peers, isQuick } = request;
-  checkFilters(filters, rowIdsOf(measures));
   checkPeers(peers ?? [], [
     ...new Set(measures.flatMap((measure) => (measure.peers ?? []).map(({ name }) => name))),
   ]);

@@ -10,6 +10,8 @@ export interface BenchRequest {
   /** Peers to measure against; `undefined` means all there are. */
   readonly peers: readonly string[] | undefined;
   readonly isQuick: boolean;
+  /** Whether to describe the rows instead of measuring them. */
+  readonly isListing: boolean;
   /** Of each kind, in the suite `failover`; `undefined` means its own number. */
   readonly losses: number | undefined;
   /** Rows to run, as patterns; empty means all. */
@@ -54,6 +56,7 @@ export function parseArguments(
     json?: string;
     peers?: string;
     quick?: true;
+    list?: true;
     losses?: number;
     filter?: string;
   }>();
@@ -62,6 +65,7 @@ export function parseArguments(
     jsonPath: options.json === undefined ? undefined : resolve(folder, options.json),
     peers: options.peers === undefined ? undefined : parsePeers(options.peers),
     isQuick: options.quick === true,
+    isListing: options.list === true,
     losses: options.losses,
     filters: splitList(options.filter ?? ""),
   };
@@ -97,6 +101,7 @@ function describeCommand(
   const list = suites.map(({ name, description }) => `  ${name.padEnd(10)} ${description}`);
   return new Command("pnpm bench")
     .argument("<suite>", "what to measure")
+    .option("--list", "say what each row of the suite measures, and run nothing")
     .option("--json <file>", "write the figures to this file, as JSON")
     .option("--peers <list>", 'measure only against these peers, by name; "none" for KVS alone')
     .option("--quick", "small sizes and one pair: shows that it works, gives no figures to quote")

@@ -2,6 +2,7 @@ import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { bench } from "../src/bench.ts";
 import { suites } from "../src/registry.ts";
+import { describeRow } from "../src/row-list.ts";
 import { rowIdsOf } from "../src/runner.ts";
 
 test("every row's id is suite.measure, with callers and peer where it has them", () => {
@@ -12,6 +13,27 @@ test("every row's id is suite.measure, with callers and peer where it has them",
     for (const id of ids)
       expect(id).toMatch(new RegExp(`^${name}(\\.[a-z0-9-]+){1,2}(@[a-z-]+)?$`));
   }
+});
+
+test("every row has a description", () => {
+  const ids = suites.flatMap(({ measures }) => rowIdsOf(measures));
+
+  expect(ids.filter((id) => describeRow(id) === undefined)).toEqual([]);
+});
+
+test("--list says what the wanted rows measure, and measures nothing", async () => {
+  const texts = { output: "", progress: "" };
+
+  const exitCode = await bench(["cluster", "--list", "--filter", "cluster.get.64"], suites, {
+    folder: tmpdir(),
+    print: (text) => void (texts.output += text),
+    warn: (text) => void (texts.progress += text),
+  });
+
+  expect(exitCode).toBe(0);
+  expect(texts.output).toContain("cluster.get.64@etcd (1/s)\n    linearizable reads\n");
+  expect(texts.output).not.toContain("cluster.put");
+  expect(texts.progress).toBe("");
 });
 
 test("the rows that others ask for by name are there", () => {

@@ -1,0 +1,180 @@
+/** What each row measures, for `pnpm bench SUITE --list`. */
+import { rowIdsOf } from "./runner.ts";
+import { type Suite } from "./suite.ts";
+
+const LEGEND = `A number at the end of a name counts the callers. "@peer" compares KVS with that peer, and
+"@plain" with a KVS server without the feature. A ratio above 1 means that KVS is better.`;
+
+/** Returns the wanted rows of a suite, each with its unit and description. Nothing is measured. */
+export function listRows(suite: Suite, wantsRow: (id: string) => boolean): string {
+  const entries = suite.measures.flatMap((measure) => {
+    const ids = rowIdsOf([measure]).filter(wantsRow);
+    if (ids.length === 0) return [];
+    return [`${ids.join(", ")} (${measure.unit})\n    ${describeRow(ids[0]!) ?? ""}`];
+  });
+  return `${suite.name}: ${suite.description}\n${LEGEND}\n\n${entries.join("\n")}\n`;
+}
+
+/** Looks up the whole id first, and then the id without its callers and peer. */
+export function describeRow(id: string): string | undefined {
+  return DESCRIPTIONS[id] ?? DESCRIPTIONS[id.replace(/(\.\d+)?(@.*)?$/, "")];
+}
+
+function prefixed(prefix: string, rows: Record<string, string>, lead = ""): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(rows).map(([name, description]) => [prefix + name, lead + description]),
+  );
+}
+
+const DOCUMENT_ROWS = {
+  get: "reads by _id",
+  equality: "queries by an index, with one result each",
+  insert: "durable inserts",
+  update: "durable updates by an operator",
+  scan: "documents filtered without an index",
+  "read-all": "documents returned by a query for all of them",
+  import: "documents inserted, 1,000 in a request",
+  "range-sort": "queries for 100 sorted documents out of 10,000, by a compound index",
+  count: "counts by an index",
+  "index-build": "documents added to a new index",
+};
+
+const LONG_REQUESTS = {
+  "gets-ms": "60 simultaneous gets of a 10 MB document",
+  "batches-ms": "four batches of 30 MB, one after another",
+  "import-ms": "eight simultaneous inserts of 15 MB",
+  "transactions-ms": "four transactions that write 10 MB each",
+  "frames-ms": "eight requests of 64 MB, of which only 60 MB arrive",
+  "members-ms": "an update with 1.2 million fields",
+  "texts-ms": "a filter with 100,000 strings",
+  "expressions-ms": "a filter with 9,000 regular expressions",
+  "keys-ms": "a batch of 100,000 keys",
+  "locks-ms": "a transaction that writes 100,000 keys",
+  "documents-ms": "an insert of 100,000 documents",
+  "deletes-ms": "deleting 2,000 documents of 100 KB, with the change log on",
+  "driver-deletes-ms": "deleting 2,000 documents of 100 KB through MongoDB's driver",
+  "driver-entries-ms": "ten documents with 50,000 indexed numbers each, through MongoDB's driver",
+  "driver-out-ms": "an $out of 2,000 documents of 100 KB, through MongoDB's driver",
+};
+
+const DESCRIPTIONS: Readonly<Record<string, string>> = {
+  "sim.events-per-s": "events of a simulation of three hosts",
+  ...prefixed("node.", {
+    "echo-per-s": "round trips of 64-byte frames on one connection",
+    "durable-write-per-s": "records appended to a file and synced, with group commit",
+    "aes-gcm-4k-per-s": "pages of 4 KB encrypted with AES-GCM",
+    "zstd-4k-per-s": "pages of 4 KB compressed with zstd",
+    "fast-4k-per-s": "pages of 4 KB compressed with the fast compressor",
+  }),
+  ...prefixed("embedded.", {
+    "get-per-s": "reads of random keys out of a million, all in memory",
+    "get-copy": "reads of random keys that copy the value",
+    "get-view": "reads of random keys that do not copy the value",
+    "get-cold": "reads of a store that was just opened and is ten times its cache",
+    "put-per-s": "durable puts of 100 bytes",
+    put: "durable puts of 100 bytes; with 64 callers, each sample includes a checkpoint",
+    "put-batched": "puts of 64 callers, against one caller with 64 puts in each transaction",
+    "put-large": "durable puts into 2 GB of data, with 200 MB of memory (needs root, for cgroups)",
+    "bulk-load": "sorted pairs loaded into an empty store",
+    "batch-insert": "random pairs, 1,000 in a batch",
+    scan: "entries read in ranges of 10,000",
+    "value-16k": "durable puts of 16 KiB",
+    space: "disk space after random inserts and a compaction",
+    "encrypted-put": "rate of puts with encryption, divided by that without",
+    "txn-read10": "time of ten reads in a transaction, divided by that of ten outside",
+    "txn-rmw": "rate of transactions that read and write a key, divided by that of puts",
+    "txn-rmw.64@sqlite": "transactions that read a key and write it",
+    "txn-hot-key": "transactions that all increment one key",
+    "txn-hot-key-slowest": "commits of the median caller on one key, divided by the slowest's",
+    "version-bytes": "memory of a write in an open transaction, beyond its key and value",
+    "loop-delay-p999-ms": "99.9th percentile of event loop delay: 64 writers, three checkpoints",
+    "loop-delay-max-ms": "longest event loop delay: 64 writers, three checkpoints",
+    "write-amplification": "bytes written to files for each byte put, including checkpoints",
+    "hot-copy-mb-per-s": "speed of a backup of a 2 GB store with 64 writers",
+    "hot-copy-put-share": "rate of the writers during that backup, divided by their usual rate",
+    "rss-mb": "peak memory of a process with 2 GB of data, a 128 MiB cache and a mixed load",
+  }),
+  ...prefixed("recovery.", {
+    "replay-mb-per-s": "log replayed after kill -9, with 1 GB of small records",
+    "open-ms": "time to open after kill -9 during a checkpoint, with 256 MiB of log",
+  }),
+  ...prefixed("raft.", {
+    "idle-group-bytes": "memory of an idle replica",
+    "memory-entries-per-s": "16-byte entries replicated to three nodes, with logs in memory",
+    "wal-entries-per-s": "16-byte entries replicated to three nodes, with logs on one disk",
+    "cpu-micros-per-entry": "processor time for each entry",
+    "allocated-bytes-per-entry": "heap allocated for each entry",
+    "idle-cpu-percent": "share of a core that 1,000 idle groups take",
+    "leader-change-ms": "time until another node leads, after a connection broke",
+  }),
+  ...prefixed("server.", {
+    "import-docs-per-s": "documents of 120 bytes imported into a new server, 256 in a request",
+    "import-rss-mb": "peak memory of the server during that import",
+    "loop-delay-max-ms": "longest event loop delay during that import",
+    "start-ms": "time from starting kvs-server to its first answer, with 171,000 documents",
+    "find-all-ms": "time of a find that returns 171,075 documents",
+    get: "reads of random keys out of 100,000",
+    put: "durable writes of random keys out of 100,000",
+    "roles-get": "reads by a user with a role",
+    "roles-put": "writes by a user with a role",
+    "audited-put": "writes by a user with a role, each recorded in the audit log",
+    "tls-get": "reads over TLS",
+    "tls-put": "writes over TLS",
+    "latency-get": "median latency of a read",
+    "latency-put": "median latency of a durable write",
+    "cpu-micros-get": "processor time of the server for a read, with 512 callers",
+    "cpu-micros-put": "processor time of the server for a write, with 512 callers",
+    "main-thread-micros-put": "time of the server's main thread for a write, with 512 callers",
+    "thread-micros-get": "time of the main thread for a read, with a network thread",
+    "thread-micros-put": "time of the main thread for a write, with a network thread",
+    "txn-p99-ms": "99th percentile of transactions with two reads and two writes",
+  }),
+  ...prefixed("server.wait-beside-", LONG_REQUESTS, "another client's longest wait during "),
+  "login.event-loop-ms": "time of the server's main thread to connect, log in and close",
+  ...prefixed(
+    "login.p99-ratio-beside-",
+    {
+      logins: "100 logins a second",
+      "logins-elsewhere": "100 logins a second to another server on this machine (the control)",
+      wrong: "1,000 wrong logins a second from another address",
+      "wrong-elsewhere": "1,000 wrong logins a second to another server (the control)",
+    },
+    "growth of the 99th percentile of gets during ",
+  ),
+  ...prefixed("documents.", {
+    ...DOCUMENT_ROWS,
+    "import-indexed": "rate of an import with three indexes, divided by that without",
+    "find-10x": "growth of the time of an indexed query with ten times the documents",
+  }),
+  ...prefixed("documents.embedded-", DOCUMENT_ROWS, "in an embedded database: "),
+  ...prefixed("mongodb.", {
+    "memory-server-start-ms":
+      "start of the test server in a new process; MONGOMS_PACKAGE names the peer's folder, and MONGOMS_SYSTEM_BINARY its mongod",
+    "memory-server-first-start-ms": "the same without cached bytecode, as after an installation",
+    "fork-ms": "fork of 100,000 documents; the peer starts another server and inserts them",
+    "reset-ms": "reset of such a fork; the peer drops the collection and inserts them again",
+    insert: "durable insertOne",
+    update: "durable updateOne with $inc",
+    "find-one": "findOne by _id",
+    "retryable-insert": "insertOne as a retryable write; MongoDB is a replica set of one",
+    group: "documents counted by country with $group",
+    "driver-insert": "rate of inserts at which the driver's thread would be fully busy",
+    "driver-update": "rate of updates at which the driver's thread would be fully busy",
+    "driver-find-one": "rate of reads at which the driver's thread would be fully busy",
+  }),
+  "cluster.get": "linearizable reads",
+  "cluster.put": "writes that are durable on two of three nodes",
+  ...prefixed(
+    "failover.",
+    {
+      "kill.p50-ms": "is killed (median)",
+      "kill.p99-ms": "is killed (99th percentile)",
+      "pause.p50-ms": "is paused by SIGSTOP (median)",
+      "pause.p99-ms": "is paused by SIGSTOP (99th percentile)",
+      "black-hole.p50-ms": "loses its network (median)",
+      "black-hole.p99-ms": "loses its network (99th percentile)",
+    },
+    "time until a new write is acknowledged after the leader ",
+  ),
+  "failover.false-elections": "elections under load while no node fails",
+};

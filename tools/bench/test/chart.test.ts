@@ -1,0 +1,39 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { drawChart } from "../src/chart.ts";
+
+function read(path: string): string {
+  return readFileSync(new URL(path, import.meta.url), "utf8");
+}
+
+function pageWith(...ratios: string[]): string {
+  const rows = ratios.map((ratio) => `| \`a\` < ${ratio} | 1/s | 1/s | ${ratio} |`);
+  const other = ["| Failure | Median | Slowest |", "|---|--:|--:|", "| Killed | 1 ms | 2 ms |"];
+  const header = ["| Operation | KVS | Redis | Ratio |", "|---|--:|--:|--:|"];
+  return ["## One server", "", ...header, ...rows, "", ...other].join("\n");
+}
+
+test("the committed chart shows the tables of the page", () => {
+  const chart = drawChart(read("../../../docs/benchmarks.md"));
+
+  expect(read("../../../docs/benchmarks.svg"), "run node tools/bench/src/write-chart.ts").toBe(
+    chart,
+  );
+});
+
+test("half and twice the speed give bars of one length, on both sides of 1", () => {
+  const chart = drawChart(pageWith("0.5", "2"));
+
+  const bars = [...chart.matchAll(/class="(\w+)" x="(\d+)" y="\d+" width="(\d+)" height="13"/g)];
+  const [slower, faster] = bars.map(([, kind, x, width]) => ({ kind, x: +x!, width: +width! }));
+  expect(bars.map(([, kind]) => kind)).toEqual(["slower", "faster"]);
+  expect(slower!.x + slower!.width).toBe(faster!.x);
+  expect(Math.abs(slower!.width - faster!.width)).toBeLessThanOrEqual(1);
+  expect(chart).toContain(">One server, against Redis<");
+  expect(chart).toContain(">a &lt; 0.5<");
+  expect(chart).not.toContain("Killed");
+});
+
+test.each(["40", "0.1", "fast"])("the ratio %s is refused, not drawn off the axis", (ratio) => {
+  expect(() => drawChart(pageWith(ratio))).toThrow("is not on the chart's axis");
+});
