@@ -1,0 +1,154 @@
+import { encodeDocument, encodeKey } from "@kvs/codec";
+import {
+  CLUSTER_VERSION,
+  Encoded,
+  type Modification,
+  type RequestOf,
+  type RequestType,
+} from "@kvs/protocol";
+
+/** A request without its type, and what the database answers. */
+type Sample<T extends RequestType> = readonly [
+  fields: Omit<RequestOf<T>, "type">,
+  answer?: unknown,
+];
+
+/** The first sample of a request is the plain one. The others are named after what they add. */
+type Samples<T extends RequestType> = { readonly "": Sample<T> } & Record<string, Sample<T>>;
+
+const collection = "c";
+const key = new Encoded(encodeKey("k"));
+const content = encodeDocument({ a: 1 });
+const encoded = new Encoded(content);
+const query = { filter: { a: 1 } };
+const range = { from: key.bytes, to: undefined, isReverse: false, isKeysOnly: false, limit: 1 };
+const pipeline = { collection, pipeline: encoded, reads: [] };
+const watch = { from: undefined, waitMs: 0, itemsMax: 1, selection: undefined };
+const changes = { changes: [{}] };
+const node = { token: "secret", name: "n9", address: "n9:1", attempt: "a" };
+const secret = new Uint8Array(32);
+const verifier = { salt: secret, iterations: 4096, storedKey: secret, serverKey: secret };
+const update: Modification = { type: "update", query, content };
+const insert: Modification = { type: "insert", content };
+
+function modify(...operations: Modification[]): Sample<"modify">[0] {
+  return { collection, operations, onError: "undo" };
+}
+
+/** Every request, with each variant that a check of rights or the audit log could treat differently. */
+export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
+  get: { "": [{ key }] },
+  put: { "": [{ key, value: encoded }, 5] },
+  delete: { "": [{ key }, true], "of an absent key": [{ key }, false] },
+  batch: {
+    "": [
+      {
+        operations: [
+          { type: "put", key, value: encoded },
+          { type: "delete", key },
+        ],
+      },
+      5,
+    ],
+  },
+  scan: { "": [{ range }] },
+  insert: { "": [{ collection, documents: [encoded] }, ["x"]] },
+  fetch: { "": [{ collection, id: "x" }] },
+  fetchEnvelope: { "": [{ collection, id: "x" }] },
+  update: {
+    "": [{ collection, id: "x", replacement: encoded }, false],
+    "with upsert": [{ collection, id: "x", replacement: encoded, upsert: true }, true],
+  },
+  remove: { "": [{ collection, id: "x" }, false] },
+  find: { "": [{ collection, query }] },
+  count: { "": [{ collection, query }, 1] },
+  explain: { "": [{ collection, query }] },
+  distinct: { "": [{ collection, query, field: "a" }] },
+  modify: {
+    "": [modify(update), { matched: 1, modified: 1 }],
+    "with upsert": [modify({ ...update, upsert: true }), { upserted: [[0, "x"]] }],
+    "that deletes": [modify({ type: "delete", query, isMany: true }), { deleted: 2 }],
+    "that only inserts": [modify(insert, insert), { inserted: [[0, "x"]], errors: [{}] }],
+    "that returns its document": [{ ...modify(update), returns: "after" }, {}],
+    "with bypassValidation": [{ ...modify(update), bypassValidation: true }, {}],
+    "that only inserts, with bypassValidation": [{ ...modify(insert), bypassValidation: true }, {}],
+    "that returns its document, with bypassValidation": [
+      { ...modify(update), returns: "after", bypassValidation: true },
+      {},
+    ],
+  },
+  aggregate: {
+    "": [pipeline],
+    "that reads d": [{ ...pipeline, reads: ["d"] }],
+    "without a collection": [{ ...pipeline, collection: "" }],
+  },
+  aggregateInto: {
+    "": [{ ...pipeline, into: "d" }, false],
+    "that reads e": [{ ...pipeline, reads: ["e"], into: "d" }, true],
+    "with bypassValidation": [{ ...pipeline, into: "d", bypassValidation: true }, true],
+  },
+  createIndex: { "": [{ collection, definition: encoded }, { name: "a_1" }] },
+  awaitIndex: { "": [{ collection, id: 1 }, true] },
+  dropIndex: { "": [{ collection, name: "a_1" }, false] },
+  indexes: { "": [{ collection }] },
+  setSchema: {
+    "": [{ collection, rules: encoded }, true],
+    "that removes it": [{ collection, rules: undefined }, false],
+  },
+  schema: { "": [{ collection }] },
+  checkSchema: { "": [{ collection, rules: encoded, from: undefined }] },
+  createCollection: {
+    "": [{ collection, options: undefined }, "same"],
+    "with options": [{ collection, options: encoded }, "created"],
+  },
+  collections: {
+    "": [{}, [{ name: "d" }]],
+    "with sizes": [{ sizes: "counted" }, []],
+    "by name": [{ name: collection }, []],
+    "by name, with sizes": [{ name: collection, sizes: "counted" }, []],
+  },
+  renameCollection: {
+    "": [{ collection, to: "d", dropTarget: false }, true],
+    "with dropTarget": [{ collection, to: "d", dropTarget: true }, true],
+  },
+  changeCollection: { "": [{ collection, changes: encoded }, false] },
+  drop: { "": [{ collection }, false] },
+  dropDatabase: { "": [{}, false] },
+  databases: { "": [{}, ["other"]] },
+  watch: {
+    "": [{ collection, withKeys: false, ...watch }, changes],
+    "that finds nothing": [{ collection, withKeys: false, ...watch }, { changes: [] }],
+    "of a database": [{ collection: undefined, withKeys: false, ...watch }, changes],
+    "of a database and its keys": [{ collection: undefined, withKeys: true, ...watch }, changes],
+    "of an empty name": [{ collection: "", withKeys: false, ...watch }, changes],
+  },
+  watchAll: { "": [watch, changes] },
+  startChanges: { "": [{ collection }], "for a database": [{ collection: undefined }] },
+  changeRetention: { "": [{}] },
+  setChangeRetention: { "": [{ retention: { mode: "on", maxAgeMs: 1000, maxBytes: 9 } }, true] },
+  getForUpdate: { "": [{ key }] },
+  savepoint: { "": [{}, 3] },
+  rollbackTo: { "": [{ mark: 3 }] },
+  prepare: { "": [{ globalId: "g", coordinator: "x" }] },
+  commit: { "": [{}, 5] },
+  rollback: { "": [{}] },
+  inDoubt: { "": [{}] },
+  decidePrepared: { "": [{ globalId: "g", isCommit: true }, 5] },
+  stats: { "": [{}] },
+  checkpoint: { "": [{}] },
+  copy: { "": [{}] },
+  compact: { "": [{}] },
+  clusterStatus: { "": [{}] },
+  transferLeadership: { "": [{ to: "n1" }, "n1"] },
+  addNode: { "": [{ name: "n9", ttlMs: 1000 }, { token: "secret" }] },
+  joinCluster: { "": [{ node: { ...node, version: CLUSTER_VERSION } }] },
+  leaveCluster: { "": [{ name: "n9" }] },
+  accounts: { "": [{ of: "users" }], "for one's own password": [{ of: "password" }] },
+  changeAccounts: {
+    "": [{ change: { action: "createUser", name: "bob", grant: ["read"], verifier } }],
+    "for a key": [{ change: { action: "createKey", name: "k", key: { id: "1", hash: secret } } }],
+    "for one's own password": [
+      { change: { action: "changePassword", name: "ann", verifier, proof: secret } },
+    ],
+  },
+};
