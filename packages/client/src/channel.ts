@@ -338,12 +338,12 @@ export class Channel extends ManyFields {
    * Pings a silent server, and abandons the connection if no answer comes.
    *
    * @param askAfterMs The silence after which a ping is sent.
-   * @param giveUpAfterMs How long the ping may go unanswered.
+   * @param pingTimeoutMs How long the ping may go unanswered.
    */
   sweep(
     nowMs: number,
     askAfterMs: number = HEARTBEAT_MS,
-    giveUpAfterMs: number = HEARTBEAT_TIMEOUT_MS,
+    pingTimeoutMs: number = HEARTBEAT_TIMEOUT_MS,
   ): void {
     if (!this.isAlive) return;
     if (nowMs >= this.#renewalMs) void this.#renew(nowMs);
@@ -352,7 +352,7 @@ export class Channel extends ManyFields {
     if (this.#askedMs !== undefined) {
       // Counted from the ping: a pause of this process may have caused the silence.
       const owedMs = this.#connectionId === undefined ? nowMs - this.#askedMs : this.muteMs(nowMs);
-      if (owedMs < giveUpAfterMs) return;
+      if (owedMs < pingTimeoutMs) return;
       const message = `the server has sent nothing for ${Math.round(silentMs)} ms`;
       this.abandon(new KvsError("NET_TIMEOUT", message, { outcome: "none" }));
     } else if (silentMs >= askAfterMs) this.ask(nowMs);

@@ -83,7 +83,8 @@ export class Repeater {
     const { clock, pending, isOrdered } = this.#deps;
     if (!isOrdered || this.#holdTimer !== undefined) return;
     this.#awaited = [...pending.all()].filter(isWriteUnderWay);
-    if (this.#awaited.length > 0) this.#holdTimer = clock.schedule(HOLD_MS, () => this.#giveUp());
+    if (this.#awaited.length > 0)
+      this.#holdTimer = clock.schedule(HOLD_MS, () => this.#abandonChannels());
   }
 
   /** Puts what has come back into the lane, if the wait is over. @returns Whether the lane may send. */
@@ -104,7 +105,7 @@ export class Repeater {
     this.#pauseTimer?.cancel();
   }
 
-  #giveUp(): void {
+  #abandonChannels(): void {
     const { lane, abandon, flushSoon } = this.#deps;
     const channels = new Set(this.#awaited.filter(isWriteUnderWay).map(({ channel }) => channel!));
     for (const channel of channels) abandon(channel);

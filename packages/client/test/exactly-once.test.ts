@@ -67,7 +67,7 @@ class Callers {
     if (n !== ++this.#merged) throw new Error(`${n} merges, not ${this.#merged}`);
   }
 
-  /** Answers of each kind: one that the request tells, one that is stored by a single write, and one by a transaction. */
+  /** Answers of each kind: one that the request tells, one that is stored by an autocommit write, and one by a transaction. */
   async #modify(): Promise<void> {
     const counters = this.#db.collection<{ n: number }>("counters");
     const add = { $inc: { n: 1 } };

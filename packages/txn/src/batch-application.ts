@@ -99,7 +99,7 @@ export class BatchApplication {
   }
 
   /**
-   * Gives up the batch under way.
+   * Aborts the batch under way.
    *
    * @returns What has to be taken back, in this turn: what it left in the log, if anything.
    */

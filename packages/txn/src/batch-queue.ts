@@ -6,7 +6,7 @@ import { type ApplicationState, type BatchApplication } from "./batch-applicatio
 import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "./space-reservation.ts";
-import { type BatchWriter } from "./commit-pipe.ts";
+import { type BatchWriter } from "./commit-log.ts";
 import { type Forest } from "./forest.ts";
 import { type LiveUndo } from "./undo.ts";
 import { type LogSync } from "./log-sync.ts";

@@ -14,14 +14,15 @@ export {
 export { type StampedBatch } from "./batch-run.ts";
 export { type StoreFinding } from "./check.ts";
 export {
-  type BatchLink,
+  type CommitDependency,
   type BatchWriter,
   type BlindWriter,
   type CommitPipe,
   type PastWrite,
   pipeVia,
-} from "./commit-pipe.ts";
+} from "./commit-log.ts";
 export { type CompactionReport } from "./compactor.ts";
+export { type BatchLink, type FurtherRows, type WriteBasis } from "./deprecated.ts";
 export { recordKindName } from "./engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
 export { wholeCopy } from "./hot-copy-format.ts";
@@ -54,21 +55,19 @@ export {
   type PreparedOutcome,
   type PreparedTransactions,
 } from "./transactions/prepared-transactions.ts";
+export { UNORDERED, type WriteCall } from "./transactions/autocommit-write.ts";
 export {
+  type CatalogDependency,
+  type DependentWrite,
   type DerivedWrite,
   type Evaluate,
   type Evaluated,
-  type FurtherRows,
+  type SecondaryWrites,
   type TreeKey,
-  UNORDERED,
-  type WriteCall,
-} from "./transactions/single-writes.ts";
-export {
-  type Savepoint,
-  Transaction,
-  type TransactionSource,
-  type WriteBasis,
-} from "./transactions/transaction.ts";
+  evaluationResult,
+} from "./transactions/evaluation.ts";
+export { type Savepoint, Transaction } from "./transactions/transaction.ts";
+export { type TransactionSource } from "./transactions/transaction-context.ts";
 export { type TransactionErrorCode } from "./transactions/transaction-error.ts";
 export {
   type Isolation,

@@ -115,7 +115,7 @@ export class LogSync {
       environment.trace.event("warn", "txn.log", "no space for the log, batches wait", fields);
     }
     this.#stall = error;
-    if (this.#tries === PATIENCE_TRIES) publisher.giveUp(error);
+    if (this.#tries === PATIENCE_TRIES) publisher.reportInDoubt(error);
     if (this.#isStopped || this.#timer !== undefined) return;
     this.#timer = environment.clock.schedule(PAUSE_MS, () => {
       this.#timer = undefined;

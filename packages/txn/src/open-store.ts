@@ -41,7 +41,7 @@ export interface UndoneRow {
   readonly key: Uint8Array;
 }
 
-/** Rows remembered for the janitor. */
+/** Rows remembered for the vacuum. */
 const UNDONE_ROWS_MAX = 8192;
 /**
  * Records of the log that are sealed by one call. The puts of 64 callers are some 16 KiB; and undo

@@ -99,7 +99,7 @@ export class Publisher {
   }
 
   /** Tells those who wait that nobody knows yet. Their batches are published when they are durable. */
-  giveUp(error: KvsError): void {
+  reportInDoubt(error: KvsError): void {
     for (let at = this.#head; at < this.#settlers.length; at++) {
       this.#settlers[at]!.reject(inDoubtUntil(error, this.#timestamps[at]!));
       this.#settlers[at] = NOBODY;

@@ -3,7 +3,7 @@ import { type BatchQueue } from "./batch-queue.ts";
 import { type StampedBatch } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "./space-reservation.ts";
 import { type CheckpointSchedule } from "./checkpoint.ts";
-import { type Janitor } from "./janitor.ts";
+import { type Vacuum } from "./vacuum.ts";
 import { type Publisher } from "./publisher.ts";
 import { type Timestamp } from "./timestamp.ts";
 
@@ -11,7 +11,7 @@ export interface ReplicatedWritesDependencies {
   readonly queue: BatchQueue;
   readonly space: SpaceReservation;
   readonly publisher: Publisher;
-  readonly janitor: Janitor;
+  readonly vacuum: Vacuum;
   readonly schedule: CheckpointSchedule;
   /** Whether the store was opened with `isReplicated`. */
   readonly isReplicated: boolean;
@@ -91,8 +91,8 @@ export class ReplicatedWrites {
   }
 
   #applied(batch: Uint8Array, timestamp: Timestamp): void {
-    const { janitor, schedule } = this.#deps;
-    janitor.note(batch, timestamp);
+    const { vacuum, schedule } = this.#deps;
+    vacuum.note(batch, timestamp);
     schedule.noteLog();
   }
 }

@@ -2,7 +2,7 @@
  * Gives disk space back by itself. It looks at the store every two seconds, and has the compactor do three things:
  *
  *   what                       when
- *   vacuum all leaves          the janitor has lost track of many deletes, and they have ended
+ *   vacuum all leaves          `Vacuum` has lost track of many deletes, and they have ended
  *   shorten the page file      a third of it is free, and no more is being freed
  *   shorten the log            its files take more than half as much as the data, and little is written
  *
@@ -13,13 +13,13 @@ import { type Clock, type Environment, type Timer, isKvsError, scheduleUpkeep } 
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type Compactor } from "./compactor.ts";
-import { type Janitor } from "./janitor.ts";
+import { type Vacuum } from "./vacuum.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Timestamp } from "./timestamp.ts";
 
 /** The pause between two looks. */
 export const RECLAIM_LOOK_MS = 2000;
-/** A vacuum visits at most so many pages for each delete that the janitor has forgotten, */
+/** A full vacuum visits at most so many pages for each delete that `Vacuum` has forgotten, */
 const PAGES_PER_DELETE = 64;
 /** and is not begun for fewer deletes than this. */
 const DELETES_MIN = 1024;
@@ -43,7 +43,7 @@ export interface SpaceReclaimerDependencies {
   readonly pager: Pager;
   readonly wal: Wal;
   readonly guard: MutationGuard;
-  readonly janitor: Janitor;
+  readonly vacuum: Vacuum;
   readonly compactor: Compactor;
   readonly horizon: () => Timestamp;
 }
@@ -56,7 +56,7 @@ export class SpaceReclaimer {
   /** As of the look before. */
   #forgottenDeletes = 0;
   #usedPages = 0;
-  /** Forgotten deletes that a vacuum has dealt with. */
+  /** Forgotten deletes that a full vacuum has dealt with. */
   #vacuumedDeletes = 0;
   /** Free pages that the latest compaction could not give back. */
   #stuckPages = 0;
@@ -125,8 +125,8 @@ export class SpaceReclaimer {
   }
 
   #hasDeadRows(): boolean {
-    const { janitor, compactor, horizon } = this.#deps;
-    const { forgottenDeletes, forgottenTs } = janitor;
+    const { vacuum, compactor, horizon } = this.#deps;
+    const { forgottenDeletes, forgottenTs } = vacuum;
     const hasEnded = forgottenDeletes === this.#forgottenDeletes;
     this.#forgottenDeletes = forgottenDeletes;
     const wanted = Math.max(DELETES_MIN, compactor.usedPages / PAGES_PER_DELETE);

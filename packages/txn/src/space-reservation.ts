@@ -173,7 +173,7 @@ function noSpaceToOverwrite(path: string): KvsError {
 
 /** Log kept when the disk is full, for what brings space back; less where segments are small. */
 const LOG_KEPT_BYTES: number = 4 << 20;
-/** What deletes and the janitor leave of it, for checkpoints and undo. */
+/** What deletes and the vacuum leave of it, for checkpoints and undo. */
 const LAST_LOG_BYTES: number = 64 << 10;
 
 /** The shortest segments outside of tests. */
@@ -211,7 +211,7 @@ export function ensureLastLog(wal: Wal, bytes: number): Promise<void> | undefine
   return wal.ensureSpace(bytes, { urgent: true });
 }
 
-/** The same for what makes room inside the store: deletes and the janitor. */
+/** The same for what makes room inside the store: deletes and the vacuum. */
 export function ensureUrgentLog(wal: Wal, bytes: number): Promise<void> | undefined {
   return wal.ensureSpace(bytes + LAST_LOG_BYTES, { urgent: true });
 }

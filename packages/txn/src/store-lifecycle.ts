@@ -8,7 +8,7 @@ import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpaceReservation } from "./space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
 import { Compactor } from "./compactor.ts";
-import { Janitor } from "./janitor.ts";
+import { Vacuum } from "./vacuum.ts";
 import { KeyRotation, PageRewriter } from "./key-ring-rotation.ts";
 import { LogSync } from "./log-sync.ts";
 import { type OpenedEngine } from "./open-store.ts";
@@ -36,7 +36,7 @@ export interface StoreDependencies {
   readonly liveUndo: LiveUndo;
   readonly queue: BatchQueue;
   readonly replicated: ReplicatedWrites;
-  readonly janitor: Janitor;
+  readonly vacuum: Vacuum;
   readonly compactor: Compactor;
   readonly reclaimer: SpaceReclaimer;
   readonly treeMaker: TreeMaker;
@@ -109,7 +109,7 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
 
 interface WritingDependencies extends Pick<
   StoreDependencies,
-  "checkpointer" | "schedule" | "janitor" | "liveUndo" | "logSync" | "queue" | "replicated"
+  "checkpointer" | "schedule" | "vacuum" | "liveUndo" | "logSync" | "queue" | "replicated"
 > {
   readonly space: SpaceReservation;
 }
@@ -139,9 +139,9 @@ function assembleWriting(
     onLogFull,
   });
 
-  // Taking back a batch may leave empty leaves to the janitor, which works in turns of the queue.
-  const janitor = new Janitor({ environment, forest, pager, wal, mini, guard, publisher, horizon });
-  const onRowUndone = (tree: number, key: Uint8Array): void => janitor.noteUndone(tree, key);
+  // Taking back a batch may leave empty leaves to the vacuum, which works in turns of the queue.
+  const vacuum = new Vacuum({ environment, forest, pager, wal, mini, guard, publisher, horizon });
+  const onRowUndone = (tree: number, key: Uint8Array): void => vacuum.noteUndone(tree, key);
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
   const alwaysLooksAhead = environment.hooks.buggify("txn.look-ahead");
@@ -161,18 +161,18 @@ function assembleWriting(
     prefetch: new LeafPrefetch({ pager, forest }),
     delayMs: () => schedule.delayMs,
   });
-  janitor.start(queue);
-  reads.watchWaste((tree, span) => janitor.noteWaste(tree, span));
-  const following = { queue, space, publisher, janitor, schedule, isReplicated, requireOpen };
+  vacuum.start(queue);
+  reads.watchWaste((tree, span) => vacuum.noteWaste(tree, span));
+  const following = { queue, space, publisher, vacuum, schedule, isReplicated, requireOpen };
   const replicated = new ReplicatedWrites(following);
-  return { checkpointer, schedule, space, janitor, liveUndo, logSync, queue, replicated };
+  return { checkpointer, schedule, space, vacuum, liveUndo, logSync, queue, replicated };
 }
 
 /** What works among the batches. */
 function assembleUpkeep(
   { environment, engine, options, requireOpen }: Foundation,
   { publisher, time, horizon, packing }: ReadingDependencies,
-  { queue, space, logSync, liveUndo, checkpointer, janitor }: WritingDependencies,
+  { queue, space, logSync, liveUndo, checkpointer, vacuum }: WritingDependencies,
 ): Pick<
   StoreDependencies,
   "compactor" | "reclaimer" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"
@@ -187,7 +187,7 @@ function assembleUpkeep(
   const rotating = { environment, pager, wal, queue, checkpointer, rewriter, holds, requireOpen };
   return {
     compactor,
-    reclaimer: new SpaceReclaimer({ ...compacting, janitor, compactor }),
+    reclaimer: new SpaceReclaimer({ ...compacting, vacuum, compactor }),
     treeMaker: new TreeMaker({ ...making, logSync, liveUndo }),
     treeLoader: new TreeLoader({ ...making, ...loading, logSync, liveUndo }),
     rewriter,
@@ -201,7 +201,7 @@ function assembleUpkeep(
  * @throws {KvsError} as `Store.checkpoint`; the files are closed then.
  */
 export async function beginStore(deps: StoreDependencies): Promise<void> {
-  const { engine, treeMaker, checkpointer, janitor, schedule, rotation } = deps;
+  const { engine, treeMaker, checkpointer, vacuum, schedule, rotation } = deps;
   const isRecovered = !engine.isNew && !engine.header.isClean;
   try {
     if (engine.isNew) {
@@ -215,7 +215,7 @@ export async function beginStore(deps: StoreDependencies): Promise<void> {
     await closeFiles(deps);
     throw error;
   }
-  for (const { tree, key } of engine.undoneRows) janitor.noteUndone(tree, key);
+  for (const { tree, key } of engine.undoneRows) vacuum.noteUndone(tree, key);
   schedule.start();
   deps.reclaimer.start();
   if (isRecovered) schedule.noteRecovered();
@@ -228,13 +228,13 @@ export async function beginStore(deps: StoreDependencies): Promise<void> {
  * @throws {KvsError} if the checkpoint failed; the files are closed all the same.
  */
 export async function endStore(deps: StoreDependencies): Promise<void> {
-  const { schedule, liveUndo, janitor, compactor, rotation, queue, checkpointer } = deps;
+  const { schedule, liveUndo, vacuum, compactor, rotation, queue, checkpointer } = deps;
   const { publisher, logSync } = deps;
   const { guard } = deps.engine;
   schedule.stop();
   deps.reclaimer.stop();
   liveUndo.stop();
-  await janitor.stop();
+  await vacuum.stop();
   await compactor.stop();
   await rotation?.idle(); // it ends by itself once the store closes
   await queue.drain();

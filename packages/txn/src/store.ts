@@ -6,7 +6,7 @@ import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";
 import { BatchMemory, MAIN_TREE, type Mutation, checkBatch } from "./batch-format.ts";
 import { type StoreFinding, checkStore } from "./check.ts";
-import { type BatchWriter, type CommitPipe } from "./commit-pipe.ts";
+import { type BatchWriter, type CommitPipe } from "./commit-log.ts";
 import { type CompactionReport } from "./compactor.ts";
 import { type Entry, type EntryBatch } from "./scan.ts";
 import { CATALOG_TREE } from "./forest.ts";
@@ -477,7 +477,7 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   #afterBatch(batch: Uint8Array, version: Timestamp): void {
-    this.#deps.janitor.note(batch, version);
+    this.#deps.vacuum.note(batch, version);
     this.#deps.schedule.noteLog();
   }
 

@@ -38,7 +38,7 @@ export interface UndoDependencies extends MiniRunner {
  * From its last record back along `previousStart`, each step is logged as a compensation that names
  * what is next, so that a crash in here goes on where it stopped; END_OF_UNDO closes the batch. Undo
  * is logical: a row is sought by its key, wherever splits have moved it since. It takes no new page
- * and merges none: a leaf that is left empty is the janitor's.
+ * and merges none: a leaf that is left empty is the vacuum's.
  *
  * @param batch What `mini.active()` says of it. Nothing else changes pages meanwhile.
  * @throws {KvsError} errors of reading log and pages, and of making room for them: what is left of

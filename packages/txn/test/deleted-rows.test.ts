@@ -5,11 +5,11 @@ import { type ScanOptions, type Store } from "../src/index.ts";
 import { contentOf, del, newStorage, put, withStore } from "./fixture.ts";
 
 const SPACIOUS = { store: { memoryBytes: 4 << 20, segmentBytes: 4 << 20 } };
-/** More than the janitor remembers. */
+/** More than the vacuum remembers. */
 const DELETED = 12_000;
 /** A descent, and the leaves of the few hundred dead rows that are not worth a sweep. */
 const PAGES_MAX = 12;
-/** Virtual time in which the janitor does all that it is going to. */
+/** Virtual time in which the vacuum does all that it is going to. */
 const REST_MS = 20_000;
 
 const keyOf = (at: number): string => `job ${String(at).padStart(6, "0")}`;
@@ -38,7 +38,7 @@ async function scanned(
   return { keys, pages: pagesSoFar() - before };
 }
 
-/** Scans, lets the janitor work, and scans again. */
+/** Scans, lets the vacuum work, and scans again. */
 async function scannedLater(
   store: Store,
   { clock }: Environment,
@@ -116,7 +116,7 @@ test("a scan over many deleted rows lets others have their turn", async () => {
   await withStore(newStorage(), body, SPACIOUS);
 });
 
-test("a scan that finds what it passes gives the janitor no work", async () => {
+test("a scan that finds what it passes gives the vacuum no work", async () => {
   const body = async (store: Store, { clock }: Environment): Promise<void> => {
     await fillAndDelete(store, 3000, () => true);
     await scanned(store, {});

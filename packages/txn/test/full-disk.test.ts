@@ -206,7 +206,7 @@ test("deleting on a full disk makes room for writing, without a byte from outsid
       await writeUntilFull(store, 200);
       for (let row = 0; row < 150; row++) {
         await store.batch([del(`row ${row}`)]);
-        if (row % 10 === 9) await sleep(environment.clock, 1000); // the janitor's
+        if (row % 10 === 9) await sleep(environment.clock, 1000); // the vacuum's
       }
       await store.checkpoint();
       for (let at = 0; at < 60; at++) await store.batch([put(`new ${at}`, "n".repeat(700))]);

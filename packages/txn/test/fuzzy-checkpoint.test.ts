@@ -80,7 +80,7 @@ const ROOMY = { ...SMALL, memoryBytes: 4 << 20, segmentBytes: 4 << 20 };
 const ROWS = Array.from({ length: 40 }, (_, at) => `row ${String(at).padStart(2, "0")}`);
 
 /**
- * Cuts the power right after a slow checkpoint that follows the batches. The janitor's turn comes while it is under way,
+ * Cuts the power right after a slow checkpoint that follows the batches. The vacuum's turn comes while it is under way,
  * and frees what they have changed, by a record that nobody waits for.
  */
 async function expectKeptAcrossCheckpoint(

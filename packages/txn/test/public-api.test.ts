@@ -24,6 +24,7 @@ test("exported names change only on purpose", () => {
       "dataKeysOf",
       "encodeBatch",
       "encodeDistinctInTurns",
+      "evaluationResult",
       "findLogEnd",
       "listKeys",
       "makeDirectory",

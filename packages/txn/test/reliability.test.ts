@@ -179,7 +179,7 @@ function pageWith(storage: SimStorage, needle: string): number {
   throw new Error("no page holds it");
 }
 
-test("a damaged leaf: an error for its range and for batches that touch it, all else goes on, checkpoints and the janitor too", async () => {
+test("a damaged leaf: an error for its range and for batches that touch it, all else goes on, checkpoints and the vacuum too", async () => {
   const storage = newStorage();
   await withStore(storage, async (store) => {
     for (let at = 100; at < 200; at++) {

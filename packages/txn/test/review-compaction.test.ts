@@ -27,7 +27,7 @@ async function thinStore(count: number): Promise<SimStorage> {
     storage,
     async (store) => {
       await fillAndThin(store, count);
-      await store.close(); // before the janitor came by
+      await store.close(); // before the vacuum came by
     },
     { store: SPACIOUS },
   );

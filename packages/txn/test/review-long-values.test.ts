@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { bytes, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
-/** Lets the janitor come round: virtual time is free. */
+/** Lets the vacuum come round: virtual time is free. */
 function pause(environment: Environment, ms: number): Promise<void> {
   return new Promise((resolve) => {
     environment.clock.schedule(ms, resolve);

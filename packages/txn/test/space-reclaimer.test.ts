@@ -66,7 +66,7 @@ test("the space of deleted values and of their log comes back by itself", async 
   );
 });
 
-test("deletes that are too many for the janitor are vacuumed once they have ended", async () => {
+test("deletes that are too many for the vacuum to remember get a full vacuum once they have ended", async () => {
   await withStore(
     newStorage(),
     async (store, { clock }) => {

@@ -18,7 +18,7 @@ test("pages at the end of the file go back to the file system after a checkpoint
     const full = filePages(storage);
     expect(full).toBeGreaterThan(300);
     await store.batch(Array.from({ length: 20 }, (_, at) => del(`long ${at}`)));
-    await sleep(clock, 5000); // the janitor's
+    await sleep(clock, 5000); // the vacuum's
     await store.checkpoint();
     await store.checkpoint();
     expect(filePages(storage)).toBeLessThan(empty + 60);

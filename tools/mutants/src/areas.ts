@@ -85,7 +85,9 @@ export const AREAS: readonly Area[] = [
   },
   {
     name: "replication",
-    files: ["packages/server/src/replication/{command,raft-pipe,replica-access,store-machine}.ts"],
+    files: [
+      "packages/server/src/replication/{command,raft-commit-log,replica-access,store-machine}.ts",
+    ],
     quickTests: testsIn("server/test/replication", [
       "command",
       "store-machine",

@@ -38,7 +38,7 @@ const fill: ScriptStep = async (script) => {
 const clear: ScriptStep = async (script) => {
   for (let from = 0; from < 460; from += 20) await script.batch(deletes(from, from + 20));
 };
-/** The janitor works through what was deleted; checkpoints give back what it freed. */
+/** The vacuum works through what was deleted; checkpoints give back what it freed. */
 const settle: readonly ScriptStep[] = Array.from({ length: 20 }, () => async (script: Script) => {
   await script.rest();
   await script.checkpoint();

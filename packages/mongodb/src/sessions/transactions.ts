@@ -90,7 +90,7 @@ export class Transactions {
     if (!isAborted) throw transaction.refusal();
   }
 
-  /** A session goes on with a single write. */
+  /** A session goes on with an autocommit write. */
   noteWrite(write: RetryableWrite): void {
     if (this.#latest.size === 0 || this.#find(write) === undefined) return;
     const message = `txnNumber ${write.number} is that of a transaction`;

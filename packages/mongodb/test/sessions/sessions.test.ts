@@ -133,7 +133,7 @@ test("an error, an abort, a higher number and the end of the session each end a 
     ]);
   }));
 
-test("a locked document fails another transaction, and holds a single write until the transaction's time is over", () =>
+test("a locked document fails another transaction, and holds an autocommit write until the transaction's time is over", () =>
   withNode(async (ask, cluster) => {
     const [first, second] = [cluster.session(), cluster.session()];
     const transient = { codeName: "WriteConflict", errorLabels: ["TransientTransactionError"] };

@@ -225,7 +225,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#transactions.close(reason);
     this.#spaces.close(reason);
     this.#watchers.close();
-    await this.#transactions.underWay.idle();
+    await this.#transactions.inFlight.idle();
     await this.#log.idle(); // a transaction is under way only until it is in that queue
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
     await Promise.all(tasks.map((each) => each.stop()));

@@ -185,7 +185,7 @@ export class IndexBuilder {
       const mutations = [progressAt(index, last), ...(await entries.mutations())];
       const catalog = await this.#catalogs.current(this.#space);
       const read = { gte: rest.gte, lt: behindKey(last) };
-      const basis = {
+      const dependency = {
         key: catalog.key,
         version: catalog.version,
         get isCurrent() {
@@ -193,7 +193,7 @@ export class IndexBuilder {
         },
       };
       const evaluate = (): Evaluated =>
-        maintains(catalog, index) && basis.isCurrent ? { basis, mutations } : [];
+        maintains(catalog, index) && dependency.isCurrent ? { catalog: dependency, mutations } : [];
       return (await rows.write([], evaluate, undefined, UNORDERED)) === undefined
         ? undefined
         : slice;
@@ -210,8 +210,8 @@ export class IndexBuilder {
     if (slice.length === 0) return slice;
     const keys = slice.map(({ key }) => key);
     await rows.write(keys, async (): Promise<Evaluated> => {
-      const basis = await this.#catalogs.current(this.#space);
-      if (!maintains(basis, index)) return [];
+      const current = await this.#catalogs.current(this.#space);
+      if (!maintains(current, index)) return [];
       const documents: DocumentChange[] = [];
       for (const key of keys) {
         const reading = rows.readForWrite(key);
@@ -219,9 +219,9 @@ export class IndexBuilder {
         if (row !== undefined)
           documents.push({ type: "put", key, value: row.value, before: undefined });
       }
-      const further = new IndexChanges(rows, [index], namesOf([index]));
-      await further.find(documents);
-      return { basis, mutations: [progressAt(index, keys.at(-1)!)], further };
+      const secondary = new IndexChanges(rows, [index], namesOf([index]));
+      await secondary.find(documents);
+      return { catalog: current, mutations: [progressAt(index, keys.at(-1)!)], secondary };
     });
     return slice;
   }

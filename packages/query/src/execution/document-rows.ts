@@ -228,7 +228,7 @@ export class DocumentRows {
       }
       const rows = insertion.rows(this.memory);
       const locked = session === undefined ? keys : [...keys, session.key];
-      const named = keys.length > KEYS_AT_ONCE_MAX ? await this.#nameKeys(call, locked) : call;
+      const named = keys.length > KEYS_AT_ONCE_MAX ? await this.#withLockKeys(call, locked) : call;
       const written = this.#writeNew({
         collection,
         space,
@@ -257,8 +257,8 @@ export class DocumentRows {
     }
   }
 
-  #nameKeys(call: WriteCall, keys: readonly Uint8Array[]): WriteCall | Promise<WriteCall> {
-    return this.rows.nameKeys?.(call, keys) ?? call;
+  #withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): WriteCall | Promise<WriteCall> {
+    return this.rows.withLockKeys?.(call, keys) ?? call;
   }
 
   async fetch(collection: string, id: DocumentValue): Promise<FoundDocument | undefined> {

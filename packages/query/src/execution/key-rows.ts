@@ -28,7 +28,7 @@ import { type SpaceList } from "../indexes/space-list.ts";
 import { type TransactionRows } from "../rows/transaction-rows.ts";
 
 const NOTHING = new Uint8Array(0);
-/** A put of a longer value takes the long way: its time goes to its bytes. */
+/** A put of a longer value takes the ordinary path: its time goes to its bytes. */
 const BLIND_BYTES_MAX: number = 2 << 10;
 /** The values of a longer batch are copied over several turns, */
 const SHORT_BYTES: number = 1 << 20;
@@ -114,7 +114,7 @@ export class KeyRows {
   }
 
   /**
-   * The short way, for a put of a client or a transaction that needs nothing but its own bytes. `undefined` if that way
+   * The fast path, for a put of a client or a transaction that needs nothing but its own bytes. `undefined` if that way
    * is closed now.
    */
   #putBlind(
@@ -179,7 +179,7 @@ export class KeyRows {
         if (keys.length % KEYS_AT_ONCE_MAX === 0) await this.#rows.budget.wait();
         keys.push(rowKey(space!, key));
       }
-      const named = await this.#rows.nameKeys?.(call, keys);
+      const named = await this.#rows.withLockKeys?.(call, keys);
       const written = this.#batch(keys, operations, number, named ?? call);
       onAsked();
       return written;

@@ -67,7 +67,7 @@ const KEY_BYTES = 200;
 /**
  * Executes the request `modify`, which is one serializable transaction. It takes the cheapest way that keeps it so:
  *
- * 1. One document, named by its `_id`: a single write under the lock of that key, in the order of the calls.
+ * 1. One document, named by its `_id`: an autocommit write under the lock of that key, in the order of the calls.
  * 2. Any one document that matches: found at a snapshot, and then written as in 1 if it still matches. It matches at the
  *    moment of the commit, which is all that was asked.
  * 3. All else relies on documents that are *not* there: none earlier in the sort, none further that matches, none at
@@ -438,9 +438,10 @@ export class ModifyDocuments {
     let answer: ModifyAnswer = {};
     let changedBytes = 0;
     const withAnswer = (evaluated: Evaluated): Evaluated => {
-      if (isCounted) changedBytes = bytesOf("basis" in evaluated ? evaluated.mutations : evaluated);
+      if (isCounted)
+        changedBytes = bytesOf("mutations" in evaluated ? evaluated.mutations : evaluated);
       const stored = isWithin ? [] : this.#stored(answer);
-      if (stored.length === 0 || !("basis" in evaluated)) return evaluated;
+      if (stored.length === 0 || !("mutations" in evaluated)) return evaluated;
       return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
     };
     const evaluate = (): Evaluated | Promise<Evaluated> => {

@@ -78,7 +78,7 @@ function withoutIndexes(
   changes: readonly DocumentChange[],
 ): Evaluated {
   if (target.part !== undefined) for (const change of changes) target.part.addDocument(change);
-  return { basis: catalog, mutations: marked(target, changes) };
+  return { catalog, mutations: marked(target, changes) };
 }
 
 async function withIndexes(
@@ -86,12 +86,12 @@ async function withIndexes(
   catalog: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<Evaluated> {
-  const further = new IndexChanges(target.rows, catalog.maintained, catalog.members);
-  await further.find(changes, target.part);
+  const secondary = new IndexChanges(target.rows, catalog.maintained, catalog.members);
+  await secondary.find(changes, target.part);
   return {
-    basis: catalog,
+    catalog,
     mutations: marked(target, changes),
-    further: further.keys.length === 0 ? undefined : further,
+    secondary: secondary.keys.length === 0 ? undefined : secondary,
   };
 }
 

@@ -61,7 +61,7 @@ interface Place {
   readonly name: string;
 }
 
-/** A name whose space is known. It is the `WriteBasis` of the transactions that use it. */
+/** A name whose space is known. It is the `CatalogDependency` of the transactions that use it. */
 interface Named extends Place {
   readonly space: number;
   readonly key: Uint8Array;
@@ -167,7 +167,7 @@ export class SpaceList {
   /** As `ensure`, for a collection that these rows write. */
   ensureFor(rows: RowAccess, database: string, name: string): number | Promise<number> {
     const space = this.ensure(database, "collection", name);
-    if (rows.relyOnName === undefined) return space;
+    if (rows.dependOnName === undefined) return space;
     return this.#reliedOn(rows, name, space, () => this.ensureFor(rows, database, name));
   }
 
@@ -380,7 +380,7 @@ export class SpaceList {
     if (space === undefined) return space;
     const named = this.#bySpace.get(space);
     if (named?.name !== name) return again();
-    rows.relyOnName?.(named);
+    rows.dependOnName?.(named);
     return space;
   }
 

@@ -165,10 +165,10 @@ export class ImplicitTransactions {
       database: NO_DATABASE,
     });
     request.lastTry = transaction.id;
-    transaction.isSingle = true;
+    transaction.isAutocommit = true;
     transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
     try {
-      if (keepsWritersOut) await rows.transactions.favour(transaction, ...rangesOf(scope));
+      if (keepsWritersOut) await rows.transactions.prioritize(transaction, ...rangesOf(scope));
       const result = await body(new TransactionRows(rows, transaction));
       await transaction.commit(rows.viaOf(context.write));
       return result;

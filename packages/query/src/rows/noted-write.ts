@@ -19,7 +19,7 @@ export class NotedWrite implements CommitPipe {
 
   constructor(evaluate: Evaluate, pipe: CommitPipe) {
     const keep = (evaluated: Evaluated): Evaluated => {
-      this.#mutations = "basis" in evaluated ? evaluated.mutations : undefined;
+      this.#mutations = "mutations" in evaluated ? evaluated.mutations : undefined;
       return evaluated;
     };
     this.evaluate = () => {

@@ -21,7 +21,7 @@ import {
   type Timestamp,
   type TransactionScan,
   type VersionedValue,
-  type WriteBasis,
+  type CatalogDependency,
   type WriteCall,
 } from "@kvs/txn";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
@@ -60,8 +60,8 @@ export interface RowAccess {
    */
   begin(isOrdered?: boolean): WriteCall;
   end(call: WriteCall): void;
-  /** See `Transactions.nameKeys`. Absent within a transaction. */
-  nameKeys?(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall>;
+  /** See `Transactions.withLockKeys`. Absent within a transaction. */
+  withLockKeys?(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall>;
   /** The row under this key, at once if no page has to be loaded. */
   read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** The same, for `evaluate` of `write`: as the write before has left it. */
@@ -111,8 +111,8 @@ export interface RowAccess {
   readonly created?: object | undefined;
   /** Whether it is a transaction that only reads. */
   readonly isReadOnly?: boolean;
-  /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.relyOn`. */
-  relyOnName?(name: WriteBasis): void;
+  /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.dependOn`. */
+  dependOnName?(name: CatalogDependency): void;
   /**
    * A transaction reads of a space that is not there yet.
    *
@@ -167,7 +167,7 @@ export interface RowView {
 
 type ViewRange = ScanRange & Pick<TransactionScan, "query">;
 
-/** A write of more keys calls `nameKeys` first: so many take about 8 ms to name and lock. */
+/** A write of more keys calls `withLockKeys` first: so many take about 8 ms to name and lock. */
 export const KEYS_AT_ONCE_MAX = 4096;
 
 /** Where queries are logged that take at least `thresholdMs`. */

@@ -143,8 +143,8 @@ export class RowStore extends ManyFields implements RowAccess {
     return this.transactions.beginCall(isOrdered);
   }
 
-  nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
-    return this.transactions.nameKeys(call, keys);
+  withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
+    return this.transactions.withLockKeys(call, keys);
   }
 
   end(call: WriteCall): void {

@@ -165,10 +165,10 @@ export class SessionRow {
     throw new KvsError(error.code, withoutCode(error), { outcome: "none", details: error.details });
   }
 
-  /** Adds the row to the batch of a single write, which has to lock `key`. @param answer Asked after `evaluate`. */
+  /** Adds the row to the batch of an autocommit write, which has to lock `key`. @param answer Asked after `evaluate`. */
   around(evaluate: Evaluate, answer: () => ModifyAnswer): Evaluate {
     const withRow = (evaluated: Evaluated): Evaluated =>
-      "basis" in evaluated
+      "mutations" in evaluated
         ? { ...evaluated, mutations: [...evaluated.mutations, ...this.mutations(answer())] }
         : evaluated; // it changes nothing
     const evaluateIfNew = (row: VersionedValue | undefined): ReturnType<Evaluate> => {

@@ -2,7 +2,7 @@ import { type Feature } from "@kvs/codec";
 import { type Clock, ManyFields, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
 import { type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
-  type DerivedWrite,
+  type DependentWrite,
   type Entry,
   type Evaluate,
   MAIN_TREE,
@@ -11,8 +11,9 @@ import {
   type Timestamp,
   type Transaction,
   type VersionedValue,
-  type WriteBasis,
+  type CatalogDependency,
   type WriteCall,
+  evaluationResult,
 } from "@kvs/txn";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
@@ -121,8 +122,8 @@ export class TransactionRows extends ManyFields implements RowAccess {
     return this.#transaction.options.readOnly;
   }
 
-  relyOnName(name: WriteBasis): void {
-    this.#transaction.relyOn(name);
+  dependOnName(name: CatalogDependency): void {
+    this.#transaction.dependOn(name);
   }
 
   /** As `read`, and locks the row. */
@@ -136,8 +137,10 @@ export class TransactionRows extends ManyFields implements RowAccess {
     const locking = this.#lockAll(keys, 0);
     if (locking !== undefined) await locking;
     const evaluating = evaluate();
-    const evaluated = evaluating instanceof Promise ? await evaluating : evaluating;
-    const completing = "basis" in evaluated ? this.#complete(evaluated) : evaluated;
+    const evaluated = evaluationResult(
+      evaluating instanceof Promise ? await evaluating : evaluating,
+    );
+    const completing = "catalog" in evaluated ? this.#complete(evaluated) : evaluated;
     const mutations = completing instanceof Promise ? await completing : completing;
     if (mutations.length > 1) return this.#writeAll(mutations);
     const only = mutations[0];
@@ -195,14 +198,14 @@ export class TransactionRows extends ManyFields implements RowAccess {
   }
 
   #complete({
-    basis,
+    catalog,
     mutations,
-    further,
-  }: DerivedWrite): readonly Mutation[] | Promise<readonly Mutation[]> {
-    this.#transaction.relyOn(basis);
-    if (further === undefined) return mutations;
-    return Promise.resolve(this.#lockAll(further.keys, 0)).then(async () =>
-      mutations.concat(await further.mutations()),
+    secondary,
+  }: DependentWrite): readonly Mutation[] | Promise<readonly Mutation[]> {
+    this.#transaction.dependOn(catalog);
+    if (secondary === undefined) return mutations;
+    return Promise.resolve(this.#lockAll(secondary.keys, 0)).then(async () =>
+      mutations.concat(await secondary.mutations()),
     );
   }
 
@@ -280,7 +283,8 @@ export class TransactionRows extends ManyFields implements RowAccess {
       created: this.created,
       ensureRow: (row, value) => this.ensureRow(row, value),
       // A conflict ends the transaction, which the call learns at its first read or write.
-      relyOnName: (name) => void admitted.then(() => this.relyOnName(name)).catch(() => undefined),
+      dependOnName: (name) =>
+        void admitted.then(() => this.dependOnName(name)).catch(() => undefined),
       noteAbsentSpace: async (row, make, find) => {
         await admitted; // an earlier call may have made it by then
         return (await find()) ?? this.noteAbsentSpace(row, make);
@@ -299,7 +303,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
   }
 
   view(): RowView {
-    this.#transaction.checkBases(); // its own writes have the rows of the indexes that they knew
+    this.#transaction.checkCatalog(); // its own writes have the rows of the indexes that they knew
     const snapshot = this.#isOfOneMoment ? undefined : this.#rows.snapshot();
     // Otherwise a cursor would find a document again that its reader has moved to a later part of an index.
     const { mark } = this.#transaction.savepoint();

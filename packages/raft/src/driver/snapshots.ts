@@ -45,7 +45,7 @@ export interface SnapshotDependencies {
 interface Making {
   /** The last entry that it shows for certain; Infinity before it is known. */
   index: LogIndex;
-  isGivenUp: boolean;
+  isAborted: boolean;
   readonly ended: Promise<unknown>;
 }
 
@@ -110,12 +110,12 @@ export class Snapshots {
     if (this.#making !== undefined || this.#isInstalling || this.#isClosed) return undefined;
     if (clock.monotonicMs() < this.#retryMs) return undefined;
     const { promise: ended, resolve: end } = Promise.withResolvers<undefined>();
-    const making: Making = { index: Infinity, isGivenUp: false, ended };
+    const making: Making = { index: Infinity, isAborted: false, ended };
     this.#making = making;
     try {
       return await this.#make(making);
     } catch (error) {
-      if (making.isGivenUp) return undefined; // the state was closed or replaced under it
+      if (making.isAborted) return undefined; // the state was closed or replaced under it
       if (!isKvsError(error) || !error.retryable) throw error;
       this.#retryMs = clock.monotonicMs() + RETRY_MS;
       return undefined;
@@ -152,7 +152,7 @@ export class Snapshots {
   async install(snapshot: SnapshotMetadata): Promise<boolean> {
     this.#isInstalling = true;
     try {
-      await this.#giveUp();
+      await this.#abort();
       const draft = this.#arriving?.draft ?? (await this.#draft("received"));
       this.#arriving = undefined;
       const isWhole =
@@ -183,12 +183,12 @@ export class Snapshots {
     return true;
   }
 
-  /** Gives up what is under way. What is left of it on the disk goes at the next start. */
+  /** Aborts what is under way. What is left of it on the disk goes at the next start. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const arriving = this.#arriving;
     this.#arriving = undefined;
-    await this.#giveUp();
+    await this.#abort();
     await arriving?.draft.discard().catch(() => undefined);
   }
 
@@ -197,10 +197,10 @@ export class Snapshots {
     return this.#files.run(() => this.#deps.store.draft(name));
   }
 
-  async #giveUp(): Promise<void> {
+  async #abort(): Promise<void> {
     const making = this.#making;
     if (making === undefined) return;
-    making.isGivenUp = true;
+    making.isAborted = true;
     await making.ended;
   }
 
@@ -213,10 +213,10 @@ export class Snapshots {
         return Promise.resolve({ point: reached, snapshot: machine.snapshot() });
       });
       for await (const chunk of snapshot) {
-        if (making.isGivenUp) break;
+        if (making.isAborted) break;
         await this.#append(draft, chunk);
       }
-      if (!making.isGivenUp && point.index > 0) {
+      if (!making.isAborted && point.index > 0) {
         this.#snapshot = await draft.save(point);
         this.#savedIndex = point.index;
         return this.#snapshot;

@@ -180,7 +180,7 @@ export class Waiters {
   /** A snapshot took the place of the entries up to `index`. */
   replaced(index: LogIndex): void {
     this.#proposals.skipped(index);
-    this.#changes.giveUp("a snapshot of the state arrived");
+    this.#changes.abort("a snapshot of the state arrived");
     this.#reads.applied(this.#core.appliedIndex);
   }
 
@@ -188,7 +188,7 @@ export class Waiters {
   abort(error: unknown): void {
     this.#proposals.abort(error);
     this.#reads.abort(error);
-    this.#changes.giveUp("the replica stopped");
+    this.#changes.abort("the replica stopped");
     this.#transfers.abort(error);
     assert(this.isEmpty, "everybody is told");
   }
@@ -516,10 +516,10 @@ class MembershipChanges {
   orphan({ commitIndex, state }: RaftCore): void {
     const { current, currentIndex } = state.membership;
     if (currentIndex <= commitIndex && !isJoint(current)) return;
-    this.giveUp("this node lost its leadership");
+    this.abort("this node lost its leadership");
   }
 
-  giveUp(why: string): void {
+  abort(why: string): void {
     for (const { index, reject } of this.#changes) reject(undecided(index, why));
     this.#changes = [];
   }

@@ -87,7 +87,7 @@ export class ClientTransaction implements Executor {
   }
 
   /** Rolls back on the server's initiative. Waiting calls fail with `reason`. */
-  giveUp(reason: KvsError): Promise<unknown> {
+  abort(reason: KvsError): Promise<unknown> {
     this.#endedBy = reason;
     return this.rollback();
   }

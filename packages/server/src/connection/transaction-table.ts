@@ -100,7 +100,7 @@ export class TransactionTable {
   drain(reason: KvsError): void {
     this.#isOver = true;
     for (const transaction of this.#transactions.values()) {
-      transaction.giveUp(reason).catch(() => undefined); // what failed has ended, too
+      transaction.abort(reason).catch(() => undefined); // what failed has ended, too
     }
   }
 

@@ -61,7 +61,7 @@ export async function identify(
 async function clear(environment: Environment, file: NodeFile, path: string): Promise<void> {
   await removeTree(environment.disk, file.logPath);
   await removeStore(environment, path);
-  await file.giveUpFounding();
+  await file.abortFounding();
 }
 
 /** The identity stored in a data directory. @throws {KvsError} `SERVER_OTHER_NODE` if the options name another node. */

@@ -3,7 +3,7 @@ import { DatabaseEngine, type EngineDependencies } from "@kvs/query/engine";
 import { type LeaderHint, notLeader } from "@kvs/protocol";
 import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
 import { type DiskSpace } from "./disk-space.ts";
-import { RaftPipe } from "./raft-pipe.ts";
+import { RaftCommitLog } from "./raft-commit-log.ts";
 import { leadershipMoved } from "./replication-error.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
@@ -24,7 +24,7 @@ export interface LeadershipDependencies {
 interface LeaderTerm {
   readonly term: Term;
   engine: DatabaseEngine | undefined;
-  pipe: RaftPipe | undefined;
+  pipe: RaftCommitLog | undefined;
 }
 
 /**
@@ -69,7 +69,7 @@ export class Leadership {
   }
 
   /** The pipe of the current term. @throws {KvsError} `NOT_LEADER`. */
-  require(): RaftPipe {
+  require(): RaftCommitLog {
     const pipe = this.#leading?.pipe;
     if (pipe !== undefined) return pipe;
     const isTakingOver = this.#leading !== undefined; // the hint would name this node
@@ -127,7 +127,7 @@ export class Leadership {
         this.#tell();
       } catch (error) {
         if (!isKvsError(error)) throw error;
-        if (this.#leading === leading && !error.retryable) return this.#giveUp(error);
+        if (this.#leading === leading && !error.retryable) return this.#stopReplica(error);
         await sleep(environment.clock, RETRY_MS);
         continue;
       }
@@ -135,20 +135,20 @@ export class Leadership {
     }
   }
 
-  #giveUp(error: KvsError): void {
+  #stopReplica(error: KvsError): void {
     const { node } = this.#deps;
     node.fail(error);
     for (const ready of this.#waiting.splice(0)) ready.reject(node.failure ?? error);
   }
 
-  async #openPipe(term: Term): Promise<RaftPipe> {
+  async #openPipe(term: Term): Promise<RaftCommitLog> {
     const { environment, node, machine, diskSpace, leader } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
-    return new RaftPipe({ clock: environment.clock, node, machine, diskSpace, term, leader });
+    return new RaftCommitLog({ clock: environment.clock, node, machine, diskSpace, term, leader });
   }
 
-  async #openEngine(pipe: RaftPipe): Promise<DatabaseEngine> {
+  async #openEngine(pipe: RaftCommitLog): Promise<DatabaseEngine> {
     const { environment, engineParts } = this.#deps;
     return DatabaseEngine.open(environment, { ...(await engineParts()), pipe });
   }

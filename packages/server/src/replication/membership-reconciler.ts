@@ -156,7 +156,7 @@ export class MembershipReconciler {
       (await this.#letGo(list, configuration)) ||
       (await this.#takeIn(list, configuration)) ||
       (await this.#promote(list, configuration));
-    if (!isDone) await this.#giveUp(list);
+    if (!isDone) await this.#removeSilentMember(list);
     await this.#deps.raiseNewCluster();
   }
 
@@ -255,7 +255,7 @@ export class MembershipReconciler {
   }
 
   /** Removes a member that has been silent for too long, if the cluster can spare it. */
-  async #giveUp({ members }: MemberList): Promise<void> {
+  async #removeSilentMember({ members }: MemberList): Promise<void> {
     const { quorum, settings, book } = this.#deps;
     const silent = quorum.silentFor(settings.removeAfterMs);
     const lost = members.find(({ id, isLeaving }) => !isLeaving && silent.includes(id));

@@ -195,7 +195,7 @@ export class NodeFile {
   }
 
   /** Releases the directory, so that a founder can join a cluster instead. */
-  async giveUpFounding(): Promise<void> {
+  async abortFounding(): Promise<void> {
     assert(this.isFounding, "a member cannot become another node");
     await this.#save({
       identity: undefined,

@@ -1,7 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
-import { type RaftPipe } from "./raft-pipe.ts";
+import { type RaftCommitLog } from "./raft-commit-log.ts";
 import { NO_EFFECT } from "./session-table.ts";
 
 /** How to interpret and reconstruct the answers of one kind of write. */
@@ -21,10 +21,10 @@ export type Recall<T> = (version: Timestamp) => T | Promise<T>;
  * 2. Otherwise the write is evaluated. An answer of "no effect" is given only once no other copy can take effect.
  *
  * @param evaluate Uses the leader's engine in the turn in which it is called.
- * @throws {KvsError} `SESSION_EXPIRED`; as `RaftPipe`, and `evaluate`.
+ * @throws {KvsError} `SESSION_EXPIRED`; as `RaftCommitLog`, and `evaluate`.
  */
 export async function repeatWrite<T>(
-  pipe: RaftPipe,
+  pipe: RaftCommitLog,
   write: NumberedWrite,
   evaluate: () => Promise<T>,
   answers: Required<WriteAnswers<T>> & { readonly recall: Recall<T> },
@@ -32,7 +32,7 @@ export async function repeatWrite<T>(
   for (;;) {
     // Only a write that is evaluated within this call can hold back the requests behind it.
     const version = isUnderWay(pipe, write) ? await fateOf(pipe, write) : pipe.claims.find(write);
-    if (version === NO_EFFECT) throw givenUp(write);
+    if (version === NO_EFFECT) throw abortedError(write);
     if (version !== undefined) return answers.recall(version);
     let settled: PromiseSettledResult<T>;
     try {
@@ -52,7 +52,7 @@ export async function repeatWrite<T>(
 }
 
 /** What became of a write; one that was not executed by now never will be. */
-export async function outcomeOf(pipe: RaftPipe, write: NumberedWrite): Promise<Timestamp> {
+export async function outcomeOf(pipe: RaftCommitLog, write: NumberedWrite): Promise<Timestamp> {
   const known = pipe.claims.find(write);
   if (known !== undefined) return known;
   await pipe.close(write);
@@ -68,12 +68,12 @@ function isFinalRefusal(error: unknown): boolean {
   return isKvsError(error) && error.outcome === "none" && !error.retryable;
 }
 
-function isUnderWay({ claims }: RaftPipe, write: NumberedWrite): boolean {
+function isUnderWay({ claims }: RaftCommitLog, write: NumberedWrite): boolean {
   return claims.find(write) === undefined && claims.isClaimed(write);
 }
 
 /** Waits for the copy that is under way. Returns its version; `undefined` if it was not executed. */
-async function fateOf(pipe: RaftPipe, write: NumberedWrite): Promise<Timestamp | undefined> {
+async function fateOf(pipe: RaftCommitLog, write: NumberedWrite): Promise<Timestamp | undefined> {
   await pipe.settle();
   const version = pipe.claims.find(write);
   if (version === undefined) pipe.claims.release(write);
@@ -81,7 +81,7 @@ async function fateOf(pipe: RaftPipe, write: NumberedWrite): Promise<Timestamp |
 }
 
 /** The write had no effect and its answer was lost. The reason may no longer hold. */
-function givenUp({ session }: NumberedWrite): Error {
+function abortedError({ session }: NumberedWrite): Error {
   const message =
     "the write had no effect, and this session will not make it; begin another session";
   return protocolError("SESSION_EXPIRED", message, { details: { session } });

@@ -26,7 +26,7 @@ export class SessionState {
   /** As `NumberedWrite.owner`. */
   owner: number | undefined;
   floor = 1;
-  /** The highest sequence that was executed or given up. */
+  /** The highest sequence that was executed or aborted. */
   highest = 0;
   /** When something was written last, by the log's time. */
   lastTs: Timestamp;

@@ -57,7 +57,7 @@ export class WriteClaims {
     if (this.#isKnown(claims, write.sequence)) throw writeKnown(write);
   }
 
-  /** Notes that a write is given up: no copy of it is proposed after this. @throws {KvsError} `SESSION_EXPIRED`. */
+  /** Notes that a write is aborted: no copy of it is proposed after this. @throws {KvsError} `SESSION_EXPIRED`. */
   close(write: NumberedWrite, version: Timestamp): void {
     this.#note(this.#claimsOf(write, version), write.sequence);
   }

@@ -90,7 +90,7 @@ export const mutants = [
   {
     id: "server.ack-before-quorum",
     breaks: "a write is answered as soon as it is proposed",
-    file: "packages/server/src/replication/raft-pipe.ts",
+    file: "packages/server/src/replication/raft-commit-log.ts",
     find: "if (link?.refusal === undefined) link?.onProposed(timestamp);",
     replace: "writer.onCommitted?.(timestamp) ?? writer.onPublished(timestamp);",
     tests: {
@@ -222,7 +222,7 @@ export const mutants = [
   {
     id: "server.trust-own-clock",
     breaks: "a new leader's timestamps ignore those of the leader before",
-    file: "packages/server/src/replication/raft-pipe.ts",
+    file: "packages/server/src/replication/raft-commit-log.ts",
     find: "machine.nowTs",
     replace: "0",
     tests: {

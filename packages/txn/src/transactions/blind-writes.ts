@@ -15,18 +15,18 @@
  */
 import { type KvsError, assert } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
-import { type BlindWriter, type CommitPipe } from "../commit-pipe.ts";
+import { type BlindWriter, type CommitPipe } from "../commit-log.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type ConflictWindow, type WindowEntry } from "./conflict-window.ts";
-import { keyName } from "./key-name.ts";
+import { lockKeyOf } from "./lock-key.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
-import { type CallsUnderWay } from "./single-writes.ts";
+import { type InFlightWrites } from "./autocommit-write.ts";
 
 export interface BlindWritesDependencies {
   readonly pipe: CommitPipe;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
-  readonly underWay: CallsUnderWay;
+  readonly inFlight: InFlightWrites;
   readonly nextAge: () => number;
   /** Whether no transaction is open or prepared, and nothing is watched. */
   readonly isUnobserved: () => boolean;
@@ -48,10 +48,10 @@ export class BlindWrites {
 
   /** See `Transactions.writeBlind`. */
   run(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
-    const { pipe, locks, underWay, isUnobserved } = this.#deps;
+    const { pipe, locks, inFlight, isUnobserved } = this.#deps;
     if (pipe.takesBlind?.(batch) !== true || !isUnobserved()) return undefined;
-    if (!locks.isEmpty && !locks.isFree(keyName(MAIN_TREE, key))) return undefined;
-    const write = new BlindWrite(this, key, underWay.begin());
+    if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
+    const write = new BlindWrite(this, key, inFlight.begin());
     this.#unlocked.push(write);
     pipe.proposeBlind!(batch, origin, write);
     return write.answer.promise;
@@ -67,7 +67,7 @@ export class BlindWrites {
     const holders = new Map<string, KeyHolder>();
     for (const write of writes) {
       if (write.isEnded) continue;
-      const name = keyName(MAIN_TREE, write.key);
+      const name = lockKeyOf(MAIN_TREE, write.key);
       let holder = holders.get(name);
       if (holder === undefined) {
         holders.set(name, (holder = new KeyHolder(nextAge())));
@@ -98,10 +98,10 @@ export class BlindWrites {
   }
 
   #end(write: BlindWrite): void {
-    const { locks, underWay, settled } = this.#deps;
+    const { locks, inFlight, settled } = this.#deps;
     const { locked } = write;
     write.isEnded = true;
-    underWay.end(write.isCounted);
+    inFlight.end(write.isCounted);
     if (locked !== undefined) {
       if (--locked.holder.writeCount === 0) locks.releaseAll(locked.holder);
       settled();
@@ -115,7 +115,7 @@ export class BlindWrites {
 class BlindWrite implements BlindWriter {
   readonly answer: PromiseWithResolvers<Timestamp> = Promise.withResolvers();
   readonly key: Uint8Array;
-  /** See `CallsUnderWay.begin`. */
+  /** See `InFlightWrites.begin`. */
   readonly isCounted: boolean;
   locked: { readonly holder: KeyHolder; readonly entry: WindowEntry } | undefined = undefined;
   isEnded = false;
@@ -153,7 +153,7 @@ function isUnderWay({ isEnded }: BlindWrite): boolean {
 
 /** Holds one key for its blind writes. */
 class KeyHolder implements LockOwner {
-  readonly isSingle = true;
+  readonly isAutocommit = true;
   readonly endsByItself = true;
   readonly age: number;
   heldKeys: string[] | undefined = undefined;

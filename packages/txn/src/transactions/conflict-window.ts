@@ -1,6 +1,6 @@
 import { FreshMap, assert } from "@kvs/env";
 import { type Timestamp } from "../timestamp.ts";
-import { type NameRange, type NameSet, isInRange } from "./key-name.ts";
+import { type LockKeyRange, type LockKeySet, isInRange } from "./lock-key.ts";
 import { type ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
@@ -33,11 +33,11 @@ export class ConflictWindow {
   /** The latest batch that wrote a key. */
   readonly #latest = new FreshMap<string, WindowEntry>();
   /** Batches that came with a set of their keys. These keys are not in `#latest`. */
-  readonly #sets = new Map<WindowEntry, NameSet>();
+  readonly #sets = new Map<WindowEntry, LockKeySet>();
   /** Keys of prepared transactions, and how many of these write each: under way for long. */
   readonly #pinned = new Map<string, number>();
   /** Those of large prepared transactions. */
-  readonly #pinnedSets = new Set<NameSet>();
+  readonly #pinnedSets = new Set<LockKeySet>();
   #keyCount = 0;
   #sequence = 0;
   /** Whoever reads below it cannot be validated any more. */
@@ -60,13 +60,13 @@ export class ConflictWindow {
   /**
    * Notes a batch that is about to be proposed.
    *
-   * @param nameSet The same names, of a large batch: it is then noted and forgotten in constant time.
+   * @param lockKeySet The same names, of a large batch: it is then noted and forgotten in constant time.
    */
-  note(names: readonly string[], nameSet?: NameSet, batch?: Uint8Array): WindowEntry {
+  note(names: readonly string[], lockKeySet?: LockKeySet, batch?: Uint8Array): WindowEntry {
     const entry = { names, timestamp: Number.POSITIVE_INFINITY, sequence: ++this.#sequence, batch };
     this.#entries.push(entry);
-    if (nameSet === undefined) for (const name of names) this.#latest.set(name, entry);
-    else this.#sets.set(entry, nameSet);
+    if (lockKeySet === undefined) for (const name of names) this.#latest.set(name, entry);
+    else this.#sets.set(entry, lockKeySet);
     this.#keyCount += names.length;
     if (this.#keyCount > this.#keysMax) this.#shrink();
     return entry;
@@ -95,13 +95,13 @@ export class ConflictWindow {
   }
 
   /** Keys that may be written at any time, until `unpin`: of a transaction that waits for a decision. */
-  pin(names: readonly string[], nameSet?: NameSet): void {
-    if (nameSet !== undefined) this.#pinnedSets.add(nameSet);
+  pin(names: readonly string[], lockKeySet?: LockKeySet): void {
+    if (lockKeySet !== undefined) this.#pinnedSets.add(lockKeySet);
     else for (const name of names) this.#pinned.set(name, (this.#pinned.get(name) ?? 0) + 1);
   }
 
-  unpin(names: readonly string[], nameSet?: NameSet): void {
-    if (nameSet !== undefined && this.#pinnedSets.delete(nameSet)) return;
+  unpin(names: readonly string[], lockKeySet?: LockKeySet): void {
+    if (lockKeySet !== undefined && this.#pinnedSets.delete(lockKeySet)) return;
     for (const name of names) {
       const count = this.#pinned.get(name);
       assert(count !== undefined, "only what was pinned is unpinned");
@@ -124,7 +124,7 @@ export class ConflictWindow {
   }
 
   /** A key of the range that was written after this timestamp, `undefined` if there is none. */
-  writtenInRange(range: NameRange, timestamp: Timestamp): string | undefined {
+  writtenInRange(range: LockKeyRange, timestamp: Timestamp): string | undefined {
     for (const pinned of [this.#pinned, ...this.#pinnedSets]) {
       for (const name of pinned.keys()) if (isInRange(name, range)) return name;
     }

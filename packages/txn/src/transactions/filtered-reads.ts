@@ -23,7 +23,14 @@ import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Store } from "../store.ts";
 import { type ConflictWindow, type WindowEntry } from "./conflict-window.ts";
-import { type NameRange, SLICE_NAMES, isInRange, keyName, keyOfName, namesOf } from "./key-name.ts";
+import {
+  type LockKeyRange,
+  SLICE_KEYS,
+  isInRange,
+  lockKeyOf,
+  keyOfLockKey,
+  lockKeyRangeOf,
+} from "./lock-key.ts";
 import { type Footprint, type ReadQuota, ReadSet } from "./read-set.ts";
 
 /** Memory for the filters of one transaction. Its further queries are validated by their plain ranges. */
@@ -48,7 +55,7 @@ export interface RowFilter {
 /** One query of a transaction. Its caller only hands it back to the transaction, with each read of that query. */
 export class FilteredRead {
   readonly filter: RowFilter;
-  readonly range: NameRange;
+  readonly range: LockKeyRange;
   readonly reads: ReadSet;
   /**
    * Whether rule 1 has been found to hold. It stays true when the transaction moves to a newer snapshot, because `reads`
@@ -60,7 +67,7 @@ export class FilteredRead {
 
   constructor(filter: RowFilter, quota: ReadQuota) {
     this.filter = filter;
-    this.range = namesOf(filter.range);
+    this.range = lockKeyRangeOf(filter.range);
     this.reads = new ReadSet(undefined, quota);
   }
 }
@@ -221,10 +228,10 @@ export class FilteredReads {
     const inBatch = yield* findMatchInBatch(entry, query);
     if (typeof inBatch === "string") return inBatch;
     for (const [at, name] of entry.names.entries()) {
-      if (at % SLICE_NAMES === SLICE_NAMES - 1) yield undefined;
+      if (at % SLICE_KEYS === SLICE_KEYS - 1) yield undefined;
       if (!isInRange(name, range) || window.isSuperseded(name, entry)) continue;
       if (!inBatch && entry.timestamp > source.publishedTs) return name;
-      const key = keyOfName(name);
+      const key = keyOfLockKey(name);
       if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return name;
       if (!inBatch && (yield* this.#matchesAt(undefined, key, filter))) return name;
       yield undefined;
@@ -257,12 +264,12 @@ function* findMatchInBatch(
   let count = 0;
   for (const reader = new BatchReader().reset(batch); reader.next();) {
     const key = batch.subarray(reader.keyFrom, reader.keyTo);
-    const name = reader.tree === MAIN_TREE ? keyName(MAIN_TREE, key) : undefined;
+    const name = reader.tree === MAIN_TREE ? lockKeyOf(MAIN_TREE, key) : undefined;
     const isTested =
       reader.type !== MUTATION_DELETE && name !== undefined && isInRange(name, range);
     if (isTested && filter.matches(key, batch.subarray(reader.valueFrom, reader.valueTo)))
       return name;
-    if (isTested || ++count % SLICE_NAMES === 0) yield undefined;
+    if (isTested || ++count % SLICE_KEYS === 0) yield undefined;
     if (entry.batch === undefined) return false;
   }
   return true;

@@ -1,5 +1,5 @@
 import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert } from "@kvs/env";
-import { type NameSet, SEPARATE_NAMES_MAX, SLICE_NAMES } from "./key-name.ts";
+import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
@@ -25,23 +25,23 @@ export interface LockOwner {
   /** Whether its locks come free whatever others do, once it has those that it waits for. */
   readonly endsByItself?: boolean;
   /** Whether it is one request, and no caller's transaction: nobody has to come back and end it. */
-  readonly isSingle?: boolean;
+  readonly isAutocommit?: boolean;
   /** Whether it has its locks, and only waits until writes are proposed that were called for before. */
   readonly waitsForTurn?: boolean;
-  /** Whether its writes have their place before all that come later: then others may follow it. */
-  readonly isPlaced?: boolean;
+  /** True once its batch is certain to precede all later ones. A follower may then take its locks, and read what it wrote. */
+  readonly canBeFollowed?: boolean;
   /** Whether it is known what became of them. */
   readonly isDecided?: boolean;
   /** Settles when that is known. */
   readonly decided?: Promise<unknown> | undefined;
-  /** Whether it reads what one that is placed wrote; else it waits until that one is decided. */
+  /** Whether it reads the undecided writes of an owner that can be followed. Otherwise it waits for the decision. */
   readonly mayFollow?: boolean;
-  /** It has this lock from one that is placed. */
+  /** It has this lock from an owner that it follows. */
   follow?(key: string, holder: LockOwner): void;
   /** From whom it has this lock. */
   followedOn?(key: string): LockOwner | undefined;
   /**
-   * It was chosen to end a deadlock: called in the turn in which that came about. It must give up all
+   * It was chosen to end a deadlock: called in the turn in which that came about. It must release all
    * its locks (`releaseAll`) before it returns.
    */
   onVictim(error: KvsError): void;
@@ -49,22 +49,22 @@ export interface LockOwner {
 
 export interface LockRequest {
   readonly owner: LockOwner;
-  /** The key's name in this table. */
+  /** A lock key. */
   readonly key: string;
   /** How long to wait at most; 0: not at all. */
   readonly timeoutMs: number;
   /**
-   * Whether it goes on waiting for a single write that waits for no caller's transaction: a slow disk, other writers,
-   * or a process that stood still are no reason to give up a write, which would then be repeated behind later ones.
+   * Whether it goes on waiting for an autocommit write that waits for no caller's transaction: a slow disk, other writers,
+   * or a process that stood still are no reason to abort a write, which would then be repeated behind later ones.
    */
-  readonly isPatient?: boolean;
+  readonly retriesOnTimeout?: boolean;
   /** Tells where in the user's code the key is asked for; called only if it has to wait. */
   readonly site?: (() => string | undefined) | undefined;
 }
 
 export interface LockTableOptions {
   readonly clock: Clock;
-  /** A key's name for people; default: as text in quotes. */
+  /** Describes a lock key for people; default: as text in quotes. */
   readonly describeKey?: (key: string) => string;
   /** Called before anybody asks for keys or guards them. It may lock keys for those who came earlier. */
   readonly beforeAsking?: () => void;
@@ -97,7 +97,7 @@ class Lock {
 /** Keys that one owner holds, or has asked for, without an entry for each. */
 interface LockSet {
   request: Omit<LockRequest, "key">;
-  readonly keys: NameSet;
+  readonly keys: LockKeySet;
   /** The same keys, if the owner adds those that it finds free. */
   readonly growing?: Set<string>;
   /** Keys for which the owner has an entry, or waits at one. */
@@ -116,7 +116,7 @@ interface LockSet {
  * 3. A wait that would close a circle of waits is noticed in the call that begins it: of each circle
  *    the youngest transaction, and no other, is rolled back. One that guards keys counts as older than all others.
  * 4. A wait ends: with the lock, with `TXN_DEADLOCK`, or with `TXN_LOCK_TIMEOUT`.
- * 5. One that may follow gets the lock of one that is placed before that one is decided. If it lets the
+ * 5. One that may follow gets the lock of one that can be followed before that one is decided. If it lets the
  *    lock go earlier, that one has it back.
  * 6. Before anybody asks for a key, each earlier set that has the key asks for it, once. A set therefore has its
  *    place at all of its keys from the start, and entries only where it meets others.
@@ -200,7 +200,7 @@ export class LockTable {
 
   /** Whether so many keys are better locked as a set. */
   takesSet(count: number): boolean {
-    return count > SEPARATE_NAMES_MAX && count > KEYS_PER_OTHER_SET * this.#sets.length;
+    return count > SEPARATE_LOCKS_MAX && count > KEYS_PER_OTHER_SET * this.#sets.length;
   }
 
   /**
@@ -211,14 +211,18 @@ export class LockTable {
    * @param onWait Called whenever it begins to wait.
    * @throws {KvsError} as `acquire`. Call `releaseAll` then, too.
    */
-  async acquireSet(request: LockSet["request"], keys: NameSet, onWait?: () => void): Promise<void> {
+  async acquireSet(
+    request: LockSet["request"],
+    keys: LockKeySet,
+    onWait?: () => void,
+  ): Promise<void> {
     this.#options.beforeAsking?.();
     const turns = TurnBudget.of(this.#options.clock);
     const set: LockSet = { request, keys, entered: new Set(), waits: [] };
     this.#sets.push(set);
     let count = 0;
     for (const key of keys.keys()) {
-      if (count++ % SLICE_NAMES === 0) await turns.wait();
+      if (count++ % SLICE_KEYS === 0) await turns.wait();
       if (set.endedBy !== undefined) break;
       noteWait(set, this.acquire({ key, ...request }));
       while (set.waits.length > 0) {
@@ -229,7 +233,7 @@ export class LockTable {
     if (set.endedBy !== undefined) throw set.endedBy();
   }
 
-  /** Gives the locks of one that is placed now to those who wait for them and may follow it. */
+  /** Gives the locks of an owner that can be followed now to those who wait for them and may follow it. */
   passToFollowers(owner: LockOwner): void {
     if (this.#waitCount === 0 || owner.heldKeys === undefined) return;
     for (const key of owner.heldKeys) {
@@ -259,7 +263,7 @@ export class LockTable {
 
   /**
    * From now on nobody else gets a lock on these keys, of which there may be any number, before this
-   * owner's locks are released. It must not be waiting, and gives up what it guarded before. Whoever holds one of them
+   * owner's locks are released. It must not be waiting, and releases what it guarded before. Whoever holds one of them
    * keeps it: ask `heldByOthers`.
    */
   guard(owner: LockOwner, keys: GuardedKeys): void {
@@ -408,7 +412,7 @@ export class LockTable {
     const holder = isLock ? found.holder : found;
     if (holder === owner) return this.#askOwn(found, request);
     const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
-    if (isAlone && holder.isPlaced === true && this.#mayFollow(owner, key)) {
+    if (isAlone && holder.canBeFollowed === true && this.#mayFollow(owner, key)) {
       owner.follow!(key, holder);
       if (isLock) found.holder = owner;
       else this.#locks.set(key, owner);
@@ -479,17 +483,17 @@ export class LockTable {
       const victim = (unguarded[0] ? unguarded : owners).reduce((a, b) => (b.age > a.age ? b : a));
       const error = deadlockError(victim.id, steps);
       victim.onVictim(error);
-      assert(!this.#waits.has(victim), "a victim gives up its locks and waits at once");
-      assert(victim.heldKeys === undefined, "a victim gives up its locks and waits at once");
+      assert(!this.#waits.has(victim), "a victim releases its locks and waits at once");
+      assert(victim.heldKeys === undefined, "a victim releases its locks and waits at once");
     }
   }
 
   #scheduleTimeOut(wait: Wait, request: LockRequest): void {
-    const { timeoutMs, isPatient } = request;
+    const { timeoutMs, retriesOnTimeout } = request;
     wait.timer = this.#options.clock.schedule(timeoutMs, () => {
       const { holder } = wait.lock;
-      const endsSoon = holder.isSingle === true && !this.#waitsForCaller(holder);
-      const goesOn = isPatient === true && (holder.waitsForTurn === true || endsSoon);
+      const endsSoon = holder.isAutocommit === true && !this.#waitsForCaller(holder);
+      const goesOn = retriesOnTimeout === true && (holder.waitsForTurn === true || endsSoon);
       if (goesOn) this.#scheduleTimeOut(wait, request);
       else this.#timeOut(wait, timeoutMs);
     });
@@ -499,7 +503,7 @@ export class LockTable {
   #waitsForCaller(start: LockOwner): boolean {
     const reached = new Set([start]);
     for (const owner of reached) {
-      if (owner.isSingle !== true && owner.endsByItself !== true) return true;
+      if (owner.isAutocommit !== true && owner.endsByItself !== true) return true;
       for (const { lock } of this.#waits.get(owner) ?? []) reached.add(lock.holder);
     }
     return false;
@@ -548,7 +552,7 @@ export class LockTable {
     this.#give(lock, next);
   }
 
-  /** A guard ends a chain of followers, unless its own owner is the one that is placed. */
+  /** A guard ends a chain of followers, unless its own owner is the one that is followed. */
   #mayFollow(owner: LockOwner, key: string, holder?: LockOwner): boolean {
     return owner.mayFollow === true && (this.#guards.guardianOf(key, owner) ?? holder) === holder;
   }

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { BatchReader } from "../batch-format.ts";
 import { txnError } from "../txn-error.ts";
-import { type NameRange, keyName, keyOfName, treeOfName } from "./key-name.ts";
+import { type LockKeyRange, lockKeyOf, keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 import { type Footprint } from "./read-set.ts";
 
 /** The longest global id, in UTF-8. */
@@ -84,11 +84,11 @@ export function decodePreparedRow(bytes: Uint8Array): PreparedRow {
 }
 
 /** The names of the keys that a batch writes. */
-export function namesOfBatch(batch: Uint8Array): string[] {
+export function lockKeysOfBatch(batch: Uint8Array): string[] {
   const reader = new BatchReader().reset(batch);
   const names: string[] = [];
   while (reader.next()) {
-    names.push(keyName(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo)));
+    names.push(lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo)));
   }
   return names;
 }
@@ -100,29 +100,29 @@ function writeFootprint(writer: ByteWriter, { points, ranges }: Footprint): void
   for (const { from, to } of ranges) {
     writeName(writer, from);
     writer.u8(to === undefined ? 0 : 1);
-    if (to !== undefined) writer.varBytes(keyOfName(to));
+    if (to !== undefined) writer.varBytes(keyOfLockKey(to));
   }
 }
 
 function readFootprint(reader: ByteReader): Footprint {
   const points: string[] = [];
   for (let left = reader.varint(); left > 0; left--) points.push(readName(reader));
-  const ranges: NameRange[] = [];
+  const ranges: LockKeyRange[] = [];
   for (let left = reader.varint(); left > 0; left--) {
     const from = readName(reader);
-    const tree = treeOfName(from);
-    const to = reader.u8() === 0 ? undefined : keyName(tree, reader.varBytes());
+    const tree = treeOfLockKey(from);
+    const to = reader.u8() === 0 ? undefined : lockKeyOf(tree, reader.varBytes());
     ranges.push({ tree, from, to });
   }
   return { points, ranges };
 }
 
 function writeName(writer: ByteWriter, name: string): void {
-  writer.varint(treeOfName(name));
-  writer.varBytes(keyOfName(name));
+  writer.varint(treeOfLockKey(name));
+  writer.varBytes(keyOfLockKey(name));
 }
 
 function readName(reader: ByteReader): string {
   const tree = reader.varint();
-  return keyName(tree, reader.varBytes());
+  return lockKeyOf(tree, reader.varBytes());
 }

@@ -5,17 +5,18 @@ import { type GuardedKeys } from "./lock-guards.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { type NameRange, type NameSet, SEPARATE_NAMES_MAX, isInRange } from "./key-name.ts";
+import { type LockKeyRange, type LockKeySet, SEPARATE_LOCKS_MAX, isInRange } from "./lock-key.ts";
 import {
   GLOBAL_ID_BYTES_MAX,
   type PreparedRow,
   decodePreparedRow,
   encodePreparedRow,
-  namesOfBatch,
+  lockKeysOfBatch,
 } from "./prepared-format.ts";
 import { type Footprint, type ReadSet } from "./read-set.ts";
-import { type Transaction, type TransactionSource } from "./transaction.ts";
-import { conflictError, describeName, transactionError } from "./transaction-error.ts";
+import { type Transaction } from "./transaction.ts";
+import { type TransactionSource } from "./transaction-context.ts";
+import { conflictError, describeLockKey, transactionError } from "./transaction-error.ts";
 
 /** Beyond it what a prepared transaction has read is kept in few ranges that hold it all. */
 const FOOTPRINT_BYTES_MAX: number = 1 << 20;
@@ -45,7 +46,7 @@ export interface PreparedTransactionsDependencies {
   readonly propose: (
     names: readonly string[],
     batch: Uint8Array | ((writer: ByteWriter) => void),
-    nameSet?: NameSet,
+    lockKeySet?: LockKeySet,
   ) => Promise<Timestamp>;
 }
 
@@ -55,7 +56,7 @@ interface Held {
   readonly row: Extract<PreparedRow, { state: "prepared" }>;
   readonly names: readonly string[];
   /** The same, if they are many. */
-  readonly nameSet: NameSet | undefined;
+  readonly lockKeySet: LockKeySet | undefined;
   /** When it was prepared, in the order of all that the store did: clocks may show one time twice. */
   readonly preparedAt: Timestamp;
   /** What was decided, though nobody could tell yet whether that is durable. */
@@ -101,7 +102,7 @@ export class PreparedTransactions {
         const row = decodePreparedRow(batch.value(index));
         if (row.state !== "prepared") continue;
         const globalId = decodeUtf8(batch.key(index));
-        const held = this.#lockAll(globalId, namesOfBatch(row.batch));
+        const held = this.#lockAll(globalId, lockKeysOfBatch(row.batch));
         this.#deps.locks.guard(held.owner, guardedBy(row.reads));
         this.#reads.set(globalId, row.reads);
         this.#held.set(globalId, { ...held, row, preparedAt: batch.version(index) });
@@ -125,7 +126,7 @@ export class PreparedTransactions {
   }
 
   /** A name of the range that one of them has read or locked, if there is any. */
-  readIn(range: NameRange): string | undefined {
+  readIn(range: LockKeyRange): string | undefined {
     for (const { points, ranges } of this.#reads.values()) {
       if (ranges.some((read) => isInRange(range.from, read))) return range.from;
       const isWithin = (name: string): boolean => isInRange(name, range);
@@ -180,9 +181,9 @@ export class PreparedTransactions {
       transaction.handOver(globalId);
     };
     await transaction.prepareWith(async (names, encode, readSet, long) => {
-      const nameSet = long?.nameSet;
-      const reads = this.#guard(transaction, nameSet ?? new Set(names), readSet);
-      window.pin(names, nameSet); // what was validated stays so: the rest may take several turns
+      const lockKeySet = long?.nameSet;
+      const reads = this.#guard(transaction, lockKeySet ?? new Set(names), readSet);
+      window.pin(names, lockKeySet); // what was validated stays so: the rest may take several turns
       this.#reads.set(globalId, reads);
       const preparedAtMs = Math.max(clock.wallMs(), 0);
       const batch = long?.batch.slice() ?? bytesOf(encode); // kept for long, so without spare bytes
@@ -193,13 +194,13 @@ export class PreparedTransactions {
         const put = { type: "put", tree, key, value: encodePreparedRow(row) } as const;
         const encoded = long && (await encodeBatchInTurns([put], turns));
         const preparedAt = await propose([], encoded ?? ((into) => writeOne(into, put)));
-        takeOver({ names, nameSet, row, preparedAt });
+        takeOver({ names, lockKeySet, row, preparedAt });
       } catch (error) {
         // If nobody can tell yet whether it is prepared, it is kept as if it were, and can be decided.
         const version = isKvsError(error) && error.details["version"];
-        if (typeof version === "number") takeOver({ names, nameSet, row, preparedAt: version });
+        if (typeof version === "number") takeOver({ names, lockKeySet, row, preparedAt: version });
         else {
-          window.unpin(names, nameSet);
+          window.unpin(names, lockKeySet);
           this.#reads.delete(globalId);
         }
         throw error;
@@ -208,7 +209,7 @@ export class PreparedTransactions {
   }
 
   /** From now on nobody writes what a transaction has read or locked. @returns what that is. */
-  #guard(transaction: Transaction, written: NameSet, readSet: ReadSet | undefined): Footprint {
+  #guard(transaction: Transaction, written: LockKeySet, readSet: ReadSet | undefined): Footprint {
     const { locks } = this.#deps;
     const read = readSet?.footprint(FOOTPRINT_BYTES_MAX) ?? { points: [], ranges: [] };
     const points = [...read.points, ...locks.keysOf(transaction)];
@@ -216,7 +217,7 @@ export class PreparedTransactions {
     const reads = { points: [...unwritten], ranges: read.ranges };
     const guarded = guardedBy(reads);
     const other = locks.heldByOthers(transaction, guarded);
-    if (other !== undefined) throw conflictError(transaction.id, describeName(other));
+    if (other !== undefined) throw conflictError(transaction.id, describeLockKey(other));
     locks.guard(transaction, guarded);
     return reads;
   }
@@ -240,7 +241,7 @@ export class PreparedTransactions {
     const key = encodeUtf8(globalId);
     const row = { tree, key, value: encodePreparedRow({ state: "committed" }) };
     const version = await decide(globalId, held, "committed", () =>
-      propose(held.names, (writer) => copyBatch(writer, held.row.batch, row), held.nameSet),
+      propose(held.names, (writer) => copyBatch(writer, held.row.batch, row), held.lockKeySet),
     );
     this.#letGo(globalId, held);
     return { outcome: "committed", version };
@@ -315,16 +316,19 @@ export class PreparedTransactions {
     }
   }
 
-  #lockAll(globalId: string, names: readonly string[]): Pick<Held, "owner" | "names" | "nameSet"> {
+  #lockAll(
+    globalId: string,
+    names: readonly string[],
+  ): Pick<Held, "owner" | "names" | "lockKeySet"> {
     const { locks, window } = this.#deps;
     const owner = this.#ownerOf(globalId);
-    const nameSet = names.length > SEPARATE_NAMES_MAX ? new Set(names) : undefined;
-    window.pin(names, nameSet);
+    const lockKeySet = names.length > SEPARATE_LOCKS_MAX ? new Set(names) : undefined;
+    window.pin(names, lockKeySet);
     for (const key of names) {
       const waiting = locks.acquire({ owner, key, timeoutMs: 0 });
       assert(waiting === undefined, "two prepared transactions never write the same key");
     }
-    return { owner, names, nameSet };
+    return { owner, names, lockKeySet };
   }
 
   #ownerOf(globalId: string): LockOwner {
@@ -335,8 +339,8 @@ export class PreparedTransactions {
     };
   }
 
-  #letGo(globalId: string, { owner, names, nameSet }: Held): void {
-    this.#deps.window.unpin(names, nameSet);
+  #letGo(globalId: string, { owner, names, lockKeySet }: Held): void {
+    this.#deps.window.unpin(names, lockKeySet);
     this.#held.delete(globalId);
     this.#reads.delete(globalId);
     this.#deps.locks.releaseAll(owner);

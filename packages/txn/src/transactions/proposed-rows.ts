@@ -1,13 +1,13 @@
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
 import { type Timestamp } from "../timestamp.ts";
-import { keyName } from "./key-name.ts";
+import { lockKeyOf } from "./lock-key.ts";
 
 /** A batch that has its place in a pipe, and is neither applied nor decided. */
 export interface Proposal {
   readonly batch: Uint8Array | undefined;
   readonly version: Timestamp;
   /** Of `ProposedRows`: the names of its rows, once they are shown. */
-  shownNames: string[] | undefined;
+  shownLockKeys: string[] | undefined;
 }
 
 export interface ProposedRow {
@@ -27,25 +27,25 @@ export class ProposedRows {
 
   /** The row of the main tree in the newest batch that is shown; `undefined` if none of them has it. */
   find(key: Uint8Array): ProposedRow | undefined {
-    return this.#rows.size === 0 ? undefined : this.#rows.get(keyName(MAIN_TREE, key));
+    return this.#rows.size === 0 ? undefined : this.#rows.get(lockKeyOf(MAIN_TREE, key));
   }
 
   show(proposal: Proposal): void {
     const { batch, version } = proposal;
-    if (proposal.shownNames !== undefined || batch === undefined) return;
-    proposal.shownNames = [];
+    if (proposal.shownLockKeys !== undefined || batch === undefined) return;
+    proposal.shownLockKeys = [];
     for (const reader = new BatchReader().reset(batch); reader.next();) {
-      const name = keyName(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo));
+      const name = lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo));
       const isDeleted = reader.type === MUTATION_DELETE;
       const value = isDeleted ? undefined : batch.subarray(reader.valueFrom, reader.valueTo);
       this.#rows.set(name, { value, version });
-      proposal.shownNames.push(name);
+      proposal.shownLockKeys.push(name);
     }
   }
 
   /** Call it when the batch is decided. */
-  hide({ shownNames = [], version }: Proposal): void {
-    for (const name of shownNames) {
+  hide({ shownLockKeys = [], version }: Proposal): void {
+    for (const name of shownLockKeys) {
       if (this.#rows.get(name)?.version === version) this.#rows.delete(name);
     }
   }

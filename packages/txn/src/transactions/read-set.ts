@@ -1,6 +1,6 @@
 import { type Timestamp } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { type NameRange, treeOfName } from "./key-name.ts";
+import { type LockKeyRange, treeOfLockKey } from "./lock-key.ts";
 
 /** Keys remembered one by one; beyond it they become one range for each tree. */
 const POINTS_MAX = 50_000;
@@ -8,11 +8,11 @@ const POINTS_MAX = 50_000;
 const RANGES_MAX = 1000;
 
 /** A range that is being read: it grows with what was seen of it. */
-export interface OpenRange extends NameRange {
+export interface OpenRange extends LockKeyRange {
   from: string;
   to: string | undefined;
   /** All that its scan may come to read. */
-  readonly bounds?: NameRange;
+  readonly bounds?: LockKeyRange;
 }
 
 /** Counts the keys and ranges of several sets that share one limit. */
@@ -30,7 +30,7 @@ export class ReadSet {
   /** Its own part of the quota. */
   #countedSize = 0;
   readonly #points = new Set<string>();
-  #ranges: NameRange[] = [];
+  #ranges: LockKeyRange[] = [];
   /** Whether its ranges may hold keys that were never read, even of other databases. */
   #isWidened = false;
   /** Made with the first range: most transactions have none. */
@@ -127,11 +127,11 @@ export class ReadSet {
 /** Keys and ranges that a transaction depends on. */
 export interface Footprint {
   readonly points: readonly string[];
-  readonly ranges: readonly NameRange[];
+  readonly ranges: readonly LockKeyRange[];
 }
 
 function changeIn(
-  ranges: Iterable<NameRange> | undefined,
+  ranges: Iterable<LockKeyRange> | undefined,
   window: ConflictWindow,
   timestamp: Timestamp,
 ): string | undefined {
@@ -144,13 +144,13 @@ function changeIn(
 }
 
 /** The range of one key alone. */
-function pointRange(name: string): NameRange {
-  return { tree: treeOfName(name), from: name, to: `${name}\0` };
+function pointRange(name: string): LockKeyRange {
+  return { tree: treeOfLockKey(name), from: name, to: `${name}\0` };
 }
 
 /** For each tree one range that spans all of its. */
-function spansOf(ranges: readonly NameRange[]): NameRange[] {
-  const spans = new Map<number, NameRange>();
+function spansOf(ranges: readonly LockKeyRange[]): LockKeyRange[] {
+  const spans = new Map<number, LockKeyRange>();
   for (const { tree, from, to } of ranges) {
     const span = spans.get(tree);
     if (span === undefined) spans.set(tree, { tree, from, to });

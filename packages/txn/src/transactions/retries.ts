@@ -13,7 +13,7 @@
  */
 import { type Clock, type Timer, sleep } from "@kvs/env";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { type NameRange, isInRange } from "./key-name.ts";
+import { type LockKeyRange, isInRange } from "./lock-key.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { type LockTable } from "./lock-table.ts";
 import { type Footprint } from "./read-set.ts";
@@ -53,7 +53,7 @@ interface FailedAttempt extends Attempts {
 interface Reservation {
   readonly transaction: Transaction;
   readonly points: ReadonlySet<string>;
-  readonly ranges: readonly NameRange[];
+  readonly ranges: readonly LockKeyRange[];
   /** Ends the wait for its turn. */
   readonly admit: () => void;
   /** Ends that wait, and later the reservation. */
@@ -222,7 +222,7 @@ function sizeOf({ contended }: Attempts): number {
 /** Each key and range once. Beyond the limits, the later ones are left out. */
 function unionOf(footprints: readonly Footprint[]): Footprint {
   const points = new Set(footprints.flatMap((each) => each.points.slice(0, POINTS_MAX)));
-  const ranges: NameRange[] = [];
+  const ranges: LockKeyRange[] = [];
   for (const range of footprints.flatMap((each) => each.ranges)) {
     const isKnown = ranges.some(({ from, to }) => from === range.from && to === range.to);
     if (!isKnown && ranges.push(range) === RANGES_MAX) break;

@@ -1,9 +1,9 @@
 import { type Clock, MemoryBudget } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
 import { LONG_BYTES, type ReaderMemory, ValueMemory } from "../store-reads.ts";
-import { keyName } from "./key-name.ts";
+import { lockKeyOf } from "./lock-key.ts";
 import { type LockTable } from "./lock-table.ts";
-import { SingleWrite } from "./single-writes.ts";
+import { AutocommitWrite } from "./autocommit-write.ts";
 
 /** Of the memory of all requests. */
 const SHARE = 1 / 2;
@@ -15,7 +15,7 @@ interface Held {
 }
 
 /**
- * Memory for single writes that read a long value. A request of some bytes changes a document of 15 MB, and holds
+ * Memory for autocommit writes that read a long value. A request of some bytes changes a document of 15 MB, and holds
  * four copies of it until the write is decided.
  *
  * 1. A write takes the memory before it reads the value, and keeps it until it ends.
@@ -29,7 +29,7 @@ export class RewriteMemory {
   readonly #locks: LockTable;
   readonly #share: ValueMemory;
   readonly #all: ValueMemory;
-  readonly #held = new Map<SingleWrite, Held>();
+  readonly #held = new Map<AutocommitWrite, Held>();
 
   constructor(memory: MemoryBudget, clock: Clock, locks: LockTable) {
     this.#locks = locks;
@@ -41,9 +41,9 @@ export class RewriteMemory {
   /** As `ReadOptions.memoryFor`, for the write that has locked this key of the main tree. */
   memoryFor(key: Uint8Array, valueBytes: number): ReaderMemory | undefined {
     if (valueBytes <= LONG_BYTES) return undefined;
-    const name = keyName(MAIN_TREE, key);
+    const name = lockKeyOf(MAIN_TREE, key);
     const write = this.#locks.holderOf(name);
-    if (!(write instanceof SingleWrite) || isSubmitted(write)) return undefined;
+    if (!(write instanceof AutocommitWrite) || isSubmitted(write)) return undefined;
     const held = this.#held.get(write);
     if (held?.name === name) return TAKEN;
     if (held !== undefined && valueBytes <= 2 * held.valueBytes) return undefined;
@@ -63,7 +63,7 @@ export class RewriteMemory {
   }
 
   /** Gives back what a write holds. Call it when the write has ended, however it did. */
-  release(write: SingleWrite): void {
+  release(write: AutocommitWrite): void {
     const held = this.#held.get(write);
     if (held === undefined) return;
     this.#held.delete(write);
@@ -71,7 +71,7 @@ export class RewriteMemory {
     this.#share.give(held.valueBytes);
   }
 
-  #hold(write: SingleWrite, held: Held): void {
+  #hold(write: AutocommitWrite, held: Held): void {
     // While a read waited, its write may have ended, or got memory by another read.
     if (write.isDecided || this.#held.has(write)) return this.#share.give(held.valueBytes);
     this.#held.set(write, held);
@@ -79,7 +79,7 @@ export class RewriteMemory {
   }
 }
 
-function isSubmitted(write: SingleWrite): boolean {
+function isSubmitted(write: AutocommitWrite): boolean {
   return write.batch !== undefined;
 }
 

@@ -1,12 +1,14 @@
 import type { ByteSlabs, ByteWriter } from "@kvs/codec";
 import type { KvsError, TurnBudget } from "@kvs/env";
-import type { BatchWriter, CommitPipe } from "../commit-pipe.ts";
+import type { BatchWriter, CommitPipe } from "../commit-log.ts";
+import type { Snapshot } from "../snapshots.ts";
+import type { Store } from "../store.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { ConflictWindow, FoundConflict } from "./conflict-window.ts";
-import type { NameSet } from "./key-name.ts";
+import type { LockKeySet } from "./lock-key.ts";
 import type { LockOwner } from "./lock-table.ts";
 import type { ReadSet } from "./read-set.ts";
-import type { Transaction, TransactionSource } from "./transaction.ts";
+import type { Transaction } from "./transaction.ts";
 import type { WriteOrder } from "./write-order.ts";
 import type { WriteMemory, WriteSet } from "./write-set.ts";
 
@@ -15,8 +17,8 @@ export interface TransactionContext {
   readonly source: TransactionSource;
   readonly window: ConflictWindow;
   readonly turns: TurnBudget;
-  /** See `CallsUnderWay`. */
-  readonly underWay: { begin(): boolean; end(isCounted: boolean): void };
+  /** See `InFlightWrites`. */
+  readonly inFlight: { begin(): boolean; end(isCounted: boolean): void };
   /** `undefined`: commits are proposed as they come. */
   readonly order: WriteOrder | undefined;
   /** See `LockTable`. */
@@ -38,7 +40,7 @@ export interface TransactionContext {
   /** `undefined` if the lock is held now. */
   acquire(owner: Transaction, name: string): Promise<void> | undefined;
   /** `undefined` if the lock table takes no such set now. */
-  acquireSet(owner: Transaction, names: NameSet, onWait?: () => void): Promise<void> | undefined;
+  acquireSet(owner: Transaction, names: LockKeySet, onWait?: () => void): Promise<void> | undefined;
   /** @param error Makes what its waits are told, if it has any. */
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
   /** Counts a conflict. @returns What to throw. */
@@ -60,5 +62,11 @@ export type PrepareWrites = (
   encode: (writer: ByteWriter) => void,
   reads: ReadSet | undefined,
   /** Long writes come encoded. */
-  long?: { readonly batch: Uint8Array; readonly nameSet: NameSet | undefined },
+  long?: { readonly batch: Uint8Array; readonly nameSet: LockKeySet | undefined },
 ) => Promise<unknown>;
+
+/** What transactions read: a store, or something that reads like one. */
+export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedTs"> & {
+  readonly readFirst?: Store["readFirst"];
+  snapshot(): Snapshot;
+};

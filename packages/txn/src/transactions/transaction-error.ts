@@ -1,6 +1,6 @@
 import { type ErrorDetails, KvsError } from "@kvs/env";
 import { txnError } from "../txn-error.ts";
-import { keyOfName, treeOfName } from "./key-name.ts";
+import { keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 
 /**
  * Codes of transactions.
@@ -71,13 +71,13 @@ export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {
 }
 
 /** A key for people: as text if it is printable, else as bytes. */
-export function describeName(name: string): string {
-  const key = keyOfName(name);
+export function describeLockKey(name: string): string {
+  const key = keyOfLockKey(name);
   const isText = key.every((byte) => byte >= 0x20 && byte < 0x7f);
   const text = isText
     ? JSON.stringify(String.fromCharCode(...key))
     : `0x${[...key].map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
-  return `key ${text} of tree ${treeOfName(name)}`;
+  return `key ${text} of tree ${treeOfLockKey(name)}`;
 }
 
 /** The transaction is over, or about to be. */

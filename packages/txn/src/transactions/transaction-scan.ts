@@ -4,7 +4,7 @@ import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type FilteredRead } from "./filtered-reads.ts";
-import { type NameRange, keyName, keyOfName } from "./key-name.ts";
+import { type LockKeyRange, lockKeyOf, keyOfLockKey } from "./lock-key.ts";
 import { type OpenRange, type ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
@@ -99,7 +99,7 @@ export function readFirstInTransaction(
   const bounds = boundsOf(range, MAIN_TREE);
   const entries = writes.size > 0 && writes.namesIn(bounds).length > 0 ? undefined : committed();
   if (entries === undefined || reads === undefined) return entries;
-  const to = entries.length < limit ? bounds.to : behind(keyName(MAIN_TREE, entries.at(-1)!.key));
+  const to = entries.length < limit ? bounds.to : behind(lockKeyOf(MAIN_TREE, entries.at(-1)!.key));
   reads.closeRange(reads.openRange({ ...bounds, to }));
   return entries;
 }
@@ -108,7 +108,7 @@ class ScanMerge {
   readonly #source: ScanSource;
   readonly #tree: number;
   readonly #isReverse: boolean;
-  readonly #bounds: NameRange;
+  readonly #bounds: LockKeyRange;
   readonly #seen: OpenRange | undefined;
   /** Names that the transaction wrote when the scan began, the next one last. */
   readonly #own: string[];
@@ -157,7 +157,7 @@ class ScanMerge {
       const write = this.#source.writes.get(own, this.#range.mark);
       if (write === undefined) continue; // taken back since the scan began
       if (committed === own) this.#skipCommitted(); // the transaction's write stands for it
-      return { name: own, key: keyOfName(own), value: write.value, version: 0 };
+      return { name: own, key: keyOfLockKey(own), value: write.value, version: 0 };
     }
     return committed === undefined ? undefined : this.#takeCommitted(committed);
   }
@@ -191,7 +191,7 @@ class ScanMerge {
     if (batch === undefined || this.#index > 0 || batch.count > limit) return undefined;
     const own = this.#own.at(-1);
     if (own !== undefined || this.#seen !== undefined) {
-      const last = keyName(this.#tree, batch.key(batch.count - 1));
+      const last = lockKeyOf(this.#tree, batch.key(batch.count - 1));
       if (own !== undefined && !this.#isBefore(last, own)) return undefined;
       this.noteSeen(last);
     }
@@ -215,7 +215,7 @@ class ScanMerge {
 
   #committedName(): string | undefined {
     if (this.#batch === undefined || this.#index === this.#batch.count) return undefined;
-    return (this.#name ??= keyName(this.#tree, this.#batch.key(this.#index)));
+    return (this.#name ??= lockKeyOf(this.#tree, this.#batch.key(this.#index)));
   }
 
   #takeCommitted(name: string): Row {
@@ -241,23 +241,23 @@ class ScanMerge {
 }
 
 /** The range as names, from its first key to before its end. */
-function boundsOf({ gt, gte, lt, lte }: TransactionScan, tree: number): NameRange {
+function boundsOf({ gt, gte, lt, lte }: TransactionScan, tree: number): LockKeyRange {
   const lows = [
-    gte === undefined ? "" : keyName(tree, gte),
-    gt === undefined ? "" : behind(keyName(tree, gt)),
+    gte === undefined ? "" : lockKeyOf(tree, gte),
+    gt === undefined ? "" : behind(lockKeyOf(tree, gt)),
   ];
   const highs = [
-    ...(lt === undefined ? [] : [keyName(tree, lt)]),
-    ...(lte === undefined ? [] : [behind(keyName(tree, lte))]),
+    ...(lt === undefined ? [] : [lockKeyOf(tree, lt)]),
+    ...(lte === undefined ? [] : [behind(lockKeyOf(tree, lte))]),
   ];
-  const first = keyName(tree, NO_KEY);
+  const first = lockKeyOf(tree, NO_KEY);
   const from = [first, ...lows].reduce((a, b) => (b > a ? b : a));
   const to = highs.length === 0 ? undefined : highs.reduce((a, b) => (b < a ? b : a));
   return { tree, from, to };
 }
 
 /** Nothing of the range: its first end. */
-function startOf(bounds: NameRange, reverse: boolean): OpenRange {
+function startOf(bounds: LockKeyRange, reverse: boolean): OpenRange {
   const { tree, from, to } = bounds;
   if (!reverse) return { tree, from, to: from, bounds };
   return { tree, from: to ?? lastNameOf(tree), to, bounds };
@@ -269,7 +269,7 @@ function behind(name: string): string {
 }
 
 function lastNameOf(tree: number): string {
-  return `${keyName(tree, NO_KEY)}\u{ffff}`;
+  return `${lockKeyOf(tree, NO_KEY)}\u{ffff}`;
 }
 
 const NO_KEY = new Uint8Array(0);

@@ -1,16 +1,16 @@
 import { type KvsError, ManyFields } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
-import { type CommitPipe, type PastWrite } from "../commit-pipe.ts";
+import { type CommitPipe, type PastWrite } from "../commit-log.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
-import { type Store } from "../store.ts";
 import { type Timestamp } from "../timestamp.ts";
+import { type CatalogDependency } from "./evaluation.ts";
 import { findConflict } from "./conflict-window.ts";
 import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
-import { SLICE_NAMES, keyName } from "./key-name.ts";
+import { SLICE_KEYS, lockKeyOf } from "./lock-key.ts";
 import type { PrepareWrites, TransactionContext } from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "./transaction-options.ts";
 import { type Footprint, ReadSet } from "./read-set.ts";
@@ -29,7 +29,7 @@ import {
   scanTransaction,
   scanTransactionBatches,
 } from "./transaction-scan.ts";
-import { type WriteOrder, type WritePlace } from "./write-order.ts";
+import { type WriteOrder, type QueuePosition } from "./write-order.ts";
 import { FREE_BYTES, WriteSet } from "./write-set.ts";
 
 type Found = VersionedValue | undefined;
@@ -63,7 +63,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   #queries: FilteredReads | undefined;
   /** The key that was locked last, and is compared with the snapshot. */
   #lockedLast: string | undefined;
-  #bases: Set<WriteBasis> | undefined;
+  #catalogs: Set<CatalogDependency> | undefined;
   /** Keys that it may write although another has written them since its snapshot: see `claim` and `ensure`. */
   #unchecked: Set<string> | undefined;
   /** Whether its commit goes before the writes that were called for earlier: see `claim`. */
@@ -75,13 +75,13 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** See `LockOwner`. */
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
-  isPlaced = false;
+  canBeFollowed = false;
   endsByItself = false;
   decided: Promise<Timestamp> | undefined = undefined;
   /** Set by a caller that has queued its commit behind other calls: `Transactions.close` then leaves it open. */
   isCommitDue = false;
-  /** Set by a database that begins it for one request. Such a transaction waits, and is waited for, as a single write. */
-  isSingle = false;
+  /** Set by a database that begins it for one request. Such a transaction waits, and is waited for, as an autocommit write. */
+  isAutocommit = false;
   /** What it and the attempts before it have met. Only `Retries` changes it. */
   attempts: Attempts | undefined;
   /** Whether its caller has rolled it back. */
@@ -176,7 +176,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   ): Found | Promise<Found> {
     this.#use();
     if (this.#reads !== undefined || this.#writes.size > 0) {
-      const name = keyName(tree, key);
+      const name = lockKeyOf(tree, key);
       const own = this.#writes.get(name, mark);
       if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };
       (query?.reads ?? this.#reads)?.addPoint(name);
@@ -215,7 +215,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** As `getForUpdate`, without reading. @returns `undefined` if the key is locked now. */
   lock(key: Uint8Array, tree: number = MAIN_TREE): Promise<void> | undefined {
     this.#useToWrite();
-    return this.#lock(keyName(tree, key));
+    return this.#lock(lockKeyOf(tree, key));
   }
 
   /** The entries of a range in order, its own writes among them. @throws {KvsError} as `get`. */
@@ -275,7 +275,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   ): Promise<void> | undefined {
     this.#useToWrite();
     checkSizes(key.length, value?.length ?? 0);
-    const name = keyName(tree, key);
+    const name = lockKeyOf(tree, key);
     const waiting = this.options.mode === "pessimistic" ? this.#lock(name) : undefined;
     if (waiting !== undefined)
       return this.#writeLater(waiting, name, value && new Uint8Array(value));
@@ -285,19 +285,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Locks a row of the main tree that the caller checks by its newest value, not as of the snapshot, and will change. The row
-   * ceases to be a basis of this transaction. Others may wait for the change in their places among the writes, so the
-   * commit takes no place behind them.
+   * ceases to be a catalog dependency of this transaction. Others may wait for the change in their queue positions, so the
+   * commit takes no position behind them.
    *
    * @throws {KvsError} as `put`.
    */
   async claim(key: Uint8Array): Promise<void> {
-    const name = keyName(MAIN_TREE, key);
+    const name = lockKeyOf(MAIN_TREE, key);
     (this.#unchecked ??= new Set()).add(name);
     this.#isUnordered = true;
     await this.lock(key);
-    this.checkBases();
-    for (const basis of this.#bases ?? []) {
-      if (keyName(MAIN_TREE, basis.key) === name) this.#bases!.delete(basis);
+    this.checkCatalog();
+    for (const catalog of this.#catalogs ?? []) {
+      if (lockKeyOf(MAIN_TREE, catalog.key) === name) this.#catalogs!.delete(catalog);
     }
   }
 
@@ -309,7 +309,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    */
   async ensure(key: Uint8Array, value: Uint8Array): Promise<void> {
     this.#useToWrite();
-    const name = keyName(MAIN_TREE, key);
+    const name = lockKeyOf(MAIN_TREE, key);
     if (this.#writes.has(name)) return;
     if ((await this.#readCommitted(key, MAIN_TREE, this.#takeSnapshot())) !== undefined) return;
     this.#requireOpen();
@@ -318,19 +318,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Notes what its writes were derived from. At every isolation level, it commits only while that is current.
+   * Notes a catalog that its writes depend on. At every isolation level, it commits only while that catalog is current.
    *
    * @throws {KvsError} `TXN_CONFLICT` (retryable) if it is not, or is newer than what the transaction reads: it is
    *   rolled back.
    */
-  relyOn(basis: WriteBasis): void {
-    (this.#bases ??= new Set()).add(basis);
-    this.checkBases();
+  dependOn(catalog: CatalogDependency): void {
+    (this.#catalogs ??= new Set()).add(catalog);
+    this.checkCatalog();
   }
 
   /** Attaches a text to its latest write of a key of the main tree. The pipe finds it in `history`. */
   annotate(key: Uint8Array, note: string): void {
-    this.#writes.annotate(keyName(MAIN_TREE, key), note);
+    this.#writes.annotate(lockKeyOf(MAIN_TREE, key), note);
   }
 
   /** See `BatchWriter`. */
@@ -338,18 +338,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#writes.history();
   }
 
-  /** @throws {KvsError} as `relyOn`, for all that it was given. */
-  checkBases(): void {
-    const name = this.#outdatedBasis();
-    if (name !== undefined) this.giveUp(this.#context.conflict(this, { name }));
+  /** @throws {KvsError} as `dependOn`, for all that it was given. */
+  checkCatalog(): void {
+    const name = this.#outdatedCatalog();
+    if (name !== undefined) this.abort(this.#context.conflict(this, { name }));
     this.#use();
   }
 
-  #outdatedBasis(): string | undefined {
-    if (this.#bases === undefined) return undefined;
+  #outdatedCatalog(): string | undefined {
+    if (this.#catalogs === undefined) return undefined;
     const timestamp = this.#snapshot?.timestamp ?? Infinity;
-    for (const basis of this.#bases) {
-      if (!basis.isCurrent || basis.version > timestamp) return keyName(MAIN_TREE, basis.key);
+    for (const catalog of this.#catalogs) {
+      if (!catalog.isCurrent || catalog.version > timestamp)
+        return lockKeyOf(MAIN_TREE, catalog.key);
     }
     return undefined;
   }
@@ -432,14 +433,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** After the writes that were called for before, unless these wait for this transaction. */
   async #proposeInOrder(via: CommitPipe | object | undefined): Promise<Timestamp> {
-    const { underWay } = this.#context;
+    const { inFlight } = this.#context;
     const order = this.#isUnordered ? undefined : this.#context.order;
     const writes = this.#writes;
     const isLong = this.#isLong;
-    const place = order?.isEmpty === true && this.#commitsAtOnce ? undefined : order?.come();
-    const isCounted = underWay.begin(); // closing the store waits until it is proposed
+    const position = order?.isEmpty === true && this.#commitsAtOnce ? undefined : order?.come();
+    const isCounted = inFlight.begin(); // closing the store waits until it is proposed
     try {
-      if (place !== undefined) await this.#waitForTurn(order!, place);
+      if (position !== undefined) await this.#waitForTurn(order!, position);
       else if (this.#locksAtCommit) await this.#lockAll();
       this.endsByItself = true;
       const batch = isLong ? await this.#checkAndEncodeInTurns() : writes.encode.bind(writes);
@@ -447,8 +448,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       this.#validate(); // from here to `propose` in one turn
       this.decided = this.#context.propose(this, writes, batch, via);
     } finally {
-      if (place !== undefined) order!.leave(place);
-      underWay.end(isCounted);
+      if (position !== undefined) order!.leave(position);
+      inFlight.end(isCounted);
     }
     return await this.decided; // takes two steps fewer than returning the promise
   }
@@ -470,7 +471,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   get #isLong(): boolean {
-    return this.#writes.sizeBytes > LONG_WRITES_BYTES || this.#writes.nameSet !== undefined;
+    return this.#writes.sizeBytes > LONG_WRITES_BYTES || this.#writes.lockKeySet !== undefined;
   }
 
   /** Its writes are locked, so one that has no conflict now gets none later. That does not hold for its reads. */
@@ -480,7 +481,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (timestamp !== undefined) {
       let count = 0;
       for (const name of this.#checkedWrites.names()) {
-        if (++count % SLICE_NAMES === 0) await turns.wait();
+        if (++count % SLICE_KEYS === 0) await turns.wait();
         if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this, { name });
       }
     }
@@ -488,24 +489,24 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /** Locks what it writes, unless it has: in order, too, or it would go before one whose keys are still looked for. */
-  async #waitForTurn(order: WriteOrder, place: WritePlace): Promise<void> {
-    const mayLock = this.#locksAtCommit ? order.untilLocking(place) : undefined;
+  async #waitForTurn(order: WriteOrder, position: QueuePosition): Promise<void> {
+    const mayLock = this.#locksAtCommit ? order.untilLocking(position) : undefined;
     if (mayLock !== undefined) await mayLock;
-    const yieldIfStuck = (): void => order.yieldIf(place, () => this.#context.isStuck(this));
+    const yieldIfStuck = (): void => order.yieldIf(position, () => this.#context.isStuck(this));
     const locking = this.#locksAtCommit ? this.#lockAll(yieldIfStuck) : undefined;
-    order.hasAsked(place);
+    order.hasAsked(position);
     yieldIfStuck();
     if (locking !== undefined) await locking;
-    order.comeBack(place);
-    const isFirst = order.untilFirst(place, this.#writes.sizeBytes);
+    order.comeBack(position);
+    const isFirst = order.untilFirst(position, this.#writes.sizeBytes);
     this.waitsForTurn = isFirst !== undefined;
     if (isFirst !== undefined) await isFirst;
     this.waitsForTurn = false;
   }
 
-  /** It is applied: single writes may read and write what it has locked. */
+  /** It is applied: autocommit writes may read and write what it has locked. */
   onPlaced(): void {
-    this.isPlaced = true;
+    this.canBeFollowed = true;
     this.#context.passToFollowers(this);
   }
 
@@ -522,11 +523,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** It is the youngest of a deadlock. */
   onVictim(error: KvsError): void {
-    this.giveUp(error);
+    this.abort(error);
   }
 
   /** Ends it for a reason that every later call is told. */
-  giveUp(error: KvsError): void {
+  abort(error: KvsError): void {
     if (this.#state === "ended") return;
     this.#endedBy = error;
     this.#end(error);
@@ -547,7 +548,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
         if (this.#queries !== undefined) await this.#queries.testInTurns();
         this.#validate(); // in one turn with `propose`
         this.#queries?.addTo(this.#reads!); // filters are not stored, so plain ranges are guarded
-        const long = batch && { batch, nameSet: writes.nameSet };
+        const long = batch && { batch, nameSet: writes.lockKeySet };
         await propose([...writes.names()], (writer) => writes.encode(writer), this.#reads, long);
       });
     } catch (error) {
@@ -563,6 +564,26 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#letGo();
     this.#snapshot?.close();
     this.#context.ended(this, true);
+  }
+
+  /** @deprecated Use `dependOn`. */
+  relyOn(catalog: CatalogDependency): void {
+    this.dependOn(catalog);
+  }
+
+  /** @deprecated Use `checkCatalog`. */
+  checkBases(): void {
+    this.checkCatalog();
+  }
+
+  /** @deprecated Use `abort`. */
+  giveUp(error: KvsError): void {
+    this.abort(error);
+  }
+
+  /** @deprecated Use `canBeFollowed`. */
+  get isPlaced(): boolean {
+    return this.canBeFollowed;
   }
 
   #readCommitted(
@@ -680,9 +701,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Takes its place at every key in one turn, so that two commits never wait for each other in a circle. */
   async #lockAll(onWait?: () => void): Promise<void> {
     const isOptimistic = this.options.mode === "optimistic";
-    const nameSet = isOptimistic ? this.#writes.nameSet : undefined;
+    const lockKeySet = isOptimistic ? this.#writes.lockKeySet : undefined;
     const names = isOptimistic ? this.#writes.names() : this.#unchecked!;
-    await ((nameSet && this.#context.acquireSet(this, nameSet, onWait)) ?? this.#lockEach(names));
+    await ((lockKeySet && this.#context.acquireSet(this, lockKeySet, onWait)) ??
+      this.#lockEach(names));
     if (this.#endedBy !== undefined) throw this.#endedBy;
   }
 
@@ -709,7 +731,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (!window.isWrittenAfter(name, timestamp)) return;
     const isUntouched = this.#isUntouchedSince(timestamp);
     if (snapshot === undefined || !isUntouched) {
-      this.giveUp(this.#context.conflict(this, { name }));
+      this.abort(this.#context.conflict(this, { name }));
       this.#requireOpen();
     }
     this.#snapshot = source.snapshot(); // all that it saw is the same there
@@ -729,7 +751,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** @throws {KvsError} `TXN_CONFLICT`. */
   #validate(): void {
     if (this.#state === "ended") this.#requireOpen(); // an overlapping call failed, and the locks are gone
-    const outdated = this.#outdatedBasis();
+    const outdated = this.#outdatedCatalog();
     if (outdated !== undefined) throw this.#context.conflict(this, { name: outdated });
     const timestamp = this.#snapshot?.timestamp;
     if (timestamp === undefined) return;
@@ -767,24 +789,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#context.ended(this, isCommitted);
   }
 }
-
-/**
- * A row from which writes are derived without locking it, such as the list of a collection's indexes. Whoever changes
- * the row clears `isCurrent` before proposing the change, so each batch is either before the change or refused.
- */
-export interface WriteBasis {
-  /** In the main tree. */
-  readonly key: Uint8Array;
-  /** The version of the row; 0 if it is absent. */
-  readonly version: Timestamp;
-  readonly isCurrent: boolean;
-}
-
-/** What transactions read: a store, or something that reads like one. */
-export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedTs"> & {
-  readonly readFirst?: Store["readFirst"];
-  snapshot(): Snapshot;
-};
 
 /** A moment of a transaction to go back to. */
 export interface Savepoint {

@@ -11,28 +11,33 @@ import {
   sleep,
 } from "@kvs/env";
 import { encodeBatch } from "../batch-format.ts";
-import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-pipe.ts";
+import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-log.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import {
-  CallsUnderWay,
-  type Evaluate,
-  type SingleWrite,
-  SingleWrites,
-  type TreeKey,
+  InFlightWrites,
+  type AutocommitWrite,
+  AutocommitWrites,
   type WriteCall,
-} from "./single-writes.ts";
+} from "./autocommit-write.ts";
+import { type Evaluate, type TreeKey } from "./evaluation.ts";
 import { BlindWrites } from "./blind-writes.ts";
 import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
-import { type NameSet, isInRange, keyOfName, namesOf, treeOfName } from "./key-name.ts";
+import {
+  type LockKeySet,
+  isInRange,
+  keyOfLockKey,
+  lockKeyRangeOf,
+  treeOfLockKey,
+} from "./lock-key.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
 import { type Attempts, Retries } from "./retries.ts";
 import { RewriteMemory } from "./rewrite-memory.ts";
-import { Transaction, type TransactionSource } from "./transaction.ts";
-import { type TransactionContext } from "./transaction-context.ts";
+import { Transaction } from "./transaction.ts";
+import { type TransactionContext, type TransactionSource } from "./transaction-context.ts";
 import {
   type Isolation,
   type TransactionOptions,
@@ -40,7 +45,7 @@ import {
 } from "./transaction-options.ts";
 import {
   conflictError,
-  describeName,
+  describeLockKey,
   endedError,
   tooOldToValidate,
   transactionError,
@@ -60,8 +65,8 @@ const SWEEP_MS = 1000;
 const SNAPSHOT_AGE_MS_MAX = 600_000;
 /** Ends of transactions after which the window is trimmed. */
 const ENDS_PER_TRIM = 32;
-/** How long a favoured transaction waits for the holders of locks: they may be waiting for it. */
-const FAVOUR_WAIT_MS = 200;
+/** How long a transaction with priority waits for the holders of locks: they may be waiting for it. */
+const PRIORITY_WAIT_MS = 200;
 
 /** Keys of the main tree. */
 interface KeyRange {
@@ -72,10 +77,10 @@ interface KeyRange {
 /** A batch on its way into the pipe. */
 interface Proposal {
   readonly pipe: CommitPipe;
-  readonly nameSet: NameSet | undefined;
+  readonly lockKeySet: LockKeySet | undefined;
   readonly writer?: BatchWriter | undefined;
   /** Whose locks are released once it is decided. */
-  readonly write?: SingleWrite;
+  readonly write?: AutocommitWrite;
 }
 
 export interface TransactionsOptions {
@@ -102,15 +107,15 @@ export interface TransactionsOptions {
 }
 
 /**
- * Begins transactions, and keeps them and all single writes out of each other's way. Every write to
+ * Begins transactions, and keeps them and all autocommit writes out of each other's way. Every write to
  * the store goes through it.
  *
  * How: writes lock their keys from before they are evaluated until they are published; commits are
  * validated against the window of what was written since, in the turn in which they are proposed.
  */
 export class Transactions extends ManyFields {
-  /** Single writes, and what their callers do before and after. */
-  readonly underWay: CallsUnderWay = new CallsUnderWay();
+  /** Autocommit writes, and what their callers do before and after. */
+  readonly inFlight: InFlightWrites = new InFlightWrites();
   readonly #environment: Environment;
   readonly #options: TransactionsOptions;
   readonly #locks: LockTable;
@@ -130,7 +135,7 @@ export class Transactions extends ManyFields {
     memoryFor: (key, valueBytes) => this.#rewriteMemory?.memoryFor(key, valueBytes),
   };
   readonly #context: TransactionContext;
-  readonly #singleWrites: SingleWrites;
+  readonly #autocommitWrites: AutocommitWrites;
   readonly #blindWrites: BlindWrites;
   readonly #prepared: PreparedTransactions | undefined;
   /** Where the calls of `watching` began. */
@@ -170,16 +175,16 @@ export class Transactions extends ManyFields {
         ? undefined
         : new RewriteMemory(memory, clock, this.#locks);
     this.#context = this.#makeContext();
-    this.#singleWrites = new SingleWrites({
+    this.#autocommitWrites = new AutocommitWrites({
       clock,
       locks: this.#locks,
       proposed: this.#proposed,
       order: this.#order,
       callSite: options.callSite,
       nextAge: () => ++this.#lastAge,
-      underWay: this.underWay,
+      inFlight: this.inFlight,
       encode: (mutations) => this.#encode((writer) => encodeBatch(writer, mutations)),
-      submit: (write, batch, pipe) => this.#submitSingle(write, batch, pipe),
+      submit: (write, batch, pipe) => this.#submitAutocommit(write, batch, pipe),
       end: (write) => this.#endWrite(write),
       readsNewest: options.readsNewest === true,
       untilCertain: () => this.#untilCertain(),
@@ -196,8 +201,8 @@ export class Transactions extends ManyFields {
             tree,
             countMax: options.preparedMax,
             nextAge: () => ++this.#lastAge,
-            propose: (names, batch, nameSet) =>
-              this.#submit(names, batch, { pipe: options.pipe, nameSet }),
+            propose: (names, batch, lockKeySet) =>
+              this.#submit(names, batch, { pipe: options.pipe, lockKeySet }),
           });
   }
 
@@ -282,7 +287,7 @@ export class Transactions extends ManyFields {
     via?: CommitPipe | object,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {
-    return this.#singleWrites.run(keys, evaluate, pipeVia(this.#options.pipe, via), call);
+    return this.#autocommitWrites.run(keys, evaluate, pipeVia(this.#options.pipe, via), call);
   }
 
   /** A row of the main tree as the write before has left it, durable or not: for a write that holds its lock. */
@@ -309,7 +314,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Commits a put that has read nothing the short way, if it can: see blind-writes.ts. Others see no difference to `write`.
+   * Commits a put that has read nothing on the fast path, if it can: see blind-writes.ts. Others see no difference to `write`.
    *
    * @param key In the main tree; must stay unchanged until the promise settles.
    * @param batch Writes that key alone.
@@ -329,30 +334,31 @@ export class Transactions extends ManyFields {
    */
   beginCall(isOrdered = true): WriteCall {
     const place = isOrdered ? this.#order?.come() : undefined;
-    return { isCounted: this.underWay.begin(), place };
+    return { isCounted: this.inFlight.begin(), place };
   }
 
   /**
-   * Names very many keys of the main tree over several turns, which `write` would do in one. Nothing is locked yet.
+   * Computes the lock keys of very many keys of the main tree over several turns, which `write` would do in one. Nothing is locked yet.
    *
    * @returns The call to give to `write`, with the same keys.
    */
-  nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
-    return this.#singleWrites.nameKeys(call, keys);
+  withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
+    return this.#autocommitWrites.withLockKeys(call, keys);
   }
 
   endCall({ isCounted, place }: WriteCall): void {
     if (place !== undefined) this.#order!.leave(place);
-    this.underWay.end(isCounted);
+    this.inFlight.end(isCounted);
   }
 
   /**
-   * Keeps others from locking keys of ranges until a transaction ends, and waits a short while for those who hold some.
+   * Gives a transaction priority by range locks: others cannot lock keys of the ranges until it ends. The call waits a
+   * short while for those who hold such keys.
    * It is for a transaction that would otherwise conflict again and again; what it reads is validated as always. Call
    * it before the transaction's first read, and for one transaction of a range at a time.
    */
-  favour(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
-    const all = ranges.map((range) => namesOf(range));
+  prioritize(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
+    const all = ranges.map((range) => lockKeyRangeOf(range));
     const covers = (name: string): boolean => all.some((names) => isInRange(name, names));
     return this.#guard(transaction, { points: [], covers });
   }
@@ -361,7 +367,7 @@ export class Transactions extends ManyFields {
     const { clock } = this.#environment;
     this.#locks.guard(transaction, keys);
     this.#order?.lookAgain(); // its commit must not wait for a write that now waits for it
-    const endMs = clock.monotonicMs() + FAVOUR_WAIT_MS;
+    const endMs = clock.monotonicMs() + PRIORITY_WAIT_MS;
     while (
       this.#locks.heldByOthers(transaction, keys) !== undefined &&
       clock.monotonicMs() < endMs
@@ -387,7 +393,7 @@ export class Transactions extends ManyFields {
         (range) =>
           !this.#isInDoubt &&
           watch.timestamp >= window.floor &&
-          window.writtenInRange(namesOf(range), watch.timestamp) === undefined,
+          window.writtenInRange(lockKeyRangeOf(range), watch.timestamp) === undefined,
       );
     } finally {
       this.#watches.delete(watch);
@@ -396,7 +402,7 @@ export class Transactions extends ManyFields {
 
   /** A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`. */
   preparedIn(range: KeyRange): string | undefined {
-    const names = namesOf(range);
+    const names = lockKeyRangeOf(range);
     const name = this.#window.writtenInRange(names, Infinity) ?? this.#prepared?.readIn(names);
     return name && this.#describe(name);
   }
@@ -431,8 +437,23 @@ export class Transactions extends ManyFields {
     const message = "the store is closed; what was not committed is rolled back";
     for (const transaction of this.#open.values()) {
       const error = reason ?? transactionError("TXN_ENDED", message);
-      if (!transaction.isCommitting && !transaction.isCommitDue) transaction.giveUp(error);
+      if (!transaction.isCommitting && !transaction.isCommitDue) transaction.abort(error);
     }
+  }
+
+  /** @deprecated Use `inFlight`. */
+  get underWay(): InFlightWrites {
+    return this.inFlight;
+  }
+
+  /** @deprecated Use `withLockKeys`. */
+  nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
+    return this.withLockKeys(call, keys);
+  }
+
+  /** @deprecated Use `prioritize`. */
+  favour(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
+    return this.prioritize(transaction, ...ranges);
   }
 
   #makeBlindWrites(): BlindWrites {
@@ -440,7 +461,7 @@ export class Transactions extends ManyFields {
       pipe: this.#options.pipe,
       locks: this.#locks,
       window: this.#window,
-      underWay: this.underWay,
+      inFlight: this.inFlight,
       nextAge: () => ++this.#lastAge,
       isUnobserved: () => this.#open.size + this.#watches.size + (this.#prepared?.count ?? 0) === 0,
       settleFailed: (entry, error) => this.#settleFailed(entry, error),
@@ -464,7 +485,7 @@ export class Transactions extends ManyFields {
       source,
       window: this.#window,
       turns: TurnBudget.of(clock),
-      underWay: this.underWay,
+      inFlight: this.inFlight,
       order: this.#order,
       isStuck: (owner) => this.#locks.isStuck(owner),
       isAwaited: (owner) => this.#locks.isAwaited(owner),
@@ -479,7 +500,13 @@ export class Transactions extends ManyFields {
       isInDoubt: () => this.#isInDoubt,
       acquire: (owner, key) => {
         const timeoutMs = owner.options.lockTimeoutMs;
-        return this.#locks.acquire({ owner, key, timeoutMs, isPatient: owner.isSingle, site });
+        return this.#locks.acquire({
+          owner,
+          key,
+          timeoutMs,
+          retriesOnTimeout: owner.isAutocommit,
+          site,
+        });
       },
       acquireSet: (owner, names, onWait) => {
         if (!this.#locks.takesSet(names.size)) return undefined;
@@ -495,22 +522,30 @@ export class Transactions extends ManyFields {
       },
       propose: (writer, writes, batch, via) => {
         const pipe = pipeVia(this.#options.pipe, via);
-        return this.#submit([...writes.names()], batch, { pipe, writer, nameSet: writes.nameSet });
+        return this.#submit([...writes.names()], batch, {
+          pipe,
+          writer,
+          lockKeySet: writes.lockKeySet,
+        });
       },
       ended: (owner, isCommitted) => this.#noteEnd(owner as Transaction, isCommitted),
     };
   }
 
   #describe(name: string): string {
-    const described = this.#options.describeKey?.(keyOfName(name), treeOfName(name));
-    return described ?? describeName(name);
+    const described = this.#options.describeKey?.(keyOfLockKey(name), treeOfLockKey(name));
+    return described ?? describeLockKey(name);
   }
 
-  #submitSingle(write: SingleWrite, batch: Uint8Array, pipe: CommitPipe): Promise<Timestamp> {
+  #submitAutocommit(
+    write: AutocommitWrite,
+    batch: Uint8Array,
+    pipe: CommitPipe,
+  ): Promise<Timestamp> {
     write.endsByItself = true;
     write.batch = batch;
-    const { names, nameSet } = write.written;
-    const decided = this.#submit(names, batch, { pipe, nameSet, writer: write, write });
+    const { names, lockKeySet } = write.written;
+    const decided = this.#submit(names, batch, { pipe, lockKeySet, writer: write, write });
     write.decided = decided;
     return decided;
   }
@@ -525,11 +560,11 @@ export class Transactions extends ManyFields {
   #submit(
     names: readonly string[],
     given: Uint8Array | ((writer: ByteWriter) => void),
-    { pipe, nameSet, writer, write }: Proposal,
+    { pipe, lockKeySet, writer, write }: Proposal,
   ): Promise<Timestamp> {
     const batch = typeof given === "function" ? this.#encode(given) : given;
     this.#blindWrites.lockAll();
-    const entry = this.#window.note(names, nameSet, batch);
+    const entry = this.#window.note(names, lockKeySet, batch);
     const proposed = pipe.propose(batch, undefined, writer);
     return proposed.then(
       ({ version }) => {
@@ -568,10 +603,10 @@ export class Transactions extends ManyFields {
     return this.#isInDoubt ? this.#options.pipe.sync?.() : undefined;
   }
 
-  #endWrite(write: SingleWrite): void {
+  #endWrite(write: AutocommitWrite): void {
     write.end();
     this.#rewriteMemory?.release(write);
-    this.underWay.end(write.isCounted);
+    this.inFlight.end(write.isCounted);
     this.#trimSometimes();
   }
 
@@ -598,12 +633,12 @@ export class Transactions extends ManyFields {
     if (this.#sweep !== undefined || this.#isClosed) return;
     this.#sweep = scheduleUpkeep(this.#environment.clock, SWEEP_MS, () => {
       this.#sweep = undefined;
-      this.#giveUpForgotten();
+      this.#abortForgotten();
       if (this.#open.size > 0) this.#scheduleSweep();
     });
   }
 
-  #giveUpForgotten(): void {
+  #abortForgotten(): void {
     const nowMs = this.#environment.clock.monotonicMs();
     const ageMsMax = this.#options.snapshotAgeMsMax ?? SNAPSHOT_AGE_MS_MAX;
     for (const transaction of this.#open.values()) {
@@ -611,10 +646,10 @@ export class Transactions extends ManyFields {
       const { id, options, lastUseMs, beganMs, readTimestamp } = transaction;
       if (nowMs - lastUseMs > options.timeoutMs) {
         const message = `nobody used transaction ${id} for ${options.timeoutMs} ms; it is rolled back`;
-        transaction.giveUp(transactionError("TXN_TIMEOUT", message, { transaction: id }));
+        transaction.abort(transactionError("TXN_TIMEOUT", message, { transaction: id }));
       } else if (readTimestamp !== undefined && nowMs - beganMs > ageMsMax) {
-        const message = `transaction ${id} is open for more than ${ageMsMax} ms; the past that it reads is given up`;
-        transaction.giveUp(transactionError("TXN_SNAPSHOT_TOO_OLD", message, { transaction: id }));
+        const message = `transaction ${id} is open for more than ${ageMsMax} ms; it is aborted, because its snapshot keeps too many old versions`;
+        transaction.abort(transactionError("TXN_SNAPSHOT_TOO_OLD", message, { transaction: id }));
       }
     }
   }

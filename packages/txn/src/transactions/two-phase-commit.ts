@@ -8,9 +8,9 @@ import {
   sleep,
   withoutCode,
 } from "@kvs/env";
-import { type CommitPipe } from "../commit-pipe.ts";
+import { type CommitPipe } from "../commit-log.ts";
 import { type Mutation, encodeBatch } from "../batch-format.ts";
-import { type TransactionSource } from "./transaction.ts";
+import { type TransactionSource } from "./transaction-context.ts";
 
 /** Pause before a participant that did not answer is told again; it doubles up to the most. */
 const RETRY_MS_FIRST = 20;

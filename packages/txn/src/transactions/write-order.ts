@@ -60,8 +60,8 @@ class Queue {
   }
 }
 
-/** The place of one write among all. */
-export interface WritePlace {
+/** The position of one write in the queue of all writes. */
+export interface QueuePosition {
   /** Until it has asked for its locks. */
   locking: Turn | undefined;
   /** Until it is proposed, or ends without that. Not while it waits for a transaction. */
@@ -92,8 +92,8 @@ export class WriteOrder {
     return this.#proposing.isEmpty;
   }
 
-  /** Takes the last place. Leave it, however the write ends. */
-  come(): WritePlace {
+  /** Takes the last position. Leave it, however the write ends. */
+  come(): QueuePosition {
     return { locking: this.#locking.come(), proposing: this.#proposing.come() };
   }
 
@@ -102,7 +102,7 @@ export class WriteOrder {
    *
    * @returns `undefined` if they have.
    */
-  untilLocking({ locking }: WritePlace): Promise<void> | undefined {
+  untilLocking({ locking }: QueuePosition): Promise<void> | undefined {
     if (locking === undefined || this.#locking.isFirst(locking)) return undefined;
     return new Promise((resolve) => {
       whenFirst(locking, () => {
@@ -112,19 +112,19 @@ export class WriteOrder {
     });
   }
 
-  hasAsked(place: WritePlace): void {
-    const { locking } = place;
-    place.locking = undefined;
+  hasAsked(position: QueuePosition): void {
+    const { locking } = position;
+    position.locking = undefined;
     if (locking !== undefined) this.#locking.leave(locking);
   }
 
   /** While it waits for locks: lets the others go first if it is the first, and `isStuck`. */
-  yieldIf(place: WritePlace, isStuck: () => boolean): void {
-    const { proposing } = place;
+  yieldIf(position: QueuePosition, isStuck: () => boolean): void {
+    const { proposing } = position;
     if (proposing === undefined) return;
     whenFirst(proposing, () => {
       if (!isStuck()) return false;
-      place.proposing = undefined;
+      position.proposing = undefined;
       return true;
     });
     if (this.#proposing.isFirst(proposing)) this.#proposing.callFirst();
@@ -136,9 +136,9 @@ export class WriteOrder {
   }
 
   /** It has its locks. */
-  comeBack(place: WritePlace): void {
-    place.proposing ??= this.#proposing.come();
-    place.proposing.onFirst = undefined;
+  comeBack(position: QueuePosition): void {
+    position.proposing ??= this.#proposing.come();
+    position.proposing.onFirst = undefined;
   }
 
   /**
@@ -147,7 +147,7 @@ export class WriteOrder {
    * @returns `undefined` if they are.
    * @throws {KvsError} `TXN_OVERLOADED` (retryable).
    */
-  untilFirst({ proposing }: WritePlace, batchBytes: number): Promise<void> | undefined {
+  untilFirst({ proposing }: QueuePosition, batchBytes: number): Promise<void> | undefined {
     if (proposing === undefined || this.#proposing.isFirst(proposing)) return undefined;
     const held = batchBytes + WAITING_BATCH_BYTES;
     if (this.#waitingBytes + held > WAITING_BYTES_MAX) {
@@ -165,10 +165,10 @@ export class WriteOrder {
     });
   }
 
-  leave(place: WritePlace): void {
-    this.hasAsked(place);
-    const { proposing } = place;
-    place.proposing = undefined;
+  leave(position: QueuePosition): void {
+    this.hasAsked(position);
+    const { proposing } = position;
+    position.proposing = undefined;
     if (proposing !== undefined) this.#proposing.leave(proposing);
   }
 }

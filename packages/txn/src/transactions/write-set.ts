@@ -1,15 +1,15 @@
 import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
 import { type Clock, type MemoryBudget, type TurnBudget, assert } from "@kvs/env";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
-import { type PastWrite } from "../commit-pipe.ts";
+import { type PastWrite } from "../commit-log.ts";
 import {
-  type NameRange,
-  type NameSet,
-  SEPARATE_NAMES_MAX,
+  type LockKeyRange,
+  type LockKeySet,
+  SEPARATE_LOCKS_MAX,
   isInRange,
-  keyOfName,
-  treeOfName,
-} from "./key-name.ts";
+  keyOfLockKey,
+  treeOfLockKey,
+} from "./lock-key.ts";
 
 /** A delete, where the length of a value would be. */
 const DELETED = -1;
@@ -76,8 +76,8 @@ export class WriteSet {
   }
 
   /** The same, if they are many. It does not keep the values in memory. */
-  get nameSet(): NameSet | undefined {
-    return this.size > SEPARATE_NAMES_MAX ? this.#places : undefined;
+  get lockKeySet(): LockKeySet | undefined {
+    return this.size > SEPARATE_LOCKS_MAX ? this.#places : undefined;
   }
 
   has(name: string): boolean {
@@ -127,8 +127,8 @@ export class WriteSet {
       const name = before < 0 ? firsts.next().value! : names[before]!;
       names.push(name);
       yield {
-        tree: treeOfName(name),
-        key: keyOfName(name),
+        tree: treeOfLockKey(name),
+        key: keyOfLockKey(name),
         value: this.#valueAt(place),
         note: this.#notes?.get(place),
         earlier: before < 0 ? undefined : { value: this.#valueAt(before) },
@@ -157,7 +157,7 @@ export class WriteSet {
   }
 
   /** Names written in a range, in order. */
-  namesIn(range: NameRange): string[] {
+  namesIn(range: LockKeyRange): string[] {
     if (this.#sorted === undefined || this.#hasNewNames) {
       this.#sorted = (this.#sorted ?? [...this.#places.keys()]).toSorted(compareNames);
       this.#hasNewNames = false;
@@ -179,7 +179,7 @@ export class WriteSet {
     writer.reset();
     writer.varint(this.#places.size);
     for (const [name, place] of this.#places) {
-      writeMutation(writer, treeOfName(name), keyOfName(name), this.#valueAt(place));
+      writeMutation(writer, treeOfLockKey(name), keyOfLockKey(name), this.#valueAt(place));
     }
   }
 
@@ -194,7 +194,7 @@ export class WriteSet {
 
   *#mutations(): Generator<Mutation, void, undefined> {
     for (const [name, place] of this.#places) {
-      const [tree, key, value] = [treeOfName(name), keyOfName(name), this.#valueAt(place)];
+      const [tree, key, value] = [treeOfLockKey(name), keyOfLockKey(name), this.#valueAt(place)];
       yield value === undefined ? { type: "delete", tree, key } : { type: "put", tree, key, value };
     }
   }

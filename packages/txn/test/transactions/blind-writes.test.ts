@@ -41,7 +41,7 @@ interface Parts {
   readonly transactions: Transactions;
   readonly pipe: HeldPipe;
   readonly blind: (key: string, value: string) => Promise<number> | undefined;
-  /** A single write that reads a key, and adds a "+" to its value. */
+  /** An autocommit write that reads a key, and adds a "+" to its value. */
   readonly extend: (key: string) => Promise<unknown>;
   readonly valueOf: (key: string) => Promise<string | undefined>;
   /** Lets all go on that can. */

@@ -29,9 +29,9 @@ test("a circle through two stores, which neither can see, ends with the time of 
       await openTransactions(store, environment),
       await openTransactions(other, environment),
     ];
-    const patient = { lockTimeoutMs: LONG_MS, timeoutMs: LONG_MS } as const;
-    const one = [here.begin({ ...patient, lockTimeoutMs: 500 }), there.begin(patient)] as const;
-    const two = [here.begin(patient), there.begin(patient)] as const;
+    const longWaits = { lockTimeoutMs: LONG_MS, timeoutMs: LONG_MS } as const;
+    const one = [here.begin({ ...longWaits, lockTimeoutMs: 500 }), there.begin(longWaits)] as const;
+    const two = [here.begin(longWaits), there.begin(longWaits)] as const;
     expect(await lock(one[1], "b")).toBe("held");
     expect(await lock(two[0], "a")).toBe("held");
     const [first, second] = [lock(one[0], "a"), lock(two[1], "b")];

@@ -1,6 +1,6 @@
 import { type Environment, KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { type Evaluated, type Store, type WriteBasis } from "../../src/index.ts";
+import { type Evaluated, type Store, type CatalogDependency } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -41,8 +41,8 @@ function withTransactions(
   );
 }
 
-function newBasis(): WriteBasis & { isCurrent: boolean } {
-  return { key: bytes("basis"), version: 0, isCurrent: true };
+function newCatalog(): CatalogDependency & { isCurrent: boolean } {
+  return { key: bytes("catalog"), version: 0, isCurrent: true };
 }
 
 /** Writes `name`, and takes the key `unique` for it unless another has it. */
@@ -58,7 +58,11 @@ function claim(
       if ((await store.getEntry(key, { isNewest: true })) !== undefined) throw new Error("taken");
       return [put("unique", name)];
     };
-    return { basis: newBasis(), mutations: [put(name, "1")], further: { keys: [key], mutations } };
+    return {
+      catalog: newCatalog(),
+      mutations: [put(name, "1")],
+      secondary: { keys: [key], mutations },
+    };
   });
 }
 
@@ -66,7 +70,7 @@ const BOTH = [true, false];
 const RANGE = { gte: bytes("a"), lt: bytes("b") };
 
 test.each(BOTH)(
-  "of writes that find the same further key, one gets it; in order: %s",
+  "of writes that find the same secondary key, one gets it; in order: %s",
   (isOrdered) =>
     withTransactions(isOrdered, async (parts) => {
       const results = await Promise.allSettled(
@@ -83,7 +87,7 @@ test.each(BOTH)(
     }),
 );
 
-test("the earlier call gets a further key, though it is evaluated later", () =>
+test("the earlier call gets a secondary key, though it is evaluated later", () =>
   withTransactions(true, async (parts) => {
     await Promise.allSettled([
       claim(parts, "slow", () => sleep(parts.clock, 50)),
@@ -94,7 +98,7 @@ test("the earlier call gets a further key, though it is evaluated later", () =>
   }));
 
 test.each(BOTH)(
-  "a transaction that has read a further key conflicts with its write; in order: %s",
+  "a transaction that has read a secondary key conflicts with its write; in order: %s",
   (isOrdered) =>
     withTransactions(isOrdered, async (parts) => {
       const transaction = parts.transactions.begin();
@@ -108,7 +112,7 @@ test.each(BOTH)(
 );
 
 test.each(BOTH)(
-  "the victim of a deadlock at a further key is evaluated again; in order: %s",
+  "the victim of a deadlock at a secondary key is evaluated again; in order: %s",
   (isOrdered) =>
     withTransactions(isOrdered, async (parts) => {
       const transaction = parts.transactions.begin("read-committed");
@@ -126,56 +130,59 @@ test.each(BOTH)(
     }),
 );
 
-test("a write whose basis changes while it waits for its turn is evaluated again, and keeps its place", () =>
+test("a write whose catalog changes while it waits for its turn is evaluated again, and keeps its place", () =>
   withTransactions(true, async ({ store, transactions, clock }) => {
-    let basis = newBasis();
+    let catalog = newCatalog();
     const slow = transactions.write([{ key: bytes("slow") }], async () => {
       await sleep(clock, 10);
-      basis.isCurrent = false;
-      basis = { ...newBasis(), version: 2 };
+      catalog.isCurrent = false;
+      catalog = { ...newCatalog(), version: 2 };
       return [put("slow", "1")];
     });
     const derived = transactions.write([{ key: bytes("a") }], () => ({
-      basis,
-      mutations: [put("a", `basis ${basis.version}`)],
+      catalog,
+      mutations: [put("a", `catalog ${catalog.version}`)],
     }));
     const later = transactions.write([{ key: bytes("b") }], () => [put("b", "1")]);
 
     const versions = await Promise.all([slow, derived, later]);
 
-    expect(text((await store.get(bytes("a")))!)).toBe("basis 2");
+    expect(text((await store.get(bytes("a")))!)).toBe("catalog 2");
     expect(versions).toEqual(versions.toSorted((a, b) => a! - b!));
   }));
 
-test("a write with more further keys than are locked one by one has them all in the conflict window", () =>
+test("a write with more secondary keys than are locked one by one has them all in the conflict window", () =>
   withTransactions(true, async ({ transactions }) => {
-    const names = Array.from({ length: 6000 }, (_, at) => `further ${at}`);
+    const names = Array.from({ length: 6000 }, (_, at) => `secondary ${at}`);
     const transaction = transactions.begin();
     await transaction.get(bytes(names.at(-1)!));
     await transaction.put(bytes("other"), bytes("1"));
 
-    const further = { keys: names.map(bytes), mutations: () => names.map((name) => put(name, "")) };
+    const secondary = {
+      keys: names.map(bytes),
+      mutations: () => names.map((name) => put(name, "")),
+    };
     await transactions.write([{ key: bytes("a") }], () => ({
-      basis: newBasis(),
+      catalog: newCatalog(),
       mutations: [put("a", "1")],
-      further,
+      secondary,
     }));
 
     await expect(transaction.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
   }));
 
 test.each(["read-committed", "snapshot", "serializable"] as const)(
-  "a transaction whose basis has changed neither commits nor prepares: %s",
+  "a transaction whose catalog has changed neither commits nor prepares: %s",
   (isolation) =>
     withTransactions(true, async ({ store, transactions }) => {
-      const basis = newBasis();
+      const catalog = newCatalog();
       const [one, other] = [transactions.begin(isolation), transactions.begin(isolation)];
       for (const transaction of [one, other]) {
-        transaction.relyOn(basis);
+        transaction.dependOn(catalog);
         await transaction.put(bytes(transaction.id), bytes("1"));
       }
 
-      basis.isCurrent = false;
+      catalog.isCurrent = false;
 
       await expect(one.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
       await expect(transactions.prepared.prepare(other, "g", "")).rejects.toMatchObject({
@@ -185,13 +192,17 @@ test.each(["read-committed", "snapshot", "serializable"] as const)(
     }),
 );
 
-test("a transaction cannot rely on a basis that is newer than what it reads", () =>
+test("a transaction cannot rely on a catalog that is newer than what it reads", () =>
   withTransactions(true, async ({ transactions }) => {
     const transaction = transactions.begin("snapshot");
     await transaction.get(bytes("a"));
-    const version = await transactions.write([{ key: bytes("basis") }], () => [put("basis", "1")]);
+    const version = await transactions.write([{ key: bytes("catalog") }], () => [
+      put("catalog", "1"),
+    ]);
 
-    expect(() => transaction.relyOn({ ...newBasis(), version: version! })).toThrow("TXN_CONFLICT");
+    expect(() => transaction.dependOn({ ...newCatalog(), version: version! })).toThrow(
+      "TXN_CONFLICT",
+    );
     expect(transaction.isOpen).toBe(false);
   }));
 
@@ -225,7 +236,7 @@ test("a range that a prepared transaction has read is found by each that overlap
   }));
 
 test.each(BOTH)(
-  "a favoured transaction commits while writers of its range never pause; in order: %s",
+  "a transaction with priority commits while writers of its range never pause; in order: %s",
   (isOrdered) =>
     withTransactions(isOrdered, async ({ transactions, clock }) => {
       const state = { isDone: false, count: 0 };
@@ -241,7 +252,7 @@ test.each(BOTH)(
       await sleep(clock, 20);
       const transaction = transactions.begin();
 
-      await transactions.favour(transaction, RANGE);
+      await transactions.prioritize(transaction, RANGE);
       for await (const { key } of transaction.scan(RANGE)) {
         await sleep(clock, 10);
         await transaction.put(key, bytes("2"));
@@ -253,25 +264,25 @@ test.each(BOTH)(
     }),
 );
 
-test("a favoured transaction gets a key that it waits for, though others asked before it", () =>
+test("a transaction with priority gets a key that it waits for, though others asked before it", () =>
   withTransactions(true, async ({ store, transactions }) => {
-    const [holder, favoured] = [transactions.begin(), transactions.begin()];
+    const [holder, prioritized] = [transactions.begin(), transactions.begin()];
     await holder.lock(bytes("a"));
     const single = transactions.write([{ key: bytes("a") }], () => [put("a", "single")]);
-    await transactions.favour(favoured, RANGE);
+    await transactions.prioritize(prioritized, RANGE);
 
-    const written = favoured.put(bytes("a"), bytes("favoured"));
+    const written = prioritized.put(bytes("a"), bytes("prioritized"));
     await holder.rollback();
     await written;
-    await favoured.commit();
+    await prioritized.commit();
     await single;
 
     expect(text((await store.get(bytes("a")))!)).toBe("single");
   }));
 
-test("a write that waited for another lets a favoured transaction go first", () =>
+test("a write that waited for another lets a transaction with priority go first", () =>
   withTransactions(true, async ({ store, transactions }) => {
-    const [key, favoured] = [bytes("a"), transactions.begin()];
+    const [key, prioritized] = [bytes("a"), transactions.begin()];
     const first = transactions.write([{ key }], () => [put("a", "first")]);
     const commit = async () => {
       const transaction = transactions.begin({ mode: "optimistic" });
@@ -281,9 +292,9 @@ test("a write that waited for another lets a favoured transaction go first", () 
     const waiting = commit();
     while (transactions.stats().waits === 0) await Promise.resolve();
 
-    await transactions.favour(favoured, RANGE);
-    await favoured.put(key, bytes("favoured"));
-    await Promise.all([favoured.commit(), first, waiting]);
+    await transactions.prioritize(prioritized, RANGE);
+    await prioritized.put(key, bytes("prioritized"));
+    await Promise.all([prioritized.commit(), first, waiting]);
 
     expect(text((await store.get(key))!)).toBe("waited");
   }));

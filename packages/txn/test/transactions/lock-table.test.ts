@@ -21,12 +21,12 @@ class TestOwner implements LockOwner {
     this.#table.releaseAll(this, () => error);
   }
 
-  lock(key: string, timeoutMs = 1000, isPatient = false): Promise<string> {
+  lock(key: string, timeoutMs = 1000, retriesOnTimeout = false): Promise<string> {
     const waiting = this.#table.acquire({
       owner: this,
       key,
       timeoutMs,
-      isPatient,
+      retriesOnTimeout,
       site: () => `${this.id}.ts:1`,
     });
     if (waiting === undefined) return Promise.resolve("held");
@@ -111,7 +111,7 @@ test("who may follow gets the locks of one that is placed, and nobody else does"
 test("an owner that may follow does not overtake one that waits", async () => {
   const [table] = makeTable();
   const [placed, waiter, follower] = owners(table, 3);
-  await Object.assign(placed!, { isPlaced: true }).lock("k");
+  await Object.assign(placed!, { canBeFollowed: true }).lock("k");
   void waiter!.lock("k");
 
   void Object.assign(follower!, { mayFollow: true, follow: () => undefined }).lock("k");
@@ -173,11 +173,11 @@ test("a wait ends when its time is over, with who has the key; the queue stays c
   const [a, b, c] = owners(table, 3);
   await a!.lock("k");
   const late = b!.lock("k", 50);
-  const patient = c!.lock("k", 500);
+  const longer = c!.lock("k", 500);
   await simulation.run({ untilMs: 100 });
   expect(await late).toBe("TXN_LOCK_TIMEOUT");
   a!.end();
-  expect(await patient).toBe("held");
+  expect(await longer).toBe("held");
   c!.end();
   expect([table.heldCount, table.waitCount]).toEqual([0, 0]);
 });
@@ -312,17 +312,21 @@ test("a waiter gets a guarded key although the one before it has timed out", asy
 });
 
 test.each([
-  { holder: { waitsForTurn: true }, isPatient: true, answer: "held" },
-  { holder: { isSingle: true }, isPatient: true, answer: "held" },
-  { holder: {}, isPatient: true, answer: "TXN_LOCK_TIMEOUT" },
-  { holder: { isSingle: true, waitsForTurn: true }, isPatient: false, answer: "TXN_LOCK_TIMEOUT" },
+  { holder: { waitsForTurn: true }, retriesOnTimeout: true, answer: "held" },
+  { holder: { isAutocommit: true }, retriesOnTimeout: true, answer: "held" },
+  { holder: {}, retriesOnTimeout: true, answer: "TXN_LOCK_TIMEOUT" },
+  {
+    holder: { isAutocommit: true, waitsForTurn: true },
+    retriesOnTimeout: false,
+    answer: "TXN_LOCK_TIMEOUT",
+  },
 ])(
-  "only a patient wait outlasts its timeout, and only for a holder that ends by itself: %j",
-  async ({ holder, isPatient, answer }) => {
+  "only a wait that retries outlasts its timeout, and only for a holder that ends by itself: %j",
+  async ({ holder, retriesOnTimeout, answer }) => {
     const [table, simulation] = makeTable();
     const [a, b] = owners(table, 2);
     await Object.assign(a!, holder).lock("k");
-    const waiting = b!.lock("k", 50, isPatient);
+    const waiting = b!.lock("k", 50, retriesOnTimeout);
 
     await simulation.run({ untilMs: 500 });
     a!.end();

@@ -79,7 +79,7 @@ export const mutants = [
     id: "txn.drop-in-flight",
     breaks: "commits do not see writes that are on their way",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "const entry = this.#window.note(names, nameSet, batch);",
+    find: "const entry = this.#window.note(names, lockKeySet, batch);",
     replace: "const entry = this.#window.note([]);",
     tests: {
       "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
@@ -111,7 +111,7 @@ export const mutants = [
     id: "txn.forgotten-stay",
     breaks: "transactions that nobody uses any more stay open",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "      this.#giveUpForgotten();\n",
+    find: "      this.#abortForgotten();\n",
     replace: "",
     seeds: { transactions: 1 },
     shows: /nobody uses it/,
@@ -137,7 +137,7 @@ export const mutants = [
   {
     id: "txn.answer-what-may-be-lost",
     breaks: "a write is answered by what a crash may take back",
-    file: "packages/txn/src/transactions/single-writes.ts",
+    file: "packages/txn/src/transactions/autocommit-write.ts",
     find: "const durable = this.#untilDurable(write);",
     replace: "const durable = undefined;",
     tests: { "tools/simulator/test/database-lives.test.ts": "a database keeps its promises" },
@@ -301,26 +301,26 @@ export const mutants = [
     shows: /before both stores show it/,
   },
   {
-    id: "txn.skip-further-locks",
+    id: "txn.skip-secondary-locks",
     breaks: "two writes both find a key free that only their evaluation named",
-    file: "packages/txn/src/transactions/single-writes.ts",
-    find: "const waiting = write.lockFurther(name);",
+    file: "packages/txn/src/transactions/autocommit-write.ts",
+    find: "const waiting = write.lockSecondary(name);",
     replace: "const waiting = undefined;",
     tests: {
       "packages/txn/test/transactions/derived-writes.test.ts":
-        "of writes that find the same further key, one gets it",
+        "of writes that find the same secondary key, one gets it",
     },
     seeds: { documents: 1 },
   },
   {
-    id: "txn.propose-on-old-basis",
-    breaks: "a write is proposed though its basis changed while it waited for its turn",
-    file: "packages/txn/src/transactions/single-writes.ts",
-    find: "while (ready === undefined || ready.basis?.isCurrent === false) {",
+    id: "txn.propose-on-old-catalog",
+    breaks: "a write is proposed though its catalog changed while it waited for its turn",
+    file: "packages/txn/src/transactions/autocommit-write.ts",
+    find: "while (ready === undefined || ready.catalog?.isCurrent === false) {",
     replace: "while (ready === undefined) {",
     tests: {
       "packages/txn/test/transactions/derived-writes.test.ts":
-        "a write whose basis changes while it waits for its turn",
+        "a write whose catalog changes while it waits for its turn",
     },
   },
   {
@@ -371,7 +371,7 @@ export const mutants = [
     id: "txn.blind-write-of-locked-key",
     breaks: "a blind write ignores the lock of its key",
     file: "packages/txn/src/transactions/blind-writes.ts",
-    find: "if (!locks.isEmpty && !locks.isFree(keyName(MAIN_TREE, key))) return undefined;",
+    find: "if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;",
     replace: "",
     tests: {
       "packages/txn/test/transactions/blind-writes.test.ts":

@@ -1,6 +1,11 @@
 import { KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { type BatchLink, type CommitPipe, UNORDERED, type WriteCall } from "../../src/index.ts";
+import {
+  type CommitDependency,
+  type CommitPipe,
+  UNORDERED,
+  type WriteCall,
+} from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -8,7 +13,7 @@ const KEY = bytes("hot");
 const REFUSAL = new KvsError("OVERLOADED", "no room", { outcome: "none", retryable: true });
 
 interface Held {
-  readonly link: BatchLink;
+  readonly link: CommitDependency;
   readonly apply: () => void;
   readonly refuse: () => void;
 }

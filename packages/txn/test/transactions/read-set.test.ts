@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { ConflictWindow } from "../../src/transactions/conflict-window.ts";
-import { type NameRange, keyName } from "../../src/transactions/key-name.ts";
+import { type LockKeyRange, lockKeyOf } from "../../src/transactions/lock-key.ts";
 import { ReadSet } from "../../src/transactions/read-set.ts";
 import { bytes } from "../fixture.ts";
 
-const nameOf = (tree: number, key: string): string => keyName(tree, bytes(key));
+const nameOf = (tree: number, key: string): string => lockKeyOf(tree, bytes(key));
 
 /** What of these keys a set of two trees counts as read, each written alone. */
 function changesSeen(pointsMax: number): string[] {
@@ -37,11 +37,11 @@ test("beyond the number of keys that are remembered, each tree has one range fro
   expect(changesSeen(3)).toEqual(["2 b", "2 c", "2 f", "3 x"]);
 });
 
-function rangeOf(from: string, to?: string): NameRange {
+function rangeOf(from: string, to?: string): LockKeyRange {
   return { tree: 2, from: nameOf(2, from), to: to === undefined ? undefined : nameOf(2, to) };
 }
 
-function readAll(ranges: readonly NameRange[]): ReadSet {
+function readAll(ranges: readonly LockKeyRange[]): ReadSet {
   const reads = new ReadSet();
   for (const range of ranges) reads.closeRange(reads.openRange({ ...range }));
   return reads;

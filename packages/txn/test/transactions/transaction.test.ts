@@ -150,12 +150,12 @@ test("a forgotten transaction is rolled back, and lets its locks go", () =>
   scene(async ({ transactions, environment }) => {
     const forgotten = transactions.begin({ timeoutMs: 5000 });
     await set(forgotten, "a", "1");
-    const patient = transactions.begin({ lockTimeoutMs: 60_000 });
+    const waiter = transactions.begin({ lockTimeoutMs: 60_000 });
     const started = environment.clock.monotonicMs();
-    await set(patient, "a", "2");
+    await set(waiter, "a", "2");
     expect(environment.clock.monotonicMs() - started).toBeGreaterThan(4000);
     await expect(forgotten.commit()).rejects.toEqual(codeIs("TXN_TIMEOUT"));
-    await patient.commit();
+    await waiter.commit();
   }));
 
 test("a lock that is not had in time ends the transaction, and names who has it", () =>
@@ -185,7 +185,7 @@ test("who only locks and writes one key after the other never conflicts: it read
     expect(transactions.stats().conflicts).toBe(0);
   }));
 
-test("single writes take their turn among transactions, and are seen by their checks", () =>
+test("autocommit writes take their turn among transactions, and are seen by their checks", () =>
   scene(async ({ store, transactions }) => {
     await store.batch([put("a", "0")]);
     const tx = transactions.begin();

@@ -4,7 +4,7 @@ import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
 import { type Mutation, type Store } from "../../src/index.ts";
-import { UNORDERED } from "../../src/transactions/single-writes.ts";
+import { UNORDERED } from "../../src/transactions/autocommit-write.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { WriteOrder } from "../../src/transactions/write-order.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
@@ -372,7 +372,7 @@ test("a long commit is encoded in slices, keeps its place, and is waited for", (
     await transaction.delete(bytes("gone"));
 
     const committed = transaction.commit();
-    const idle = transactions.underWay.idle();
+    const idle = transactions.inFlight.idle();
     const later = transactions.write([{ key: bytes("b") }], () => [put("b", "1")]);
     await idle;
 
@@ -407,7 +407,7 @@ test("a write whose keys are named over several turns keeps its place", () =>
     const call = transactions.beginCall();
     const later = increment(parts, "n");
 
-    const named = await transactions.nameKeys(call, [key, key]);
+    const named = await transactions.withLockKeys(call, [key, key]);
     await transactions.write([{ key }, { key }], () => [put("n", "10")], undefined, named);
     transactions.endCall(call);
     await later;

@@ -2,7 +2,7 @@ import { compareBytes } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
-import { keyName } from "../../src/transactions/key-name.ts";
+import { lockKeyOf } from "../../src/transactions/lock-key.ts";
 import { WriteSet } from "../../src/transactions/write-set.ts";
 
 const LENGTHS = [0, 1, 100, 255, 256, 4095, 4096, 4097, 20_000];
@@ -14,7 +14,7 @@ test("whatever is written, deleted and taken back, it holds what a plain map hol
     let model = new Map<string, Uint8Array | undefined>();
     const savepoints: { mark: number; model: Map<string, Uint8Array | undefined> }[] = [];
     for (let step = 0; step < 80; step++) {
-      const name = keyName(1, Uint8Array.of(random.below(8)));
+      const name = lockKeyOf(1, Uint8Array.of(random.below(8)));
       const action = random.below(10);
       if (action < 6) {
         const length = LENGTHS[random.below(LENGTHS.length)]!;
@@ -62,7 +62,7 @@ test("what was taken back takes no room any more", () => {
 
 test("its history has each write with its note, in their order, but none that was taken back", () => {
   const writes = new WriteSet();
-  const [a, b, c] = [1, 2, 3].map((key) => keyName(1, Uint8Array.of(key)));
+  const [a, b, c] = [1, 2, 3].map((key) => lockKeyOf(1, Uint8Array.of(key)));
   writes.put(b!, Uint8Array.of(10));
   const [mark, sizeBytes] = [writes.mark(), writes.sizeBytes];
   writes.put(c!, Uint8Array.of(99));

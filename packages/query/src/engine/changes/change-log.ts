@@ -1,5 +1,5 @@
 /**
- * Writes the change log. It stands in the pipe, which every commit passes: single writes, transactions, prepared ones,
+ * Writes the change log. It stands in the pipe, which every commit passes: autocommit writes, transactions, prepared ones,
  * expiry. So it also sees a write that was evaluated before the log was on.
  *
  *   batch ─▶ off: as it is ──────────────────────────────────────────────────────────▶ pipe
@@ -179,13 +179,13 @@ export class ChangeLog {
     }
     this.#waitingBytes += batch.length;
     const sending = this.#queue.run(async () =>
-      this.isOn ? this.#sendOrGiveUp(send, batch, writer) : { decided: send(batch, writer) },
+      this.isOn ? this.#sendOrTurnOff(send, batch, writer) : { decided: send(batch, writer) },
     );
     return (await sending.finally(() => (this.#waitingBytes -= batch.length))).decided;
   }
 
   /** Rule 3. */
-  async #sendOrGiveUp(
+  async #sendOrTurnOff(
     send: Send,
     bytes: Uint8Array,
     writer: BatchWriter | undefined,

@@ -35,7 +35,7 @@ import { createWorkloads } from "./workloads/workloads.ts";
 const WARM_UP_MS = 600;
 /** A healed majority serves a new client within this time, and finishes what others wait for. */
 const LIVENESS_MS = 20_000;
-/** Transactions of clients that died are given up by then. */
+/** Transactions of clients that died are aborted by then. */
 const RELEASE_MS = 10_000;
 /** A server hangs up on a client that vanished without a word, and frees what it had answered. */
 const SILENCE_MS = 70_000;

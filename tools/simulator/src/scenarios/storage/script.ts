@@ -5,7 +5,7 @@ import { type ModelKey, toModelKey } from "./model-key.ts";
 import { MAIN, ModelledStore, type LifeHooks, type PlannedMutation } from "./modelled-store.ts";
 import { type StoreModel } from "./store-model.ts";
 
-/** Longer than the janitor waits. */
+/** Longer than the vacuum waits. */
 const JANITOR_MS = 50;
 
 /** One step of a script. */

@@ -182,7 +182,7 @@ export function asAsked(step: MicroOperation): MicroOperation {
 }
 
 /**
- * Commits without an answer of which other such commits have overwritten every key: a single write follows a commit that
+ * Commits without an answer of which other such commits have overwritten every key: an autocommit write follows a commit that
  * is applied and not yet durable. They may have taken effect, but no row tells their timestamp, which the replay needs.
  */
 function overwrittenAmong(

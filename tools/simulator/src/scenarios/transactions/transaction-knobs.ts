@@ -28,7 +28,7 @@ export interface TransactionKnobs {
   readonly crashShare: number;
   /** How long a coordinator's calls are under way at most: to its log, and to participants. */
   readonly farMs: number;
-  /** Whether single writes read what is not durable yet. */
+  /** Whether autocommit writes read what is not durable yet. */
   readonly readsNewest: boolean;
 }
 

@@ -143,7 +143,7 @@ export class TransactionsLife {
     }
   }
 
-  /** Nobody does anything any more: forgotten transactions are given up, and all locks are free. */
+  /** Nobody does anything any more: forgotten transactions are aborted, and all locks are free. */
   async #requireQuiet(): Promise<void> {
     const { environment, notes } = this.#deps;
     const { clock } = environment;

@@ -7,7 +7,7 @@ import { type Workload } from "../workload.ts";
 
 const COUNTERS = 2;
 
-/** Counters that transactions and single writes add to: each that was answered counts once. */
+/** Counters that transactions and autocommit writes add to: each that was answered counts once. */
 export class Counters implements Workload {
   readonly weight = 2;
   /** By key: what was answered, and what may have happened besides. */
@@ -73,7 +73,7 @@ export class Counters implements Workload {
       }
       witness.failed(record);
       if (!error.retryable) throw error;
-      notes.count("single writes refused");
+      notes.count("autocommit writes refused");
       return false;
     }
   }

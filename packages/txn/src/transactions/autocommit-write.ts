@@ -1,60 +1,41 @@
 import { type Clock, type KvsError, ManyFields, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
 import { MAIN_TREE, type Mutation, encodeBatchInTurns } from "../batch-format.ts";
-import { type BatchLink, type CommitPipe } from "../commit-pipe.ts";
+import { type CommitDependency, type CommitPipe } from "../commit-log.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Proposal, type ProposedRows } from "./proposed-rows.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { withoutEffect } from "../txn-error.ts";
-import { SEPARATE_NAMES_MAX, SLICE_NAMES, keyName } from "./key-name.ts";
-import { type WriteBasis } from "./transaction.ts";
+import { SEPARATE_LOCKS_MAX, SLICE_KEYS, lockKeyOf } from "./lock-key.ts";
+import {
+  type CatalogDependency,
+  type DependentWrite,
+  type Evaluate,
+  type Evaluated,
+  type TreeKey,
+  evaluationResult,
+} from "./evaluation.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction-options.ts";
-import { type WriteOrder, type WritePlace } from "./write-order.ts";
+import { type WriteOrder, type QueuePosition } from "./write-order.ts";
 
 /** A write of more keys takes several turns of the event loop: some milliseconds each. */
 const TURN_KEYS_MAX = 1024;
 /** And so does one of more bytes: each step copies them, which takes half a millisecond a megabyte. */
 const TURN_BYTES_MAX: number = 1 << 20;
 
-/** A key of a tree. */
-export interface TreeKey {
-  readonly tree?: number;
-  readonly key: Uint8Array;
-}
-
-/** What a write comes to: reads what it needs first. */
-export type Evaluate = () => Evaluated | Promise<Evaluated>;
-
-export type Evaluated = readonly Mutation[] | DerivedWrite;
-
-/** A write that follows from a basis. If the basis changes before the write is proposed, it is evaluated again. */
-export interface DerivedWrite {
-  readonly basis: WriteBasis;
-  readonly mutations: readonly Mutation[];
-  /** Rows that only evaluation could name, such as those of indexes. Not for `UNORDERED` writes. */
-  readonly further?: FurtherRows | undefined;
-}
-
-export interface FurtherRows {
-  /** In the main tree. */
-  readonly keys: readonly Uint8Array[];
-  /** Called when the keys are locked: reads them if it needs to, and returns their mutations. */
-  mutations(): readonly Mutation[] | Promise<readonly Mutation[]>;
-}
-
 /** A write from its call on, where something has to be found out before its keys are known. */
 export interface WriteCall {
-  /** See `CallsUnderWay.begin`. */
+  /** See `InFlightWrites.begin`. */
   readonly isCounted: boolean;
   /** `undefined`: it is in no order with others. */
-  readonly place: WritePlace | undefined;
-  /** The names of all its keys: see `Transactions.nameKeys`. */
+  readonly place: QueuePosition | undefined;
+  /** The names of all its keys: see `Transactions.withLockKeys`. */
   readonly nameSet?: ReadonlySet<string>;
 }
 
 /** Of writes that no caller asked for, or that a caller's write needs: others do not wait for them. */
 export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
-export interface SingleWritesDependencies {
+export interface AutocommitWritesDependencies {
   readonly clock: Clock;
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
@@ -62,12 +43,16 @@ export interface SingleWritesDependencies {
   readonly order: WriteOrder | undefined;
   readonly callSite: (() => string | undefined) | undefined;
   readonly nextAge: () => number;
-  readonly underWay: CallsUnderWay;
+  readonly inFlight: InFlightWrites;
   readonly encode: (mutations: readonly Mutation[]) => Uint8Array;
   /** Commits a batch, and calls `end` for its write once that is decided. */
-  readonly submit: (write: SingleWrite, batch: Uint8Array, pipe: CommitPipe) => Promise<Timestamp>;
+  readonly submit: (
+    write: AutocommitWrite,
+    batch: Uint8Array,
+    pipe: CommitPipe,
+  ) => Promise<Timestamp>;
   /** Releases the locks. */
-  readonly end: (write: SingleWrite) => void;
+  readonly end: (write: AutocommitWrite) => void;
   /** See `TransactionsOptions`. */
   readonly readsNewest: boolean;
   /**
@@ -80,7 +65,7 @@ export interface SingleWritesDependencies {
 
 /** What is left to do of a write that has to wait. */
 interface Rest {
-  readonly place: WritePlace | undefined;
+  readonly position: QueuePosition | undefined;
   readonly waiting: Promise<void> | undefined;
   readonly evaluate: Evaluate;
   /** What it has returned, if it was called. */
@@ -94,10 +79,10 @@ interface Rest {
  *
  * Cost: mostly all of it happens within the call, and one promise is made here.
  */
-export class SingleWrites {
-  readonly #deps: SingleWritesDependencies;
+export class AutocommitWrites {
+  readonly #deps: AutocommitWritesDependencies;
 
-  constructor(deps: SingleWritesDependencies) {
+  constructor(deps: AutocommitWritesDependencies) {
     this.#deps = deps;
   }
 
@@ -108,12 +93,12 @@ export class SingleWrites {
     pipe: CommitPipe,
     call: WriteCall | undefined,
   ): Promise<Timestamp | undefined> {
-    const { locks, proposed, callSite: site, nextAge, underWay, readsNewest } = this.#deps;
+    const { locks, proposed, callSite: site, nextAge, inFlight, readsNewest } = this.#deps;
     const order = call === UNORDERED ? undefined : this.#deps.order;
     const distinct = call?.nameSet ?? (keys.length === 1 ? undefined : new Set(keys.map(nameOf)));
     const names = distinct === undefined ? [nameOf(keys[0]!)] : [...distinct];
-    const nameSet = names.length > SEPARATE_NAMES_MAX ? distinct : undefined;
-    const isCounted = underWay.begin();
+    const lockKeySet = names.length > SEPARATE_LOCKS_MAX ? distinct : undefined;
+    const isCounted = inFlight.begin();
     const isOrdered = order !== undefined;
     const age = nextAge();
     const mayLead = call !== UNORDERED;
@@ -122,35 +107,35 @@ export class SingleWrites {
       proposed,
       age,
       names,
-      nameSet,
+      lockKeySet,
       site,
       isCounted,
       isOrdered,
       mayLead,
       readsNewest,
     };
-    const write = new SingleWrite(owner);
+    const write = new AutocommitWrite(owner);
     if (isOrdered && (call !== undefined || !order.isEmpty)) {
-      const place = call?.place ?? order.come();
-      return this.#runAfterOthers(write, place, { evaluate, pipe });
+      const position = call?.place ?? order.come();
+      return this.#runAfterOthers(write, position, { evaluate, pipe });
     }
     return this.#runAtOnce(write, order, { evaluate, pipe });
   }
 
-  /** See `Transactions.nameKeys`. */
-  async nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
+  /** See `Transactions.withLockKeys`. */
+  async withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
     const turns = TurnBudget.of(this.#deps.clock);
-    const nameSet = new Set<string>();
+    const lockKeySet = new Set<string>();
     for (let at = 0; at < keys.length; at++) {
-      if (at % SLICE_NAMES === 0) await turns.wait();
-      nameSet.add(keyName(MAIN_TREE, keys[at]!));
+      if (at % SLICE_KEYS === 0) await turns.wait();
+      lockKeySet.add(lockKeyOf(MAIN_TREE, keys[at]!));
     }
-    return { ...call, nameSet };
+    return { ...call, nameSet: lockKeySet };
   }
 
   /** One that has nobody before it takes a place only if it has to wait for something. */
   #runAtOnce(
-    write: SingleWrite,
+    write: AutocommitWrite,
     order: WriteOrder | undefined,
     { evaluate, pipe }: Pick<Rest, "evaluate" | "pipe">,
   ): Promise<Timestamp | undefined> {
@@ -166,111 +151,113 @@ export class SingleWrites {
         return this.#endWithoutEffect(write, error);
       }
     }
-    const place = order?.come();
-    if (place !== undefined) order!.hasAsked(place);
-    return this.#runInTurns(write, { place, waiting, evaluate, first, pipe });
+    const position = order?.come();
+    if (position !== undefined) order!.hasAsked(position);
+    return this.#runInTurns(write, { position, waiting, evaluate, first, pipe });
   }
 
   async #runAfterOthers(
-    write: SingleWrite,
-    place: WritePlace,
+    write: AutocommitWrite,
+    position: QueuePosition,
     rest: Pick<Rest, "evaluate" | "pipe">,
   ): Promise<Timestamp | undefined> {
     const order = this.#deps.order!;
-    const mayLock = order.untilLocking(place);
+    const mayLock = order.untilLocking(position);
     if (mayLock !== undefined) await mayLock;
     const waiting = write.lock();
-    order.hasAsked(place);
-    return this.#runInTurns(write, { ...rest, place, waiting });
+    order.hasAsked(position);
+    return this.#runInTurns(write, { ...rest, position, waiting });
   }
 
   /** One that has to wait. A large one has a turn for each of its steps. */
-  async #runInTurns(write: SingleWrite, rest: Rest): Promise<Timestamp | undefined> {
+  async #runInTurns(write: AutocommitWrite, rest: Rest): Promise<Timestamp | undefined> {
     const { submit, order } = this.#deps;
-    const { place, waiting, evaluate, pipe } = rest;
+    const { position, waiting, evaluate, pipe } = rest;
     let batch: Uint8Array | undefined;
     try {
-      if (waiting !== undefined) await this.#untilLocked(write, waiting, place);
+      if (waiting !== undefined) await this.#untilLocked(write, waiting, position);
       if (write.names.length > TURN_KEYS_MAX) await this.#nextTurn();
-      let ready = await this.#makeReady(write, place, rest.first ?? evaluate());
-      while (ready === undefined || ready.basis?.isCurrent === false) {
-        ready = await this.#makeReady(write, place, evaluate());
+      let ready = await this.#makeReady(write, position, rest.first ?? evaluate());
+      while (ready === undefined || ready.catalog?.isCurrent === false) {
+        ready = await this.#makeReady(write, position, evaluate());
       }
       ({ batch } = ready);
     } catch (error) {
-      if (place !== undefined) order!.leave(place);
+      if (position !== undefined) order!.leave(position);
       return this.#endWithoutEffect(write, error);
     }
     try {
       if (batch !== undefined) return submit(write, batch, pipe);
     } finally {
-      if (place !== undefined) order!.leave(place);
+      if (position !== undefined) order!.leave(position);
     }
     return this.#endWithoutEffect(write);
   }
 
   /** Encodes a write, and waits for its turn. `undefined` if it has to be evaluated again. */
   async #makeReady(
-    write: SingleWrite,
-    place: WritePlace | undefined,
+    write: AutocommitWrite,
+    position: QueuePosition | undefined,
     evaluating: ReturnType<Evaluate>,
-  ): Promise<{ readonly batch?: Uint8Array; readonly basis?: WriteBasis } | undefined> {
-    const evaluated = evaluating instanceof Promise ? await evaluating : evaluating;
+  ): Promise<{ readonly batch?: Uint8Array; readonly catalog?: CatalogDependency } | undefined> {
+    const evaluated = evaluationResult(
+      evaluating instanceof Promise ? await evaluating : evaluating,
+    );
     const mutations =
       completeMutations(evaluated) ??
-      (await this.#withFurther(write, evaluated as DerivedWrite, place));
+      (await this.#withSecondary(write, evaluated as DependentWrite, position));
     if (mutations === undefined) return undefined;
     if (mutations.length === 0) return {};
     const isLarge = write.written.names.length > TURN_KEYS_MAX || isLong(mutations);
     const encoding = this.#encode(mutations, isLarge);
     const batch = encoding instanceof Promise ? await encoding : encoding;
-    const isFirst = this.#untilFirst(write, place, batch.length);
+    const isFirst = this.#untilFirst(write, position, batch.length);
     if (isFirst !== undefined) await isFirst;
     write.waitsForTurn = false;
-    return "basis" in evaluated ? { batch, basis: evaluated.basis } : { batch };
+    return "catalog" in evaluated ? { batch, catalog: evaluated.catalog } : { batch };
   }
 
   /**
-   * Locks the further keys of a write, once those before it are proposed: of two that want one key, the earlier gets it.
+   * Locks the secondary keys of a write, once those before it are proposed: of two that want one key, the earlier gets it.
    *
    * @returns All its mutations; `undefined` if it has to be evaluated again.
    */
-  async #withFurther(
-    write: SingleWrite,
-    { basis, mutations, further }: DerivedWrite,
-    place: WritePlace | undefined,
+  async #withSecondary(
+    write: AutocommitWrite,
+    { catalog, mutations, secondary }: DependentWrite,
+    position: QueuePosition | undefined,
   ): Promise<readonly Mutation[] | undefined> {
-    if (further === undefined || !basis.isCurrent) return undefined;
-    const isFirst = this.#untilFirst(write, place, 0);
+    if (secondary === undefined || !catalog.isCurrent) return undefined;
+    const isFirst = this.#untilFirst(write, position, 0);
     if (isFirst !== undefined) await isFirst;
     write.waitsForTurn = false;
     const turns = TurnBudget.of(this.#deps.clock);
     const names = [...write.names];
     try {
-      for (const key of further.keys) {
-        const name = keyName(MAIN_TREE, key);
-        if (names.push(name) % SLICE_NAMES === 0) await turns.wait();
-        const waiting = write.lockFurther(name);
-        if (waiting !== undefined) await this.#untilLocked(write, waiting, place);
+      for (const key of secondary.keys) {
+        const name = lockKeyOf(MAIN_TREE, key);
+        if (names.push(name) % SLICE_KEYS === 0) await turns.wait();
+        const waiting = write.lockSecondary(name);
+        if (waiting !== undefined) await this.#untilLocked(write, waiting, position);
       }
     } catch (error) {
       if (!write.mayTryAgain(error)) throw error;
-      await this.#untilLocked(write, write.lock() ?? Promise.resolve(), place);
+      await this.#untilLocked(write, write.lock() ?? Promise.resolve(), position);
       return undefined;
     }
-    const nameSet = names.length > SEPARATE_NAMES_MAX ? await setOf(names, turns) : undefined;
-    write.written = { names, nameSet };
-    const more = further.mutations();
+    const lockKeySet = names.length > SEPARATE_LOCKS_MAX ? await setOf(names, turns) : undefined;
+    write.written = { names, lockKeySet };
+    const more = secondary.mutations();
     return mutations.concat(more instanceof Promise ? await more : more);
   }
 
   /** The caller clears `waitsForTurn` afterwards. */
   #untilFirst(
-    write: SingleWrite,
-    place: WritePlace | undefined,
+    write: AutocommitWrite,
+    position: QueuePosition | undefined,
     batchBytes: number,
   ): Promise<void> | undefined {
-    const isFirst = place && this.#deps.order!.untilFirst(place, batchBytes);
+    const isFirst = position && this.#deps.order!.untilFirst(position, batchBytes);
     write.waitsForTurn = isFirst !== undefined;
     return isFirst;
   }
@@ -291,27 +278,27 @@ export class SingleWrites {
   }
 
   async #untilLocked(
-    write: SingleWrite,
+    write: AutocommitWrite,
     waiting: Promise<void>,
-    place: WritePlace | undefined,
+    position: QueuePosition | undefined,
   ): Promise<void> {
     const { locks, order } = this.#deps;
-    if (place === undefined) return waiting;
-    const onAsked = (): void => order!.yieldIf(place, () => locks.isStuck(write));
+    if (position === undefined) return waiting;
+    const onAsked = (): void => order!.yieldIf(position, () => locks.isStuck(write));
     write.onAsked = onAsked;
     onAsked();
     await waiting;
-    order!.comeBack(place);
+    order!.comeBack(position);
   }
 
-  #untilDurable(write: SingleWrite): Promise<unknown> | undefined {
+  #untilDurable(write: AutocommitWrite): Promise<unknown> | undefined {
     const certain = this.#deps.readsNewest ? this.#deps.untilCertain() : undefined;
     if (!write.hasFollowed) return certain;
     return Promise.all([write.untilFollowed(), certain]);
   }
 
   #commit(
-    write: SingleWrite,
+    write: AutocommitWrite,
     mutations: readonly Mutation[],
     pipe: CommitPipe,
   ): Promise<Timestamp | undefined> {
@@ -321,7 +308,7 @@ export class SingleWrites {
   }
 
   /** Answers once that is durable which it has read. */
-  #endWithoutEffect(write: SingleWrite, error?: unknown): Promise<undefined> {
+  #endWithoutEffect(write: AutocommitWrite, error?: unknown): Promise<undefined> {
     const durable = this.#untilDurable(write);
     this.#deps.end(write);
     if (durable === undefined)
@@ -338,17 +325,18 @@ export class SingleWrites {
   }
 }
 
-/** `undefined` if further keys have to be locked first, or the basis has changed. */
-function completeMutations(evaluated: Evaluated): readonly Mutation[] | undefined {
-  if (!("basis" in evaluated)) return evaluated;
-  const { basis, mutations, further } = evaluated;
-  return further === undefined && basis.isCurrent ? mutations : undefined;
+/** `undefined` if secondary keys have to be locked first, or the catalog has changed. */
+function completeMutations(given: Evaluated): readonly Mutation[] | undefined {
+  const evaluated = evaluationResult(given);
+  if (!("catalog" in evaluated)) return evaluated;
+  const { catalog, mutations, secondary } = evaluated;
+  return secondary === undefined && catalog.isCurrent ? mutations : undefined;
 }
 
 async function setOf(names: readonly string[], turns: TurnBudget): Promise<Set<string>> {
   const set = new Set<string>();
   for (const [at, name] of names.entries()) {
-    if (at % SLICE_NAMES === 0) await turns.wait();
+    if (at % SLICE_KEYS === 0) await turns.wait();
     set.add(name);
   }
   return set;
@@ -362,20 +350,20 @@ function isLong(mutations: readonly Mutation[]): boolean {
 }
 
 function nameOf({ tree, key }: TreeKey): string {
-  return keyName(tree ?? MAIN_TREE, key);
+  return lockKeyOf(tree ?? MAIN_TREE, key);
 }
 
-export interface SingleWriteDependencies {
+export interface AutocommitWriteDependencies {
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
   readonly age: number;
   /** The keys that it reads and writes, each once. */
   readonly names: readonly string[];
   /** The same, if they are many. */
-  readonly nameSet: ReadonlySet<string> | undefined;
+  readonly lockKeySet: ReadonlySet<string> | undefined;
   /** See `TransactionsOptions.callSite`. */
   readonly site: (() => string | undefined) | undefined;
-  /** See `CallsUnderWay.begin`. */
+  /** See `InFlightWrites.begin`. */
   readonly isCounted: boolean;
   /** Whether it has a place in `WriteOrder`. */
   readonly isOrdered: boolean;
@@ -387,36 +375,36 @@ export interface SingleWriteDependencies {
 
 /**
  * A write that belongs to no transaction, as one who holds locks: from before it is evaluated until it is
- * published. One that only waits for the disk passes its locks on to the next single write, if that reads
+ * published. One that only waits for the disk passes its locks on to the next autocommit write, if that reads
  * what it wrote; others wait until it is published.
  */
-export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Proposal {
-  readonly isSingle = true;
+export class AutocommitWrite extends ManyFields implements LockOwner, CommitDependency, Proposal {
+  readonly isAutocommit = true;
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
-  isPlaced = false;
+  canBeFollowed = false;
   isDecided = false;
   endsByItself: boolean;
   decided: Promise<unknown> | undefined = undefined;
   /** From when it is submitted until it ends. */
   batch: Uint8Array | undefined = undefined;
   version: Timestamp = 0;
-  shownNames: string[] | undefined = undefined;
+  shownLockKeys: string[] | undefined = undefined;
   refusal: KvsError | undefined = undefined;
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
-  /** The keys that its batch may write: with the further ones, if it has any. */
-  written: Pick<SingleWriteDependencies, "names" | "nameSet">;
-  readonly #deps: SingleWriteDependencies;
+  /** The keys that its batch may write: with the secondary ones, if it has any. */
+  written: Pick<AutocommitWriteDependencies, "names" | "lockKeySet">;
+  readonly #deps: AutocommitWriteDependencies;
   /** By key: from whom it has the lock, if that one is not decided. */
   #followed: Map<string, LockOwner> | undefined = undefined;
 
-  constructor(deps: SingleWriteDependencies) {
+  constructor(deps: AutocommitWriteDependencies) {
     super();
     this.#deps = deps;
     this.written = deps;
     // One that is in order may have to wait for its turn, and a set for keys that it has not looked at yet.
-    this.endsByItself = !deps.isOrdered && deps.nameSet === undefined;
+    this.endsByItself = !deps.isOrdered && deps.lockKeySet === undefined;
   }
 
   get id(): string {
@@ -435,13 +423,13 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
     return this.#deps.names;
   }
 
-  get nameSet(): ReadonlySet<string> | undefined {
-    return this.#deps.nameSet;
+  get lockKeySet(): ReadonlySet<string> | undefined {
+    return this.#deps.lockKeySet;
   }
 
   /** Following takes an entry for each key. A large write waits for the disk instead. */
   get mayFollow(): boolean {
-    return this.#deps.readsNewest && this.nameSet === undefined;
+    return this.#deps.readsNewest && this.lockKeySet === undefined;
   }
 
   onVictim(error: KvsError): void {
@@ -450,16 +438,17 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
 
   follow(key: string, holder: LockOwner): void {
     (this.#followed ??= new Map()).set(key, holder);
-    if (holder instanceof SingleWrite && holder.version !== 0) this.#deps.proposed.show(holder);
+    if (holder instanceof AutocommitWrite && holder.version !== 0) this.#deps.proposed.show(holder);
   }
 
-  get link(): BatchLink {
+  get link(): CommitDependency {
     return this;
   }
 
-  get after(): readonly BatchLink[] | undefined {
+  get after(): readonly CommitDependency[] | undefined {
     return (
-      this.#followed && [...this.#followed.values()].filter((each) => each instanceof SingleWrite)
+      this.#followed &&
+      [...this.#followed.values()].filter((each) => each instanceof AutocommitWrite)
     );
   }
 
@@ -501,7 +490,7 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
   /** It is over, and keeps nobody in memory. */
   end(): void {
     this.isDecided = true;
-    if (this.shownNames !== undefined) this.#deps.proposed.hide(this);
+    if (this.shownLockKeys !== undefined) this.#deps.proposed.hide(this);
     this.batch = undefined;
     this.#deps.locks.releaseAll(this);
     this.#followed = undefined;
@@ -509,7 +498,7 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
 
   /** All later batches are behind its own: what it wrote can be read by who comes next. */
   onPlaced(): void {
-    this.isPlaced = true;
+    this.canBeFollowed = true;
     this.#deps.locks.passToFollowers(this);
   }
 
@@ -524,29 +513,29 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
   }
 
   /** Locks one more key. @returns As `LockTable.acquire`. */
-  lockFurther(key: string): Promise<void> | undefined {
+  lockSecondary(key: string): Promise<void> | undefined {
     const { locks, site } = this.#deps;
     const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
-    return locks.acquire({ owner: this, key, timeoutMs, isPatient: true, site });
+    return locks.acquire({ owner: this, key, timeoutMs, retriesOnTimeout: true, site });
   }
 
-  /** Gives up its locks after a wait has failed. The victim of a deadlock tries again: it keeps its age, so it wins at last. */
+  /** Releases its locks after a wait has failed. The victim of a deadlock tries again: it keeps its age, so it wins at last. */
   mayTryAgain(error: unknown): boolean {
     this.#deps.locks.releaseAll(this, isKvsError(error) ? () => error : undefined);
     return isKvsError(error, "TXN_DEADLOCK");
   }
 
   #acquire(): Promise<void>[] | undefined {
-    const { locks, names, nameSet } = this.#deps;
+    const { locks, names, lockKeySet } = this.#deps;
     const site = names.length > 1 ? once(this.#deps.site) : this.#deps.site;
     let waits: Promise<void>[] | undefined;
     const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
-    if (nameSet !== undefined && locks.takesSet(nameSet.size)) {
-      const request = { owner: this, timeoutMs, isPatient: true, site };
-      return [locks.acquireSet(request, nameSet, () => this.onAsked?.())];
+    if (lockKeySet !== undefined && locks.takesSet(lockKeySet.size)) {
+      const request = { owner: this, timeoutMs, retriesOnTimeout: true, site };
+      return [locks.acquireSet(request, lockKeySet, () => this.onAsked?.())];
     }
     for (const key of names) {
-      const request = { owner: this, key, timeoutMs, isPatient: true, site };
+      const request = { owner: this, key, timeoutMs, retriesOnTimeout: true, site };
       const waiting = locks.acquire(request);
       if (waiting !== undefined) (waits ??= []).push(waiting);
     }
@@ -569,13 +558,13 @@ export class SingleWrite extends ManyFields implements LockOwner, BatchLink, Pro
 }
 
 /** Finding a call site takes 50 µs, and all keys of a write have the same. */
-function once(site: SingleWriteDependencies["site"]): SingleWriteDependencies["site"] {
-  let found: { readonly place: string | undefined } | undefined;
-  return () => (found ??= { place: site?.() }).place;
+function once(site: AutocommitWriteDependencies["site"]): AutocommitWriteDependencies["site"] {
+  let found: { readonly position: string | undefined } | undefined;
+  return () => (found ??= { position: site?.() }).position;
 }
 
 /** Counts calls that have begun and not ended, so that their end can be awaited. */
-export class CallsUnderWay {
+export class InFlightWrites {
   /** None are counted once somebody waits: later ones must not keep them waiting. */
   #count = 0;
   #idle: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;

@@ -4,7 +4,7 @@ import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { decodeCommand } from "../../src/replication/command.ts";
 import { DiskSpace, type DiskSpaceDependencies } from "../../src/replication/disk-space.ts";
-import { RaftPipe } from "../../src/replication/raft-pipe.ts";
+import { RaftCommitLog } from "../../src/replication/raft-commit-log.ts";
 import { type StoreMachine } from "../../src/replication/store-machine.ts";
 
 const [SHORT, LONG] = [10, 5000];
@@ -40,7 +40,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
       handOver: () => undefined,
     } as unknown as DiskSpaceDependencies);
     const machine = { nowTs: 0 } as StoreMachine;
-    const pipe = new RaftPipe({
+    const pipe = new RaftCommitLog({
       clock,
       node,
       machine,

@@ -14,7 +14,7 @@ import { type Timestamp } from "./timestamp.ts";
  */
 export interface CommitPipe {
   /**
-   * Whether writers are told of their places. Then single writes are proposed in the order of their calls, and
+   * Whether writers are told of their places. Then autocommit writes are proposed in the order of their calls, and
    * one that only waits for the disk holds up nobody who writes the same keys.
    */
   readonly tellsPlaces?: boolean;
@@ -57,7 +57,7 @@ export interface BatchWriter {
    */
   onPlaced(): void;
   /** For a pipe that tells no places, because it applies a batch only once that is durable. */
-  readonly link?: BatchLink | undefined;
+  readonly link?: CommitDependency | undefined;
   /** The writes that have led to the batch, in their order. They stay valid until `propose` settles. */
   history?(): Iterable<PastWrite>;
 }
@@ -80,9 +80,9 @@ export interface PastWrite {
  * Lets writes of one key be pipelined. A pipe that calls `onProposed` promises that a batch takes effect only
  * if all in its `after` do.
  */
-export interface BatchLink {
+export interface CommitDependency {
   /** The batches whose rows it has read before they were decided. */
-  readonly after: readonly BatchLink[] | undefined;
+  readonly after: readonly CommitDependency[] | undefined;
   /** The pipe's own. */
   refusal: KvsError | undefined;
   /** All later batches come after this one, which has this version if it takes effect. */

@@ -48,7 +48,7 @@ interface Sweep extends KeySpan {
   readonly descent: Descent;
 }
 
-export interface JanitorDependencies {
+export interface VacuumDependencies {
   readonly environment: Environment;
   readonly forest: Forest;
   readonly pager: Pager;
@@ -65,14 +65,14 @@ export interface JanitorDependencies {
  *
  * It learns of them in two ways. A batch names its keys; those places are forgotten when there are too many, and when
  * the store closes. Later writes to their leaves prune what is left, but nobody writes to the head of a queue again.
- * So a scan that passes mostly dead rows names the keys that it passed, and the janitor sweeps their leaves. A sweep
+ * So a scan that passes mostly dead rows names the keys that it passed, and the vacuum sweeps their leaves. A sweep
  * visits no more leaves than that scan did.
  */
-export class Janitor {
+export class Vacuum {
   /** How many deletes were forgotten because there were too many, and the newest of them. `SpaceReclaimer` takes over. */
   forgottenDeletes = 0;
   forgottenTs: Timestamp = 0;
-  readonly #deps: JanitorDependencies;
+  readonly #deps: VacuumDependencies;
   readonly #probe = new Probe();
   readonly #reader = new BatchReader();
   #places: Place[] = [];
@@ -88,7 +88,7 @@ export class Janitor {
   #isStopped = false;
   #running: Promise<void> | undefined;
 
-  constructor(deps: JanitorDependencies) {
+  constructor(deps: VacuumDependencies) {
     this.#deps = deps;
   }
 
@@ -156,7 +156,7 @@ export class Janitor {
         .then(() => this.#schedule(this.#dueSweep() === undefined ? DELAY_MS : SWEEP_DELAY_MS))
         .catch((error: unknown) => {
           const fields = { error: String(error) };
-          trace.event("warn", "txn.janitor", "space could not be given back", fields);
+          trace.event("warn", "txn.vacuum", "space could not be given back", fields);
           // A damaged place is forgotten; its readers are told what is wrong.
           this.#schedule(isKvsError(error) && error.retryable ? RETRY_MS : DELAY_MS);
         });

@@ -2,12 +2,12 @@ import { KEY_BYTES_MAX, MAIN_TREE } from "../batch-format.ts";
 import type { KeyInterval } from "../short-scan.ts";
 
 /**
- * A key of a tree as text: what locks, windows and write sets are looked up by. Names of one tree
- * compare as their keys do.
+ * The lock key of a row: its tree and key as text. Locks, the conflict window and write sets are looked up by it. Lock
+ * keys of one tree compare as their keys do.
  *
  * Cost: 0.3 µs for 24 bytes; the text takes a byte for each byte of the key, and some 20 more.
  */
-export function keyName(tree: number, key: Uint8Array): string {
+export function lockKeyOf(tree: number, key: Uint8Array): string {
   const length = TREE_CHARACTERS + key.length;
   const bytes = length <= scratch.length ? scratch : new Uint8Array(length);
   bytes[0] = tree >>> 24;
@@ -21,15 +21,15 @@ export function keyName(tree: number, key: Uint8Array): string {
   return String.fromCharCode.apply(undefined, name as unknown as number[]);
 }
 
-/** The tree of a name. */
-export function treeOfName(name: string): number {
+/** The tree of a lock key. */
+export function treeOfLockKey(name: string): number {
   let tree = 0;
   for (let at = 0; at < TREE_CHARACTERS; at++) tree = tree * 0x100 + name.charCodeAt(at);
   return tree;
 }
 
-/** The key of a name, in bytes of its own. */
-export function keyOfName(name: string): Uint8Array {
+/** The key that a lock key stands for, in bytes of its own. */
+export function keyOfLockKey(name: string): Uint8Array {
   const key = new Uint8Array(name.length - TREE_CHARACTERS);
   for (let at = 0; at < key.length; at++) key[at] = name.charCodeAt(at + TREE_CHARACTERS);
   return key;
@@ -41,31 +41,31 @@ const scratch = new Uint8Array(TREE_CHARACTERS + KEY_BYTES_MAX);
 /** Its beginnings, by length: a view is made once for each. */
 const views: (Uint8Array | undefined)[] = [];
 
-/** The names of a large write, which the lock table and the conflict window take and drop as a whole. */
-export interface NameSet {
+/** The lock keys of a large write, which the lock table and the conflict window take and drop as a whole. */
+export interface LockKeySet {
   readonly size: number;
   has(name: string): boolean;
   keys(): Iterable<string>;
 }
 
-/** More names are kept as a `NameSet`: so many take about 8 ms to lock one by one. */
-export const SEPARATE_NAMES_MAX = 4096;
-/** Names that are dealt with between two looks at the clock. */
-export const SLICE_NAMES = 1024;
+/** More lock keys are kept as a `LockKeySet`: so many take about 8 ms to lock one by one. */
+export const SEPARATE_LOCKS_MAX = 4096;
+/** Keys that are dealt with between two looks at the clock. */
+export const SLICE_KEYS = 1024;
 
-/** Names [from, to): `to` is `undefined` if all names of the tree from there on are in it. */
-export interface NameRange {
+/** Lock keys [from, to): `to` is `undefined` if all keys of the tree from there on are in it. */
+export interface LockKeyRange {
   readonly tree: number;
   readonly from: string;
   readonly to: string | undefined;
 }
 
-/** The names of some keys of the main tree. */
-export function namesOf({ gte, lt }: KeyInterval): NameRange {
-  return { tree: MAIN_TREE, from: keyName(MAIN_TREE, gte), to: keyName(MAIN_TREE, lt) };
+/** The lock keys of a range of the main tree. */
+export function lockKeyRangeOf({ gte, lt }: KeyInterval): LockKeyRange {
+  return { tree: MAIN_TREE, from: lockKeyOf(MAIN_TREE, gte), to: lockKeyOf(MAIN_TREE, lt) };
 }
 
-/** Whether a name lies in the range. */
-export function isInRange(name: string, { tree, from, to }: NameRange): boolean {
-  return treeOfName(name) === tree && name >= from && (to === undefined || name < to);
+/** Whether a lock key lies in the range. */
+export function isInRange(name: string, { tree, from, to }: LockKeyRange): boolean {
+  return treeOfLockKey(name) === tree && name >= from && (to === undefined || name < to);
 }

@@ -84,7 +84,7 @@ test("on a full disk vacuum asks for log once a second, and goes on when there i
   let warnings = 0;
   const trace: Trace = {
     isEnabled: () => true,
-    event: (_level, component) => void (warnings += component === "txn.janitor" ? 1 : 0),
+    event: (_level, component) => void (warnings += component === "txn.vacuum" ? 1 : 0),
   };
   const storage = newStorage();
   await withStore(

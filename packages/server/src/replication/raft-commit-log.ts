@@ -1,5 +1,5 @@
 import {
-  type BatchLink,
+  type CommitDependency,
   type BatchWriter,
   type BlindWriter,
   type CommitPipe,
@@ -16,7 +16,7 @@ import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./write-claims.ts";
 
-export interface RaftPipeDependencies {
+export interface RaftCommitLogDependencies {
   readonly clock: Clock;
   readonly node: RaftNode;
   readonly machine: StoreMachine;
@@ -33,9 +33,9 @@ export interface RaftPipeDependencies {
  * Every method throws {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable): nothing happened;
  * `RAFT_UNDECIDED` (outcome unknown).
  */
-export class RaftPipe implements EnginePipe {
+export class RaftCommitLog implements EnginePipe {
   readonly claims: WriteClaims;
-  readonly #deps: RaftPipeDependencies;
+  readonly #deps: RaftCommitLogDependencies;
   readonly #encoder = new CommandEncoder();
   /**
    * All commands of earlier terms are applied, and no other node assigns timestamps in this term. Time continues from
@@ -45,7 +45,7 @@ export class RaftPipe implements EnginePipe {
   /** Settles when all proposals so far are decided. The next proposal clears it. */
   #barrier: Promise<unknown> | undefined;
 
-  constructor(deps: RaftPipeDependencies) {
+  constructor(deps: RaftCommitLogDependencies) {
     const { clock, machine } = deps;
     this.#deps = deps;
     this.#time = new HybridClock(clock, machine.nowTs);
@@ -93,7 +93,7 @@ export class RaftPipe implements EnginePipe {
   #reserveAndPropose(
     batch: Uint8Array,
     write: NumberedWrite | undefined,
-    link: BatchLink | undefined,
+    link: CommitDependency | undefined,
   ): Promise<{ readonly version: Timestamp }> {
     const { diskSpace } = this.#deps;
     if (diskSpace.tryTake(batch)) return this.#propose(batch, write, link);
@@ -103,7 +103,7 @@ export class RaftPipe implements EnginePipe {
   #propose(
     batch: Uint8Array,
     write: NumberedWrite | undefined,
-    link: BatchLink | undefined,
+    link: CommitDependency | undefined,
   ): Promise<{ readonly version: Timestamp }> {
     return new Promise((resolve, onFailed) => {
       this.#submit(
@@ -120,7 +120,7 @@ export class RaftPipe implements EnginePipe {
     batch: Uint8Array,
     write: NumberedWrite | undefined,
     writer: BlindWriter,
-    link?: BatchLink,
+    link?: CommitDependency,
   ): void {
     const { node, term, diskSpace } = this.#deps;
     let timestamp: Timestamp;
@@ -188,20 +188,20 @@ interface Submitted {
   readonly write: NumberedWrite | undefined;
   readonly writer: BlindWriter;
   readonly batch: Uint8Array;
-  readonly link: BatchLink | undefined;
+  readonly link: CommitDependency | undefined;
 }
 
 /** One batch from its proposal until it is decided. */
 class Submission implements Submitter<CommandResult> {
-  readonly link: BatchLink | undefined;
-  readonly #deps: RaftPipeDependencies;
+  readonly link: CommitDependency | undefined;
+  readonly #deps: RaftCommitLogDependencies;
   readonly #claims: WriteClaims;
   readonly #timestamp: Timestamp;
   readonly #write: NumberedWrite | undefined;
   readonly #writer: BlindWriter;
   readonly #bytes: number;
 
-  constructor(deps: RaftPipeDependencies, claims: WriteClaims, submitted: Submitted) {
+  constructor(deps: RaftCommitLogDependencies, claims: WriteClaims, submitted: Submitted) {
     this.#deps = deps;
     this.link = submitted.link;
     this.#claims = claims;

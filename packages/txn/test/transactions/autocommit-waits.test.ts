@@ -16,27 +16,31 @@ function withTransactions(
 
 function beginSingle(transactions: Transactions): Transaction {
   const transaction = transactions.begin({ lockTimeoutMs: 30_000 });
-  transaction.isSingle = true;
+  transaction.isAutocommit = true;
   return transaction;
 }
 
 test.each([
   ["goes on waiting", true],
   ["times out", false],
-])("behind a request that waits, a write %s if the last holder is a request: %s", (_, isSingle) =>
-  withTransactions(async (transactions, clock) => {
-    const [last, middle] = [transactions.begin(), beginSingle(transactions)];
-    last.isSingle = isSingle;
-    await last.put(A, A);
-    await middle.put(B, B);
-    const committed = middle.put(A, B).then(() => middle.commit());
+])(
+  "behind a request that waits, a write %s if the last holder is a request: %s",
+  (_, isAutocommit) =>
+    withTransactions(async (transactions, clock) => {
+      const [last, middle] = [transactions.begin(), beginSingle(transactions)];
+      last.isAutocommit = isAutocommit;
+      await last.put(A, A);
+      await middle.put(B, B);
+      const committed = middle.put(A, B).then(() => middle.commit());
 
-    const written = transactions.write([{ key: B }], () => [put("b", "c")]).catch((error) => error);
-    await sleep(clock, 12_000);
-    await Promise.all([last.commit(), committed]);
+      const written = transactions
+        .write([{ key: B }], () => [put("b", "c")])
+        .catch((error) => error);
+      await sleep(clock, 12_000);
+      await Promise.all([last.commit(), committed]);
 
-    expect(await written).toEqual(isSingle ? expect.any(Number) : codeIs("TXN_LOCK_TIMEOUT"));
-  }),
+      expect(await written).toEqual(isAutocommit ? expect.any(Number) : codeIs("TXN_LOCK_TIMEOUT"));
+    }),
 );
 
 test("a write outlasts any number of deadlocks with older transactions", () =>

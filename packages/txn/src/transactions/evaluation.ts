@@ -1,0 +1,55 @@
+/** What the caller of `Transactions.write` gives to the commit pipeline, and what its evaluation returns. */
+import { type Mutation } from "../batch-format.ts";
+import { type Timestamp } from "../timestamp.ts";
+
+/** A key of a tree. */
+export interface TreeKey {
+  readonly tree?: number;
+  readonly key: Uint8Array;
+}
+
+/** Reads what a write needs, and returns its mutations. It is called while the write's keys are locked. */
+export type Evaluate = () => Evaluated | Promise<Evaluated>;
+
+export type Evaluated = readonly Mutation[] | DependentWrite | DerivedWrite;
+
+/** A write that depends on a catalog. If the catalog changes before the write is proposed, the write is evaluated again. */
+export interface DependentWrite {
+  readonly catalog: CatalogDependency;
+  readonly mutations: readonly Mutation[];
+  /** Not allowed in `UNORDERED` writes. */
+  readonly secondary?: SecondaryWrites | undefined;
+}
+
+/**
+ * A row that writes depend on without locking it, such as the list of a collection's indexes. Whoever changes the row
+ * clears `isCurrent` before proposing the change, so each batch either precedes the change or is refused.
+ */
+export interface CatalogDependency {
+  /** In the main tree. */
+  readonly key: Uint8Array;
+  /** The version of the row; 0 if it is absent. */
+  readonly version: Timestamp;
+  readonly isCurrent: boolean;
+}
+
+/** Writes whose keys are known only after evaluation, such as the entries of indexes. */
+export interface SecondaryWrites {
+  /** In the main tree. */
+  readonly keys: readonly Uint8Array[];
+  /** Called when the keys are locked: reads them if it needs to, and returns their mutations. */
+  mutations(): readonly Mutation[] | Promise<readonly Mutation[]>;
+}
+
+/** @deprecated Use `DependentWrite`. */
+export interface DerivedWrite {
+  readonly basis: CatalogDependency;
+  readonly mutations: readonly Mutation[];
+  readonly further?: SecondaryWrites | undefined;
+}
+
+/** What an evaluation has returned, with a `DerivedWrite` turned into a `DependentWrite`. */
+export function evaluationResult(evaluated: Evaluated): readonly Mutation[] | DependentWrite {
+  if (!("basis" in evaluated)) return evaluated;
+  return { catalog: evaluated.basis, mutations: evaluated.mutations, secondary: evaluated.further };
+}
