@@ -67,6 +67,28 @@ test("under cgroup v1 the limit of a parent counts", () => {
   expect(limitOf(files, Number(V1_NONE))).toBe(512 * MB);
 });
 
+test("the files that Linux 7.3 showed a process below a limited parent give that limit", () => {
+  // Recorded under cgroup v1. The path of the groups is shortened, and other controllers and counters are left out.
+  const files = {
+    "/proc/self/cgroup": "9:name=systemd:/\n4:memory:/kvs.slice/server\n3:cpuset:/\n0::/\n",
+    "/proc/self/mountinfo": `36 27 0:32 / /sys/fs/cgroup rw,relatime - tmpfs tmpfs rw,mode=755
+40 36 0:36 / /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory
+45 36 0:41 / /sys/fs/cgroup/systemd rw,relatime - cgroup cgroup rw,name=systemd
+46 36 0:42 / /sys/fs/cgroup/unified rw,relatime - cgroup2 cgroup2 rw
+`,
+    "/sys/fs/cgroup/memory/kvs.slice/memory.limit_in_bytes": "536870912\n",
+    "/sys/fs/cgroup/memory/kvs.slice/server/memory.limit_in_bytes": "9223372036854771712\n",
+    "/sys/fs/cgroup/memory/kvs.slice/server/memory.stat": `unevictable 0
+hierarchical_memory_limit 536870912
+hierarchical_memsw_limit 9223372036854771712
+total_cache 0
+`,
+  };
+
+  // Node.js 24 reported no limit there.
+  expect(limitOf(files, 2 ** 64)).toBe(512 * MB);
+});
+
 test("without these files, what Node.js says counts", () => {
   expect(limitOf({}, 512 * MB)).toBe(512 * MB);
   expect(limitOf({}, 0)).toBe(undefined);
