@@ -294,9 +294,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
-      bson:
-        specifier: 'catalog:'
-        version: 7.4.0
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2

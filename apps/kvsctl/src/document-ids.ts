@@ -1,9 +1,14 @@
-import { type DocumentValue, ObjectId, isDocument, toPlain } from "@kvs/codec";
+import {
+  type DocumentValue,
+  ObjectId,
+  UnfitValue,
+  isDocument,
+  fromJsonOrText,
+  toJson,
+  toPlain,
+} from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { Collection, Database } from "@kvs/protocol";
-import { UnfitValue } from "./json/exact-text.ts";
-import { parseLoosely } from "./json/read-json.ts";
-import { toJson } from "./json/write-json.ts";
 
 /** A collection whose ids may be of any type. */
 export type Documents = Collection<object, DocumentValue>;
@@ -26,7 +31,7 @@ export async function resolveId(documents: Documents, word: string): Promise<Doc
 function valueOfWord(word: string): DocumentValue | undefined {
   if (/^[\da-f]{24}$/i.test(word)) return new ObjectId(word);
   try {
-    const value = parseLoosely(word);
+    const value = fromJsonOrText(word);
     return typeof value === "string" || Array.isArray(value) ? undefined : value;
   } catch (error) {
     if (error instanceof UnfitValue) return undefined;

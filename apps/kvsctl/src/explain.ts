@@ -1,5 +1,5 @@
+import { UnfitValue } from "@kvs/codec";
 import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
-import { UnfitValue } from "./json/exact-text.ts";
 import { CommandFailure } from "./invocation.ts";
 
 /** What a person is told when a command fails: what happened, and what to do. */

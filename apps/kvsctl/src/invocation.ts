@@ -1,8 +1,8 @@
 import { dirname, resolve } from "node:path";
+import type { ReadNotes } from "@kvs/codec";
 import type { ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
 import { closestName, isKvsError } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
-import type { ReadNotes } from "./json/exact-text.ts";
 import { Output } from "./output.ts";
 
 /** Options that every command has. */

@@ -1,5 +1,4 @@
-import { type AnyDocument, entriesOf, memberOf } from "@kvs/codec";
-import { type ExtendedJson, toJson } from "./json/write-json.ts";
+import { type AnyDocument, type ExtendedJson, entriesOf, memberOf, toJson } from "@kvs/codec";
 
 /** A cell is cut to this many characters, or fewer where the terminal is narrow. */
 const CELL_CHARACTERS_MAX = 60;
@@ -118,4 +117,9 @@ function harmless(text: string): string {
   return text.replaceAll(/[\u0000-\u0008\u000B-\u001F\u007F-\u009F]/g, (character) => {
     return `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
   });
+}
+
+/** The flag `--extended-json`. */
+export interface JsonFlags {
+  readonly extendedJson?: ExtendedJson;
 }

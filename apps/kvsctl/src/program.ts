@@ -15,11 +15,11 @@ import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-format.ts";
-import type { JsonFlags } from "./json/write-json.ts";
 import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
+import type { JsonFlags } from "./output.ts";
 
 /** What a command needs is loaded when it is called: most of them need a quarter of all modules. */
 const load = {

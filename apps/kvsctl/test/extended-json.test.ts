@@ -1,11 +1,30 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { encodeDocument } from "@kvs/codec";
+import { encodeDocument, fromJson, toJson } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { fromJson } from "../src/json/read-json.ts";
 import { servedKvsctl } from "./served-kvsctl.ts";
 
 const { lines, values, write } = servedKvsctl();
+
+/** What mongoexport 100.13.0 wrote of one collection of MongoDB 8, with each `--jsonFormat`. */
+function recordedLines(form: string): string[] {
+  const file = new URL(`fixtures/mongoexport-${form}.jsonl`, import.meta.url);
+  return readFileSync(file, "utf8").trimEnd().split("\n");
+}
+
+test("both recorded forms are written as mongoexport wrote them, but for the digits of a double or a second", () => {
+  const sameDigits = (line: string): string =>
+    line
+      .replaceAll(/-?\d[\d.]*e[-+]\d+|\b\d{7,}\.0\b/gi, (digits) => Number(digits).toExponential())
+      .replaceAll(/\d{4}-[^"]*Z/g, (date) => new Date(date).toISOString());
+  const parsed = recordedLines("canonical").map((line) => fromJson(line));
+
+  for (const form of ["canonical", "relaxed"] as const) {
+    expect(parsed.map((value) => sameDigits(toJson(value, form)))).toEqual(
+      recordedLines(form).map(sameDigits),
+    );
+  }
+});
 
 test.each(["canonical", "relaxed"])(
   "a %s file of mongoexport is exported again as it came",
@@ -13,7 +32,7 @@ test.each(["canonical", "relaxed"])(
     const file = fileURLToPath(new URL(`fixtures/mongoexport-${form}.jsonl`, import.meta.url));
     const bytesOf = (line: string): string =>
       Buffer.from(encodeDocument(fromJson(line))).toString("hex");
-    const recorded = readFileSync(file, "utf8").trimEnd().split("\n");
+    const recorded = recordedLines(form);
 
     await lines("import", form, file);
 

@@ -19,3 +19,9 @@ export function decodeBase64(
   // The platform skips what it does not know, so that many texts would stand for one signature.
   return bytes.toString(alphabet) === text ? new Uint8Array(bytes) : undefined;
 }
+
+/** As `decodeBase64`, but the padding may be missing and unused bits may be set, as in texts that people write. */
+export function decodeBase64Loosely(text: string): Uint8Array | undefined {
+  const isBase64 = /^[A-Za-z0-9+/]*={0,2}$/.test(text);
+  return isBase64 ? new Uint8Array(nodeBuffer.Buffer.from(text, "base64")) : undefined;
+}

@@ -110,6 +110,7 @@ export {
   RegularExpression,
   Timestamp,
   UUID,
+  withSubtype,
 } from "./value-classes.ts";
 export { EMPTY_ARRAY_KEY, encodeValueKey, typeKeyRange, writeValueKey } from "./value-key.ts";
 export { isReadableKey, readValueKey, valueKeyEnd } from "./value-key-decode.ts";
@@ -124,3 +125,15 @@ export {
   memberOf,
 } from "./value-type.ts";
 export { VARINT_MAX_BYTES, readVarint, varintLength, writeVarint } from "./varint.ts";
+export { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "./json/exact-text.ts";
+export {
+  type ScalarReaders,
+  type ScalarWriters,
+  isTypeWrapperName,
+  unwrapValue,
+  wrapValue,
+  wrappedLong,
+} from "./json/extended-json.ts";
+export { JsonParser, type JsonRules } from "./json/parse-json.ts";
+export { fromJson, fromJsonOrText } from "./json/read-json.ts";
+export { type ExtendedJson, toJson } from "./json/write-json.ts";

@@ -258,3 +258,14 @@ function refused(type: string, wanted: string, given: unknown): Error {
   const message = `${type} is made from ${wanted}, not from ${describeValue(given)}`;
   return codecError("CODEC_UNSUPPORTED", message);
 }
+
+/** The bytes in the class that decoding gives them. */
+export function withSubtype(
+  bytes: Uint8Array | undefined,
+  subtype: number,
+): Uint8Array | Binary | undefined {
+  if (bytes === undefined || subtype === 0) return bytes;
+  return subtype === UUID_SUBTYPE && bytes.length === 16
+    ? new UUID(bytes)
+    : new Binary(bytes, subtype);
+}

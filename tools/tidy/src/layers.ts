@@ -98,11 +98,10 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
 /** Libraries of apps and tools, by folder. They may import every package. */
 export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod", "zod/mini"],
-  // bson and mongodb are for its tests.
+  // mongodb is for its tests.
   "apps/kvsctl": [
     "@peculiar/x509",
     "reflect-metadata/lite",
-    "bson",
     "cli-progress",
     "cli-table3",
     "commander",

@@ -1,5 +1,12 @@
 import { createInterface } from "node:readline/promises";
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  entriesOf,
+  isDocument,
+  memberOf,
+  toJson,
+} from "@kvs/codec";
 import { closestName, isKvsError } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
 import {
@@ -11,7 +18,6 @@ import {
   replaceById,
   resolveId,
 } from "../document-ids.ts";
-import { toJson } from "../json/write-json.ts";
 import {
   CUT_OFF_CODES,
   CommandFailure,

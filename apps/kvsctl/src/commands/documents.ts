@@ -1,17 +1,16 @@
 import {
   type AnyDocument,
   type DocumentValue,
+  type ReadNotes,
   documentOf,
   entriesOf,
+  fromJson,
   isDocument,
   toPlain,
 } from "@kvs/codec";
 import { closestName } from "@kvs/env";
 import type { Database, FindQuery } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
-import type { ReadNotes } from "../json/exact-text.ts";
-import { fromJson } from "../json/read-json.ts";
-import type { JsonFlags } from "../json/write-json.ts";
 import {
   CommandFailure,
   type Invocation,
@@ -21,6 +20,7 @@ import {
   withDatabase,
 } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
+import type { JsonFlags } from "../output.ts";
 
 /** Documents shown on a terminal unless the query has a limit. */
 const TERMINAL_DOCUMENTS = 50;

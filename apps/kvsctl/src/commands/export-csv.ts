@@ -1,8 +1,7 @@
 /** Documents as CSV (RFC 4180): a column for each path that leads to a value, as `kvsctl import` reads them. */
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument, toJson } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { CommandFailure, type Losses } from "../invocation.ts";
-import { toJson } from "../json/write-json.ts";
 
 /** As many as a sheet of Excel has. Documents that use names as keys would have a column for each key. */
 const COLUMNS_MAX = 16_384;

@@ -4,11 +4,10 @@ import { type FileHandle, open, realpath, rename, stat, unlink } from "node:fs/p
 import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
+import { type ReadNotes, toJson } from "@kvs/codec";
 import { formatOf } from "../import/record-source.ts";
 import { RECORD_BYTES_MAX } from "../import/record-text.ts";
 import type { SourceFormat } from "../import/source-format.ts";
-import type { ReadNotes } from "../json/exact-text.ts";
-import { type JsonFlags, toJson } from "../json/write-json.ts";
 import {
   CommandFailure,
   type Invocation,
@@ -18,6 +17,7 @@ import {
   withDatabase,
 } from "../invocation.ts";
 import { CsvWriter, columnsOf } from "./export-csv.ts";
+import type { JsonFlags } from "../output.ts";
 
 /** Characters gathered before they are written. */
 const CHUNK_CHARACTERS: number = 64 << 10;

@@ -14,7 +14,6 @@ import {
 import { KnownMembers } from "../import/known-members.ts";
 import { type OpenSource, type SourceWishes, openSource } from "../import/record-source.ts";
 import { COLUMN_TYPES, type ColumnType, type SourceFormat } from "../import/source-format.ts";
-import type { JsonFlags } from "../json/write-json.ts";
 import type { Output } from "../output.ts";
 import {
   CommandFailure,
@@ -23,6 +22,7 @@ import {
   callersPath,
   withDatabase,
 } from "../invocation.ts";
+import type { JsonFlags } from "../output.ts";
 
 /** Bad records named one by one; the rest is only counted. */
 const PROBLEMS_SHOWN = 20;

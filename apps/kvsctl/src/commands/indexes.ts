@@ -1,4 +1,4 @@
-import { entriesOf, toPlain } from "@kvs/codec";
+import { entriesOf, toJson, toPlain } from "@kvs/codec";
 import type { IndexDescription, IndexFields } from "@kvs/protocol";
 import {
   CommandFailure,
@@ -7,7 +7,6 @@ import {
   requireName,
   withDatabase,
 } from "../invocation.ts";
-import { toJson } from "../json/write-json.ts";
 import { parseObject } from "./documents.ts";
 
 export interface IndexFlags {

@@ -1,8 +1,7 @@
-import { type Key, toPlain } from "@kvs/codec";
+import { type Key, fromJsonOrText, toJson, toPlain } from "@kvs/codec";
 import type { KeyRangeOptions } from "@kvs/protocol";
-import { parseLoosely } from "../json/read-json.ts";
-import { type JsonFlags, toJson } from "../json/write-json.ts";
 import { type Invocation, noteLosses, withDatabase } from "../invocation.ts";
+import type { JsonFlags } from "../output.ts";
 
 /** Entries shown on a terminal unless told otherwise. */
 const TERMINAL_ENTRIES = 50;
@@ -31,7 +30,7 @@ export function get(
 /** Puts a value under a key: JSON if it parses, else text; says so if it looks as if JSON was meant. */
 export function put(invocation: Invocation, key: string, value: string): Promise<void> {
   const notes = { losses: [] };
-  const parsed = parseLoosely(value, notes);
+  const parsed = fromJsonOrText(value, notes);
   noteLosses(notes);
   if (typeof parseKey(key) === "string") warnOfText("key", key, /^\s*\[/);
   if (parsed === value) warnOfText("value", value, /^\s*[{["]/);
@@ -104,6 +103,6 @@ function showKey(key: Key): string {
 /** A JSON list is a key of several parts; everything else is a text. */
 function parseKey(text: string): Key {
   if (!text.startsWith("[")) return text;
-  const parsed = toPlain(parseLoosely(text));
+  const parsed = toPlain(fromJsonOrText(text));
   return Array.isArray(parsed) ? (parsed as Key) : text;
 }

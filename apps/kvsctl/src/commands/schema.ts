@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { memberOf } from "@kvs/codec";
+import { memberOf, toJson } from "@kvs/codec";
 import type { JsonSchema, SchemaReport, ValidationOptions } from "@kvs/protocol";
 import {
   CommandFailure,
@@ -9,7 +9,6 @@ import {
   unreadable,
   withDatabase,
 } from "../invocation.ts";
-import { toJson } from "../json/write-json.ts";
 import { parseObject } from "./documents.ts";
 
 export interface SchemaFlags {

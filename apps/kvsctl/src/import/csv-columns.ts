@@ -1,5 +1,5 @@
+import { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import { type ReadNotes, UnfitValue, exactNumber, toDate } from "../json/exact-text.ts";
 import { CommandFailure } from "../invocation.ts";
 import {
   DATE_EXAMPLES,
@@ -158,7 +158,9 @@ function attemptDate(
     return isNumber(field, decimal) ? dateOfSerial(Number(plainDigits(field, decimal))) : undefined;
   }
   try {
-    return readDate(field, type, notes) ?? (type === "date" ? toDate(field, notes) : undefined);
+    return (
+      readDate(field, type, notes) ?? (type === "date" ? parseIsoDate(field, notes) : undefined)
+    );
   } catch (error) {
     if (error instanceof UnfitValue) return undefined;
     throw error;

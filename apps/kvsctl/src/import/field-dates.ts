@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue, toDate } from "../json/exact-text.ts";
+import { type ReadNotes, UnfitValue, parseIsoDate } from "@kvs/codec";
 import type { ColumnType } from "./source-format.ts";
 
 /**
@@ -71,7 +71,7 @@ export function readDate(
   const time = parts === undefined ? undefined : timeOf(parts.rest);
   if (parts === undefined || time === undefined) return undefined;
   const { year, month, day } = parts;
-  return toDate(`${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}${time}`, notes);
+  return parseIsoDate(`${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}${time}`, notes);
 }
 
 /** The types with which a text is a date. */

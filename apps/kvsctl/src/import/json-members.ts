@@ -1,6 +1,12 @@
-import { type AnyDocument, type DocumentValue, documentOf, entriesOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  type ReadNotes,
+  UnfitValue,
+  documentOf,
+  entriesOf,
+} from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import { type ReadNotes, UnfitValue } from "../json/exact-text.ts";
 import { CommandFailure } from "../invocation.ts";
 import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
 

@@ -6,9 +6,9 @@ import {
   bsonTypeOf,
   entriesOf,
   isDocument,
+  toJson,
 } from "@kvs/codec";
 import type { Documents } from "../document-ids.ts";
-import { toJson } from "../json/write-json.ts";
 import type { SourceRecord } from "./source-record.ts";
 
 /** Documents of the collection, and records of the file, that are compared. */

@@ -1,5 +1,10 @@
-import { type AnyDocument, type DocumentValue, documentOf, entriesOf } from "@kvs/codec";
-import { UnfitValue } from "../json/exact-text.ts";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  UnfitValue,
+  documentOf,
+  entriesOf,
+} from "@kvs/codec";
 
 /** A document that is being put together. The values of CSV are never Maps. */
 type Members = Map<string, Members | DocumentValue>;

@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue } from "../json/exact-text.ts";
+import { type ReadNotes, UnfitValue } from "@kvs/codec";
 import { type Column, ColumnSurvey, type ColumnWishes, valueOf } from "./csv-columns.ts";
 import { type Fields, readFields } from "./csv-fields.ts";
 import { type CsvLayout, findLayout, isEmptyRecord } from "./csv-layout.ts";

@@ -1,9 +1,7 @@
 import { createReadStream } from "node:fs";
 import { basename } from "node:path";
 import type { Readable } from "node:stream";
-import { isDocument } from "@kvs/codec";
-import { type ReadNotes, UnfitValue } from "../json/exact-text.ts";
-import { fromJson } from "../json/read-json.ts";
+import { type ReadNotes, UnfitValue, fromJson, isDocument } from "@kvs/codec";
 import { CommandFailure, callersPath, unreadable } from "../invocation.ts";
 import type { Column } from "./csv-columns.ts";
 import { JsonMembers, renameMembers } from "./json-members.ts";

@@ -1,5 +1,5 @@
 /** Bytes as texts, in the formats of `$convert`. Source of the alphabets: RFC 4648. */
-import { Binary, UUID, decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
+import { type Binary, UUID, decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
 
 export const BINARY_FORMATS = ["auto", "base64", "base64url", "hex", "utf8", "uuid"] as const;
 export type BinaryFormat = (typeof BINARY_FORMATS)[number];
@@ -55,15 +55,4 @@ function regrouped(groups: Uint8Array, fromBits: number, toBits: number): Uint8A
   }
   if (heldBits > 0) result[at] = (held << (toBits - heldBits)) & mask;
   return result;
-}
-
-/** The bytes in the class that decoding gives them. */
-export function withSubtype(
-  bytes: Uint8Array | undefined,
-  subtype: number,
-): Uint8Array | Binary | undefined {
-  if (bytes === undefined || subtype === 0) return bytes;
-  return subtype === UUID_SUBTYPE && bytes.length === 16
-    ? new UUID(bytes)
-    : new Binary(bytes, subtype);
 }

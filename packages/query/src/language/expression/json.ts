@@ -1,39 +1,26 @@
-/** Values from JSON, and to and from Extended JSON. Source: RFC 8259; MongoDB's specification "Extended JSON", version 2. */
+/** The operators of Extended JSON, and values from JSON texts. @kvs/codec has the formats; here are MongoDB's rules for expressions. */
 import {
   type BsonType,
   DOCUMENT_DEPTH_MAX,
   type DocumentValue,
-  MaxKey,
-  MinKey,
+  JsonParser,
+  type JsonRules,
   RegularExpression,
-  Timestamp,
+  type ScalarReaders,
+  type ScalarWriters,
+  UUID,
   bsonTypeOf,
   documentOf,
-  encodeBase64,
   entriesOf,
   isDocument,
-  memberOf,
-  toExact,
+  isTypeWrapperName,
+  unwrapValue,
+  wrapValue,
+  wrappedLong,
 } from "@kvs/codec";
-import {
-  type NumberValue,
-  asDouble,
-  checkedLong,
-  exactInt,
-  exactLong,
-  intOrLong,
-  toDouble,
-} from "./arithmetic.ts";
-import { UUID_SUBTYPE, textToBytes, withSubtype } from "./binary-text.ts";
-import {
-  binaryFrom,
-  dateOf,
-  decimalFrom,
-  doubleOf,
-  longOf,
-  objectIdFrom,
-  textOf,
-} from "./conversions.ts";
+import { asDouble, checkedLong, exactLong, intOrLong } from "./arithmetic.ts";
+import { textToBytes } from "./binary-text.ts";
+import { dateOf, decimalFrom, doubleOf, longOf, textOf } from "./conversions.ts";
 import { DECIMAL_STEPS, type Evaluation, type Value, isArray } from "./evaluation.ts";
 import { type Operators } from "./operator.ts";
 
@@ -65,35 +52,17 @@ function serialized(value: DocumentValue, isRelaxed: boolean, run: Evaluation): 
     return documentOf(
       entriesOf(value).map(([name, each]) => [name, serialized(each, isRelaxed, run)]),
     );
-  const wrap = WRAPPERS[bsonTypeOf(value)];
-  if (wrap === undefined) return value;
+  const wrapper = wrapValue(value, isRelaxed, WRITERS);
+  if (wrapper === undefined) return value;
   run.spend(DECIMAL_STEPS / 4);
-  return wrap(value as never, isRelaxed);
+  return wrapper;
 }
 
-const WRAPPERS: Partial<Record<BsonType, (value: never, isRelaxed: boolean) => DocumentValue>> = {
-  int: (value: number, isRelaxed) => (isRelaxed ? value : { $numberInt: String(value) }),
-  long: (value: bigint, isRelaxed) => (isRelaxed ? value : { $numberLong: String(value) }),
-  double: (value: NumberValue, isRelaxed) =>
-    isRelaxed && Number.isFinite(toDouble(value)) ? value : { $numberDouble: textOf(value)! },
-  decimal: (value) => ({ $numberDecimal: textOf(value)! }),
-  objectId: (value) => ({ $oid: textOf(value)! }),
-  date: (value: Date, isRelaxed) => ({
-    $date: (isRelaxed && value.getTime() >= 0 ? textOf(value) : undefined) ?? {
-      $numberLong: String(value.getTime()),
-    },
-  }),
-  binData: (value) => {
-    const { bytes, subtype } = binaryFrom(value)!;
-    return { $binary: { base64: encodeBase64(bytes), subType: subtype.toString(16) } };
-  },
-  regex: (value) => {
-    const { pattern, options } = toExact(value) as RegularExpression;
-    return { $regularExpression: { pattern, options } };
-  },
-  timestamp: ({ t, i }: Timestamp) => ({ $timestamp: { t: BigInt(t), i: BigInt(i) } }),
-  minKey: () => ({ $minKey: 1 }),
-  maxKey: () => ({ $maxKey: 1 }),
+/** As `$toString` prints. */
+const WRITERS: ScalarWriters = {
+  double: (value) => textOf(asDouble(value))!,
+  date: (value) => textOf(value),
+  subtype: (value) => value.toString(16),
 };
 
 const JSON_TYPES: ReadonlySet<BsonType> = new Set([
@@ -105,6 +74,9 @@ const JSON_TYPES: ReadonlySet<BsonType> = new Set([
   "double",
 ]);
 
+/** The type wrappers of types that KVS lacks. */
+const ABSENT_TYPES: ReadonlySet<string> = new Set(["$code", "$symbol", "$dbPointer", "$undefined"]);
+
 /** `undefined` if the value is no Extended JSON. */
 function deserialized(value: DocumentValue, run: Evaluation): Value {
   if (isArray(value)) {
@@ -113,10 +85,10 @@ function deserialized(value: DocumentValue, run: Evaluation): Value {
   }
   if (!isDocument(value)) return JSON_TYPES.has(bsonTypeOf(value)) ? value : undefined;
   const entries = entriesOf(value);
-  if (entries.some(([name]) => READERS.has(name))) {
+  if (entries.some(([name]) => isTypeWrapperName(name) || ABSENT_TYPES.has(name))) {
     const [name, wrapped] = entries[0]!;
     run.spend(DECIMAL_STEPS);
-    return entries.length === 1 ? READERS.get(name)!(wrapped, run) : undefined;
+    return entries.length === 1 ? unwrapValue(name, wrapped, readersFor(run)) : undefined;
   }
   const members = entries.map(([name, each]) => [name, deserialized(each, run)] as const);
   return members.some(([, each]) => each === undefined)
@@ -124,110 +96,51 @@ function deserialized(value: DocumentValue, run: Evaluation): Value {
     : documentOf(members as [string, DocumentValue][]);
 }
 
-type Reader = (wrapped: DocumentValue, run: Evaluation) => Value;
-
-function ofText(read: (text: string) => Value): Reader {
-  return (wrapped) => (typeof wrapped === "string" ? read(wrapped) : undefined);
-}
-
-/** For an object of exactly these members. */
-function ofMembers(
-  names: readonly string[],
-  read: (values: Value[], run: Evaluation) => Value,
-): Reader {
-  return (wrapped, run) =>
-    isDocument(wrapped) && entriesOf(wrapped).length === names.length
-      ? read(
-          names.map((name) => memberOf(wrapped, name)),
-          run,
-        )
-      : undefined;
-}
-
-const readLong = ofText(longOf);
-const readMs = ofMembers(["$numberLong"], ([text = null], run) =>
-  dateOf(readLong(text, run) ?? null),
-);
-
-const READERS: ReadonlyMap<string, Reader> = new Map(
-  Object.entries<Reader>({
-    $numberInt: ofText((text) => exactInt(longOf(text))),
-    $numberLong: readLong,
-    $numberDouble: ofText(doubleOf),
-    $numberDecimal: ofText(decimalFrom),
-    $oid: ofText(objectIdFrom),
-    $uuid: ofText((text) => withSubtype(textToBytes(text, "uuid"), UUID_SUBTYPE)),
-    $date: (wrapped, run) => (typeof wrapped === "string" ? dateOf(wrapped) : readMs(wrapped, run)),
-    $binary: ofMembers(["base64", "subType"], ([text, subtype], run) => {
-      if (
-        typeof text !== "string" ||
-        typeof subtype !== "string" ||
-        !/^[\da-f]{1,2}$/i.test(subtype)
-      )
-        return undefined;
+/** As `$convert` reads. */
+function readersFor(run: Evaluation): ScalarReaders {
+  return {
+    int: longOf,
+    long: longOf,
+    double: doubleOf,
+    decimal: decimalFrom,
+    date: (content) => {
+      if (typeof content === "string") return dateOf(content);
+      const ms = wrappedLong(content);
+      return typeof ms === "string" ? dateOf(longOf(ms) ?? null) : undefined;
+    },
+    bytes: (text) => {
       run.spend(text.length);
-      return withSubtype(textToBytes(text, "base64"), Number.parseInt(subtype, 16));
-    }),
-    $regularExpression: ofMembers(["pattern", "options"], ([pattern, options]) =>
-      typeof pattern === "string" &&
-      !pattern.includes("\0") &&
-      typeof options === "string" &&
-      /^[ilmsux]{0,6}$/.test(options)
+      return textToBytes(text, "base64");
+    },
+    uuid: (text) => (textToBytes(text, "uuid") === undefined ? undefined : new UUID(text)),
+    regularExpression: (pattern, options) =>
+      !pattern.includes("\0") && /^[ilmsux]{0,6}$/.test(options)
         ? new RegularExpression(pattern, options)
         : undefined,
-    ),
-    $timestamp: ofMembers(["t", "i"], (values) => {
-      const [t, i] = values.map((each) => Number(exactLong(each)));
-      return t! >>> 0 === t && i! >>> 0 === i ? new Timestamp(t, i) : undefined;
-    }),
-    $minKey: (wrapped) => (exactInt(wrapped) === 1 ? new MinKey() : undefined),
-    $maxKey: (wrapped) => (exactInt(wrapped) === 1 ? new MaxKey() : undefined),
-    // Types that KVS lacks.
-    ...Object.fromEntries(
-      ["$code", "$symbol", "$dbPointer", "$undefined"].map((name) => [name, () => undefined]),
-    ),
-  }),
-);
+    integer: (value) => Number(exactLong(value)),
+  };
+}
 
-/** A text, a number or a mark of JSON that has been checked. */
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s"[\]{},:]+|[[\]{}]/g;
-
-/**
- * `JSON.parse` alone would lose the digits of longs, the difference of 2 and 2.0, and the order of names that are numbers.
- *
- * @returns `undefined` if the text is no JSON, or none that a document can hold.
- */
+/** The value of a JSON text; `undefined` if the text is no JSON, or none that a document can hold. */
 export function parseJson(text: string): Value {
   try {
-    JSON.parse(text);
-  } catch {
-    return undefined;
+    return new JsonParser(text, JSON_RULES).parse();
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
   }
-  const tokens = text.match(TOKEN)!.values();
-  return valueFrom(tokens.next().value!, tokens, 0);
 }
 
-function valueFrom(token: string, rest: Iterator<string, undefined>, depth: number): Value {
-  if (token !== "[" && token !== "{") return leafOf(token);
-  if (depth >= DOCUMENT_DEPTH_MAX) return undefined;
-  const parts: DocumentValue[] = [];
-  for (let next = rest.next().value!; next !== "]" && next !== "}"; next = rest.next().value!) {
-    const part = valueFrom(next, rest, depth + 1);
-    if (part === undefined) return undefined;
-    parts.push(part);
-  }
-  if (token === "[") return parts;
-  const members = new Map<string, DocumentValue>();
-  for (let at = 0; at < parts.length; at += 2) members.set(parts[at] as string, parts[at + 1]!);
-  return [...members.keys()].some((name) => name.includes("\0"))
-    ? undefined
-    : documentOf([...members]);
-}
-
-function leafOf(token: string): Value {
-  const long = /^-?\d{1,19}$/.test(token) ? checkedLong(BigInt(token)) : undefined;
-  if (long !== undefined) return intOrLong(long);
-  const value = JSON.parse(token) as string | number | boolean | null;
-  if (typeof value === "number") return Number.isFinite(value) ? asDouble(value) : undefined;
-  return typeof value === "string" && !value.isWellFormed() ? undefined : value;
-}
+const JSON_RULES: JsonRules = {
+  depthMax: DOCUMENT_DEPTH_MAX,
+  number: (source) => {
+    const long = /^-?\d{1,19}$/.test(source) ? checkedLong(BigInt(source)) : undefined;
+    if (long !== undefined) return intOrLong(long);
+    if (!Number.isFinite(Number(source))) throw new SyntaxError("a number is too large");
+    return asDouble(Number(source));
+  },
+  checkText: (text, isName) => {
+    if (!text.isWellFormed() || (isName && text.includes("\0")))
+      throw new SyntaxError("a text cannot be stored");
+  },
+};

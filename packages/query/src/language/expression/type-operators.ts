@@ -11,6 +11,7 @@ import {
   memberOf,
   toExact,
   utf8Length,
+  withSubtype,
 } from "@kvs/codec";
 import { asDouble, exactInt, isInt, isNumber, numberType, toDouble } from "./arithmetic.ts";
 import {
@@ -19,7 +20,6 @@ import {
   UUID_SUBTYPE,
   bytesToText,
   textToBytes,
-  withSubtype,
 } from "./binary-text.ts";
 import {
   binaryFrom,

@@ -1,9 +1,6 @@
-import { Double, toPlain } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { UnfitValue } from "../../src/json/exact-text.ts";
-import { fromJson, parseLoosely } from "../../src/json/read-json.ts";
-import { toJson } from "../../src/json/write-json.ts";
+import { Double, UnfitValue, fromJson, fromJsonOrText, toJson, toPlain } from "../../src/index.ts";
 
 test("values that JSON has no place for have a spelling", () => {
   expect(toJson(new Date(0))).toBe('{"$date":"1970-01-01T00:00:00.000Z"}');
@@ -60,7 +57,7 @@ test.each([
   ['{"$date":"January 5, 2020"}', "is no date"],
 ])("%s is refused: it would become another value", (text, message) => {
   expect(() => fromJson(`[${text}]`)).toThrow(UnfitValue);
-  expect(() => parseLoosely(text)).toThrow(message);
+  expect(() => fromJsonOrText(text)).toThrow(message);
 });
 
 test("decimals that are rounded are noted; those that a number prints are not", () => {
@@ -124,10 +121,10 @@ test("nesting has a limit", () => {
 });
 
 test("text that is no JSON is itself", () => {
-  expect(parseLoosely("hello")).toBe("hello");
-  expect(parseLoosely('"hello"')).toBe("hello");
-  expect(parseLoosely("5")).toBe(5);
-  expect(parseLoosely("{a:1}")).toBe("{a:1}");
+  expect(fromJsonOrText("hello")).toBe("hello");
+  expect(fromJsonOrText('"hello"')).toBe("hello");
+  expect(fromJsonOrText("5")).toBe(5);
+  expect(fromJsonOrText("{a:1}")).toBe("{a:1}");
 });
 
 test("every value comes back as it went", () => {

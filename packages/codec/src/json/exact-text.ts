@@ -73,12 +73,12 @@ const ISO_DATE =
  *
  * @throws {UnfitValue} if it is none.
  */
-export function toDate(text: string, notes: ReadNotes): Date {
+export function parseIsoDate(text: string, notes: ReadNotes): Date {
   const [, day = "", time = "00:00", fraction = "", hours = "+00", minutes = "00"] =
     ISO_DATE.exec(text) ?? [];
   const seconds = time.length === 5 ? `${time}:00` : time;
   const milliseconds = fraction.slice(0, 3).padEnd(3, "0");
-  const date = new Date(`${day}T${seconds}.${milliseconds}${hours}:${minutes}`);
+  const date = dateOfText(`${day}T${seconds}.${milliseconds}${hours}:${minutes}`);
   if (!isDay(day) || Number.isNaN(date.getTime())) {
     const advice = "write it as 2026-01-31 or 2026-01-31T12:00:00Z";
     throw new UnfitValue(`${JSON.stringify(shorten(text))} is no date; ${advice}`);
@@ -89,7 +89,12 @@ export function toDate(text: string, notes: ReadNotes): Date {
 
 /** The 30th of February is none; `Date` makes a day of March of it. */
 function isDay(day: string): boolean {
-  return new Date(`${day}T00:00:00Z`).getUTCDate() === Number(day.slice(-2));
+  return dateOfText(`${day}T00:00:00Z`).getUTCDate() === Number(day.slice(-2));
+}
+
+function dateOfText(text: string): Date {
+  // oxlint-disable-next-line eslint/no-restricted-globals -- With a text that has a zone, it reads nothing of the machine.
+  return new Date(text);
 }
 
 /** Short enough for a message. */

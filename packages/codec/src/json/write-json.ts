@@ -1,26 +1,22 @@
-import {
-  type AnyDocument,
-  Binary,
-  type DocumentValue,
-  type ValueClass,
-  entriesOf,
-  isDocument,
-  toExact,
-} from "@kvs/codec";
-import { unreachable } from "@kvs/env";
+/** Writes values as JSON texts, with the spellings of Extended JSON. */
+import { encodeBase64 } from "../base64.ts";
+import { isDate } from "../date-value.ts";
+import type { AnyDocument, DocumentValue } from "../document-value.ts";
+import { Double, Long } from "../value-classes.ts";
+import { entriesOf, isDocument, isInt } from "../value-type.ts";
 import type { ReadNotes } from "./exact-text.ts";
+import { type ScalarWriters, wrapValue } from "./extended-json.ts";
 import { isWrapperName } from "./read-json.ts";
 
-/** The two forms of MongoDB's Extended JSON v2. Without one, values have kvsctl's own spelling. */
+/** The two forms of MongoDB's Extended JSON v2. Without one, values have KVS's own spelling. */
 export type ExtendedJson = "canonical" | "relaxed";
 
-/** The flag `--extended-json`. */
-export interface JsonFlags {
-  readonly extendedJson?: ExtendedJson;
-}
-
 /**
- * One value on one line, which `fromJson` reads back. Members that are `undefined` are left out. README.md has the spellings.
+ * One value on one line, which `fromJson` reads back. Members that are `undefined` are left out.
+ *
+ * KVS's own spelling is the relaxed form, except that it keeps what that loses: `{"$bigint": "…"}` is an integer beyond 2^53,
+ * `{"$number": "NaN"}` a number that JSON lacks, and `{"$literal": …}` an object that would look like a type wrapper. Every date is
+ * a text, and plain bytes are `{"$binary": "…"}`.
  *
  * @param notes Gets what Extended JSON cannot express.
  */
@@ -71,68 +67,50 @@ class JsonWriter {
   }
 
   #number(value: number): string {
-    if (!Object.is(value | 0, value))
-      return this.#form === undefined ? ownNumber(value) : this.#double(value);
-    return this.#form === "canonical" ? `{"$numberInt":"${value}"}` : String(value);
+    if (isInt(value)) return this.#form === "canonical" ? this.#wrapped(value)! : String(value);
+    return this.#form === undefined ? ownNumber(value) : this.#double(value, value);
   }
 
-  #double(value: number): string {
-    const isBare = this.#form !== "canonical" && Number.isFinite(value);
-    return isBare ? doubleText(value) : `{"$numberDouble":"${doubleText(value)}"}`;
+  #double(value: number | Double, number: number): string {
+    return this.#wrapped(value) ?? doubleText(number);
   }
 
   #long(value: bigint): string {
     if (this.#form === undefined) return ownLong(value);
-    if (value <= LONG_MAX)
-      return this.#form === "relaxed" ? String(value) : `{"$numberLong":"${value}"}`;
+    if (value <= LONG_MAX) return this.#wrapped(value) ?? String(value);
     this.#notes.losses.push(`${value} is more than a long holds; it is written as a decimal`);
     return `{"$numberDecimal":"${value}"}`;
   }
 
   #instance(value: DocumentValue): string {
-    if (value instanceof Date) return this.#date(value);
-    if (value instanceof RegExp) return this.value(toExact(value));
-    if (!(value instanceof Uint8Array)) return this.#typed(value as ValueClass);
-    return this.#form === undefined
-      ? `{"$binary":"${base64Of(value)}"}`
-      : this.#typed(new Binary(value));
+    if (value instanceof Long) return this.#long(value.value);
+    if (value instanceof Double) return this.#double(value, value.value);
+    if (this.#form === undefined && isDate(value)) return `{"$date":"${value.toISOString()}"}`;
+    if (this.#form === undefined && value instanceof Uint8Array)
+      return `{"$binary":"${encodeBase64(value)}"}`;
+    return this.#wrapped(value)!;
   }
 
-  #date(date: Date): string {
-    const ms = date.getTime();
-    const isText =
-      this.#form === undefined || (this.#form === "relaxed" && ms >= 0 && ms < YEAR_10000_MS);
-    return isText ? `{"$date":"${date.toISOString()}"}` : `{"$date":{"$numberLong":"${ms}"}}`;
+  /** The text of a value's type wrapper, if it has one in this form. */
+  #wrapped(value: DocumentValue): string | undefined {
+    const wrapper = wrapValue(value, this.#form !== "canonical", STANDARD_WRITERS);
+    return wrapper && wrapperText(wrapper);
   }
+}
 
-  #typed(value: ValueClass): string {
-    switch (value._bsontype) {
-      case "ObjectId":
-        return `{"$oid":"${value.hex}"}`;
-      case "Decimal128":
-        return `{"$numberDecimal":"${value.toString()}"}`;
-      case "Long":
-        return this.#long(value.value);
-      case "Double":
-        return this.#double(value.value);
-      case "Binary": {
-        const subType = value.subtype.toString(16).padStart(2, "0");
-        return JSON.stringify({ $binary: { base64: base64Of(value.bytes), subType } });
-      }
-      case "Timestamp":
-        return JSON.stringify({ $timestamp: { t: value.t, i: value.i } });
-      case "BSONRegExp":
-        return JSON.stringify({
-          $regularExpression: { pattern: value.pattern, options: value.options },
-        });
-      case "MinKey":
-        return '{"$minKey":1}';
-      case "MaxKey":
-        return '{"$maxKey":1}';
-      default:
-        return unreachable(value);
-    }
-  }
+/** The texts of the specification. */
+const STANDARD_WRITERS: ScalarWriters = {
+  double: doubleText,
+  date: (date) => (date.getTime() < YEAR_10000_MS ? date.toISOString() : undefined),
+  subtype: (subtype) => subtype.toString(16).padStart(2, "0"),
+};
+
+/** A type wrapper holds only texts, integers and objects of those. */
+function wrapperText(value: DocumentValue): string {
+  if (typeof value === "string") return quoted(value);
+  if (!isDocument(value)) return (value as number | bigint).toString();
+  const members = entriesOf(value).map(([name, member]) => `"${name}":${wrapperText(member)}`);
+  return `{${members.join(",")}}`;
 }
 
 /** Most texts have nothing to escape, and `JSON.stringify` takes longer to find that out. */
@@ -159,8 +137,4 @@ function ownLong(value: bigint): string {
   const number = Number(value);
   if (!Number.isSafeInteger(number)) return `{"$bigint":"${value}"}`;
   return (number | 0) === number ? `{"$numberLong":"${value}"}` : String(value);
-}
-
-function base64Of(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }

@@ -1,3 +1,6 @@
+import { EJSON } from "bson";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
 import {
   Binary,
   Decimal128,
@@ -9,23 +12,13 @@ import {
   RegularExpression,
   Timestamp,
   UUID,
+  UnfitValue,
   documentOf,
   encodeDocument,
+  fromJson,
   toExact,
-} from "@kvs/codec";
-import { EJSON } from "bson";
-import * as fc from "fast-check";
-import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
-import { UnfitValue } from "../../src/json/exact-text.ts";
-import { fromJson } from "../../src/json/read-json.ts";
-import { toJson } from "../../src/json/write-json.ts";
-
-/** What mongoexport 100.13.0 wrote of one collection of MongoDB 8, with each `--jsonFormat`. */
-function recorded(form: string): string[] {
-  const file = new URL(`../fixtures/mongoexport-${form}.jsonl`, import.meta.url);
-  return readFileSync(file, "utf8").trimEnd().split("\n");
-}
+  toJson,
+} from "../../src/index.ts";
 
 /** Equal bytes mean equal types, widths and order of names. */
 function bytesOf(value: unknown): string {
@@ -103,20 +96,6 @@ test("the own spelling loses nothing but that a whole number beyond 32 bits was 
     );
   });
   fc.assert(property, { numRuns: 300 });
-});
-
-test("both recorded forms are written as mongoexport wrote them, but for the digits of a double or a second", () => {
-  const sameDigits = (line: string): string =>
-    line
-      .replaceAll(/-?\d[\d.]*e[-+]\d+|\b\d{7,}\.0\b/gi, (digits) => Number(digits).toExponential())
-      .replaceAll(/\d{4}-[^"]*Z/g, (date) => new Date(date).toISOString());
-  const values = recorded("canonical").map((line) => fromJson(line));
-
-  for (const form of ["canonical", "relaxed"] as const) {
-    expect(values.map((value) => sameDigits(toJson(value, form)))).toEqual(
-      recorded(form).map(sameDigits),
-    );
-  }
 });
 
 test.each([

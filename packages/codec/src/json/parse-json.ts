@@ -1,8 +1,17 @@
-import { DocumentBuilder, type DocumentValue, Double, memberOf } from "@kvs/codec";
-import { type ReadNotes, exactNumber } from "./exact-text.ts";
+import type { DocumentValue } from "../document-value.ts";
+import { DocumentBuilder, memberOf } from "../value-type.ts";
 
-/** Nesting that is followed: more than a document may have, with what Extended JSON puts around its values. */
-const DEPTH_MAX = 200;
+/** What a caller decides about the values of a JSON text. Each function may throw to refuse the text. */
+export interface JsonRules {
+  /** How many arrays and objects may lie within each other. */
+  readonly depthMax: number;
+  /** @param isDouble Whether the number is written with a point or an exponent. */
+  number(source: string, isDouble: boolean): DocumentValue;
+  /** Sees each text and each name. */
+  checkText?(text: string, isName: boolean): void;
+  /** An object has this name twice. The last value is kept, in the place of the first. */
+  onRepeatedName?(name: string): void;
+}
 
 const NUMBER = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?/y;
 /** Up to a quote, a backslash, or a character that must be escaped. */
@@ -18,28 +27,20 @@ const WORDS: readonly (readonly [string, DocumentValue])[] = [
 /**
  * Reads one JSON text (RFC 8259) to an exact value. `JSON.parse` cannot: it moves names that are integers to the front, does not
  * tell 5 from 5.0, and drops a repeated name without a word.
- *
- * A number with a point or an exponent is a double. Any other is an int if it fits 32 bits, else a long, as in Extended JSON.
  */
 export class JsonParser {
   /** Whether a name begins with `$`, so that an object may stand for another value. */
   hasDollarName = false;
   readonly #text: string;
-  readonly #notes: ReadNotes;
-  readonly #isStrict: boolean;
+  readonly #rules: JsonRules;
   #at = 0;
 
-  /** @param isStrict Whether digits with `.0` are a double also beyond 2^53, where a long would keep all of them. */
-  constructor(text: string, notes: ReadNotes, isStrict: boolean) {
+  constructor(text: string, rules: JsonRules) {
     this.#text = text;
-    this.#notes = notes;
-    this.#isStrict = isStrict;
+    this.#rules = rules;
   }
 
-  /**
-   * @throws {SyntaxError} if the text is no JSON.
-   * @throws {UnfitValue} if a number in it cannot be kept.
-   */
+  /** @throws {SyntaxError} if the text is no JSON, or is nested too deeply; and what the rules throw. */
   parse(): DocumentValue {
     try {
       const value = this.#value(0);
@@ -72,11 +73,12 @@ export class JsonParser {
   }
 
   #value(depth: number): DocumentValue {
-    if (depth > DEPTH_MAX) throw new SyntaxError(`it is nested deeper than ${DEPTH_MAX} levels`);
-    if (this.#takes('"')) return this.#string();
-    if (this.#takes("{")) return this.#object(depth);
-    if (this.#takes("[")) return this.#array(depth);
-    return this.#number() ?? this.#word();
+    if (this.#takes('"')) return this.#checkedString(false);
+    const isObject = this.#takes("{");
+    if (!isObject && !this.#takes("[")) return this.#number() ?? this.#word();
+    const { depthMax } = this.#rules;
+    if (depth >= depthMax) throw new SyntaxError(`it is nested deeper than ${depthMax} levels`);
+    return isObject ? this.#object(depth) : this.#array(depth);
   }
 
   #object(depth: number): DocumentValue {
@@ -84,12 +86,10 @@ export class JsonParser {
     if (this.#takes("}")) return builder.document;
     do {
       this.#expect('"');
-      const name = this.#string();
+      const name = this.#checkedString(true);
       this.#expect(":");
       this.hasDollarName ||= name.startsWith("$");
-      if (memberOf(builder.document, name) !== undefined) {
-        this.#notes.losses.push(`${JSON.stringify(name)} is there twice; the last one is kept`);
-      }
+      if (memberOf(builder.document, name) !== undefined) this.#rules.onRepeatedName?.(name);
       builder.add(name, this.#value(depth + 1));
     } while (this.#takes(","));
     this.#expect("}");
@@ -103,6 +103,12 @@ export class JsonParser {
     while (this.#takes(","));
     this.#expect("]");
     return array;
+  }
+
+  #checkedString(isName: boolean): string {
+    const text = this.#string();
+    this.#rules.checkText?.(text, isName);
+    return text;
   }
 
   /** Reads from behind the opening quote. */
@@ -129,12 +135,7 @@ export class JsonParser {
     const match = NUMBER.exec(this.#text);
     if (match === null) return undefined;
     this.#at = NUMBER.lastIndex;
-    const source = match[0];
-    const isDouble = match[1] !== undefined || match[2] !== undefined;
-    const value = exactNumber(source, this.#notes);
-    if (typeof value === "bigint") return isDouble && this.#isStrict ? Number(source) : value;
-    if (isDouble) return doubleOf(value);
-    return (value | 0) === value || !Number.isSafeInteger(value) ? value : BigInt(value);
+    return this.#rules.number(match[0], match[1] !== undefined || match[2] !== undefined);
   }
 
   #word(): DocumentValue {
@@ -147,9 +148,4 @@ export class JsonParser {
   #unexpected(): SyntaxError {
     return new SyntaxError(`unexpected text at position ${this.#at}`);
   }
-}
-
-/** A double as an exact value. */
-export function doubleOf(value: number): number | Double {
-  return Object.is(value | 0, value) ? new Double(value) : value;
 }
