@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8";
 /**
  * Has V8 make all objects in its young space. Otherwise it makes them in the old space wherever most have once outlived a
  * collection, as those of a long batch do; and each of them then keeps a whole request in memory until the next full
- * collection: docs/decisions/0037-fresh-maps.md.
+ * collection.
  */
 const YOUNG_FLAG = "--no-allocation-site-pretenuring";
 /**

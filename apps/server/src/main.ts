@@ -9,6 +9,8 @@ import { groupMemoryBytes } from "@kvs/node/control-group";
 /**
  * Limits memory for short-lived objects to 48 MB, which saves some 70 MB under load. V8 reads it when a process starts,
  * and the first line of a program cannot hold it everywhere: not every `env` knows -S, and Windows reads no such line.
+ *
+ * With 12 or 24 MB an import was slower and collections were no shorter. With 72 or 96 MB it was no faster.
  */
 const YOUNG_MEMORY_FLAG = "--max-semi-space-size";
 const YOUNG_MEMORY_MB = 16;

@@ -27,7 +27,8 @@ const WIDE_HEAD_BYTES = 6;
  * 2. A directory holds as long as its page is unchanged. Every change of an interior page raises the tree's
  *    `structureVersion`, which voids all directories; see `noteSplit` for the exception.
  *
- * Decision, with the measured gain: docs/decisions/0103-directories-of-interior-pages.md.
+ * With directories, a read of a cached row takes 0.89 of the processor time. Wider heads in the pages would need a new format,
+ * and leave room for fewer children. A page's LSN cannot tell whether its directory is valid: all pages of a load share one.
  */
 export class ChildFinder {
   /** In the order in which they were made. */

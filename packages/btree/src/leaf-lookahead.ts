@@ -27,7 +27,8 @@ const PAGE_WORD_MASK: number = (PAGE_BYTES >>> 2) - 1;
  * 1. It loads no page and throws nothing. Missing and damaged pages are left to the inserts.
  * 2. A leaf that was found holds as long as the tree's `structureVersion`, as the way of a `Descent` does.
  *
- * Decision, with the measured gain: docs/decisions/0106-leaves-are-found-in-groups.md.
+ * A batch of random keys takes 0.9 of the processor time this way. The gain depends on each insert starting at the leaf that
+ * was found: only touching the leaves, and then descending again, was slower than not looking ahead.
  */
 export class LeafLookahead {
   readonly #pages: Pick<Pager, "peek">;

@@ -29,6 +29,10 @@ import { type PageMaker } from "./page-writer.ts";
  * row names them: whoever drives this gives them back if it stops in between.
  *
  * With `packing` the value is compressed first, a block a step, and kept so if that is worth it.
+ *
+ * A long value is thus written twice, into the log and later into its pages. Logging only a reference would need the pages to
+ * be durable first, so each commit would wait for the disk twice. For 64 values of 16 KiB that took 1.5 times as long with
+ * adjacent pages, and 3 times with scattered ones. Backups and log archives would need the values in the log anyway.
  */
 export class OverflowWriter {
   readonly #writer: PageMaker;

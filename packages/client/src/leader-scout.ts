@@ -11,6 +11,9 @@
  * 2. A connection on which bytes move is not dead.
  * 3. While the node is silent, the others are asked at each look: their first answer may come before the election ends.
  * 4. They are also asked while an attempt to connect hangs, as one to a silent former leader does.
+ *
+ * Closing a connection after a short silence would send its whole load again to a server that may only be overloaded. TCP's
+ * keepalive is no help either: Node.js sends ten probes a second apart, and none while sent data are unacknowledged.
  */
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import {

@@ -9,7 +9,11 @@ import { varintLength, writeVarint } from "./varint.ts";
  *
  *     memory   │ tail │ zeros │ message …
  *
- * JavaScript has no vectors, so the loop is WebAssembly. Decision: docs/decisions/0105-checksums-by-folding.md.
+ * JavaScript has no vectors, so the loop is WebAssembly.
+ *
+ * Folding halves the time of a checksum of 16 KB, while a faster checksum would change every format. Node.js reserves up to
+ * 10 GB of address space for a WebAssembly memory. Where that fails, or WebAssembly is missing, zlib does all the work.
+ *
  * Source: Russell, "Chorba: A novel CRC32 implementation" (2024), arXiv:2412.16398.
  */
 export class Crc32Folder {

@@ -40,7 +40,11 @@ export const KeyTag = {
  */
 export const KEY_ESCAPE = 0x01;
 
-/** The longest encoded key, unless told otherwise: three still fit on a page of 4 KB. */
+/**
+ * The longest encoded key, unless told otherwise: three still fit on a page of 4 KB.
+ *
+ * A longer key is refused. Cutting it and appending a digest would lose the order on which sorts and ranges by `_id` rely.
+ */
 export const KEY_MAX_BYTES = 1024;
 
 /**

@@ -63,6 +63,9 @@ export function sleep(clock: Clock, delayMs: number, signal?: CancelSignal): Pro
 /**
  * As `clock.schedule`, for upkeep that nobody waits for, such as checkpoints: a program that has nothing else to do
  * ends, also if it never closed what it opened.
+ *
+ * Use it for every timer that no call waits for. This is not an option, as `allowExitOnIdle` is in `pg`, because a user who
+ * forgets `close` would not know the option either.
  */
 export function scheduleUpkeep(clock: Clock, delayMs: number, action: () => void): Timer {
   const timer = clock.schedule(delayMs, action);

@@ -11,6 +11,10 @@ const DELETIONS_PER_MAP = 1024;
  *
  * A loop that adds entries while it iterates may see some that were deleted meanwhile, and not see the
  * new ones.
+ *
+ * Code that runs for each request must avoid three other ways in which a dead object of the old space keeps young ones alive.
+ * V8 puts the getters of an object literal into the old space, so use a class. It does the same with a function literal that
+ * is assigned to a property, so assign a variable. And a node that leaves a linked list must have its links cleared.
  */
 export class FreshMap<K, V> {
   #map = new Map<K, V>();

@@ -25,6 +25,10 @@ export interface KvsErrorOptions {
  *
  * The message says what happened and what to do. It begins with the code, so that a bare log line
  * can be looked up in docs/errors.md.
+ *
+ * There is one class because a tree of subclasses would not survive the wire, nor two loaded copies of a package. `outcome`
+ * has no default, since a default would be a false promise wherever somebody forgot to set it. Codes are part of the public
+ * interface and are never renamed. `details` end up in logs, so keep users' data out of them.
  */
 export class KvsError<Code extends string = string> extends Error {
   override readonly name = "KvsError";

@@ -19,6 +19,10 @@ interface Waiting {
  * 3. What is taken is given back in whatever parts, exactly once.
  * 4. What exists already, or frees memory, is noted with `charge`: it may exceed the limit, and then
  *    others wait for longer.
+ *
+ * Refusing requests while resident memory is high would not work: it falls only when garbage is collected, and does not show
+ * what admitted requests will still need. Callers estimate their need from a request's length, so a layer that adds a copy
+ * must raise the estimates in the server's `frame-reservation.ts` and in the store's `ValueMemory`.
  */
 export class MemoryBudget {
   readonly limitBytes: number;

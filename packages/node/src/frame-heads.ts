@@ -143,6 +143,8 @@ export class FrameHeads {
 /**
  * A binary message with its head, in one buffer. ws makes two, and masks byte by byte: up to 15 ms a megabyte.
  *
+ * A mask of zeros would gain nothing, and would break section 5.3 of RFC 6455, which protects proxies from chosen bytes.
+ *
  * @param mask 32 random bits from a client; `undefined` from a server.
  */
 export function binaryFrame(payload: Uint8Array, mask: number | undefined): Uint8Array {

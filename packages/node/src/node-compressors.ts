@@ -11,7 +11,9 @@
  * length under the checksum exposes a stream that was cut or lengthened: Node 22 takes a cut zstd
  * frame for a whole one, and no version minds bytes after the end of a DEFLATE stream.
  *
- * Why these two: docs/decisions/0011-fast-compressor.md.
+ * `fast` has two algorithms because a call of zstd has twice the fixed cost of DEFLATE: 4 KB take 31 µs against 16, but 100 KB
+ * take 163 µs against 442. LZ4 and Snappy in JavaScript were hardly faster at 4 KB, and wrote half as many bytes again. Stored
+ * data depend on the boundary of 16 KiB, so another boundary needs a compressor of another name.
  */
 import {
   type Compressor,

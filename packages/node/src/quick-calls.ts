@@ -11,6 +11,10 @@ const PAUSE_FACTOR = 50;
  *
  * Each call earns what the thread would have cost, and pays what it took. With nothing left the calls pause, so
  * that a disk which is slow throughout is asked here for 2 % of the time.
+ *
+ * Node.js has no call that reads only what the kernel has cached (`RWF_NOWAIT`), so the time of the calls is the only
+ * evidence. Pausing after each slow call does not work: on a busy machine most slow calls have only lost the processor, and up
+ * to two thirds of all reads went to threads. A disk that hangs can stop the event loop in such a call.
  */
 export class QuickCalls {
   #creditMs = CREDIT_MS_MAX;

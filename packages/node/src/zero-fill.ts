@@ -23,7 +23,9 @@ export interface ZeroTarget {
  * Makes [from, to) durable zeros, in short writes. Each waits for a turn of the event loop, so they grow with the
  * turns' length, and with what the logs write meanwhile.
  *
- * Decision, with the measured gain: docs/decisions/0108-zeros-in-short-writes.md.
+ * On ext4, a write of 2 MiB kept a core busy for 4 to 8 ms, and made later small writes to that place slower. With a fixed
+ * short length, a segment would take 2.5 s beside turns of 5 ms, while writers may be waiting for it. Node.js has no
+ * `fallocate`, and after one the first write to each block would still change metadata.
  */
 export async function fillWithZeros(target: ZeroTarget, from: number, to: number): Promise<void> {
   let pieces = 1;

@@ -46,7 +46,9 @@ export interface FileExtensionDependencies {
  *
  * The first pages of each region, up to its bitmap page, are left as zeros.
  *
- * Decision: docs/decisions/0098-loads-extend-the-file.md.
+ * Without this class, a load would write each page three times: as zeros, into the log, and in its place. Free pages within the
+ * file still go through the log, because a hot copy may have passed them already. So do all pages of a store with a log
+ * archive, which must hold the store's whole history.
  */
 export class FileExtension {
   /** The first page behind the file as it was. */

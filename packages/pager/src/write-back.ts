@@ -21,7 +21,7 @@ import { type PageSealer } from "./page-sealer.ts";
 import { writeFailed } from "./pager-error.ts";
 import { type WrittenLsns } from "./written-lsns.ts";
 
-/** Neighbouring pages written in one call: 128 KiB. */
+/** Neighbouring pages written in one call: 128 KiB. With 256 pages, puts of 16 KiB lost a third of their rate. */
 const BATCH_PAGES_MAX = 32;
 /** Writes under way at most; each has a buffer. */
 const BATCHES_MAX = 4;

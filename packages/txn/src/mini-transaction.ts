@@ -435,7 +435,11 @@ function noOwner(): MiniOwner {
 
 const NO_KEY: Uint8Array = new Uint8Array(0);
 
-/** Rows of one record: more would save little, and a batch that is taken back reads whole records. */
+/**
+ * Rows of one record: more would save little, and a batch that is taken back reads whole records.
+ *
+ * One record for a whole batch would also need all of its leaves in memory at once, each with room for its rows.
+ */
 const ROWS_MAX = 32;
 /** Each row may change a page: so large a part of the cache may wait for one record. */
 const FRAMES_DIVISOR = 4;

@@ -49,7 +49,11 @@ export interface SpaceReservationDependencies {
  */
 export class SpaceReservation {
   readonly #deps: SpaceReservationDependencies;
-  /** Whether segments and pages that exist are no space yet: docs/decisions/0057-overwriting-may-take-space.md. */
+  /**
+   * True on Btrfs, ZFS and bcachefs, which write to a new place and free the old one later. There even deletes and checkpoints
+   * need free space, so writes are refused while some is left. `chattr +C` would avoid that on Btrfs, but it also turns off
+   * the file system's checksums, which is for the user to decide.
+   */
   readonly #overwritingTakesSpace: boolean;
   /** Up to this position of the log, and until then, the disk was seen to have space for overwriting. */
   #overwritableTo = 0;

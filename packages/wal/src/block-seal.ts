@@ -20,6 +20,10 @@
  * 2. It is opened as a whole or not at all. So a log ends where a block ends.
  * 3. From its first byte to its last it is at most `SEAL_BLOCK_BYTES_MAX` long.
  *
+ * Sealing a whole group at once would encrypt up to 4 MiB in one turn, and one damaged record would cost all of it. Headers
+ * and checksums stay readable so that the end of a log can be found without its keys. Raft's log does not use blocks, because
+ * it must skip a single damaged record and truncate its tail anywhere.
+ *
  * Format: docs/formats/wal.md.
  */
 import { assert } from "@kvs/env";

@@ -21,7 +21,8 @@ export async function drawChanges(area: Area, count: number, random: Random): Pr
     content: readFileSync(join(ROOT, name), "utf8"),
     mutate: true,
   }));
-  // Decision 0076 says why Stryker only finds the changes, and does not run the tests.
+  // Stryker only lists the changes. Its runner compiles all of them at once, which takes hours for one package, and it cannot
+  // run a change that is written by hand, such as a vote that is answered before it is durable.
   const instrumenter = new Instrumenter(SILENT as never);
   const { mutants } = await instrumenter.instrument(sources, {
     plugins: null,

@@ -2,6 +2,7 @@ import { registerHooks } from "node:module";
 import { fileURLToPath } from "node:url";
 import { changeSource } from "./change.ts";
 
+// Mutants are applied as the sources load, so the product has no branch, name or parameter for them.
 // Preloaded by `--import`. Synchronous hooks see every module of the thread, and of TypeScript they see the text
 // before its types are removed: https://nodejs.org/api/module.html#synchronous-customization-hooks
 registerHooks({

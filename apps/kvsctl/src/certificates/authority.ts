@@ -1,4 +1,9 @@
-/** A small certificate authority: keys on the curve P-256, which every TLS library knows. */
+/**
+ * A small certificate authority: keys on the curve P-256, which every TLS library knows.
+ *
+ * Node.js reads certificates but cannot write them, so @peculiar/x509 does. pkijs is smaller, but leaves it to the caller to
+ * assemble ASN.1, and node-forge is built around RSA keys.
+ */
 // oxlint-disable-next-line import/no-unassigned-import -- @peculiar/x509 needs this polyfill before it loads
 import "reflect-metadata/lite";
 import { KeyObject, createPrivateKey, randomBytes, type webcrypto } from "node:crypto";

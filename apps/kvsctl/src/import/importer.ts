@@ -93,6 +93,9 @@ interface Candidate {
  * A record without an `_id` gets one from the file's name and its number. So a repeated import finds what is
  * there already. Another file of that name finds other documents, which `onExisting` tells what to do with; the
  * first batch is stored alone, so that most such files fail before any of their records is stored.
+ *
+ * Random ids would store everything twice when an interrupted import is repeated. Ids made from the content would merge equal
+ * records, and ids made from a hash of the file would store a corrected file beside the first one.
  */
 export class Importer {
   readonly tally: Tally = { inserted: 0, existing: 0, replaced: 0, bad: 0 };

@@ -63,6 +63,10 @@ export async function* readCsv(
  * Looks at a file of CSV, or at its beginning: what separates fields, the names of the columns, their types. A
  * column is one of numbers if each of its fields is one that can be kept exactly.
  *
+ * A file is read twice, first for this survey, because a column's type is known only after its last field. Typed one by one,
+ * `8000` would be a number and `01234` a text, and filters would miss half of the column. A pipe may never end, so its first
+ * 16 MiB settle the types, and a later field that does not fit makes its record a bad one.
+ *
  * @returns `undefined` if there is nothing in it.
  * @throws {CommandFailure} if the names cannot be read, or numbers may be read in two ways.
  */

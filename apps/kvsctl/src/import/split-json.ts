@@ -15,6 +15,9 @@ const CLOSE_OBJECT = 0x7d;
  *
  * It works on bytes: whatever has a meaning for it is one byte in UTF-8, and a value that is no
  * UTF-8 spoils no other.
+ *
+ * Streaming parsers such as stream-json and jsonparse make an object for each token, and end at the first syntax error. An
+ * import has to name the bad record and continue.
  */
 export async function* splitJson(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<RecordText> {
   const splitter = new Splitter();

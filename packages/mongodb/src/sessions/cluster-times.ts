@@ -32,6 +32,10 @@ export interface ClusterTimesDependencies {
   readonly replica: () => LocalReplica | undefined;
 }
 
+/**
+ * Supplies the times that answers carry. Leaving out `$clusterTime` would make a driver's reads about a tenth faster, but
+ * `advanceClusterTime(other.clusterTime)` of causally consistent sessions would then throw.
+ */
 export class ClusterTimes {
   readonly #deps: ClusterTimesDependencies;
   /** A `$clusterTime` in BSON. */

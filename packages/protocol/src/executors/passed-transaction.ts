@@ -4,7 +4,7 @@ import type { Executor, TransactionExecutor } from "./executor.ts";
  * Another transaction's id and state, with an `execute` of its own: for a layer that checks or changes requests.
  *
  * An object literal with getters would do the same, at a price. V8 keeps such getters in its old space, so each
- * transaction would stay in memory until the next full collection (docs/decisions/0037-fresh-maps.md).
+ * transaction would stay in memory until the next full collection.
  */
 export class PassedTransaction implements TransactionExecutor {
   readonly id: string;

@@ -27,6 +27,9 @@ import { ResponseStatus } from "./wire-code.ts";
  * is resent. Format: docs/formats/wire.md.
  *
  * The writer is reusable: after `take` it is empty and keeps its storage.
+ *
+ * Gets and puts use the same frame as all other requests. Leaner frames for them, with fixed fields or with fields shared
+ * between requests, changed the rate by no more than the noise, and would add a second decoder for untrusted input.
  */
 export class FrameWriter {
   readonly #writer: ByteWriter = new ByteWriter({ initialBytes: 1024, maxBytes: FRAME_BYTES_MAX });

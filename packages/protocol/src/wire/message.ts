@@ -13,6 +13,10 @@ import { type ProtocolErrorCode, protocolError } from "../protocol-error.ts";
  * - without `useRecords: false`, objects are records of msgpackr's own, and 64 to 127 take two bytes;
  * - without `variableMapSize`, each object takes two bytes more;
  * - without `skipValues`, a member that is `undefined` becomes an extension, which the others refuse.
+ *
+ * msgpackr trusts lengths and nesting, so the bytes are checked before it sees them. The entry `msgpackr/pack` has no native
+ * add-on, and `zod/mini` generates no code. Public types are written out, because `isolatedDeclarations` refuses `z.infer`.
+ * Add a new member to both the interface and the schema, as an optional one.
  */
 const FORMAT = {
   useRecords: false,

@@ -498,7 +498,7 @@ export class DocumentRows {
 
 /**
  * The change that stores a new document. It is no object literal, because V8 may come to make all objects of a literal
- * in the old space, where they keep their rows until a full collection: docs/decisions/0037-fresh-maps.md.
+ * in the old space, where they keep their rows until a full collection.
  */
 class InsertedRow {
   readonly type = "put";

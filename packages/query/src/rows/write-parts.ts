@@ -5,6 +5,9 @@
  * What a document becomes, and how many entries of indexes it has, shows only when its write is evaluated. So a part is
  * simply tried. If it turns out too large, or keeps meeting other writers, it fails without an effect. Its error says how
  * many of its items would fit, and its caller cuts it with `cutsAfter`.
+ *
+ * Committing the items that fit would save work, but an older leader would take the session's row for the whole part and lose
+ * the rest. Parts are serializable because at `read-committed` two racing upserts would both insert.
  */
 import { KvsError, isKvsError } from "@kvs/env";
 import { type RequestContext, cutsAfter } from "@kvs/protocol";

@@ -148,6 +148,9 @@ export function stepPreVoteRequest(state: RaftState, request: VoteRequest): void
  *
  * Only once until there is a leader or a new term: a node that asks again and again, and can never win, must not
  * keep the one from campaigning that can.
+ *
+ * Refusing the pre-vote of a worse candidate would also break ties. But a node that has the best log and reaches no quorum
+ * would then block the only node that can win.
  */
 function giveWay(state: RaftState, request: VoteRequest): void {
   const { role, log } = state;

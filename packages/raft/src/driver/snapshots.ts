@@ -10,6 +10,10 @@
  *    themselves.
  * 3. One snapshot is written at a time, and none while one is installed: the state it shows is about to go.
  * 4. While a snapshot is being made the log keeps what follows it (`floor`), or it would lead nowhere.
+ *
+ * The sender stores a snapshot before it sends it, because two streams of the same state can differ. Sent directly, each
+ * broken connection would start a new copy, and each peer would need its own. Both sides therefore need free space as large as
+ * the state, and a receiver that restarts begins again.
  */
 import { assert, isKvsError, Mutex, sleep } from "@kvs/env";
 

@@ -10,6 +10,10 @@
  * 3. Any other record that finds the queue full is lost, and counted by a record in its place. It keeps no request
  *    waiting, since a caller without rights can cause any number of them.
  * 4. The record of a stop is a batch of its own, and the last of its file.
+ *
+ * Records go to files of each node, not into the batch of their write. Reads, refusals and logins have no batch, and must also
+ * be recorded on followers and without a leader. So a write that was committed but not answered can lack its record after a
+ * crash, and the next start records that there was a crash.
  */
 import { type Environment, ManyFields, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { KnownOptions, type Principal, protocolError } from "@kvs/protocol";

@@ -10,6 +10,10 @@
  * 4. Nothing is paid or promised for a request whose deadline comes before its turn.
  *
  *   open ──(refuses a request, and pays for it)──▶ promised ──(it is back, or overdue)──▶ open
+ *
+ * Not reading the connection would keep the order without the client's help, but heartbeats and rollbacks would wait too.
+ * Promising a time to every refused request would let one burst book a user's turns for seconds. Rates hold for each node,
+ * because a count for the whole cluster would cost a message between nodes for each request.
  */
 import { CancelSource, type Clock, sleep } from "@kvs/env";
 import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol";

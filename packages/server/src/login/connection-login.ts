@@ -6,6 +6,8 @@
  *
  * 1. Any other order is refused, and the connection ends.
  * 2. A renewal never changes who the caller is or what it may do, only for how long.
+ *
+ * Spreading a login's work over several turns does not help other clients: it raised the 99th percentile of their gets.
  */
 import { type Connection, type Environment, type KvsError } from "@kvs/env";
 import {

@@ -48,6 +48,9 @@ export interface DiskSpaceDependencies {
  *
  * A leader without space first truncates the logs, then transfers leadership, then refuses the write. Deletes may use
  * the reserve of both logs.
+ *
+ * Keeping a fixed share of the disk free would be too much or too little on a small disk. Another program can still fill the
+ * disk between the check and the write. That write then waits, and its outcome may be unknown.
  */
 export class DiskSpace extends ManyFields {
   readonly #deps: DiskSpaceDependencies;

@@ -22,6 +22,10 @@
  *
  * Nodes of earlier programs have no disk ids and become members at once. They tell whether the cluster has ever
  * sent entries to this node.
+ *
+ * A majority of founders is not enough, because two nodes cannot know whether the third has data. A flag for the first start,
+ * like etcd's `--initial-cluster-state`, tends to stay set. A refused node never rejoins by itself: its disk is usually just
+ * not mounted, and it would copy all data to the system disk.
  */
 import { crc32, encodeUtf8 } from "@kvs/codec";
 import { type Environment, type Timer, isKvsError } from "@kvs/env";

@@ -10,6 +10,9 @@ const QUESTIONS_PER_MS = 4;
  * 1. A read is answered only by a question that was asked after it came. That keeps it linearizable.
  * 2. One question is open at a time, and the more followers there are, the longer each waits between two.
  * 3. Reads that wait behind a question fail with it, so that their client turns to another node no later.
+ *
+ * Among a hundred busy nodes, a read waits up to 24 ms for its question. Leases for followers would spare the question, but
+ * they trust clocks, and every write would have to wait for every holder of a lease.
  */
 export class PacedQuestions {
   readonly #clock: Clock;

@@ -43,6 +43,10 @@ export interface PeerFinderDependencies {
  *
  * Addresses come from the list that the node was started with, from the members that it joins, from peers
  * that say where they listen, and from the answers.
+ *
+ * At least one node must know one correct address. The list of the start command cannot simply override the member list,
+ * because it is out of date after a node was replaced. Nor can a node open Raft connections to all addresses: nodes of the
+ * first release do not say which member they expect, and would reject each other's messages.
  */
 export class PeerFinder {
   readonly #deps: PeerFinderDependencies;

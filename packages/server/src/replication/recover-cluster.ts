@@ -29,6 +29,9 @@ export interface ClusterRecovery {
  * Makes a stopped node the only member of a new cluster, with its whole log. Use it when a majority is permanently
  * lost; entries that only the other nodes had are lost with them. After a crash the call can be repeated.
  *
+ * The node gets a new cluster id because the others may be alive behind a broken network. After a forced change of members,
+ * both halves would continue as the same cluster. Entries whose outcome was unknown become committed.
+ *
  * @throws {KvsError} `SERVER_OTHER_NODE` unless the directory belongs to a node that holds data; `SERVER_DAMAGED_NODE`
  *   if entries of its log are damaged; as `WalLogStore.open`.
  */

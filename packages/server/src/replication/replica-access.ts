@@ -142,6 +142,9 @@ export class ReplicaAccess implements LocalReplica {
   /**
    * Whether what this node has is new enough for a read, without asking anybody.
    *
+   * The age of the data counts from the moment when this node asked for its latest confirmed read index. The arrival of a
+   * heartbeat would prove nothing, because it may have been delayed, and the leader's time would need clocks that agree.
+   *
    * @param freshness `undefined`: the read is linearizable.
    */
   isFresh(freshness: Freshness | undefined): boolean {

@@ -38,6 +38,10 @@ interface Client {
 /**
  * Applies a server's TLS to its port. Certificates are refused after the handshake and not in it, where a server can
  * only hang up: this way the client learns the cause.
+ *
+ * Connections stay open for weeks, so their certificates are compared with the current authorities and revocations for as long
+ * as they are open. OpenSSL's own check of revocations cannot end an open connection, and closing all connections at each
+ * reload would roll back every client's transactions.
  */
 export class TlsListener {
   readonly #deps: TlsListenerDependencies;

@@ -121,6 +121,9 @@ interface LockSet {
  * 6. Before anybody asks for a key, each earlier set that has the key asks for it, once. A set therefore has its
  *    place at all of its keys from the start, and entries only where it meets others.
  *
+ * A transaction keeps its locks until its commit is durable, so transactions on one key commit one after another. Releasing
+ * locks earlier would let them share a sync, but open transactions could then read values that a crash takes back.
+ *
  * Cost: an entry of a map for each key held outside of a set; a search along the circle for each wait, nothing where
  * nobody waits.
  */

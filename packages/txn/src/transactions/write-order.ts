@@ -13,7 +13,7 @@ interface Turn {
   onFirst: (() => boolean) | undefined;
 }
 
-/** A function that is written into the assignment itself would be made in V8's old space: docs/decisions/0037-fresh-maps.md. */
+/** A function that is written into the assignment itself would be made in V8's old space, and keep its write alive. */
 function whenFirst(turn: Turn, onFirst: () => boolean): void {
   turn.onFirst = onFirst;
 }
@@ -81,6 +81,10 @@ export interface QueuePosition {
  * 1. Locks are asked for in the order of the calls: nobody waits for a lock of one who comes later.
  * 2. The first of all that waits for a lock of an open transaction, for which nobody knows how long that
  *    takes, lets the others go first. It comes last when it has the lock.
+ *
+ * The order covers all keys, because a crash must not keep a marker such as `put("done")` and lose an earlier write of another
+ * key. A slow read therefore delays the writes behind it. Evaluating writes one by one would be simpler, but a cold cache
+ * would then be filled one page at a time.
  */
 export class WriteOrder {
   readonly #locking = new Queue();

@@ -1,12 +1,16 @@
 /**
  * Collations with MongoDB's options, as sort keys: step 3 of the Unicode Collation Algorithm (UTS #10), with the
- * parameters of UTS #35, part 5. Decision 83.
+ * parameters of UTS #35, part 5.
  *
  *   key   primaries [01 secondaries] [01 cases] [01 tertiaries] [01 quaternaries] [01 the normalized text]
  *
  * 1. The key of a text never changes, since indexes store it.
  * 2. Keys that agree in the levels before have as many weights in the next. So the least weight, U+0002, is left out
  *    at the end of a level, and the key of a text in lower-case ASCII is hardly longer than the text.
+ *
+ * The weights come from a fixed copy of CLDR 41's root table (Unicode 14). `Intl.Collator` gives no keys, and its order
+ * changes with the ICU in Node.js. Newer characters sort by code point after all others, and a locale without rules here is
+ * refused. A newer table would need a new collation version, and indexes would have to be rebuilt.
  */
 import {
   type DocumentObject,

@@ -24,6 +24,10 @@ export interface CompiledExpression {
 /**
  * Checks one of MongoDB's aggregation expressions and compiles it to closures, which share nothing with `expression`.
  *
+ * The library mingo is not used, because it has only JavaScript's types: a pipeline update would turn stored ints into
+ * doubles, and decimals would be lost. Its regular expressions also backtrack, and nothing bounds its work. decimal.js serves
+ * only for powers, logarithms and angles, since it drops trailing zeros: 1.50 + 1.50 must be 3.00.
+ *
  * @param at Where it stands in the query, for messages.
  * @throws {KvsError} `QUERY_UNKNOWN_OPERATOR`, `QUERY_UNSUPPORTED`, `QUERY_BAD_OPERAND`, `QUERY_BAD_PATH`,
  *   `QUERY_BAD_REGEX`, `QUERY_TOO_DEEP`, `QUERY_TOO_LARGE`.

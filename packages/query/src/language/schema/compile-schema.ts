@@ -55,7 +55,12 @@ export interface CompiledSchema {
 export const SCHEMA_MAX_BYTES: number = 128 << 10;
 
 /**
- * Compiles MongoDB's `$jsonSchema`, or a JSON Schema of the drafts 4 to 2020-12. Decision 0084 says why no library does it.
+ * Compiles MongoDB's `$jsonSchema`, or a JSON Schema of the drafts 4 to 2020-12.
+ *
+ * No library does this, because any client can send a schema, and the leader checks it on the thread that sends its
+ * heartbeats. The check must be able to pause, must end at a bound of work, and must compare BSON's numbers exactly. ajv and
+ * schemasafe generate code that runs to its end, and the interpreting validators know only JSON's types and use backtracking
+ * patterns.
  *
  * @param at Names the schema in messages.
  * @param options `allowsId`: the `_id` of the document is no additional property.

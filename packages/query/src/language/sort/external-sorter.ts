@@ -84,6 +84,9 @@ export interface ExternalSorterOptions {
  * 3. With a limit only the first `skip + limit` are kept, in memory and in each run.
  * 4. `close` gives everything back, at any moment.
  *
+ * Sorting only the keys would cost a random read for each document, and the keys of a large collection do not fit in memory
+ * either. The file is deleted as soon as it is open, so a killed process leaves no gigabytes behind.
+ *
  * Source: Knuth, The Art of Computer Programming, volume 3, 5.4.
  */
 export class ExternalSorter {
