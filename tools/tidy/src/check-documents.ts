@@ -9,6 +9,7 @@ const README_MAX_LINES = 150;
 const DECISION_MAX_LINES = 80;
 const DECISION_HEADINGS = ["Context", "Decision", "Alternatives", "Consequences"];
 const DECISIONS_FOLDER = "docs/decisions/";
+const DECISIONS_INDEX = `${DECISIONS_FOLDER}README.md`;
 const GLOSSARY_FILE = "docs/glossary.md";
 
 /** Links lead somewhere, examples are run, and the standing documents keep their form. */
@@ -69,6 +70,7 @@ function checkDecisions(tree: SourceTree): Finding[] {
   const findings: Finding[] = [];
   const fileOf = new Map<string, string>();
   for (const file of tree.files.filter((each) => each.startsWith(DECISIONS_FOLDER))) {
+    if (file === DECISIONS_INDEX) continue;
     const report = (line: number, message: string): void => {
       findings.push({ file, line, message });
     };

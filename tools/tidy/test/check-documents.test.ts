@@ -63,6 +63,10 @@ test("decisions have a number of their own and four parts", () => {
   expect(check({ [at("0001-a.md")]: decision + "x\n".repeat(80) })).toHaveLength(1);
 });
 
+test("the list of decisions needs neither a number nor the four parts", () => {
+  expect(check({ [at("README.md")]: "# Decisions\n" })).toEqual([]);
+});
+
 test("glossary terms are sorted within a table and defined once", () => {
   const file = "docs/glossary.md";
 
