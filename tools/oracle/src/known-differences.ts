@@ -326,7 +326,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: "extremes-of-equals",
     reason: "which of equal values `$minN` and `$maxN` keep follows from MongoDB's heap",
-    documented: ["expressions.md", "`$minN`, `$maxN` and `$top` with its kin may keep another one"],
+    documented: ["expressions.md", "`$top` and `$bottom` may keep a different one"],
     explains: ({ call, ours, theirs }, kind) =>
       kind === "result" &&
       /\$(minN|maxN):|\$(top|bottom)N?: \{input:/.test(show(call)) &&
@@ -344,7 +344,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: "overlap-with-empty",
     reason: "one check refuses all paths that overlap",
-    documented: ["expressions.md", "also if one is set to `{}`"],
+    documented: ["expressions.md", "even if one is set to `{}`"],
     explains: (comparison) =>
       refusesWith(/and another path overlap/)(comparison) &&
       /: \{\}/.test(show(comparison.call.operand)),

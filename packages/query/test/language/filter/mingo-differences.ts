@@ -2,7 +2,7 @@ import { type DocumentObject } from "@kvs/codec";
 
 /**
  * Where mingo 7.2.7 answers otherwise than MongoDB does. Each rule says when a pair of filter and
- * document is not asked of mingo, and why; docs/query-language.md lists them, and
+ * document is not asked of mingo, and why.
  * compile-filter.test.ts holds MongoDB's own answers.
  *
  * The rules may leave out more than they must: what they leave out, the plain matcher decides.
