@@ -133,7 +133,8 @@ export function badOption(message: string): KvsError<"BAD_OPTION"> {
 }
 
 /**
- * - `MEMORY_SERVER_STATE`: a `MongoMemoryServer` or `MongoMemoryReplSet` was called in a state that does not allow it.
+ * - `MEMORY_SERVER_STATE`: the state of a `MongoMemoryServer` or `MongoMemoryReplSet` does not allow this call; start
+ *   or stop it first.
  *
  * @throws {KvsError} unless `state` is one of those allowed.
  */

@@ -4,17 +4,15 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * Codes of this package. None of them changed anything, so the outcome is always `none`; a repetition
  * fails the same way.
  *
- * - `BTREE_DAMAGED_OP`: a change of a page, read from a log, does not fit that page; restore the log or the store
- *   from a copy.
- * - `BTREE_DAMAGED_PAGE`: a page of a tree is intact, but does not belong where it was found; restore the store from
- *   a copy.
- * - `BTREE_DAMAGED_VALUE`: a long value has changed on the disk; restore it from a copy of the store.
- * - `BTREE_KEY_TOO_LARGE`: a key is longer than the limit of a tree; use a shorter one.
- * - `BTREE_VALUE_TOO_LARGE`: a value is longer than the limit of a tree; split it.
- * - `BTREE_NO_TREE`: a page file holds no tree; create one, or open another file.
- * - `BTREE_NOT_CLEAN`: a process ended while it changed a tree that no log protects; restore the file from a copy.
- * - `BTREE_NOT_EMPTY`: a load can only fill an empty tree; put the entries one by one, or load into another tree.
- * - `BTREE_NOT_SORTED`: the entries of a load are not in ascending order of their keys; sort them, each key once.
+ * - `BTREE_DAMAGED_OP`: a logged change does not fit its page; restore a backup.
+ * - `BTREE_DAMAGED_PAGE`: an intact page is in the wrong place of its tree; restore a backup.
+ * - `BTREE_DAMAGED_VALUE`: a long value is corrupt on disk; restore a backup.
+ * - `BTREE_KEY_TOO_LARGE`: the key exceeds the tree's limit; use a shorter one.
+ * - `BTREE_VALUE_TOO_LARGE`: the value exceeds the tree's limit; split it.
+ * - `BTREE_NO_TREE`: the page file holds no tree; create one.
+ * - `BTREE_NOT_CLEAN`: a process crashed while it changed a tree that has no log; restore a backup.
+ * - `BTREE_NOT_EMPTY`: a bulk load needs an empty tree; put the entries individually.
+ * - `BTREE_NOT_SORTED`: a bulk load needs unique keys in ascending order; sort them.
  */
 export type BtreeErrorCode =
   | "BTREE_DAMAGED_OP"

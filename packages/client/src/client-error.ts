@@ -5,10 +5,10 @@ import { describeGiven } from "@kvs/protocol";
  * Codes of the client. Errors from a server have their own codes.
  *
  * - `BAD_URL`: the URL is not of the form `kvs://host:port,host:port/database`.
- * - `CLIENT_CLOSED`: the client was closed before the call.
- * - `CONNECTION_FAILED` (retryable): no server could be reached; nothing happened.
- * - `CONNECTION_LOST`: the connection broke during a request; the outcome says whether the request may have taken
- *   effect. The error is retryable if it ended a transaction without effect.
+ * - `CLIENT_CLOSED`: the client is closed; connect again.
+ * - `CONNECTION_FAILED` (retryable): no server could be reached, and nothing happened; check the URL and the servers.
+ * - `CONNECTION_LOST`: the connection broke during a request; check `outcome` before you repeat it. The error is
+ *   retryable if it ended a transaction without effect.
  */
 export type ClientErrorCode = "BAD_URL" | "CLIENT_CLOSED" | "CONNECTION_FAILED" | "CONNECTION_LOST";
 

@@ -2,7 +2,7 @@
  * One compression method, synchronous. The bytes name neither method nor length: whoever stores
  * them stores both, and gives the length back as the bound.
  *
- * - `CODEC_COMPRESSED`: compressed bytes are damaged, or have a different length than was stored.
+ * - `CODEC_COMPRESSED`: compressed data are corrupt, or have the wrong length.
  */
 export interface Compressor {
   /** Its name in formats and settings: `zstd`, `fast`. Never changes its meaning. */

@@ -166,18 +166,18 @@ export interface File {
  * Codes of the disk.
  *
  * - `DISK_NOT_FOUND`: no file or directory has this name.
- * - `DISK_EXISTS`: a new file was to be created, but the name exists.
- * - `DISK_DENIED`: this process has no permission; check owner and mode of the file.
- * - `DISK_FULL` (retryable): no space is left on the disk, or a quota is used up; free some.
- * - `DISK_IO`: the device failed to read or write; the bytes may be damaged.
- * - `DISK_SYNC_FAILED`: written bytes may not be durable, and the file can no longer be used; close it and open it
- *   again.
- * - `DISK_READ_ONLY`: a write to a file that is open for reading only.
- * - `DISK_TOO_MANY_FILES` (retryable): the process or the system has too many files open.
- * - `DISK_LOCKED`: another process holds the lock.
- * - `DISK_LOCK_LOST`: the lock was lost while it was held: its file was removed or replaced, or another process had it. Nothing below its directory is read or written any more: close the store, look for the other process, open it again.
+ * - `DISK_EXISTS`: a file of this name already exists.
+ * - `DISK_DENIED`: permission was denied; check the file's owner and mode.
+ * - `DISK_FULL` (retryable): the disk or quota is full; free some space.
+ * - `DISK_IO`: the device failed, and data may be damaged; check the kernel's log.
+ * - `DISK_SYNC_FAILED`: written data may not be durable; close the file and reopen it.
+ * - `DISK_READ_ONLY`: the file is open for reading only.
+ * - `DISK_TOO_MANY_FILES` (retryable): too many files are open; raise `ulimit -n`.
+ * - `DISK_LOCKED`: another process or thread holds the lock; stop it, or share the data through a server.
+ * - `DISK_LOCK_LOST`: the lock file was removed, replaced or taken by another process, so all access to the directory
+ *   has stopped. Close the store, look for the other process, and reopen it.
  * - `DISK_NOT_EMPTY`: the directory to remove still contains files.
- * - `DISK_CLOSED`: the file, or the whole disk, was closed before the call.
+ * - `DISK_CLOSED`: the file or disk is closed.
  */
 export type DiskErrorCode =
   | "DISK_NOT_FOUND"

@@ -42,8 +42,8 @@ export interface WrappedKey {
 /**
  * Codes of key providers.
  *
- * - `KEY_UNAVAILABLE` (retryable): the master key cannot be read at the moment, or was never set up.
- * - `KEY_UNKNOWN_MASTER`: a data key was wrapped with a master key that the provider does not have.
- * - `KEY_REFUSED`: the master key of that name is not the one that the data key was wrapped with.
+ * - `KEY_UNAVAILABLE` (retryable): the master key cannot be read; check its file, variable or service.
+ * - `KEY_UNKNOWN_MASTER`: the provider lacks the master key that these data need; add that key.
+ * - `KEY_REFUSED`: the master key has the right name but the wrong value; supply the original key.
  */
 export type KeyProviderErrorCode = "KEY_UNAVAILABLE" | "KEY_UNKNOWN_MASTER" | "KEY_REFUSED";

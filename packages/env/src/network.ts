@@ -313,11 +313,11 @@ export const HTTP_BODY_MAX_BYTES: number = 16 << 20;
 /**
  * Codes of the network.
  *
- * - `NET_ADDRESS_IN_USE`: another listener has this port.
+ * - `NET_ADDRESS_IN_USE`: the port is in use; choose another.
  * - `NET_DENIED`: this process may not listen here, for example on a port below 1024.
- * - `NET_REFUSED` (retryable): nobody listens at this address.
+ * - `NET_REFUSED` (retryable): the connection was refused; check the address and port.
  * - `NET_UNREACHABLE` (retryable): there is no route to the host, or its name is unknown.
- * - `NET_TIMEOUT` (retryable): there was no answer in time.
+ * - `NET_TIMEOUT` (retryable): the peer did not answer in time.
  * - `NET_TLS`: a certificate or key is invalid, or the two sides cannot agree on TLS; `details.isPlainPort` if the
  *   server speaks none.
  * - `NET_REJECTED`: the server answered, but refused the connection; `details.status` has the HTTP status.

@@ -2,8 +2,8 @@ import { KvsError } from "@kvs/env";
 import { type StoreLevel } from "./store-level.ts";
 
 /**
- * - `LEVEL_SHARED_STORE`: several objects of Keyv 5 share one store, which cannot tell which of their
- *   namespaces is meant; nothing was deleted. Give each a store of its own over the same database.
+ * - `LEVEL_SHARED_STORE`: several Keyv 5 objects share one store, so the namespace is ambiguous and nothing was
+ *   deleted; give each its own store.
  */
 export type KeyvStoreErrorCode = "LEVEL_SHARED_STORE";
 

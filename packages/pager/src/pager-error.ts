@@ -4,17 +4,16 @@ import { PAGE_BYTES } from "./page-header.ts";
 /**
  * Codes of the pager.
  *
- * - `PAGER_CORRUPT_PAGE`: a page has changed on the disk; restore it from a copy.
- * - `PAGER_NOT_AUTHENTIC`: an encrypted page has a right checksum, but was not written with its key for its place;
- *   treat it as forged.
+ * - `PAGER_CORRUPT_PAGE`: a page is corrupt on disk; restore a backup.
+ * - `PAGER_NOT_AUTHENTIC`: an encrypted page has a valid checksum but fails authentication; treat it as forged.
  * - `PAGER_KEY_UNKNOWN`: a page is encrypted with a key that is missing; open the store with its keys.
- * - `PAGER_LOST_WRITE`: the disk returned an older state of a page than was written; restore it from a copy.
- * - `PAGER_NO_HEADER`: neither copy of a page file's header is intact; restore the file from a copy.
+ * - `PAGER_LOST_WRITE`: the disk returned an outdated page; check the disk, and restore a backup.
+ * - `PAGER_NO_HEADER`: both copies of the page file's header are damaged; restore a backup.
  * - `PAGER_UNKNOWN_VERSION`: a newer program wrote the page file; use that program.
- * - `PAGER_WRITE_FAILED`: a page could not be written or synced, and nothing more will be written; close the store
- *   and open it again.
+ * - `PAGER_WRITE_FAILED`: a page could not be written or synced, so writes have stopped; check the disk, and reopen the
+ *   store.
  * - `PAGER_FILE_FULL`: the page file has reached the highest page number.
- * - `PAGER_CLOSED`: the pager was closed before the call, or while it waited.
+ * - `PAGER_CLOSED`: the pager is closed.
  */
 export type PagerErrorCode =
   | "PAGER_CORRUPT_PAGE"

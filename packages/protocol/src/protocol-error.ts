@@ -14,23 +14,23 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *
  * Of a server and its clients:
  *
- * - `OVERLOADED` (retryable): too many requests are waiting; repeat this one later.
+ * - `OVERLOADED` (retryable): too many requests are waiting; retry later.
  * - `RATE_LIMITED` (retryable): the user, key or address has reached a limit of requests, bytes or connections; nothing
  *   happened. Repeat it after `details.retryAfterMs`.
- * - `SHUTTING_DOWN` (retryable): the server is shutting down and begins no new request; nothing happened.
- * - `NOT_LEADER` (retryable): only the leader of a cluster executes this request; nothing happened.
- * - `SESSION_EXPIRED`: the cluster has forgotten the session of a write, or a write that is so old. With the outcome
- *   `none` the write had no effect, and can be repeated in a new session; otherwise read the data before you repeat it.
- * - `DEADLINE_EXCEEDED`: the request was not answered in time; the outcome says whether it may have taken effect.
- * - `CURSOR_EXPIRED`: the cursor was idle for too long, as a rule 30 minutes, or is closed; begin again.
- * - `TOO_MANY_CURSORS` (retryable): the connection has 100 cursors open; end some, for example by leaving their loops.
- * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 transactions open; commit some, or roll them back.
+ * - `SHUTTING_DOWN` (retryable): the server is shutting down, and nothing happened; retry.
+ * - `NOT_LEADER` (retryable): this node is not the leader, and nothing happened; send the request to the leader.
+ * - `SESSION_EXPIRED`: the cluster no longer remembers the write's session or number. If `outcome` is `none`, repeat
+ *   the write in a new session; otherwise read the data first.
+ * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you repeat it.
+ * - `CURSOR_EXPIRED`: the cursor was closed or idle for too long, usually 30 minutes; run the query again.
+ * - `TOO_MANY_CURSORS` (retryable): the connection has 100 open cursors; close some.
+ * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 open transactions; end some.
  * - `BATCH_TOO_LARGE`: a request has too many operations or documents; split it.
- * - `UNAUTHENTICATED`: the server needs a login, and the credentials are missing, wrong, expired or revoked; or the
- *   client could not trust the server with them. Nothing happened. See docs/operating/login.md.
+ * - `UNAUTHENTICATED`: the credentials are missing, wrong, expired or revoked, or the client could not trust the server
+ *   with them. Nothing happened. See docs/operating/login.md.
  * - `FORBIDDEN`: the caller's roles, or the server's option `authorize`, do not allow the request; the message names the
  *   access that it needs.
- * - `INTERNAL`: the server failed in an unexpected way; its log says more.
+ * - `INTERNAL`: the server failed unexpectedly; see its log.
  *
  * Of the members of a cluster:
  *
@@ -38,31 +38,29 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *   cluster add`.
  * - `JOIN_TOKEN_EXPIRED`: the token was not used in time; make another one.
  * - `JOIN_TOKEN_USED`: another node joined with the token; make one for each node.
- * - `CLUSTER_CHANGING` (retryable): another change of members is under way; repeat the request when it is complete.
+ * - `CLUSTER_CHANGING` (retryable): another membership change is in progress; retry when it is complete.
  * - `CLUSTER_FULL`: the cluster has its maximum number of nodes; remove one, or raise `cluster.max_cluster_size`.
- * - `CLUSTER_VERSION`: the program of a node, or of one that joins, is too old; the message names the node. Upgrade
- *   it.
+ * - `CLUSTER_VERSION`: the node that the message names is too old or did not answer; upgrade or start it.
  * - `NODE_EXISTS`: a working node has this name or address; choose another, or remove that node first.
- * - `NODE_NEEDED`: without this node too few would remain; start or add others first.
+ * - `NODE_NEEDED`: removing this node would leave too few; start or add others first.
  *
  * Of accounts:
  *
- * - `ACCOUNT_EXISTS`: a user or an API key has this name; choose another, or remove that one first.
+ * - `ACCOUNT_EXISTS`: a user or API key already has this name; choose another.
  * - `ACCOUNT_UNKNOWN`: no user, role or API key has this name; nothing happened.
- * - `ACCOUNT_NEEDED`: no user could administer the accounts after this change, or somebody holds the role that is to be
- *   removed; the message says what to do first.
+ * - `ACCOUNT_NEEDED`: the change would remove the last administrator, or a role that is in use; the message says what
+ *   to do first.
  * - `TOO_MANY_ACCOUNTS`: the cluster has its 10,000 users, 10,000 API keys or 1000 roles; remove some.
  *
  * Of every `Database`:
  *
  * - `BAD_DATABASE_NAME`: the name of a database must have 1 to 64 bytes, without spaces, control characters and any of `/\."$`.
  * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
- * - `COLLECTION_IS_VIEW`: the name is that of a view, which only MongoDB's drivers read, and nobody writes; use its collection.
+ * - `COLLECTION_IS_VIEW`: this is a read-only view, which only MongoDB's drivers can read; use its collection.
  * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.
- * - `COLLECTION_MOVED` (retryable): the collection was renamed or dropped again and again during a request; try again.
+ * - `COLLECTION_MOVED` (retryable): the collection was repeatedly renamed or dropped during the request; retry.
  * - `DUPLICATE_ID`: the collection has a document with this `_id`; nothing was inserted.
- * - `VERSION_MISMATCH`: the current version is not the one given by `ifVersion`; nothing happened. Read again, and
- *   decide.
+ * - `VERSION_MISMATCH`: the current version differs from `ifVersion`, and nothing happened; read the value again.
  * - `QUERY_BAD_NAME`: the name of a collection must have 1 to 255 bytes, without `$` and control characters.
  * - `QUERY_BAD_ID`: an `_id` cannot be a list or a regular expression, nor take more than 1024 bytes; a replacement
  *   cannot change it.
@@ -71,7 +69,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `HISTORY_LOST`: the change log does not reach back to this token, or the token is from other data. Read the data
  *   again and watch from there; `details.oldestToken` is the oldest token that works.
  * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
- * - `BAD_OPTION`: an argument or an option of a call is wrong; the message says what to write.
+ * - `BAD_OPTION`: an argument or option is invalid; the message says what to write.
  */
 export type ProtocolErrorCode =
   | "PROTOCOL_MALFORMED"

@@ -4,21 +4,22 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * Codes of the server itself. What it sends to clients has codes of `@kvs/protocol` and of the
  * layers below.
  *
- * - `CERTIFICATE_REFUSED`: the server ended a connection whose certificate is now revoked, expired or of an authority that it no longer knows.
+ * - `CERTIFICATE_REFUSED`: the connection's certificate is revoked, expired or no longer trusted; renew it.
  * - `SERVER_BAD_CERTIFICATE`: other nodes would refuse this node's certificate; the message says why.
- * - `SERVER_BAD_CLUSTER`: the list of a cluster's nodes is wrong, or does not have this node; the message says what to write.
- * - `SERVER_DAMAGED_NODE`: the file that says which node a data directory belongs to is damaged, or of a newer program; restore it from a copy.
- * - `SERVER_DIFFERS`: the node holds writes that its cluster lacks, or lacks some that it had acknowledged, because disks were lost or replaced by older copies; let it join again as a new node, and keep its directory to look for the writes.
+ * - `SERVER_BAD_CLUSTER`: the list of nodes is invalid, or lacks this node; correct `cluster.nodes`.
+ * - `SERVER_DAMAGED_NODE`: a file of the node, such as `node.json`, is damaged or from a newer program; restore it, or
+ *   use that program.
+ * - `SERVER_DIFFERS`: the node's writes differ from the cluster's, because disks were lost or rolled back; replace the
+ *   node, and keep its directory to look for lost writes.
  * - `SERVER_HAS_DATA`: a cluster begins with empty data directories, and this one holds data of a single server; export them, and import them into the cluster.
- * - `SERVER_INSECURE`: the server would listen beyond this machine, without encryption or login; require
- *   encryption, or set `insecure` if you trust the network.
- * - `SERVER_LOST_DATA`: the node is a member of its cluster and has no data, or its page file is missing; mount its
- *   disk, restore a backup, or let it join as a new one, with `--join`.
- * - `SERVER_NO_ID`: an insertion was repeated whose documents had no ids; they are inserted, and the ids that they were given are not known.
+ * - `SERVER_INSECURE`: the server would listen beyond loopback without TLS or login; require both, or set `insecure` if
+ *   you trust the network.
+ * - `SERVER_LOST_DATA`: a member's data or page file is missing; mount its disk, or replace the node.
+ * - `SERVER_NO_ID`: a retried insert had already succeeded, but its generated ids are unknown; query for the documents.
  * - `SERVER_OTHER_NODE`: the data directory belongs to another node, or to another cluster; start it as that node, or
  *   use an empty directory.
- * - `SERVER_UNKNOWN_COMMAND`: the cluster's log has a command that only a newer program knows; use that one.
- * - `SERVER_WRITE_KNOWN`: another copy of the write came first; whoever asked for it is given that one's answer.
+ * - `SERVER_UNKNOWN_COMMAND`: the cluster's log has a command of a newer program; upgrade this node.
+ * - `SERVER_WRITE_KNOWN`: this write is a duplicate; its caller receives the original's answer.
  * - `TOO_MANY_DATABASES` (retryable): the server has its maximum number of databases in use.
  */
 export type ServerErrorCode =

@@ -2,20 +2,15 @@
  * Codes of the simulator, the checkers and the test runners. What simulated hosts meet has the codes
  * of the real world.
  *
- * - `SIM_TOO_MANY_EVENTS`: a run did not end within its events. Look for a loop that never waits, or
- *   raise `maxEvents`.
- * - `SIM_STUCK`: a run in an instant world waits for something that will not happen, or never ends.
- *   Look for a promise that nobody settles, or for a loop.
- * - `SIM_NOT_FAILING`: a scenario to be shrunk does not fail when run again. Check that the program
- *   is deterministic.
- * - `SIM_SEED_FAILED`: a property does not hold for a seed. The message says how to repeat it.
- * - `SIM_CHOICE_FAILED`: a property does not hold for a row of choices. The message says how to
- *   repeat it.
- * - `SIM_CHOICES_TOO_MANY`: there are more rows of choices than allowed runs. Make the world smaller
- *   or raise `runsMax`.
- * - `SIM_DATADRIVEN_FAILED`: a directive of a data-driven test printed something else or threw.
- * - `SIM_DATADRIVEN_INVALID`: the text of a data-driven test breaks its form. Correct the line named.
- * - `SIM_HISTORY_INVALID`: a history breaks the rules of its format. Correct the recorder.
+ * - `SIM_TOO_MANY_EVENTS`: a run exceeded `maxEvents`; look for a busy loop, or raise the limit.
+ * - `SIM_STUCK`: a run never ends; look for an unsettled promise or an endless loop.
+ * - `SIM_NOT_FAILING`: the scenario to shrink does not fail again; check that it is deterministic.
+ * - `SIM_SEED_FAILED`: a property fails for a seed; the message says how to reproduce it.
+ * - `SIM_CHOICE_FAILED`: a property fails for a sequence of choices; the message says how to reproduce it.
+ * - `SIM_CHOICES_TOO_MANY`: there are more sequences of choices than runs; shrink the test, or raise `runsMax`.
+ * - `SIM_DATADRIVEN_FAILED`: a directive of a data-driven test threw, or printed unexpected output.
+ * - `SIM_DATADRIVEN_INVALID`: a data-driven test has a syntax error.
+ * - `SIM_HISTORY_INVALID`: a history is malformed; correct the recorder.
  */
 export type SimErrorCode =
   | "SIM_TOO_MANY_EVENTS"

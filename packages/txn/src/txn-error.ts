@@ -3,34 +3,32 @@ import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } fr
 /**
  * Codes of this package.
  *
- * - `TXN_POISONED`: an earlier failure left the store in doubt; it takes no more writes. Close it
- *   and open it again: recovery decides from the log.
+ * - `TXN_POISONED`: the store refuses writes after an earlier failure; close and reopen it to recover.
  * - `TXN_CLOSED`: the store is closed.
  * - `TXN_KEY_TOO_LARGE`: a key is longer than the limit; nothing happened.
  * - `TXN_VALUE_TOO_LARGE`: a value is longer than the limit; nothing happened.
- * - `TXN_BATCH_TOO_LARGE`: a batch is longer than the limit; split it. Nothing happened.
- * - `TXN_OVERLOADED` (retryable): too many batches are waiting, or the open transactions use all the memory that they
- *   may; nothing happened, repeat it later. An open transaction stays open.
+ * - `TXN_BATCH_TOO_LARGE`: the batch exceeds the limit, and nothing happened; split it.
+ * - `TXN_OVERLOADED` (retryable): too many writes are waiting, or open transactions have used up their memory; retry
+ *   later. Nothing happened, and an open transaction stays open.
  * - `TXN_DAMAGED_BATCH`: the bytes are not a valid batch.
  * - `TXN_UNKNOWN_TREE`: there is no tree with this number.
- * - `TXN_TREE_NOT_EMPTY`: a load needs an empty tree; write batches, or load into another tree.
+ * - `TXN_TREE_NOT_EMPTY`: a bulk load needs an empty tree; write batches instead.
  * - `TXN_SNAPSHOT_CLOSED`: the snapshot was closed; open another one.
- * - `TXN_DAMAGED_LOG`: a record of the store's log is invalid; restore the store from a copy.
- * - `TXN_DAMAGED_CATALOG`: the list of trees is invalid; restore the store from a copy.
- * - `TXN_DAMAGED_PREPARED`: the record of a prepared transaction is invalid; restore the store from a copy.
+ * - `TXN_DAMAGED_LOG`: a log record is invalid; restore a backup.
+ * - `TXN_DAMAGED_CATALOG`: the list of trees is invalid; restore a backup.
+ * - `TXN_DAMAGED_PREPARED`: the record of a prepared transaction is invalid; restore a backup.
  * - `TXN_NO_STORE`: there is no store in this directory.
- * - `TXN_DAMAGED_STORE`: files of the store are missing or too short; restore the store from a copy.
- * - `TXN_DAMAGED_KEYS`: the file with the store's data keys is damaged, was changed, or belongs to another store.
+ * - `TXN_DAMAGED_STORE`: files of the store are missing or too short; restore a backup.
+ * - `TXN_DAMAGED_KEYS`: the file of data keys is damaged, was altered, or belongs to another store; restore a backup.
  * - `TXN_KEYS_REQUIRED`: the store is encrypted; open it with a provider of its master key.
- * - `TXN_NOT_ENCRYPTED`: the store is plain, and has no keys to change; open it with a provider first.
+ * - `TXN_NOT_ENCRYPTED`: the store is not encrypted; open it with a key provider first.
  * - `TXN_TOO_MANY_KEYS` (retryable): earlier key rotations are not complete; repeat this one later.
  * - `TXN_UNKNOWN_VERSION`: a newer program wrote the file; use that program.
- * - `TXN_DAMAGED_COPY`: the copy of a store is damaged or incomplete, or is not a copy; use another one.
- * - `TXN_COPY_OUTDATED` (retryable): the format of the data changed during the copy; copy the store again.
- * - `TXN_STORE_EXISTS`: the directory already has a store; restore the copy into another one.
- * - `TXN_DAMAGED_TEMPORARY`: the temporary file of a query has changed on the disk; repeat the query, and check the
- *   disk.
- * - `TXN_RESTORE_INCOMPLETE`: a restore into this directory did not end; restore the copy again.
+ * - `TXN_DAMAGED_COPY`: the file is damaged, incomplete or not a backup; use another.
+ * - `TXN_COPY_OUTDATED` (retryable): the data format changed during the backup; repeat the backup.
+ * - `TXN_STORE_EXISTS`: the directory already has a store; restore into an empty one.
+ * - `TXN_DAMAGED_TEMPORARY`: a query's temporary file is corrupt; check the disk, and repeat the query.
+ * - `TXN_RESTORE_INCOMPLETE`: a restore into this directory was interrupted; repeat it.
  */
 export type TxnErrorCode =
   | "TXN_POISONED"

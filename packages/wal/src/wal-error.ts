@@ -3,20 +3,18 @@ import { KvsError, type ErrorDetails, isKvsError } from "@kvs/env";
 /**
  * Codes of the log.
  *
- * - `WAL_CLOSED`: the log was closed before the call.
- * - `WAL_DAMAGED`: durable bytes of the log have changed or are missing; nothing was removed. Restore them from a
- *   replica or a backup.
+ * - `WAL_CLOSED`: the log is closed.
+ * - `WAL_DAMAGED`: durable parts of the log are corrupt or missing, and were left unchanged; restore a backup, or
+ *   replace the node.
  * - `WAL_DISCARDED`: the call waited for a record that `truncateAfter` has removed.
- * - `WAL_DISK_FULL` (retryable): there is no space for the next segment; appended records stay in memory. Free some
- *   space and sync again, or discard the records.
- * - `WAL_KEY_UNKNOWN`: a record is encrypted with a key that is missing or destroyed. Open the log with the keys that
- *   it was written with.
- * - `WAL_NOT_AUTHENTIC`: an encrypted record has a right checksum, but was not written with its key in its place: it
- *   was changed or moved deliberately, or the key is wrong.
+ * - `WAL_DISK_FULL` (retryable): there is no space for the next segment, so records stay in memory; free some space and
+ *   sync again, or discard them.
+ * - `WAL_KEY_UNKNOWN`: a record's encryption key is missing or destroyed; open the log with its keys.
+ * - `WAL_NOT_AUTHENTIC`: an encrypted record has a valid checksum but fails authentication; it was tampered with, or
+ *   the key is wrong.
  * - `WAL_POSITIONS_USED_UP`: the log has reached position 2^53; begin a new one.
  * - `WAL_RECORD_TOO_LARGE`: a record is longer than `maxRecordBytes`.
- * - `WAL_SYNC_FAILED`: the log could not be made durable, and accepts nothing more. End the process, check the disk,
- *   open it again.
+ * - `WAL_SYNC_FAILED`: the log could not be synced, and refuses writes; stop the process, check the disk, and restart.
  * - `WAL_TRUNCATED`: the requested records were removed by `truncateBefore`.
  * - `WAL_UNSUPPORTED`: a newer program wrote the log; use that program.
  */

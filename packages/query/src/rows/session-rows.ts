@@ -266,8 +266,8 @@ function withPart(key: Uint8Array, part: number): Uint8Array {
 }
 
 /**
- * - `WRITE_SUPERSEDED`: a session of the MongoDB gateway has used the number of this write or transaction for another
- *   one, or a higher number since. This copy of it has no effect; an earlier copy may have had one.
+ * - `WRITE_SUPERSEDED`: the MongoDB session has already used this transaction number, or a higher one. This attempt had
+ *   no effect, but an earlier attempt may have.
  */
 type SessionErrorCode = "WRITE_SUPERSEDED";
 

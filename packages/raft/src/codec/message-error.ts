@@ -3,10 +3,11 @@ import { KvsError, isKvsError } from "@kvs/env";
 /**
  * What can be wrong with bytes from a peer. Nothing was taken in: the outcome is always `none`.
  *
- * - `RAFT_FRAME_DAMAGED`: the checksum of a frame is wrong; the link or the sender's memory is bad. The sender repeats what matters.
+ * - `RAFT_FRAME_DAMAGED`: a frame has a wrong checksum; check the network and the sender's memory. Raft retransmits
+ *   what it needs.
  * - `RAFT_FRAME_FOREIGN`: a frame comes from another cluster; correct the addresses of the peers.
- * - `RAFT_FRAME_UNSUPPORTED`: a newer program wrote a frame; update this one.
- * - `RAFT_FRAME_MALFORMED`: a frame has a right checksum, but breaks the format: its sender is no sound program.
+ * - `RAFT_FRAME_UNSUPPORTED`: a newer program wrote the frame; upgrade this node.
+ * - `RAFT_FRAME_MALFORMED`: a frame has a valid checksum but an invalid format, so its sender is faulty.
  */
 export type RaftFrameErrorCode =
   | "RAFT_FRAME_DAMAGED"

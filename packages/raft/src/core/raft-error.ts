@@ -5,17 +5,19 @@ import { type LogIndex, NOBODY, type NodeId } from "./ids.ts";
 /**
  * Codes of the core. None of them leaves a trace in the log: the outcome is always `none`.
  *
- * - `RAFT_NOT_LEADER` (retryable): only the leader does this; `details.leader` names it if it is known.
- * - `RAFT_OVERLOADED` (retryable): too many bytes wait to be committed, or too many reads to be confirmed; ask for less.
- * - `RAFT_TRANSFERRING` (retryable): leadership is about to pass to another node; ask that one.
- * - `RAFT_CHANGE_PENDING` (retryable): the members are changing already, or the new leader does not know them for certain yet.
- * - `RAFT_INVALID_CHANGE`: the members asked for cannot be a group; correct the operations.
- * - `RAFT_LEARNER_BEHIND` (retryable): a node is to become a voter, but lacks entries; let it catch up as a learner.
- * - `RAFT_VOTERS_SILENT` (retryable): the members asked for would have no majority that answers; start those nodes, or remove them too.
- * - `RAFT_INVALID_TRANSFER`: leadership cannot pass to this node: it is no voter with data, or leads already.
+ * - `RAFT_NOT_LEADER` (retryable): this node is not the leader; `details.leader` names the leader, if known.
+ * - `RAFT_OVERLOADED` (retryable): too many proposals or reads are waiting; retry later.
+ * - `RAFT_TRANSFERRING` (retryable): leadership is being transferred; retry on the new leader.
+ * - `RAFT_CHANGE_PENDING` (retryable): another membership change is in progress, or the leader is too new; retry.
+ * - `RAFT_INVALID_CHANGE`: the requested membership is invalid; correct the operations.
+ * - `RAFT_LEARNER_BEHIND` (retryable): the node is too far behind to become a voter; let it catch up.
+ * - `RAFT_VOTERS_SILENT` (retryable): the requested membership would lack a reachable majority; start or remove the
+ *   silent nodes.
+ * - `RAFT_INVALID_TRANSFER`: the target already leads, or is not a voter with data; choose another node.
  * - `RAFT_BATCH_TOO_LARGE`: a proposal is empty or larger than the limit; split it.
  * - `RAFT_INVALID_OPTIONS`: the settings of a node contradict each other or its log.
- * - `RAFT_LOG_DIFFERS`: this replica and its leader hold different entries that were committed, or it lacks some that it had acknowledged. A disk was lost, or replaced by an older copy. Let the node join again, with an empty disk and under a new id.
+ * - `RAFT_LOG_DIFFERS`: this replica's committed or acknowledged entries differ from the leader's, because a disk was
+ *   lost or rolled back; rejoin it with an empty disk and a new id.
  */
 export type RaftErrorCode =
   | "RAFT_NOT_LEADER"

@@ -5,13 +5,15 @@ import { type LogIndex, type NodeId } from "../core/ids.ts";
 /**
  * Codes of the driver, besides those of the core.
  *
- * - `RAFT_DROPPED` (retryable): another leader's entries took the place of the proposal. Of a batch, the beginning may have been committed: then the outcome is unknown.
- * - `RAFT_UNDECIDED`: nobody knows whether the proposal is committed, or will be; read before you repeat.
+ * - `RAFT_DROPPED` (retryable): a new leader overwrote the proposal. If the start of a batch may have been committed,
+ *   the outcome is unknown.
+ * - `RAFT_UNDECIDED`: the proposal may or may not be committed; read before you repeat it.
  * - `RAFT_READ_ABORTED` (retryable): the leader changed before it confirmed the read; read again.
- * - `RAFT_CHANGE_FAILED` (retryable): the change of members was undone by another leader; look at the members and ask again.
- * - `RAFT_TRANSFER_FAILED` (retryable): leadership did not pass to the node that was asked for.
+ * - `RAFT_CHANGE_FAILED` (retryable): a new leader undid the membership change; check the members, and retry.
+ * - `RAFT_TRANSFER_FAILED` (retryable): the target did not become the leader; retry.
  * - `RAFT_STOPPED`: the replica was closed, or its disk or state machine failed; open it again.
- * - `RAFT_BROKEN`: an invariant of the replica does not hold: a bug. The replica stopped and promises nothing any more; others of its process go on. Report it with its `cause`, and bring the node back under a new id if it happens again.
+ * - `RAFT_BROKEN`: a bug violated an invariant, and this replica stopped. Report it with its `cause`. If it recurs,
+ *   rejoin the node under a new id.
  */
 export type RaftDriverErrorCode =
   | "RAFT_DROPPED"

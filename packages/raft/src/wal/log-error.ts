@@ -3,8 +3,9 @@ import { KvsError } from "@kvs/env";
 /**
  * Codes of the log store. Errors of the log below (`WAL_…`) pass through.
  *
- * - `RAFT_LOG_DAMAGED`: records of the log contradict each other, or are of a newer program. Nothing was changed; the node must not vote: bring it back under a new id.
- * - `RAFT_LOG_CLOSED`: the log store was closed before the call.
+ * - `RAFT_LOG_DAMAGED`: the log is inconsistent or from a newer program, and was left unchanged; rejoin the node under
+ *   a new id.
+ * - `RAFT_LOG_CLOSED`: the log store is closed.
  */
 export type RaftLogErrorCode = "RAFT_LOG_DAMAGED" | "RAFT_LOG_CLOSED";
 

@@ -4,9 +4,11 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * Codes of the audit log.
  *
  * - `AUDIT_BAD_KEY`: the file with the audit log's keys is missing or malformed, or lacks a key that the log names; the message says which.
- * - `AUDIT_NO_POSITION`: the audit log does not have the record to continue from: its file was removed, or the log was cut or replaced. Run `kvsctl audit verify`, then begin at the first record that is there.
- * - `AUDIT_UNAVAILABLE` (retryable): the audit log cannot be written, and the server is set to execute nothing without it; free or repair its disk.
- * - `AUDIT_UNREADABLE`: there is no audit log in the folder, or a file was converted to another encoding; the message says what to do.
+ * - `AUDIT_NO_POSITION`: the record to continue from is gone from the audit log; run `kvsctl audit verify`, then start
+ *   at the first record.
+ * - `AUDIT_UNAVAILABLE` (retryable): the audit log cannot be written, and `audit.on_failure` is `wait`; free or repair
+ *   its disk.
+ * - `AUDIT_UNREADABLE`: the folder has no audit log, or a file was converted to another encoding.
  */
 export type AuditErrorCode =
   | "AUDIT_BAD_KEY"

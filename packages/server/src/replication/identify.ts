@@ -159,7 +159,7 @@ async function askAll(
   return asked.filter((status) => status !== undefined);
 }
 
-/** `SERVER_HAS_DATA`: a new node cannot start with these data. */
+/** `SERVER_HAS_DATA`: a new node cannot start with existing data; use an empty directory. */
 export function hasData(path: string): Error {
   const message =
     `${path} holds data of its own, which the cluster's would replace; export them and import them into the cluster, ` +

@@ -715,10 +715,9 @@ function stepsTo(
 /**
  * Codes of locks.
  *
- * - `TXN_DEADLOCK` (retryable): transactions wait for each other in a cycle, and this one, the youngest, was rolled
- *   back. Begin it again.
- * - `TXN_LOCK_TIMEOUT` (retryable): another transaction has held the key for too long. Begin this one again.
- * - `TXN_TOO_MANY_WAITS` (retryable): the maximum number of transactions waits for locks; begin this one later.
+ * - `TXN_DEADLOCK` (retryable): this transaction was the youngest in a deadlock, and was rolled back; retry it.
+ * - `TXN_LOCK_TIMEOUT` (retryable): another transaction held the lock for too long; retry this one.
+ * - `TXN_TOO_MANY_WAITS` (retryable): too many transactions are waiting for locks; retry later.
  */
 export type LockErrorCode = "TXN_DEADLOCK" | "TXN_LOCK_TIMEOUT" | "TXN_TOO_MANY_WAITS";
 

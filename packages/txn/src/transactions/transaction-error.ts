@@ -5,20 +5,19 @@ import { keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 /**
  * Codes of transactions.
  *
- * - `TXN_CONFLICT` (retryable): another transaction has changed something that this one read or writes; it had no
- *   effect. Begin it again.
- * - `TXN_ENDED`: the transaction was committed or rolled back before; begin another.
- * - `TXN_READ_ONLY`: a write in a read-only transaction, or to a database that is open for reading only.
- * - `TXN_TOO_LARGE`: the writes of the transaction need more memory than the limit; split it. It is still open.
- * - `TXN_TIMEOUT` (retryable): the transaction was idle for too long, and was rolled back. Begin it again.
- * - `TXN_SNAPSHOT_TOO_OLD` (retryable): the transaction was open for so long that the versions it reads were removed.
- *   Begin it again.
- * - `TXN_TOO_MANY` (retryable): the maximum number of transactions is open; begin this one later.
+ * - `TXN_CONFLICT` (retryable): another transaction changed what this one read or writes; it had no effect, so retry
+ *   it.
+ * - `TXN_ENDED`: the transaction is already committed or rolled back; begin another.
+ * - `TXN_READ_ONLY`: the transaction or the database is read-only; the message says why.
+ * - `TXN_TOO_LARGE`: the transaction's writes exceed the memory limit; split it. It is still open.
+ * - `TXN_TIMEOUT` (retryable): the transaction was idle for too long, and was rolled back; retry it.
+ * - `TXN_SNAPSHOT_TOO_OLD` (retryable): the transaction was open so long that the versions it reads were removed; retry
+ *   it.
+ * - `TXN_TOO_MANY` (retryable): too many transactions are open; retry later.
  * - `TXN_PREPARED_EXISTS`: the id of a prepared transaction was used before; choose another.
- * - `TXN_TOO_MANY_PREPARED` (retryable): the maximum number of prepared transactions waits for a decision; decide
- *   some of them.
+ * - `TXN_TOO_MANY_PREPARED` (retryable): too many transactions are prepared; commit or roll back some.
  * - `TXN_UNKNOWN_PREPARED`: no prepared transaction has this id, or its decision is forgotten; ask its coordinator.
- * - `TXN_PREPARE_UNSUPPORTED`: the store was opened without a tree for prepared transactions; commit at once.
+ * - `TXN_PREPARE_UNSUPPORTED`: this store does not support prepared transactions; commit directly.
  * - `TXN_PREPARED_DECIDED`: the prepared transaction was already decided the other way.
  */
 export type TransactionErrorCode =
