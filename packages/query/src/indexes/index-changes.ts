@@ -128,13 +128,13 @@ export class IndexChanges implements FurtherRows {
         : this.#entries.entries(index, before, idKey, { arrays: 0, isCut: false });
     const fresh =
       after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#flags[place]!);
-    if (!Array.isArray(old) || !Array.isArray(fresh))
+    if (!isAtMostOne(old) || !isAtMostOne(fresh))
       return this.#compareMany(index, change, old, fresh);
-    const was = (old as KeyedEntry[])[0];
-    const is = (fresh as KeyedEntry[])[0];
+    const was = old[0];
+    const is = fresh[0];
     const isSameKey = was !== undefined && is !== undefined && compareBytes(was.key, is.key) === 0;
     if (was !== undefined && !isSameKey) this.#remove({ index, entry: was, change });
-    if (is !== undefined && !(isSameKey && was.value[0] === is.value[0]))
+    if (is !== undefined && !(isSameKey && haveSameValue(was, is)))
       this.#add({ index, entry: is, change });
     return undefined;
   }
@@ -165,7 +165,8 @@ export class IndexChanges implements FurtherRows {
     }
     for (const [name, entry] of are) {
       if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
-      if (were.get(name)?.value[0] !== entry.value[0]) this.#add({ index, entry, change });
+      const was = were.get(name);
+      if (was === undefined || !haveSameValue(was, entry)) this.#add({ index, entry, change });
     }
   }
 
@@ -250,6 +251,15 @@ export class IndexChanges implements FurtherRows {
       mongoCode: 11_000,
     });
   }
+}
+
+function isAtMostOne(entries: Iterable<KeyedEntry>): entries is readonly KeyedEntry[] {
+  return Array.isArray(entries) && entries.length <= 1;
+}
+
+/** Most entries share one of a few arrays as their value. */
+function haveSameValue({ value: left }: KeyedEntry, { value: right }: KeyedEntry): boolean {
+  return left === right || compareBytes(left, right) === 0;
 }
 
 /** The id key of the document that has the key of a claim, unless that is the claim's own. */

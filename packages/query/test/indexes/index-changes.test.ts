@@ -1,9 +1,10 @@
 import { ByteSlabs, encodeDocument, encodeKey } from "@kvs/codec";
-import { expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { type RowAccess } from "../../src/rows/row-access.ts";
 import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";
 import { IndexChanges } from "../../src/indexes/index-changes.ts";
 import { compileIndex, namesOf } from "../../src/indexes/index-definition.ts";
+import { IndexKeys, type KeyedEntry } from "../../src/indexes/index-keys.ts";
 import { multikeyFlag } from "../../src/indexes/index-rows.ts";
 
 test("a flag that was only proposed when it was read is written again, whatever is published meanwhile", async () => {
@@ -24,4 +25,53 @@ test("a flag that was only proposed when it was read is written again, whatever 
   await changes.find([{ type: "put", key, value, before: undefined }]);
 
   expect(changes.keys).toContainEqual(multikeyFlag(index, 0));
+});
+
+/** The rows that change when an index gives these entries for a document before and after its update. */
+async function changesBetween(
+  before: Iterable<KeyedEntry>,
+  after: Iterable<KeyedEntry>,
+): Promise<string[]> {
+  const index = compileIndex({ key: [["a", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
+  const rows = { budget: { wait: () => undefined } } as unknown as RowAccess;
+  const changes = new IndexChanges(rows, [index], namesOf([index]));
+  const key = rowKey(FIRST_SPACE, encodeKey("a"));
+  const [old, value] = [1, 2].map((a) =>
+    encodeDocumentRow({ version: a, data: encodeDocument({ a }), hasId: false }, new ByteSlabs()),
+  );
+  using entries = vi.spyOn(IndexKeys.prototype, "entries");
+  entries.mockReturnValueOnce(before).mockReturnValueOnce(after);
+
+  await changes.find([{ type: "put", key, value: value!, before: old }]);
+
+  return (await changes.mutations()).map((row) =>
+    row.type === "put" ? `put ${row.key.join()}: ${row.value.join()}` : `delete ${row.key.join()}`,
+  );
+}
+
+function entry(key: number, ...value: number[]): KeyedEntry {
+  return { key: Uint8Array.of(key), value: Uint8Array.from(value), values: [] };
+}
+
+describe.each<[string, (...entries: KeyedEntry[]) => Iterable<KeyedEntry>]>([
+  ["an array", (...entries) => entries],
+  ["an iterator", (...entries) => entries.values()],
+])("of entries that come as %s", (_, listOf) => {
+  test("one whose value changes behind its first byte is written again", async () => {
+    const before = (): Iterable<KeyedEntry> => listOf(entry(1, 0, 5));
+
+    expect(await changesBetween(before(), listOf(entry(1, 0, 6)))).toEqual(["put 1: 0,6"]);
+    expect(await changesBetween(before(), listOf(entry(1, 0, 5, 0)))).toEqual(["put 1: 0,5,0"]);
+    expect(await changesBetween(before(), listOf(entry(1, 0, 5)))).toEqual([]);
+  });
+
+  test("one without a value is written", async () => {
+    expect(await changesBetween(listOf(), listOf(entry(1)))).toEqual(["put 1: "]);
+  });
+
+  test("all are written and removed", async () => {
+    const [before, after] = [listOf(entry(1, 0), entry(2, 0)), listOf(entry(1, 0), entry(3, 0))];
+
+    expect(await changesBetween(before, after)).toEqual(["delete 2", "put 3: 0"]);
+  });
 });
