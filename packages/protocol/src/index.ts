@@ -21,12 +21,14 @@ export {
   type UpdateOptions,
 } from "./api/collection.ts";
 export {
+  INDEX_SYNTAX,
   type IndexDefinition,
   type IndexDescription,
   type IndexFields,
   type IndexOptions,
   type IndexOrder,
   type IndexState,
+  type IndexSyntax,
 } from "./api/index-options.ts";
 export {
   type FieldOperators,

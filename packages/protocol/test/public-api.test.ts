@@ -39,6 +39,7 @@ test("the package exports these names", () => {
       "HELD_ROLES_MAX",
       "HELLO_BYTES_MAX",
       "IDLE_TIMEOUT_MS",
+      "INDEX_SYNTAX",
       "KnownOptions",
       "NOTHING",
       "NO_REQUEST",

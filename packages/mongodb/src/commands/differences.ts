@@ -62,7 +62,9 @@ async function unboundTextPrefixOf(command: Command, scope: Scope): Promise<stri
   if (!conditions.some(([name]) => name === "$text")) return undefined;
   const request = { type: "indexes", collection: collectionOf(command) } as const;
   const indexes = await scope.executor.execute(request, scope.context);
-  const fields = entriesOf(indexes.find(({ weights }) => weights !== undefined)?.key ?? {});
+  const fields = entriesOf(
+    indexes.find(({ key }) => Object.values(key).includes("text"))?.key ?? {},
+  );
   const prefix = fields.slice(
     0,
     Math.max(

@@ -9,22 +9,31 @@ import {
   isDocument,
 } from "@kvs/codec";
 import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
-import { Encoded, type IndexDescription, type RequestOf } from "@kvs/protocol";
+import {
+  Encoded,
+  INDEX_SYNTAX,
+  type IndexDescription,
+  type IndexSyntax,
+  type RequestOf,
+} from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";
 import { inNamespace, mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, membersOf, numberIn } from "./members.ts";
 import { batchSizeOf } from "./reads.ts";
 
+const KINDS: readonly IndexSyntax[] = Object.values(INDEX_SYNTAX);
+/** The options of particular kinds of indexes. They are passed on, and the database checks them. */
+const KIND_OPTIONS = KINDS.flatMap(({ options }) => Object.entries(options));
+const KIND_VERSIONS = KINDS.flatMap(({ version }) => version ?? []);
+
 /** The last four have no effect in MongoDB either. */
 const SPECIFIED: ReadonlySet<string> = new Set([
   ..."key name unique sparse partialFilterExpression expireAfterSeconds collation".split(" "),
-  ..."weights default_language language_override textIndexVersion".split(" "),
+  ...KIND_OPTIONS.map(([name]) => name),
+  ...KIND_VERSIONS.map(({ option }) => option),
   ..."hidden prepareUnique storageEngine background v ns".split(" "),
 ]);
-
-/** The version of MongoDB's rules for words that text indexes follow, also those that a dump has with an earlier one. */
-const TEXT_INDEX_VERSION = 3;
 
 const OF_CLUSTERED: ReadonlySet<string> = new Set(["key", "unique", "name", "v"]);
 
@@ -101,23 +110,39 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
       members.document("partialFilterExpression") && members.value("partialFilterExpression"),
     expireAfterSeconds: seconds === undefined ? undefined : (numberIn(seconds) ?? seconds),
     collation: members.value("collation"),
-    weights: members.value("weights"),
-    default_language: members.text("default_language"),
-    language_override: members.text("language_override"),
+    ...Object.fromEntries(
+      KIND_OPTIONS.map(([name, type]) => [
+        name,
+        type === "text" ? members.text(name) : members.value(name),
+      ]),
+    ),
   };
   return new Encoded(encodeDocument(definition));
 }
 
 function refuseUnsupported(key: readonly [string, DocumentValue][], members: Members): void {
   for (const [path, order] of key) {
-    if (order === "text") continue;
+    const kind = KINDS.find(({ hasField }) => hasField(path, order));
+    if (kind !== undefined && kind !== INDEX_SYNTAX.ordered) continue;
     if (path.endsWith("$**")) throw unsupported("wildcard indexes");
-    if (typeof order === "string" && order !== "hashed")
+    if (typeof order === "string" && kind === undefined)
       throw unsupported(`${quote(order)} indexes`);
   }
   members.refuse("prepareUnique");
-  const version = members.integer("textIndexVersion", 1) ?? TEXT_INDEX_VERSION;
-  if (version > TEXT_INDEX_VERSION) throw unsupported(`textIndexVersion ${version}`);
+  for (const { option, number } of KIND_VERSIONS) {
+    const version = members.integer(option, 1) ?? number;
+    if (version > number) throw unsupported(`${option} ${version}`);
+  }
+}
+
+/** The member by which MongoDB lists the version of an index with this key, if its kind has one. */
+function versionOf(key: IndexDescription["key"]): object | undefined {
+  const fields = Object.entries(key);
+  const version = KINDS.find(
+    (kind) =>
+      kind.version !== undefined && fields.some(([path, order]) => kind.hasField(path, order)),
+  )?.version;
+  return version && { [version.option]: version.number };
 }
 
 /** Of a number, only the sign counts. */
@@ -153,7 +178,6 @@ export async function listIndexes(
   const items = (await existingIndexes(command, scope)).map((index) => {
     const { key, name, partialFilter: partialFilterExpression, state: _state, ...options } = index;
     const collation = options.collation && withDefaults(options.collation);
-    const textIndexVersion = options.weights && TEXT_INDEX_VERSION;
     const described = {
       v: 2,
       key,
@@ -161,7 +185,7 @@ export async function listIndexes(
       ...options,
       partialFilterExpression,
       collation,
-      textIndexVersion,
+      ...versionOf(key),
     };
     return { data: encodeDocument(described as DocumentObject) };
   });

@@ -61,6 +61,38 @@ export interface IndexDescription extends Omit<IndexDefinition, "name" | "key"> 
   readonly state: "building" | "ready";
 }
 
+/** How users ask for one kind of index. */
+export interface IndexSyntax {
+  /** Whether a field of a key makes the index one of this kind. */
+  readonly hasField: (path: string, order: unknown) => boolean;
+  /** The texts that it takes as the order of a field. */
+  readonly orders: readonly string[];
+  /** The options that only it has. The MongoDB gateway refuses another type where a text is expected. */
+  readonly options: Readonly<Partial<Record<keyof IndexOptions, "text" | "any">>>;
+  /** The operators of a filter that only such an index can answer. */
+  readonly operators: readonly string[];
+  /** The option in which MongoDB gives the version of the kind's rules, and the version that KVS follows. */
+  readonly version?: { readonly option: string; readonly number: number };
+}
+
+/** The kinds of indexes, as the client, the MongoDB gateway and the parser of filters know them. `@kvs/query` implements them. */
+export const INDEX_SYNTAX: Readonly<Record<"ordered" | "text", IndexSyntax>> = {
+  ordered: {
+    hasField: (_path, order) => order === "hashed",
+    orders: ["hashed"],
+    options: {},
+    operators: [],
+  },
+  text: {
+    hasField: (_path, order) => order === "text",
+    orders: ["text"],
+    options: { weights: "any", default_language: "text", language_override: "text" },
+    operators: ["$text"],
+    // An index that a dump has with an earlier version follows this one too.
+    version: { option: "textIndexVersion", number: 3 },
+  },
+};
+
 const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex", {
   name: true,
   unique: true,

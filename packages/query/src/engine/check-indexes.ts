@@ -5,7 +5,8 @@ import { SPACE_CATALOG, keyOfRow, rowRange, spaceOfRow, storedDocument } from ".
 import { showValue } from "../language/show-value.ts";
 import { Catalog } from "../indexes/catalog.ts";
 import { flagKeys } from "../indexes/index-changes.ts";
-import { type Index, namesOf } from "../indexes/index-definition.ts";
+import { namesOf } from "../indexes/index-definition.ts";
+import type { Index } from "../indexes/index-kind.ts";
 import { IndexKeys, PAUSE } from "../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../indexes/index-rows.ts";
 import { indexedMembers } from "../indexes/indexed-members.ts";

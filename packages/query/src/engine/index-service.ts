@@ -1,6 +1,5 @@
 import {
   type DocumentObject,
-  INDEXES,
   SHORT_DOCUMENT_BYTES,
   compareValues,
   decodeExact,
@@ -31,12 +30,9 @@ import {
   withState,
 } from "../indexes/catalog.ts";
 import { IndexBuilder } from "./index-builder.ts";
-import {
-  ID_INDEX,
-  type NamedDefinition,
-  checkDefinition,
-  haveSameRows,
-} from "../indexes/index-definition.ts";
+import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
+import type { NamedDefinition } from "../indexes/index-kind.ts";
+import { kindOf } from "../indexes/index-kinds.ts";
 import { indexError } from "../indexes/index-error.ts";
 
 /** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
@@ -116,7 +112,7 @@ export class IndexService {
     if (executedAt !== undefined) return { name, id: earlierId(entry, definition) };
     let index = sameAs(entry, definition);
     if (index === undefined) {
-      await this.#rows.enable(INDEXES);
+      await this.#rows.enable(kindOf(definition.key).feature);
       const fresh: StoredIndex = {
         space: await this.#spaces.takeNumber(),
         state: "building",
@@ -296,9 +292,12 @@ export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredInde
   if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
   const named = living(entry).find(({ definition }) => definition.name === wanted.name);
   const index = named ?? living(entry).find(({ definition }) => haveSameRows(definition, wanted));
-  const text = wanted.weights && living(entry).find(({ definition }) => definition.weights);
-  if (text !== undefined && !haveSameRows(text.definition, wanted))
-    throw conflict(text.definition, "text fields, and can have only one such index", 85);
+  const kind = kindOf(wanted.key);
+  const only = kind.isOnePerCollection
+    ? living(entry).find(({ definition }) => kindOf(definition.key) === kind)
+    : undefined;
+  if (only !== undefined && !haveSameRows(only.definition, wanted))
+    throw conflict(only.definition, `${kind.name} fields, and can have only one such index`, 85);
   if (index === undefined) return undefined;
   const { definition } = index;
   if (named === undefined) throw conflict(definition, "the same fields and options", 85);

@@ -1,10 +1,4 @@
-import {
-  COLLECTIONS,
-  COLLECTION_UUIDS,
-  type DocumentObject,
-  INDEXES,
-  encodeDocument,
-} from "@kvs/codec";
+import { COLLECTIONS, COLLECTION_UUIDS, type DocumentObject, encodeDocument } from "@kvs/codec";
 import { KvsError, quote } from "@kvs/env";
 import {
   type Answers,
@@ -18,6 +12,7 @@ import {
 import { type CommitPipe, type Transaction } from "@kvs/txn";
 import { Catalog, type CatalogEntry, type NewCatalogs, encodeEntry } from "../indexes/catalog.ts";
 import { ID_INDEX } from "../indexes/index-definition.ts";
+import { kindOf } from "../indexes/index-kinds.ts";
 import { askedIndex, sameAs, withIndex } from "./index-service.ts";
 import { checkedOptions } from "./collection-service.ts";
 import type { RowAccess } from "../rows/row-access.ts";
@@ -113,7 +108,7 @@ export class NewCollections implements NewCatalogs {
       if (found.length > 0)
         throw notInTransaction(`${quote(collection)} has documents, and cannot get an index`);
     }
-    await store.enable(INDEXES);
+    await store.enable(kindOf(definition.key).feature);
     const index = { space: await spaces.takeNumber(), state: "ready", definition } as const;
     this.#keep(collection, space, withIndex(entry, index));
     return answer;

@@ -610,7 +610,7 @@ export class ModifyDocuments {
     const { projecting } = operation;
     if (projecting === undefined) return wholeBytes(document);
     const { collection } = this.#request;
-    const scored = withScore({ ...document }, operation.plan.text?.lastScore);
+    const scored = withScore({ ...document }, operation.plan.indexSearch?.lastScore);
     const source = { ...this.#source(this.#documents), byId: async () => scored };
     const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
     const found = await QUERIES.find({ type: "find", collection, query }, source, {});

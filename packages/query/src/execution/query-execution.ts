@@ -105,8 +105,8 @@ export class QueryExecution extends ManyFields implements Turns {
 
   /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
   offerTo(sink: Sink): void {
-    const { text, sort, skip, limit } = this.plan;
-    if (text || sort.length > 0 || skip > 0 || limit < Infinity) return;
+    const { indexSearch, sort, skip, limit } = this.plan;
+    if (indexSearch || sort.length > 0 || skip > 0 || limit < Infinity) return;
     this.#sink = (bytes, at) => {
       const isTaken = sink(bytes, at);
       if (isTaken) this.#meter.documentsReturned++;
@@ -225,11 +225,14 @@ export class QueryExecution extends ManyFields implements Turns {
   /** Whether the filter holds for a document, whatever sort, skip and limit say. The query must have a plan. */
   async matches(document: StoredDocument): Promise<boolean> {
     if ((await this.#test([document])).length === 0) return false;
-    const { text } = this.plan;
-    return !text || (await text.matching([document], this, this.#source.sortSpace)).length > 0;
+    const { indexSearch } = this.plan;
+    return (
+      !indexSearch ||
+      (await indexSearch.matching([document], this, this.#source.sortSpace)).length > 0
+    );
   }
 
-  /** As `matches`, of many, for a query without `$text`: those for which the filter holds. */
+  /** As `matches`, of many, for a query without an `indexSearch`: those for which the filter holds. */
   async matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
     return (await this.#test(documents)).map(documentOf);
   }

@@ -89,7 +89,11 @@ export class WriteOperation {
     if (projection === undefined) return;
     // The positional `$` needs the filter, which only the document before the write is known to match.
     const { sort: _sort, hint: _hint, ...before } = finding;
-    const after = { ...before, filter: plan.text === undefined ? {} : { $text: { $search: "" } } };
+    const { indexSearch } = plan;
+    const after = {
+      ...before,
+      filter: indexSearch ? { [indexSearch.operator]: indexSearch.operand } : {},
+    };
     const shared = { projection, ...(plan.variables && { let: plan.variables }) };
     this.projecting = planOf({ ...(returns === "before" ? before : after), ...shared });
   }

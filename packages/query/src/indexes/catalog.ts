@@ -20,13 +20,9 @@ import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
 import { ChoiceCache } from "../plans/choice-cache.ts";
 import { CollectionSchema } from "./collection-schema.ts";
-import {
-  ID_INDEX,
-  type Index,
-  type NamedDefinition,
-  compileIndex,
-  namesOf,
-} from "./index-definition.ts";
+import { ID_INDEX, compileIndex, namesOf } from "./index-definition.ts";
+import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
+import { kindOf } from "./index-kinds.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -80,8 +76,8 @@ export class Catalog {
   readonly ready: readonly Index[];
   /** Those of them that queries use. */
   readonly visible: readonly Index[];
-  /** The one that `$text` uses, and nothing else. */
-  readonly text: Index | undefined;
+  /** Of the visible indexes that serve ordinary conditions. */
+  readonly planners: readonly IndexPlanner[];
   /** The indexes that queries have chosen. */
   readonly choices: ChoiceCache = new ChoiceCache();
   /** The timestamp at which a query last found it. */
@@ -101,9 +97,8 @@ export class Catalog {
     this.ready = this.indexes
       .filter(({ state }) => state === "ready")
       .toSorted((left, right) => (left.name < right.name ? -1 : 1));
-    const shown = this.ready.filter(({ definition }) => definition.hidden !== true);
-    this.visible = shown.filter(({ text }) => text === undefined);
-    this.text = shown.find(({ text }) => text !== undefined);
+    this.visible = this.ready.filter(({ definition }) => definition.hidden !== true);
+    this.planners = this.visible.flatMap(({ planner }) => planner ?? []);
     this.maintained = this.indexes.filter(({ state }) => state !== "dropping");
     this.members = namesOf(this.maintained);
   }
@@ -418,7 +413,7 @@ export function withOwnCollation(
   definition: NamedDefinition,
 ): NamedDefinition {
   const collation = options?.collation;
-  return collation === undefined || definition.weights !== undefined
+  return collation === undefined || !kindOf(definition.key).inheritsCollation
     ? definition
     : { ...definition, collation };
 }

@@ -6,7 +6,8 @@ import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import type { DocumentChange, PartSize } from "../rows/write-parts.ts";
 import { showValue } from "../language/show-value.ts";
-import { type Index, namesOf } from "./index-definition.ts";
+import { namesOf } from "./index-definition.ts";
+import type { Index } from "./index-kind.ts";
 import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type FoundFlags, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry } from "./index-rows.ts";
@@ -73,7 +74,8 @@ export class IndexChanges implements FurtherRows {
   }
 
   async #noteFlags(keys: readonly Uint8Array[]): Promise<void> {
-    for (const key of keys) {
+    for (const [at, key] of keys.entries()) {
+      if (at % SLICE_ENTRIES === SLICE_ENTRIES - 1) await this.#rows.budget.wait();
       if (this.#rows.ensureRow !== undefined) {
         await this.#rows.ensureRow(key, NOTHING);
         continue;
@@ -113,7 +115,7 @@ export class IndexChanges implements FurtherRows {
     return haveSameMembers(before!, after!, namesOf([index]), this.#rows.budget);
   }
 
-  /** Returns a promise only for a document with arrays, and for a text index. */
+  /** Returns no promise where the document has at most one entry, before and after. */
   #compare(
     place: number,
     change: DocumentChange,
@@ -145,8 +147,7 @@ export class IndexChanges implements FurtherRows {
     old: Iterable<KeyedEntry>,
     fresh: Iterable<KeyedEntry>,
   ): Promise<void> {
-    // Finding the terms of a text takes many times as long as comparing its bytes.
-    if (index.text !== undefined && (await this.#keepsMembers(index, change))) return;
+    if (index.hasCostlyEntries && (await this.#keepsMembers(index, change))) return;
     const are = await this.#byName(fresh);
     const were = await this.#byName(old).catch((error: unknown) => {
       // The build has not come to this document, or it would have failed. Changing the document is the remedy.
@@ -269,12 +270,13 @@ function otherHolder({ entry, change }: Claim, value: Uint8Array): Uint8Array | 
 }
 
 /** The rows that these flags are. */
-export function flagKeys(index: Index, { arrays, isCut }: FoundFlags): Uint8Array[] {
-  if (arrays === 0 && !isCut) return [];
+export function flagKeys(index: Index, { arrays, isCut, others }: FoundFlags): Uint8Array[] {
+  if (arrays === 0 && !isCut && others === undefined) return [];
   const keys = index.fields.flatMap((_, field) =>
     (arrays >>> field) & 1 ? [multikeyFlag(index, field)] : [],
   );
-  return isCut ? [...keys, cutKeyFlag(index)] : keys;
+  if (isCut) keys.push(cutKeyFlag(index));
+  return others === undefined ? keys : [...keys, ...others.values()];
 }
 
 function nameOf(key: Uint8Array): string {

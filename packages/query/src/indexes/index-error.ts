@@ -26,3 +26,8 @@ export function indexError(
 ): KvsError<IndexErrorCode> {
   return new KvsError(code, message, { outcome: "none", details });
 }
+
+/** An `INDEX_BAD_DEFINITION`. MongoDB's code 67 is `CannotCreateIndex`. */
+export function badDefinition(message: string, mongoCode = 67): Error {
+  return indexError("INDEX_BAD_DEFINITION", message, { mongoCode });
+}

@@ -9,7 +9,7 @@ import {
 } from "@kvs/codec";
 import { collate } from "../language/collation/collation.ts";
 import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../rows/rows.ts";
-import { type Index } from "./index-definition.ts";
+import type { IndexLayout } from "./index-kind.ts";
 
 /**
  * The rows of an index, in its own space.
@@ -19,11 +19,12 @@ import { type Index } from "./index-definition.ts";
  *   flag    key    00 01 field (1)    some document has had an array on the path of this field
  *                    00 02              some document has had a key that was cut, in its fields or its id
  *   progress  key    00 03              value: the id key of the last document that the build has done
+ *             key    00 04 and above    free for the kind of the index
  *
  * 1. `fields` are the value keys of `@kvs/codec`, one for each field: of the collated value if the index has a
  *    collation, of 8 bytes of its digest if the field is hashed, with inverted bytes if the field descends.
  * 2. A missing field has the key of null, an empty array `EMPTY_ARRAY_KEY`. Any other array at the end of a path gives
- *    one entry for each element and none for itself. index-keys.ts has the rules.
+ *    one entry for each element and none for itself. ordered/ordered-entries.ts has the rules.
  * 3. `fields` of more than `FIELDS_BYTES_MAX` are cut there and end in the digest of all. Such entries are in order
  *    only up to the cut. `id` is the id key, cut in the same way.
  * 4. Bit 0 of the flags says that `readValueKey` gives back each field as the document has it: the entry covers them.
@@ -37,6 +38,8 @@ export interface IndexEntry {
   readonly value: Uint8Array;
 }
 
+/** As in MongoDB. */
+export const INDEX_FIELDS_MAX = 32;
 /** With the space, an id and two digests, a key stays within the 1056 bytes of the store. */
 export const FIELDS_BYTES_MAX = 768;
 export const ID_BYTES_MAX = 240;
@@ -55,17 +58,18 @@ export type FieldValue = DocumentValue | typeof EMPTY_ARRAY | undefined;
 /** Appends the key of one field, by rule 1. */
 export function writeFieldKey(
   writer: ByteWriter,
-  index: Index,
+  index: IndexLayout,
   field: number,
   value: FieldValue,
 ): void {
-  const { order } = index.fields[field]!;
+  const { order, ignoresCollation } = index.fields[field]!;
   const from = writer.position;
   if (value === EMPTY_ARRAY) writer.bytes(EMPTY_ARRAY_KEY);
   else {
     const { collation } = index;
     const present = value ?? null;
-    const collated = collation === undefined ? present : collate(present, collation);
+    const collated =
+      collation === undefined || ignoresCollation === true ? present : collate(present, collation);
     writeValueKey(writer, order === "hashed" ? hashOf(collated) : collated);
   }
   if (order !== -1) return;
@@ -96,7 +100,7 @@ export function endFields(writer: ByteWriter, fieldsFrom: number): boolean {
 /** Appends what follows the fields in the key of an entry, and returns the entry's value. */
 export function endEntry(
   writer: ByteWriter,
-  index: Index,
+  index: IndexLayout,
   idKey: Uint8Array,
   covers: boolean,
 ): Uint8Array {
@@ -144,7 +148,7 @@ export function rowKeyOfEntry(space: number, { key, value }: IndexEntry): Uint8A
  * @returns `undefined` if the whole key is known to be in order.
  */
 export function orderedPrefixOf(
-  { isUnique }: Pick<Index, "isUnique">,
+  { isUnique }: Pick<IndexLayout, "isUnique">,
   { key, value }: IndexEntry,
 ): Uint8Array | undefined {
   const hasCutId = !isUnique && (value[0]! & FLAG_ID_IN_VALUE) !== 0;
@@ -160,14 +164,14 @@ export function isCovering(value: Uint8Array): boolean {
 /** Keys within the space of an index from here on are entries. */
 export const FIRST_ENTRY: Uint8Array = Uint8Array.of(1);
 
-export function multikeyFlag({ space }: Index, field: number): Uint8Array {
+export function multikeyFlag({ space }: Pick<IndexLayout, "space">, field: number): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 1, field));
 }
 
-export function cutKeyFlag({ space }: Index): Uint8Array {
+export function cutKeyFlag({ space }: Pick<IndexLayout, "space">): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 2));
 }
 
-export function progressKey({ space }: Index): Uint8Array {
+export function progressKey({ space }: Pick<IndexLayout, "space">): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 3));
 }

@@ -1,8 +1,11 @@
 import { EqualityPlans } from "./equality-plans.ts";
+import type { PlannedIndex } from "./index-plan.ts";
+
+type IndexId = PlannedIndex["id"];
 
 /** The index that won for a shape of query, and what was known of it then. */
 export interface CachedChoice {
-  readonly index: string;
+  readonly index: IndexId;
   /** Rows within its bounds. */
   readonly rows: number;
   usesLeft: number;
@@ -10,7 +13,7 @@ export interface CachedChoice {
 
 /** What the flags of an index say. */
 export interface IndexFlags {
-  /** By field. */
+  /** By field; one without arrays may be absent. */
   readonly hasArrays: readonly boolean[];
   readonly hasCutKeys: boolean;
 }
@@ -19,16 +22,28 @@ export const NO_FLAGS: IndexFlags = { hasArrays: [], hasCutKeys: false };
 
 /** Shapes of one collection, of up to 500 characters each. */
 const SHAPES_MAX = 128;
+/** Indexes, or parts of indexes, whose flags are kept. */
+const FLAGS_MAX = 256;
 /** After so many uses the other indexes are looked at again: the data may have changed in their favour. */
 const USES_MAX = 1000;
 
 /** The choices of one collection. It belongs to one version of the catalog, and so ends when an index comes or goes. */
 export class ChoiceCache {
-  /** By the space of an index: its flags, as last read outside of a transaction. */
-  readonly flags: Map<number, { readonly timestamp: number; readonly flags: IndexFlags }> =
-    new Map();
   readonly equalities: EqualityPlans = new EqualityPlans();
   readonly #choices = new Map<string, CachedChoice>();
+  /** The flags of indexes, as last read outside of a transaction. */
+  readonly #flags = new Map<IndexId, { readonly timestamp: number; readonly flags: IndexFlags }>();
+
+  /** The flags of an index, if they were read at this moment. */
+  flagsAt(index: IndexId, timestamp: number | undefined): IndexFlags | undefined {
+    const known = this.#flags.get(index);
+    return known?.timestamp === timestamp ? known?.flags : undefined;
+  }
+
+  noteFlags(index: IndexId, timestamp: number, flags: IndexFlags): void {
+    if (this.#flags.size === FLAGS_MAX) this.#flags.clear();
+    this.#flags.set(index, { timestamp, flags });
+  }
 
   /** Counts as a use. */
   get(shape: string): CachedChoice | undefined {
@@ -37,7 +52,7 @@ export class ChoiceCache {
   }
 
   /** The shape that was decided longest ago makes room. */
-  set(shape: string, index: string, rows: number): void {
+  set(shape: string, index: IndexId, rows: number): void {
     this.#choices.delete(shape);
     if (this.#choices.size === SHAPES_MAX) this.#choices.delete(this.#choices.keys().next().value!);
     this.#choices.set(shape, { index, rows, usesLeft: USES_MAX });

@@ -1,21 +1,24 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type Explanation, type PlanDescription } from "@kvs/protocol";
+import { type PlanDescription } from "@kvs/protocol";
+import {
+  type AccessPath,
+  type DocumentReader,
+  type ExplainedPath,
+  PlannedPath,
+} from "./access-path.ts";
 import { type CollectionView, type DocumentSource } from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
 import { type Projection, type ProjectionTree } from "../language/projection/parse-projection.ts";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
-import { BY_ID, NO_COLLECTION, describePlan, summaryOf } from "./describe-plan.ts";
+import { BY_ID, NO_COLLECTION, summaryOf } from "./describe-plan.ts";
 import { withComparisons } from "./expression-bounds.ts";
-import { FallbackReader } from "./fallback-reader.ts";
 import { conditionsOf } from "./field-bounds.ts";
-import { isScan } from "./index-plan.ts";
-import { PlanReader, type Step, type Sink } from "./plan-reader.ts";
+import { type Step, type Sink } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
-import { type Choice, Planner } from "./planner.ts";
+import { Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
-import { type TextQuery, noTextIndex } from "../indexes/text/text-query.ts";
 
 /**
  * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
@@ -43,13 +46,13 @@ export class DocumentSearch {
   /** Whether they come in the order of the query. */
   isSorted = true;
   /** Set by `choose` if it is asked to explain. */
-  explained: Pick<Explanation, "plan" | "rejectedPlans" | "isCached"> | undefined;
+  explained: ExplainedPath | undefined;
   readonly #query: QueryPlan;
   readonly #need: Need;
   readonly #deps: DocumentSearchDependencies;
   #view: CollectionView | undefined;
-  #choice: Choice | undefined;
-  #reader: PlanReader | FallbackReader | undefined;
+  #path: AccessPath | undefined;
+  #reader: DocumentReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
   #onlyBytes = 0;
@@ -74,8 +77,7 @@ export class DocumentSearch {
   }
 
   get isScan(): boolean {
-    const plans = this.#choice?.plans ?? [];
-    return plans.length === 1 && isScan(plans[0]!);
+    return this.#path?.isScan === true;
   }
 
   get #isById(): boolean {
@@ -100,41 +102,26 @@ export class DocumentSearch {
   async choose(explains: boolean): Promise<void> {
     // An explanation counts the documents that do not match, too.
     const view = explains ? this.#view : this.#view?.filteredBy(this.#query);
-    const { text, hint } = this.#query;
+    const { indexSearch, hint } = this.#query;
     if (view === undefined) {
-      if (text !== undefined && !this.#isById) throw noTextIndex();
+      if (indexSearch !== undefined && !this.#isById) throw indexSearch.missingIndex();
       if (explains)
         this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
       return;
     }
     const { source, meter, turns, sink } = this.#deps;
     const query = plannedQuery(this.#query, this.#need);
-    const planner = new Planner(view, query, turns);
-    const choice: Choice =
-      text === undefined
-        ? await planner.choose(hint)
-        : { plans: [await text.plan(await view.catalog(), query, turns)], isCached: false };
-    const { plans, isCached } = choice;
-    this.#choice = choice;
-    this.isSorted = plans[0]!.isSorted;
-    const Reader = choice.fallback === undefined ? PlanReader : FallbackReader;
-    this.#reader = new Reader(choice, {
-      view,
-      query,
-      examined: meter,
-      sortSpace: source.sortSpace,
-      sink,
-    });
+    let path: AccessPath;
+    if (indexSearch === undefined) {
+      const planner = new Planner(view, query, turns);
+      path = new PlannedPath(await planner.choose(hint), planner, hint !== undefined);
+    } else path = await indexSearch.accessPath(view, query, turns);
+    this.#path = path;
+    this.isSorted = path.isSorted;
+    this.#reader = path.open({ view, query, examined: meter, sortSpace: source.sortSpace, sink });
     if (!explains) return;
     meter.stop();
-    const plan = describePlan({ ...choice, ...(await planner.estimate(plans)) });
-    const all =
-      (hint ?? text) === undefined ? (await planner.alternatives()).map(describePlan) : [];
-    this.explained = {
-      plan,
-      rejectedPlans: all.filter((other) => summaryOf(other) !== summaryOf(plan)),
-      isCached,
-    };
+    this.explained = await path.explain();
     meter.start();
   }
 
@@ -144,12 +131,8 @@ export class DocumentSearch {
     if (this.#held !== undefined) return this.#takeHeld();
     if (reader !== undefined) {
       if (reader.isAtEnd) return undefined;
-      const { text } = this.#query;
-      // A turn counts from the first look at the clock, and reading a long text takes all of one.
-      const looks = this.#steps++ > 0 || text !== undefined;
-      const waiting = looks ? this.#deps.turns.wait() : undefined;
-      const step = waiting === undefined ? reader.next() : waiting.then(() => reader.next());
-      return text === undefined ? step : this.#searched(step, text);
+      const waiting = this.#steps++ > 0 ? this.#deps.turns.wait() : undefined;
+      return waiting === undefined ? reader.next() : waiting.then(() => reader.next());
     }
     const only = this.#only;
     this.#only = undefined;
@@ -169,16 +152,6 @@ export class DocumentSearch {
       this.#held = await this.next();
       return this.#held?.run === first.run ? this.#takeHeld() : undefined;
     };
-  }
-
-  async #searched(
-    reading: ReturnType<PlanReader["next"]>,
-    text: TextQuery,
-  ): Promise<Step | undefined> {
-    const step = await reading;
-    if (step === undefined || (text.isDecidedByPlan && !this.#reader!.isScanning)) return step;
-    const { turns, source } = this.#deps;
-    return { ...step, documents: await text.matching(step.documents, turns, source.sortSpace) };
   }
 
   /** A second call does nothing. */
@@ -207,7 +180,7 @@ export class DocumentSearch {
   }
 
   #described(): PlanDescription {
-    if (this.#choice !== undefined) return describePlan({ ...this.#choice, rows: 0 });
+    if (this.#path !== undefined) return this.#path.describe();
     return this.#isById ? BY_ID : NO_COLLECTION;
   }
 }
@@ -223,7 +196,7 @@ function plannedQuery(
     limit,
     projection,
     hint,
-    text,
+    indexSearch,
   }: QueryPlan,
   need: Need,
 ): PlannedQuery {
@@ -253,7 +226,7 @@ function plannedQuery(
   };
   if (need === "whole") return all;
   if (need === "projected") return { ...all, paths: projection && pathsOf(projection) };
-  return { ...all, ...partNeeded(all, need, (hint ?? text) === undefined) };
+  return { ...all, ...partNeeded(all, need, (hint ?? indexSearch) === undefined) };
 }
 
 /** @param isFree Whether the query leaves the choice of its index to the planner. */

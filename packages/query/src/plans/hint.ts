@@ -2,7 +2,8 @@ import { entriesOf, isDocument } from "@kvs/codec";
 import { type NumberValue, isNumber, toDouble } from "../language/expression/arithmetic.ts";
 import { queryError } from "../language/query-error.ts";
 import { showValue } from "../language/show-value.ts";
-import { type PlannedIndex } from "./index-plan.ts";
+import type { IndexPlanner } from "../indexes/index-kind.ts";
+import { INDEX_FIELDS_MAX } from "../indexes/index-rows.ts";
 
 /** The index that a caller asks for, by its name or its fields; or a scan. */
 export type Hint =
@@ -10,15 +11,12 @@ export type Hint =
   | { readonly type: "key"; readonly key: readonly (readonly unknown[])[] }
   | { readonly type: "natural"; readonly direction: number };
 
-/** As many as an index has. */
-const FIELDS_MAX = 32;
-
 /** @returns `undefined` for no hint, or an empty one. @throws {KvsError} `QUERY_BAD_HINT`. */
 export function parseHint(hint: unknown): Hint | undefined {
   if (hint === undefined) return undefined;
   if (typeof hint === "string") return { type: "name", name: hint };
   const pairs: unknown = isDocument(hint) ? entriesOf(hint) : hint;
-  if (!Array.isArray(pairs) || pairs.length > FIELDS_MAX || !pairs.every(isPair)) {
+  if (!Array.isArray(pairs) || pairs.length > INDEX_FIELDS_MAX || !pairs.every(isPair)) {
     throw badHint(
       "a hint is the name of an index, its fields such as {email: 1}, or {$natural: 1}",
     );
@@ -42,14 +40,14 @@ function isPair(pair: unknown): pair is [string, "hashed" | NumberValue] {
 /** @throws {KvsError} `QUERY_BAD_HINT` unless exactly one index fits. */
 export function hintedIndex(
   hint: Exclude<Hint, { type: "natural" }>,
-  indexes: readonly PlannedIndex[],
-): PlannedIndex {
-  const fitting = indexes.filter(({ name, fields }) => {
+  indexes: readonly IndexPlanner[],
+): IndexPlanner {
+  const fitting = indexes.filter(({ name, key: fields }) => {
     if (hint.type === "name") return name === hint.name;
     const { key } = hint;
     return (
       key.length === fields.length &&
-      fields.every(({ path, order }, at) => key[at]![0] === path.text && key[at]![1] === order)
+      fields.every(([path, order], at) => key[at]![0] === path && key[at]![1] === order)
     );
   });
   // A collection with a collation has two of the name `_id_`.
@@ -60,6 +58,11 @@ export function hintedIndex(
   const problem =
     fitting.length === 0 ? "no index that is ready fits the hint" : "several indexes fit the hint";
   throw badHint(`${problem}; name one of ${names}`);
+}
+
+/** The error for a hint of an index that has no plan for the query. */
+export function unservedHint({ name }: IndexPlanner): Error {
+  return badHint(`the index ${showValue(name)} cannot answer this query; leave the hint out`);
 }
 
 function badHint(message: string): Error {

@@ -1,14 +1,43 @@
 import { type KeyInterval } from "@kvs/txn";
 import { SPACE_BYTES } from "../rows/rows.ts";
 import { parsePath } from "../language/document-path.ts";
-import { type Index, type IndexField } from "../indexes/index-definition.ts";
+import type { FilterNode } from "../language/filter/filter-node.ts";
+import type { IndexField, IndexLayout } from "../indexes/index-kind.ts";
+import { cutKeyFlag, multikeyFlag } from "../indexes/index-rows.ts";
+import type { FieldBounds, FieldSearch } from "./field-bounds.ts";
 import { ALL, type Intervals, mirrored } from "./intervals.ts";
 
-/** What the planner reads of an index. The documents themselves are the index `_id_`. */
-export type PlannedIndex = Pick<
-  Index,
-  "name" | "space" | "fields" | "isUnique" | "isSparse" | "partial" | "collation"
->;
+/**
+ * Entries in the order of some fields, as the planner sees them: an ordered index, or the documents themselves as the index
+ * `_id_`. A kind may also describe one part of an index in this way. A part that lacks documents must be `isSparse`.
+ */
+export interface PlannedIndex extends Pick<
+  IndexLayout,
+  "name" | "space" | "isUnique" | "isSparse" | "partial" | "collation"
+> {
+  /** Flags and choices are remembered under it. It is the space of a whole index, and a text for a part. */
+  readonly id: number | string;
+  readonly fields: readonly PlannedField[];
+  readonly flagRows: readonly FlagRow[];
+}
+
+export interface PlannedField extends IndexField {
+  /**
+   * Takes the place of `search.ofAll`, for a field whose bounds the kind sets itself, or whose entries can answer only some
+   * of the conditions.
+   */
+  readonly findBounds?: (
+    search: FieldSearch,
+    conditions: readonly FilterNode[],
+    decided: FilterNode[],
+  ) => FieldBounds | undefined;
+}
+
+/** A row whose existence says that a field has met an array. Without a field, it says that a key was cut. */
+export interface FlagRow {
+  readonly key: Uint8Array;
+  readonly field: number | undefined;
+}
 
 /** One way to read one index. */
 export interface IndexPlan {
@@ -46,18 +75,51 @@ export type Plans = readonly IndexPlan[];
 
 const ID_INDEX_NAME = "_id_";
 const ID_FIELDS: readonly IndexField[] = [{ path: parsePath("_id"), order: 1 }];
+const NO_FLAG_ROWS: readonly FlagRow[] = [];
+
+/** All entries of an index, with the flags of index-rows.ts. */
+export function plannedIndex(index: IndexLayout): PlannedIndex {
+  const { name, space, fields, isUnique, isSparse, partial, collation } = index;
+  const flagRows = [
+    ...fields.map((_, field) => ({ key: multikeyFlag(index, field), field })),
+    { key: cutKeyFlag(index), field: undefined },
+  ];
+  return { id: space, name, space, fields, isUnique, isSparse, partial, collation, flagRows };
+}
 
 /** The documents of a collection, as an index. */
 export function idIndex(space: number): PlannedIndex {
-  const [name, fields] = [ID_INDEX_NAME, ID_FIELDS];
   return {
-    name,
+    id: space,
+    name: ID_INDEX_NAME,
     space,
-    fields,
+    fields: ID_FIELDS,
     isUnique: true,
     isSparse: false,
     partial: undefined,
     collation: undefined,
+    flagRows: NO_FLAG_ROWS,
+  };
+}
+
+/** The plan that reads every document and decides nothing. */
+export function scanOf(index: PlannedIndex): IndexPlan {
+  return {
+    index,
+    bounds: [ALL],
+    rangeFields: 1,
+    rangeCount: 1,
+    testsKeys: false,
+    isLookup: false,
+    isReverse: false,
+    isSorted: false,
+    hasUnorderedRuns: false,
+    mergedFields: 0,
+    isExact: false,
+    hasRepeats: false,
+    isCovered: false,
+    needsId: false,
+    skippedField: undefined,
   };
 }
 

@@ -1,6 +1,6 @@
 import { ManyFields } from "@kvs/env";
 import { type Entry, type ScanRange } from "@kvs/txn";
-import { type CollectionView } from "./collection-view.ts";
+import type { CollectionView } from "./collection-view.ts";
 import { documentStart, keyOfRow, storedDocument } from "../rows/rows.ts";
 import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { queryError } from "../language/query-error.ts";
@@ -9,9 +9,17 @@ import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
 import { IndexIntersection } from "./index-intersection.ts";
-import { type IndexPlan, type Plans, idIndex, isIdIndex, isScan, rangeAt } from "./index-plan.ts";
+import {
+  type IndexPlan,
+  type Plans,
+  idIndex,
+  isIdIndex,
+  isScan,
+  rangeAt,
+  scanOf,
+} from "./index-plan.ts";
 import { type PlannedQuery } from "./plan-search.ts";
-import { type Choice, scanOf } from "./planner.ts";
+import type { Choice } from "./planner.ts";
 import {
   type InPage,
   type RowReader,

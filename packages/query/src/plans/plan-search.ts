@@ -1,6 +1,7 @@
 import { type Turns } from "@kvs/codec";
 import { type Collation } from "../language/collation/collation.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
+import type { IndexPlanner } from "../indexes/index-kind.ts";
 import { FIELDS_BYTES_MAX } from "../indexes/index-rows.ts";
 import { type SortSpec } from "../language/sort/sort-spec.ts";
 import { type IndexFlags, NO_FLAGS } from "./choice-cache.ts";
@@ -59,7 +60,7 @@ const COVERED_PATHS_MAX = 64;
 export class PlanSearch {
   readonly values: ValueBounds;
   /** An index that is absent here is taken to have no flags, which allows every plan that it could have. */
-  readonly flags: Map<PlannedIndex, IndexFlags> = new Map();
+  readonly flags: Map<PlannedIndex["id"], IndexFlags> = new Map();
   readonly #query: PlannedQuery;
   readonly #conditions: readonly FilterNode[];
 
@@ -69,23 +70,20 @@ export class PlanSearch {
     this.values = new ValueBounds(query.collation);
   }
 
-  /** The plan on one index, however much it reads; `undefined` if the index lacks documents that may match. */
+  /** The plan on one index, for a hint: however much it reads, and even if the index lacks documents that may match. */
   planOn(index: PlannedIndex): IndexPlan {
     return this.#plan(index, this.#conditions, true)!;
   }
 
   /** The plans that read a part of an index, or that it spares a sort. */
-  plans(indexes: readonly PlannedIndex[]): IndexPlan[] {
+  plans(indexes: readonly IndexPlanner[]): IndexPlan[] {
     const plans: IndexPlan[] = [];
-    for (const index of indexes) {
-      const plan = this.#usefulPlan(index, this.#conditions);
-      if (plan !== undefined) plans.push(plan);
-    }
+    for (const index of indexes) index.addPlans(this, this.#conditions, plans);
     return plans;
   }
 
   /** For the first short `$or` each of whose branches has a plan: the plans of each branch. */
-  branches(indexes: readonly PlannedIndex[]): IndexPlan[][] | undefined {
+  branches(indexes: readonly IndexPlanner[]): IndexPlan[][] | undefined {
     for (const node of this.#conditions) {
       if (node.type !== "or" || node.filters.length < 2 || isLongOr(node)) continue;
       if (!this.values.spend(this.#conditions.length * node.filters.length)) break;
@@ -101,7 +99,7 @@ export class PlanSearch {
 
   /** As `branches`, for the first long `$or`. */
   async branchesInTurns(
-    indexes: readonly PlannedIndex[],
+    indexes: readonly IndexPlanner[],
     turns: Turns,
   ): Promise<IndexPlan[][] | undefined> {
     const node = this.#conditions.find(isLongOr) as FilterNode & { type: "or" };
@@ -117,15 +115,18 @@ export class PlanSearch {
   }
 
   #plansOfBranch(
-    indexes: readonly PlannedIndex[],
+    indexes: readonly IndexPlanner[],
     or: FilterNode,
     branch: FilterNode,
   ): IndexPlan[] {
     const conditions = [...conditionsOf(branch), ...this.#conditions.filter((node) => node !== or)];
-    return indexes.flatMap((index) => this.#usefulPlan(index, conditions) ?? []).filter(isBounded);
+    const plans: IndexPlan[] = [];
+    for (const index of indexes) index.addPlans(this, conditions, plans);
+    return plans.filter(isBounded);
   }
 
-  #usefulPlan(index: PlannedIndex, conditions: readonly FilterNode[]): IndexPlan | undefined {
+  /** The plan on an index for these conditions, if it reads only a part of the index, or spares a sort. */
+  usefulPlan(index: PlannedIndex, conditions: readonly FilterNode[]): IndexPlan | undefined {
     const first = index.fields[0]!.path.text;
     const isNamed = conditions.some((node) => node.type !== "field" || first.startsWith(node.path));
     const plan = isNamed || this.#mayServe(index) ? this.#plan(index, conditions) : undefined;
@@ -138,7 +139,7 @@ export class PlanSearch {
     conditions: readonly FilterNode[],
     isForced?: boolean,
   ): IndexPlan | undefined {
-    const flags = this.flags.get(index) ?? NO_FLAGS;
+    const flags = this.flags.get(index.id) ?? NO_FLAGS;
     const found = new IndexBounds(index, flags, this.values);
     const hasAll = found.boundAll(conditions);
     const { bounds, rangeFields, testsKeys, isExact } = found;
@@ -369,7 +370,7 @@ class IndexBounds {
 
   #boundNext(conditions: readonly FilterNode[]): void {
     const field = this.bounds.length;
-    const { path, order } = this.index.fields[field]!;
+    const { path, order, findBounds } = this.index.fields[field]!;
     const hasArrays = this.flags.hasArrays[field] === true;
     const keys = {
       path: path.text,
@@ -378,7 +379,11 @@ class IndexBounds {
       collation: this.index.collation,
     };
     const decided: FilterNode[] = [];
-    const found = new FieldSearch(keys, this.#values).ofAll(conditions, decided);
+    const search = new FieldSearch(keys, this.#values);
+    const found =
+      findBounds === undefined
+        ? search.ofAll(conditions, decided)
+        : findBounds(search, conditions, decided);
     const used =
       found !== undefined && this.#goesWithEarlier(field, found) && this.#place(found.intervals);
     this.#used.push(used ? found : undefined);

@@ -1,12 +1,13 @@
 import { type Turns } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
-import { type CollectionView } from "./collection-view.ts";
-import { type Index } from "../indexes/index-definition.ts";
-import { multikeyFlag, cutKeyFlag } from "../indexes/index-rows.ts";
+import type { CollectionView } from "./collection-view.ts";
+import type { IndexPlanner } from "../indexes/index-kind.ts";
+import { OrderedPlanner } from "../indexes/ordered/ordered-planner.ts";
 import { type ChoiceCache, type IndexFlags, NO_FLAGS } from "./choice-cache.ts";
 import { type Equality, equalityOf } from "./equality-plans.ts";
-import { type Hint, hintedIndex } from "./hint.ts";
+import { type Hint, hintedIndex, unservedHint } from "./hint.ts";
 import {
+  type FlagRow,
   type IndexPlan,
   type PlannedIndex,
   type Plans,
@@ -15,6 +16,7 @@ import {
   isIdIndex,
   isScan,
   rangeAt,
+  scanOf,
 } from "./index-plan.ts";
 import { ALL } from "./intervals.ts";
 import { PlanSearch, type PlannedQuery } from "./plan-search.ts";
@@ -75,6 +77,7 @@ const FEW_ROWS = 1024;
 /** Ranges of a plan that are estimated; the others are taken to be alike. */
 const SAMPLED_RANGES = 8;
 const SHORT_ROWS = 8;
+const ID_KEY: IndexPlanner["key"] = [["_id", 1]];
 
 /**
  * Chooses how one query reads its collection.
@@ -91,7 +94,10 @@ export class Planner {
   readonly #search: PlanSearch;
   readonly #id: PlannedIndex;
   #cache!: ChoiceCache;
-  #indexes: readonly PlannedIndex[] = [];
+  /** Those that the query may use: the documents themselves first, unless a hint names another. */
+  #indexes: readonly IndexPlanner[] = [];
+  /** Whether there is one beside that of `_id`. */
+  #hasIndexes = false;
   #plans: readonly IndexPlan[] = [];
   #branches: readonly (readonly IndexPlan[])[] | undefined;
 
@@ -108,8 +114,9 @@ export class Planner {
     const seeing = this.#view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
     this.#cache = catalog.choices;
-    this.#indexes = [this.#id, ...catalog.visible];
-    if (hint !== undefined) return { plans: [await this.#hinted(hint)], isCached: false };
+    this.#indexes = [new OrderedPlanner(ID_KEY, this.#id), ...catalog.planners];
+    this.#hasIndexes = catalog.planners.length > 0;
+    if (hint !== undefined) return { plans: await this.#hinted(hint), isCached: false };
     const searching = this.#findLikeLast();
     if (searching !== undefined) await searching;
     if (this.#branches === undefined && this.#search.hasLongOr) await this.#findManyBranches();
@@ -139,7 +146,7 @@ export class Planner {
     if (equality === undefined) return undefined;
     const [plan, other] = this.#plans;
     const isAlone = plan !== undefined && other === undefined;
-    if (isAlone && this.#search.flags.get(plan.index) === NO_FLAGS)
+    if (isAlone && this.#search.flags.get(plan.index.id) === NO_FLAGS)
       this.#cache.equalities.note(equality, plan);
     else this.#cache.equalities.delete(equality);
     return undefined;
@@ -183,8 +190,7 @@ export class Planner {
   /** Finds the plans. @returns What to wait for before asking again, if they rest on something that was not known. */
   #find(): Promise<unknown> | undefined {
     this.#plans = this.#search.plans(this.#indexes);
-    const isOpen =
-      this.#indexes.length > 1 && !this.#plans.some((plan) => plan.isExact && isBounded(plan));
+    const isOpen = this.#hasIndexes && !this.#plans.some((plan) => plan.isExact && isBounded(plan));
     this.#branches = isOpen ? this.#search.branches(this.#indexes) : undefined;
     return this.#learn(
       this.#branches === undefined ? this.#plans : this.#plans.concat(...this.#branches),
@@ -195,8 +201,8 @@ export class Planner {
     const { flags, values } = this.#search;
     const reading: Promise<unknown>[] = [];
     for (const { index } of plans) {
-      if (isIdIndex(index) || flags.has(index)) continue;
-      const read = this.#readFlags(index as Index);
+      if (isIdIndex(index) || flags.has(index.id)) continue;
+      const read = this.#readFlags(index);
       if (read !== undefined) reading.push(read);
     }
     if (reading.length === 0 && !values.lacksLists) return undefined;
@@ -204,34 +210,44 @@ export class Planner {
   }
 
   /** @returns `undefined` if the index has none. */
-  #readFlags(index: Index): Promise<unknown> | undefined {
+  #readFlags({ id, flagRows }: PlannedIndex): Promise<unknown> | undefined {
     const { rows } = this.#view;
     const { timestamp } = rows;
     const note = (flags: IndexFlags): Promise<void> | undefined => {
-      this.#search.flags.set(index, flags);
-      if (timestamp !== undefined) this.#cache.flags.set(index.space, { timestamp, flags });
+      this.#search.flags.set(id, flags);
+      if (timestamp !== undefined) this.#cache.noteFlags(id, timestamp, flags);
       return flags === NO_FLAGS ? undefined : Promise.resolve();
     };
-    const known = this.#cache.flags.get(index.space);
-    if (known !== undefined && known.timestamp === timestamp) return note(known.flags);
-    const found = index.fields.map((_, field) => rows.read(multikeyFlag(index, field)));
-    found.push(rows.read(cutKeyFlag(index)));
+    const known = this.#cache.flagsAt(id, timestamp);
+    if (known !== undefined) return note(known);
+    const found = flagRows.map(({ key }) => rows.read(key));
     if (found.every((row) => row === undefined)) return note(NO_FLAGS);
-    this.#search.flags.set(index, NO_FLAGS); // so that other plans on it do not read them, too
-    return Promise.all(found.map(async (row) => (await row) !== undefined)).then((are) =>
-      note({ hasArrays: are.slice(0, -1), hasCutKeys: are.at(-1)! }),
+    this.#search.flags.set(id, NO_FLAGS); // so that other plans on it do not read them, too
+    return Promise.all(found.map(async (row) => (await row) !== undefined)).then((exists) =>
+      note(flagsOf(flagRows.filter((_, at) => exists[at]))),
     );
   }
 
-  async #hinted(hint: Hint): Promise<IndexPlan> {
-    if (hint.type === "natural") return this.#natural(hint.direction);
+  async #hinted(hint: Hint): Promise<Plans> {
+    if (hint.type === "natural") return [this.#natural(hint.direction)];
     const index = hintedIndex(hint, this.#indexes);
+    if (index.whole === undefined) return this.#cheapestOn(index);
     for (;;) {
-      const plan = this.#search.planOn(index);
-      const learning = this.#learn([plan]);
-      if (learning === undefined) return plan;
+      const plans = [this.#search.planOn(index.whole)];
+      const learning = this.#learn(plans);
+      if (learning === undefined) return plans;
       await learning;
     }
+  }
+
+  /** For a hint of an index that cannot be read as a whole. */
+  async #cheapestOn(index: IndexPlanner): Promise<Plans> {
+    this.#indexes = [index];
+    await this.#findAnew(this.#find());
+    if (this.#branches === undefined && this.#search.hasLongOr) await this.#findManyBranches();
+    const all = await this.#estimates();
+    if (all.length === 0) throw unservedHint(index);
+    return least(all, (estimate) => this.#cost(estimate, Math.max(1, estimate.rows))).plans;
   }
 
   #natural(direction: number): IndexPlan {
@@ -244,7 +260,7 @@ export class Planner {
   #evident(): IndexPlan | undefined {
     const plans = this.#plans;
     if (plans.length === 0 && this.#branches === undefined) return this.#natural(1);
-    if (this.#indexes.length === 1) return plans[0];
+    if (!this.#hasIndexes) return plans[0];
     const only = plans.find(isOneKey);
     if (only !== undefined) return only;
     const tight = plans.filter((plan) => this.#isTight(plan));
@@ -262,7 +278,7 @@ export class Planner {
     const shape = `${Number(wanted < Infinity)}${paths?.length ?? ""} ${shapeOf(filter, sort)}`;
     // The shape of a long `$or` is cut before its sort, and its union is never cached.
     const cached = this.#search.hasLongOr ? undefined : choices.get(shape);
-    const plan = cached && this.#plans.find(({ index }) => index.name === cached.index);
+    const plan = cached && this.#plans.find(({ index }) => index.id === cached.index);
     if (cached !== undefined && plan !== undefined) {
       const rows = await this.#rowsOf(plan);
       if (rows <= 2 * cached.rows + SHORT_ROWS) return { plans: [plan], isCached: true };
@@ -270,7 +286,7 @@ export class Planner {
     const { plans, rows, intersection, fallback } = await this.#best();
     const isKept =
       plans.length === 1 && !intersection && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
-    if (isKept) choices.set(shape, plans[0]!.index.name, rows);
+    if (isKept) choices.set(shape, plans[0]!.index.id, rows);
     else choices.delete(shape);
     return { plans, intersection, fallback, isCached: false };
   }
@@ -387,25 +403,11 @@ export class Planner {
   }
 }
 
-/** The plan that reads every document and decides nothing. */
-export function scanOf(index: PlannedIndex): IndexPlan {
-  return {
-    index,
-    bounds: [ALL],
-    rangeFields: 1,
-    rangeCount: 1,
-    testsKeys: false,
-    isLookup: false,
-    isReverse: false,
-    isSorted: false,
-    hasUnorderedRuns: false,
-    mergedFields: 0,
-    isExact: false,
-    hasRepeats: false,
-    isCovered: false,
-    needsId: false,
-    skippedField: undefined,
-  };
+/** @param rows Those that exist. */
+function flagsOf(rows: readonly FlagRow[]): IndexFlags {
+  const hasArrays: boolean[] = [];
+  for (const { field } of rows) if (field !== undefined) hasArrays[field] = true;
+  return { hasArrays, hasCutKeys: rows.some(({ field }) => field === undefined) };
 }
 
 /** Whether a plan reads at most one entry. */

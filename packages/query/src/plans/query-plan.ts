@@ -17,8 +17,9 @@ import { type Hint, parseHint } from "./hint.ts";
 import { type Projection, parseProjection } from "../language/projection/parse-projection.ts";
 import { type SortSpec, isByScore, parseSort } from "../language/sort/sort-spec.ts";
 import { queryError } from "../language/query-error.ts";
-import { type TextCondition } from "../language/text/parse-text.ts";
-import { TextQuery } from "../indexes/text/text-query.ts";
+import type { IndexSearch } from "../indexes/index-kind.ts";
+import { kindWithOperator } from "../indexes/index-kinds.ts";
+import { errorAt } from "../language/expression/operator.ts";
 import { noScore } from "../language/text/text-score.ts";
 
 /** A query that is parsed, checked and compiled. */
@@ -28,8 +29,8 @@ export interface QueryPlan extends UnindexedFilter {
   /** Which values the filter must be given. `whole`: exact ones of every member, whatever `names` says. */
   readonly decoding: "plain" | "exact" | "whole";
   readonly filter: FilterNode;
-  /** Documents must match this, too. */
-  readonly text: TextQuery | undefined;
+  /** The operator that only an index can answer, such as `$text`. Documents must match it beside `filter`. */
+  readonly indexSearch: IndexSearch | undefined;
   readonly collation: Collation | undefined;
   /** What its expressions know beside the document. The first execution fills it, so `$$NOW` is one moment. */
   readonly scope: { -readonly [Name in keyof ExpressionScope]: ExpressionScope[Name] };
@@ -59,7 +60,7 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     FIND_QUERY.read(query);
   const collation = parseCollation(options.collation);
   const variables = variablesOf(options.let, collation);
-  const { filter: parsed, text } = known ?? parseConditions([filter], variables?.names);
+  const { filter: parsed, indexSearch } = known ?? parseConditions([filter], variables?.names);
   const order = parseSort(sort ?? {}, collation, true);
   const scope = { nowMs: Number.NaN };
   const isExact = needsExactValues(parsed);
@@ -70,7 +71,7 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     names: namesOf(parsed, order),
     decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
     filter: parsed,
-    text,
+    indexSearch,
     collation,
     scope,
     variables,
@@ -79,7 +80,7 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
         ? (own) => planOf({ ...query, collation: own } as FindQuery, plan)
         : undefined,
     testCost: costOf(parsed, lists, collation),
-    id: text === undefined ? idIn(parsed, collation) : undefined,
+    id: indexSearch === undefined ? idIn(parsed, collation) : undefined,
     sort: order,
     skip: countOf("skip", skip, 0),
     limit: countOf("limit", plainLimit(limit), Number.POSITIVE_INFINITY),
@@ -96,29 +97,40 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     maxTimeMS: countOf("maxTimeMS", maxTimeMS, 0),
     comment,
   };
-  checkText(plan, [sort, projection]);
+  checkIndexSearch(plan, [sort, projection]);
   return plan;
 }
 
-export type Conditions = Pick<QueryPlan, "filter" | "text">;
+export type Conditions = Pick<QueryPlan, "filter" | "indexSearch">;
 
 /** Parses filters that all have to hold. The limits of a filter apply to each by itself. */
 export function parseConditions(
   given: readonly unknown[],
   variables: readonly string[] | undefined,
 ): Conditions {
-  const texts: TextCondition[] = [];
-  const filters = given.map((each) => parseFilterDeferring(each ?? {}, variables, texts));
+  let indexSearch: IndexSearch | undefined;
+  const take = (operator: string, operand: DocumentValue, at: string): void => {
+    const earlier = indexSearch;
+    indexSearch = kindWithOperator(operator).parseOperator!(operator, operand, at);
+    if (earlier !== undefined)
+      throw errorAt(
+        "QUERY_BAD_OPERAND",
+        at,
+        `a query has one ${earlier.operator}; join the searches`,
+        2,
+      );
+  };
+  const filters = given.map((each) => parseFilterDeferring(each ?? {}, variables, take));
   return {
     filter: filters.length === 1 ? filters[0]! : { type: "and", filters },
-    text: texts.length === 0 ? undefined : new TextQuery(texts[0]!),
+    indexSearch,
   };
 }
 
 /**
  * A plan that also has the filter of another, which it tests first. Nothing is compiled again.
  *
- * @param further It has the same collation, and no `$text`, `$expr` or `$jsonSchema`.
+ * @param further It has the same collation, and no `indexSearch`, `$expr` or `$jsonSchema`.
  */
 export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
   const filter: FilterNode = { type: "and", filters: [further.filter, plan.filter] };
@@ -130,7 +142,7 @@ export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
     names: namesOf(filter, plan.sort),
     decoding: plan.decoding === "plain" ? further.decoding : plan.decoding,
     testCost: further.testCost + plan.testCost,
-    id: plan.text === undefined ? (further.id ?? plan.id) : undefined,
+    id: plan.indexSearch === undefined ? (further.id ?? plan.id) : undefined,
     under: undefined,
   };
 }
@@ -143,16 +155,19 @@ function namesOf(filter: FilterNode, sort: SortSpec): MemberNames {
 }
 
 /** @param given The sort and the projection, as they were written. */
-function checkText({ text, sort, hint, projection }: QueryPlan, given: unknown): void {
-  if (text === undefined) {
+function checkIndexSearch(
+  { indexSearch, sort, hint, projection }: QueryPlan,
+  given: unknown,
+): void {
+  if (indexSearch === undefined) {
     if (sort.some(isByScore) || projection?.hasScore === true) throw noScore();
     return;
   }
-  if (hint !== undefined)
-    throw queryError("QUERY_BAD_HINT", "$text reads the text index; leave the hint out", {
-      mongoCode: 2,
-    });
-  text.scoreFor(given);
+  if (hint !== undefined) {
+    const message = `${indexSearch.operator} reads the ${indexSearch.kind.name} index; leave the hint out`;
+    throw queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
+  }
+  indexSearch.scoreFor(given);
 }
 
 function variablesOf(given: unknown, collation: Collation | undefined): Variables | undefined {

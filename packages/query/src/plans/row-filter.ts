@@ -20,7 +20,7 @@ const VALUE_BYTES = 32;
 /**
  * The filter of a query, for a serializable transaction that tests others' writes against it when it commits. These count
  * as matching: a document too long to test within a turn, and one for which the filter throws. A filter that reaches
- * `$rand` throws, because it gets no source of randomness here. `$text` is left out, so more documents match.
+ * `$rand` throws, because it gets no source of randomness here. `indexSearch` is left out, so more documents match.
  *
  * @returns `undefined` if every document matches.
  */

@@ -36,7 +36,7 @@ import {
   visitAll,
   heapBytes,
 } from "./stage.ts";
-import { filterOf, matching, planWithoutText, unwindOptions } from "./stream-stages.ts";
+import { filterOf, matching, planWithoutIndex, unwindOptions } from "./stream-stages.ts";
 import { scoreOf, withScore } from "../../language/text/text-score.ts";
 
 export const JOINING_STAGES: Stages = {
@@ -242,7 +242,7 @@ function graphLookup(call: StageCall): Stage {
   const isPresent = new Map([[toPath, { $exists: true }]]);
   const restriction = filterOf(call, members.get("restrictSearchWithMatch") ?? {});
   const join: Join = { call, values: [] };
-  const plan = planWithoutText(call, { $and: [restriction, isPresent] });
+  const plan = planWithoutIndex(call, { $and: [restriction, isPresent] });
   const query = new PipelineQuery({ ...call.inner(), join }, source, plan, toPath);
   return joining(call, members.get("as"), async function* (document, memory) {
     const [ids, asked] = [new Set<string | number>(), new Set<string | number>()];

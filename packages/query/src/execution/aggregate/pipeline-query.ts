@@ -62,7 +62,7 @@ export function takeQuery(
   const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
   const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
   const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
-  plan.text?.scoreFor(stages.map(({ operand }) => operand));
+  plan.indexSearch?.scoreFor(stages.map(({ operand }) => operand));
   return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
 }
 
@@ -208,7 +208,7 @@ export class PipelineQuery {
 
   /** The results of this run, if the table gives them with less work than a query. */
   async #fromTable(): Promise<Stream | undefined> {
-    if (this.#wasted === 0 || this.#table === "no room" || this.#plan.text !== undefined)
+    if (this.#wasted === 0 || this.#table === "no room" || this.#plan.indexSearch !== undefined)
       return undefined;
     const keys = this.#keys();
     if (keys.length === 0) return undefined;

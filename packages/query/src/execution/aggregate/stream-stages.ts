@@ -74,13 +74,17 @@ export function countOf(call: StageCall): number {
 }
 
 export function matching(call: StageCall, filter: AnyDocument): Stage {
-  return filtering(call.run, planWithoutText(call, filter));
+  return filtering(call.run, planWithoutIndex(call, filter));
 }
 
-export function planWithoutText(call: StageCall, filter: AnyDocument): QueryPlan {
+export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPlan {
   const plan = planWithin(call.within, { filter });
-  if (plan.text !== undefined)
-    throw call.malformed("$text stands only in a $match that is the first stage; move it", 17_313);
+  const operator = plan.indexSearch?.operator;
+  if (operator !== undefined)
+    throw call.malformed(
+      `${operator} stands only in a $match that is the first stage; move it`,
+      17_313,
+    );
   return plan;
 }
 

@@ -9,89 +9,94 @@ import {
 import { type IndexDefinition } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
-import { indexError } from "../index-error.ts";
+import { badDefinition } from "../index-error.ts";
+import { INDEX_FIELDS_MAX } from "../index-rows.ts";
 import { showValue } from "../../language/show-value.ts";
-import { LANGUAGE_NAMES, languageNamed } from "../../language/text/words.ts";
+import { LANGUAGE_NAMES, languageNamed } from "./words.ts";
 import { parseCollation } from "../../language/collation/collation.ts";
 
 /** The path that stands for every text of a document. */
 export const WILDCARD = "$**";
-
-export const TEXT_OPTIONS = ["weights", "default_language", "language_override"] as const;
 
 /** As in MongoDB. */
 const WEIGHT_MAX = 99_999;
 /** Each is looked up in each document that is written. */
 const PATHS_MAX = 1000;
 
-type TextDefinition = Pick<IndexDefinition, "key" | (typeof TEXT_OPTIONS)[number]>;
-
 /**
  * In the key, `_fts` and `_ftsx` take the place of the text fields, which `weights` names. That form is taken, too.
  *
- * @returns `undefined` for another kind of index.
  * @throws {KvsError} `INDEX_BAD_DEFINITION`.
  */
 export function checkTextDefinition(
   key: IndexDefinition["key"],
   given: DocumentObject,
-): TextDefinition | undefined {
+): IndexDefinition {
   const texts = key.filter(([, order]) => order === "text").map(([path]) => path);
-  if (texts.length === 0) {
-    if (given["weights"] !== undefined) throw bad("only a text index has weights");
-    return undefined;
-  }
   const first = key.findIndex(([, order]) => order === "text");
   const isListed = texts[0] === "_fts" && texts.length === 1 && key[first + 1]?.[0] === "_ftsx";
   const [before, behind] = [key.slice(0, first), key.slice(first + (isListed ? 2 : texts.length))];
   checkBesideTexts([...before, ...behind], given);
-  return {
+  const definition: IndexDefinition = {
     key: [...before, ["_fts", "text"], ["_ftsx", 1], ...behind],
     weights: checkWeights(isListed ? [] : texts, given["weights"] ?? {}),
     ...checkLanguages(given),
   };
+  // The stored form has two fields for the texts, and is checked again when the index is changed.
+  if (definition.key.length <= INDEX_FIELDS_MAX) return definition;
+  throw badDefinition(
+    `a text index has at most ${INDEX_FIELDS_MAX - 2} fields beside its text fields`,
+  );
+}
+
+/** As in MongoDB, another index ignores the options about languages. */
+export function refuseWeights(given: DocumentObject): void {
+  if (given["weights"] !== undefined) throw badDefinition("only a text index has weights");
 }
 
 function checkBesideTexts(fields: IndexDefinition["key"], given: DocumentObject): void {
   for (const [path, order] of fields) {
-    if (order === "text") throw bad("the text fields of an index stand next to each other");
-    if (order === "hashed") throw bad("a text index has no hashed field");
-    if (path === "_fts" || path === "_ftsx") throw bad(`a text index has no field ${path}`);
+    if (order === "text")
+      throw badDefinition("the text fields of an index stand next to each other");
+    if (order === "hashed") throw badDefinition("a text index has no hashed field");
+    if (path === "_fts" || path === "_ftsx")
+      throw badDefinition(`a text index has no field ${path}`);
   }
-  if (parseCollation(given["collation"]) !== undefined) throw bad("a text index has no collation");
+  if (parseCollation(given["collation"]) !== undefined)
+    throw badDefinition("a text index has no collation");
   if (given["expireAfterSeconds"] !== undefined)
-    throw bad("a text index has no expireAfterSeconds");
+    throw badDefinition("a text index has no expireAfterSeconds");
 }
 
 function checkWeights(paths: readonly string[], given: DocumentValue): Record<string, number> {
-  if (!isDocument(given)) throw bad(`weights is an object, not ${showValue(given)}`);
+  if (!isDocument(given)) throw badDefinition(`weights is an object, not ${showValue(given)}`);
   const weights = new Map(paths.map((path) => [path, 1]));
   for (const [path, value] of entriesOf(given)) {
     const weight = isNumber(value) ? Math.trunc(toDouble(value)) : 0;
     if (!(weight >= 1 && weight <= WEIGHT_MAX))
-      throw bad(`the weight of ${showValue(path)} is 1 to ${WEIGHT_MAX}, not ${showValue(value)}`);
+      throw badDefinition(
+        `the weight of ${showValue(path)} is 1 to ${WEIGHT_MAX}, not ${showValue(value)}`,
+      );
     weights.set(path, weight);
   }
   if (weights.size === 0 || weights.size > PATHS_MAX)
-    throw bad(`a text index has 1 to ${PATHS_MAX} text fields`);
+    throw badDefinition(`a text index has 1 to ${PATHS_MAX} text fields`);
   for (const path of weights.keys()) {
     const { names } = parsePath(path, "the index");
     if (path !== WILDCARD && (path === "_fts" || names.some((name) => name.startsWith("$"))))
-      throw bad(`${showValue(path)} is no field of a text index`);
+      throw badDefinition(`${showValue(path)} is no field of a text index`);
   }
   const sorted = [...weights].toSorted(([left], [right]) => (left < right ? -1 : 1));
   return documentOf(sorted) as Record<string, number>;
 }
 
-function checkLanguages(given: DocumentObject): Omit<TextDefinition, "key"> {
+function checkLanguages(given: DocumentObject): Omit<IndexDefinition, "key"> {
   const { default_language: language = "english", language_override: member = "language" } = given;
   if (typeof language !== "string" || languageNamed(language) === undefined)
-    throw bad(`the language ${showValue(language)} is not supported; there are ${LANGUAGE_NAMES}`);
+    throw badDefinition(
+      `the language ${showValue(language)} is not supported; there are ${LANGUAGE_NAMES}`,
+    );
   if (typeof member !== "string" || !/^[^$.][^.]*$/.test(member))
-    throw bad(`language_override is the name of a member, not ${showValue(member)}`);
+    throw badDefinition(`language_override is the name of a member, not ${showValue(member)}`);
   return { default_language: language, language_override: member };
-}
-
-function bad(message: string): Error {
-  return indexError("INDEX_BAD_DEFINITION", message, { mongoCode: 67 });
 }

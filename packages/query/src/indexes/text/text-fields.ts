@@ -10,7 +10,7 @@ import { type IndexDefinition } from "@kvs/protocol";
 import { indexError } from "../index-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import { WILDCARD } from "./text-definition.ts";
-import { LANGUAGE_NAMES, type Language, languageNamed } from "../../language/text/words.ts";
+import { LANGUAGE_NAMES, type Language, languageNamed } from "./words.ts";
 
 /** A text of a document that an index holds. */
 export interface WeightedText {

@@ -1,5 +1,5 @@
 import { type AnyDocument } from "@kvs/codec";
-import { type TextCondition } from "../../language/text/parse-text.ts";
+import { type TextCondition } from "./parse-text.ts";
 import { type TextFields, type WeightedText } from "./text-fields.ts";
 import {
   INSENSITIVE,
@@ -10,7 +10,7 @@ import {
   isStopWord,
   termOf,
   wordsOf,
-} from "../../language/text/words.ts";
+} from "./words.ts";
 
 /** Work that yields where it may pause. */
 type Sliced<T> = Generator<undefined, T, undefined>;

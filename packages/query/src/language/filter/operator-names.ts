@@ -1,8 +1,14 @@
 import { closestName } from "@kvs/env";
+import { INDEX_SYNTAX } from "@kvs/protocol";
 import { queryError } from "../query-error.ts";
 
 /** Operators that combine whole filters. */
 export const LOGICAL_OPERATORS: readonly string[] = ["$and", "$or", "$nor"];
+
+/** Operators that only an index of some kind can answer. That kind parses them. */
+export const INDEX_OPERATORS: readonly string[] = Object.values(INDEX_SYNTAX).flatMap(
+  ({ operators }) => operators,
+);
 
 /** Operators that stand in place of a field. */
 export const TOP_OPERATORS: readonly string[] = [
@@ -11,7 +17,7 @@ export const TOP_OPERATORS: readonly string[] = [
   "$expr",
   "$jsonSchema",
   "$sampleRate",
-  "$text",
+  ...INDEX_OPERATORS,
 ];
 
 /** The members of a DBRef: names of fields, though they begin with `$`. */

@@ -6,16 +6,16 @@ import { compileExpression } from "../expression/compile-expression.ts";
 import { compileSchema } from "../schema/compile-schema.ts";
 import { type FilterNode } from "./filter-node.ts";
 import {
+  INDEX_OPERATORS,
   LOGICAL_OPERATORS,
   REFERENCE_NAMES,
   TOP_OPERATORS,
   unknownOperator,
 } from "./operator-names.ts";
 import { type OperandContext, isReference, parseOperators } from "./parse-operand.ts";
-import { badOperand, QueryReader } from "./query-reader.ts";
+import { type IndexOperatorSink, badOperand, QueryReader } from "./query-reader.ts";
 import { fromExpression, isExpression } from "./regular-expression.ts";
 import { errorAt } from "../expression/operator.ts";
-import { type TextCondition, parseText } from "../text/parse-text.ts";
 
 /**
  * Parses and checks a filter from outside, in MongoDB's query language: docs/query-language.md.
@@ -35,15 +35,15 @@ const EXPRESSIONS_AT_ONCE = 4;
 /**
  * As `parseFilter`, for `compileUnindexed`: all but the first regular expressions are checked when its lists are indexed.
  *
- * @param texts Takes the `$text`, which the result leaves out.
+ * @param takeIndexOperator Takes an operator such as `$text`, which the result leaves out.
  */
 export function parseFilterDeferring(
   filter: unknown,
   variables?: readonly string[],
-  texts?: TextCondition[],
+  takeIndexOperator?: IndexOperatorSink,
 ): FilterNode {
   const reader = new QueryReader(EXPRESSIONS_AT_ONCE, variables);
-  reader.texts = texts;
+  reader.takeIndexOperator = takeIndexOperator;
   return parseDocumentFilter(reader, filter, TOP);
 }
 
@@ -86,6 +86,7 @@ function parseDocumentFilter(
     else if (!name.startsWith("$") || REFERENCE_NAMES.includes(name))
       filters.push(parseField(reader, member));
     else if (LOGICAL_OPERATORS.includes(name)) filters.push(parseLogical(reader, member));
+    else if (INDEX_OPERATORS.includes(name)) filters.push(takeOut(reader, member));
     else filters.push(parseWhole(reader, member));
   }
   return conjunction(filters);
@@ -93,7 +94,6 @@ function parseDocumentFilter(
 
 function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
   if (!TOP_OPERATORS.includes(name)) throw unknownOperator(name, at, TOP_OPERATORS);
-  if (name === "$text") return takeText(reader, operand, at, isInElement);
   if (isInElement && name !== "$jsonSchema") {
     throw badOperand(
       at,
@@ -114,20 +114,15 @@ function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Mem
   return { type: "expr", expression: value, fields: read, ...(variables && { variables }) };
 }
 
-function takeText(
-  reader: QueryReader,
-  operand: unknown,
-  at: string,
-  isInElement: boolean,
-): FilterNode {
-  const { texts } = reader;
-  if (texts === undefined || isInElement || !/^filter(?:\.\$and\[\d+\])*\.\$text$/.test(at)) {
-    const problem =
-      "$text is supported only at the top of a query's filter, or in $and; move it there";
+/** Hands an operator of an index to the reader's caller. What stays in the filter is true of every document. */
+function takeOut(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
+  const { takeIndexOperator } = reader;
+  const isAtTop = !isInElement && /^filter(?:\.\$and\[\d+\])*\.\$\w+$/.test(at);
+  if (takeIndexOperator === undefined || !isAtTop) {
+    const problem = `${name} is supported only at the top of a query's filter, or in $and; move it there`;
     throw errorAt("QUERY_UNSUPPORTED", at, problem, 2);
   }
-  if (texts.push(parseText(reader.value(operand, at), at)) > 1)
-    throw errorAt("QUERY_BAD_OPERAND", at, "a query has one $text; join the searches", 2);
+  takeIndexOperator(name, reader.value(operand, at), at);
   return conjunction([]);
 }
 

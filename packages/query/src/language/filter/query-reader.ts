@@ -20,17 +20,19 @@ import {
   type RegexTest,
 } from "./filter-node.ts";
 import { copyDate, isDate } from "./value-kind.ts";
-import type { TextCondition } from "../text/parse-text.ts";
 
 /** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
 const WHOLE_TESTS_MAX = 100;
+
+/** Is given one of `INDEX_OPERATORS` with its operand, and where it stands. */
+export type IndexOperatorSink = (operator: string, operand: DocumentValue, at: string) => void;
 
 /** Reads one query from outside: counts what it costs and copies its values. */
 export class QueryReader {
   /** Names of those that `$expr` may use. */
   readonly variables: readonly string[] | undefined;
-  /** Takes the `$text` of a query. Absent where a filter can have none. */
-  texts: TextCondition[] | undefined;
+  /** Absent where a filter can have no such operator. */
+  takeIndexOperator: IndexOperatorSink | undefined;
   #tests = 0;
   #wholes = 0;
   #values = 0;

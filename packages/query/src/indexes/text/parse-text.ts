@@ -1,6 +1,6 @@
 import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { errorAt } from "../expression/operator.ts";
-import { showValue } from "../show-value.ts";
+import { errorAt } from "../../language/expression/operator.ts";
+import { showValue } from "../../language/show-value.ts";
 import { LANGUAGE_NAMES, type Language, type Sensitivity, languageNamed } from "./words.ts";
 
 /** The operand of `$text`, checked and taken apart. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { INSENSITIVE, termOf, wordsOf } from "../../../src/language/text/words.ts";
+import { INSENSITIVE, termOf, wordsOf } from "../../../src/indexes/text/words.ts";
 
 test("terms stay as they are stored, where later versions of Snowball differ too", () => {
   const text = "Added university—organization, emergency… paste «skis» dying news dogs' CAFÉS ΟΔΌΣ";

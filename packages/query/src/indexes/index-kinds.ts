@@ -1,0 +1,18 @@
+import type { IndexKind } from "./index-kind.ts";
+import { ORDERED_KIND } from "./ordered/ordered-kind.ts";
+import { TEXT_KIND } from "./text/text-kind.ts";
+
+/** Every kind of index; index-kind.ts says how to add one. Where several have a field of a key, the first one wins. */
+export const INDEX_KINDS: readonly IndexKind[] = [TEXT_KIND, ORDERED_KIND];
+
+/** The kind of an index with this key, which need not be valid. */
+export function kindOf(key: readonly (readonly [string, unknown])[]): IndexKind {
+  const hasField = ({ syntax }: IndexKind): boolean =>
+    key.some(([path, order]) => syntax.hasField(path, order));
+  return INDEX_KINDS.find(hasField) ?? ORDERED_KIND;
+}
+
+/** The kind that has an operator which `INDEX_SYNTAX` lists. */
+export function kindWithOperator(operator: string): IndexKind {
+  return INDEX_KINDS.find(({ syntax }) => syntax.operators.includes(operator))!;
+}
