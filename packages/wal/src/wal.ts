@@ -33,7 +33,7 @@ import { WalReader, type WalRecord } from "./wal-reader.ts";
  * Whoever opens a log owns its directory: hold a lock of your own (`Disk.lock`) if a second process
  * might try.
  *
- * Format and crash argument: docs/formats/wal.md.
+ * Format: docs/formats/wal.md. What a crash can leave: tail-repair.ts.
  */
 export class Wal implements AsyncDisposable {
   readonly #deps: WalDependencies;
