@@ -76,8 +76,12 @@ function addRoleCommands(role: Command, add: Add): void {
 function addKeyCommands(key: Command, add: Add): void {
   add(key, "list", "print all keys, without their secrets", (all) => all.listKeys);
   withRights(
-    add(key, "create <name>", "create a key, and print it this once", (all) => all.createKey),
-  ).option("--expires <time>", "after so long, such as 90d, 12h or 30m (default: never)", duration);
+    add(key, "create <name>", "create a key, and print it once", (all) => all.createKey),
+  ).option(
+    "--expires <time>",
+    "the key's lifetime, such as 90d, 12h or 30m (default: never)",
+    duration,
+  );
   withRights(
     add(
       key,

@@ -27,7 +27,7 @@ export function addLoginCommands(
     );
   program
     .command("whoami")
-    .description("who the server takes you for, and with which roles")
+    .description("print your account and its roles")
     .action((_flags, command: Command) => whoami(invocationOf(command)));
 }
 

@@ -54,7 +54,9 @@ const CONSISTENCIES: readonly Consistency[] = ["linearizable", "bounded", "local
 /** Every command of kvsctl. */
 export function createProgram(version: string): Command {
   const program = new Command("kvsctl")
-    .description("Reads and writes a KVS server, and looks into its files.")
+    .description(
+      "Reads and writes the data of a KVS server, administers it, and inspects its files.",
+    )
     .version(version)
     .showHelpAfterError("(--help lists what there is)")
     .showSuggestionAfterError()
@@ -92,7 +94,7 @@ export function createProgram(version: string): Command {
     const below = command.commands.map((each) => each.name()).join("|");
     const words = [...parentsOf(command).map((each) => each.name()), subcommandTerm(command)];
     if (below !== "") words.push(`<${below}>`);
-    command.showHelpAfterError(`(usage: ${words.join(" ")}; --help tells more)`);
+    command.showHelpAfterError(`(usage: ${words.join(" ")}; --help has more)`);
   }
   return program;
 }
@@ -161,18 +163,18 @@ function addKeyCommands(program: Command): void {
       "--prefix <prefix>",
       "only keys that begin with this text, or with these parts: '[1,2]'",
     )
-    .option("--limit <n>", "at most so many", count)
+    .option("--limit <n>", "print at most this many results", count)
     .addOption(extendedJson("print"))
     .action(async (flags: ScanFlags, command: Command) =>
       (await load.keyValue()).scan(invocationOf(command), flags),
     );
   program
     .command("stats")
-    .description("what the database holds")
+    .description("print the counts and sizes of the database")
     .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
   program
     .command("compact")
-    .description("gives unused disk space back, while the server goes on")
+    .description("release unused disk space while the server runs")
     .action(async (_flags, command: Command) =>
       (await load.compact()).compact(invocationOf(command)),
     );
@@ -181,9 +183,12 @@ function addKeyCommands(program: Command): void {
 function addDocumentCommands(program: Command): void {
   keyOptions(reading(program.command("find <collection> [query]")))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
-    .option("--data-dir <folder>", "that no program has open; default: ask the running server")
+    .option(
+      "--data-dir <folder>",
+      "read a folder that no program has open; default: ask the running server",
+    )
     .option("--database <name>", "which database of that folder (default: default)")
-    .option("--limit <n>", "at most so many", count)
+    .option("--limit <n>", "print at most this many results", count)
     .addOption(extendedJson("print"))
     .action(
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>
@@ -208,8 +213,8 @@ type ReplaceArguments = [
 function addChangeCommands(program: Command): void {
   program
     .command("replace <collection> <id> <document>")
-    .description("put a document in the place of another; exit code 1 if there is none")
-    .option("--upsert", "store it also if there is none")
+    .description("replace a document; exit code 1 if there is none")
+    .option("--upsert", "insert the document if it does not exist")
     .action(async (...[collection, id, document, flags, command]: ReplaceArguments) =>
       (await load.changeDocuments()).replace(
         invocationOf(command),
@@ -227,15 +232,15 @@ function addChangeCommands(program: Command): void {
   program
     .command("delete <collection> [id...]")
     .description("delete documents by their ids, or by a filter")
-    .option("--filter <filter>", 'delete what it finds: {"age":{"$lt":3}}')
-    .option("--yes", "do not ask")
+    .option("--filter <filter>", 'delete the documents that match: {"age":{"$lt":3}}')
+    .option("--yes", "do not ask for confirmation")
     .action(async (collection: string, ids: string[], flags: DeleteFlags, command: Command) =>
       (await load.changeDocuments()).deleteDocuments(invocationOf(command), collection, ids, flags),
     );
   program
     .command("empty <collection>")
     .description("delete all documents of a collection")
-    .option("--yes", "do not ask")
+    .option("--yes", "do not ask for confirmation")
     .action(async (collection: string, flags: DeleteFlags, command: Command) =>
       (await load.changeDocuments()).empty(invocationOf(command), collection, flags),
     );
@@ -245,7 +250,7 @@ function addDropCommand(program: Command): void {
   program
     .command("drop <collection>")
     .description("delete all documents of a collection, and the collection")
-    .option("--yes", "do not ask")
+    .option("--yes", "do not ask for confirmation")
     .action(async (collection: string, flags: DeleteFlags, command: Command) =>
       (await load.changeDocuments()).drop(invocationOf(command), collection, flags),
     );
@@ -256,33 +261,31 @@ function addFileCommands(program: Command): void {
     .command("import <collection> <file>")
     .description("store a JSON or CSV file; - is standard input")
     .addOption(
-      new Option("--format <format>", "instead of the file's ending").choices(SOURCE_FORMATS),
+      new Option("--format <format>", "default: from the file's extension").choices(SOURCE_FORMATS),
     )
     .addOption(extendedJson("read nothing but"))
     .option("--stop-on-error", "stop at the first bad record")
     .addOption(
-      new Option("--replace", "put records in the place of documents with their ids").conflicts([
+      new Option("--replace", "replace stored documents that have the same ids").conflicts([
         "skip",
         "resume",
       ]),
     )
-    .addOption(new Option("--skip", "leave out records whose ids are taken").conflicts(["resume"]))
-    .option("--resume", "go on with an import of a pipe that was interrupted")
-    .option("--name <name>", "what the ids of records without one begin with; default: the file's")
-    .option("--encoding <name>", "of the text; default: UTF-8, or UTF-16 if it begins so")
+    .addOption(new Option("--skip", "skip records whose ids already exist").conflicts(["resume"]))
+    .option("--resume", "continue an interrupted import from a pipe")
+    .option("--name <name>", "prefix of generated ids; default: the file's name")
+    .option("--encoding <name>", "default: UTF-8, or UTF-16 with a byte order mark")
     .option(
       "--type <column=type>",
       "of a column of CSV, or of texts in JSON: text, number, boolean, date, dmy, mdy, excel",
       columnType,
     )
-    .option("--rename <name=new>", "what a column or a member is called from now on", newName)
-    .addOption(
-      new Option("--decimal <mark>", "before the decimals of numbers in CSV").choices([".", ","]),
-    )
-    .option("--null <text>", "what a field of CSV says that has no value: NA, NULL, n/a")
-    .option("--trim", "leave out blanks around the fields of CSV")
-    .option("--header <line>", "line of CSV that names the columns; 0: none does", count)
-    .option("--footer <line>", "line of CSV where totals or notes begin: it ends before", count)
+    .option("--rename <name=new>", "rename a column or field", newName)
+    .addOption(new Option("--decimal <mark>", "CSV: the decimal separator").choices([".", ","]))
+    .option("--null <text>", "CSV: the text of a missing value: NA, NULL, n/a")
+    .option("--trim", "CSV: remove spaces around fields")
+    .option("--header <line>", "CSV: the line with the column names; 0: none", count)
+    .option("--footer <line>", "CSV: the line where totals or notes begin", count)
     .action(async (collection: string, file: string, flags: ImportFlags, command: Command) =>
       (await load.import()).importFile(invocationOf(command), collection, file, flags),
     );
@@ -290,7 +293,7 @@ function addFileCommands(program: Command): void {
     .command("export <collection> [file]")
     .description("write all documents, as .jsonl, .json or .csv")
     .addOption(
-      new Option("--format <format>", "instead of the file's ending").choices(SOURCE_FORMATS),
+      new Option("--format <format>", "default: from the file's extension").choices(SOURCE_FORMATS),
     )
     .option("--verbatim", "CSV: write texts that look like formulas as they are")
     .addOption(extendedJson("write"))
@@ -345,14 +348,12 @@ function addIndexCommands(program: Command): void {
 }
 
 function addSchemaCommands(program: Command): void {
-  const schema = program
-    .command("schema")
-    .description("what a collection demands of its documents");
+  const schema = program.command("schema").description("the schema of a collection");
   schema
     .command("set <collection> <schema>")
     .description("enforce a JSON Schema, given as JSON or a file, and list what breaks it")
     .addOption(
-      new Option("--level <level>", "moderate spares documents that break it already")
+      new Option("--level <level>", "moderate exempts documents that are already invalid")
         .choices(["strict", "moderate"])
         .default("strict"),
     )
@@ -383,16 +384,16 @@ function addSchemaCommands(program: Command): void {
 }
 
 function addClusterCommands(program: Command): void {
-  const cluster = program.command("cluster").description("the nodes that hold the database");
+  const cluster = program.command("cluster").description("status and membership of the cluster");
   cluster
     .command("status")
-    .description("list the nodes, who leads, and how far each is")
+    .description("list the nodes with their roles, states and lag")
     .action(async (_flags, command: Command) =>
       (await load.cluster()).clusterStatus(invocationOf(command)),
     );
   cluster
     .command("transfer [node]")
-    .description("hand leadership to a node, or to the one that is furthest")
+    .description("hand leadership to a node, or to the most up-to-date one")
     .action(async (node: string | undefined, _flags, command: Command) =>
       (await load.cluster()).transfer(invocationOf(command), node),
     );
@@ -405,20 +406,20 @@ function addClusterCommands(program: Command): void {
   cluster
     .command("add")
     .description("make a token with which one new node may join")
-    .option("--name <name>", "what the node will be called; default: what it says")
+    .option("--name <name>", "the new node's name; default: its own setting")
     .option("--expires <minutes>", "how long the token works", count, 60)
     .action(async (flags: AddFlags, command: Command) =>
       (await load.cluster()).addNode(invocationOf(command), flags),
     );
   cluster
     .command("remove <node>")
-    .description("take a node out")
+    .description("remove a node from the cluster")
     .action(async (node: string, _flags, command: Command) =>
       (await load.cluster()).removeNode(invocationOf(command), node),
     );
   offline(cluster.command("recover"))
     .description("make a stopped node a cluster of its own, after a majority was lost for good")
-    .option("--accept-loss", "do it; without this it is only told what would be lost")
+    .option("--accept-loss", "proceed; without this flag, only print what would be lost")
     .action(async (flags: ClusterRecoverFlags, command: Command) =>
       (await load.recoverCluster()).recoverFromLoss(invocationOf(command), flags),
     );
@@ -438,12 +439,12 @@ function addDemoCommand(program: Command): void {
 
 function addOfflineCommands(program: Command): void {
   offline(program.command("recover"))
-    .description("recover it, as the next start would")
+    .description("run crash recovery, as the next start would")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.recover()).recover(invocationOf(command), flags),
     );
   offline(program.command("check"))
-    .description("look at every byte of it")
+    .description("verify all of its files")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.offline()).check(invocationOf(command), flags),
     );
@@ -454,7 +455,7 @@ function addOfflineCommands(program: Command): void {
       (await load.offline()).walDump(invocationOf(command), flags),
     );
   offline(wal.command("verify"))
-    .description("read all of it, and tell what is in each segment and how it ends")
+    .description("read the whole log, and report each segment and how the log ends")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.offline()).walVerify(invocationOf(command), flags),
     );
@@ -471,7 +472,7 @@ function addOfflineCommands(program: Command): void {
 function addTransactionCommands(program: Command): void {
   const txn = program.command("txn").description("prepared transactions");
   preparedOptions(txn.command("in-doubt"))
-    .description("list those that wait for their coordinator's decision")
+    .description("list the transactions that wait for their coordinator's decision")
     .action(async (flags: PreparedFlags, command: Command) =>
       (await load.inDoubt()).listInDoubt(invocationOf(command), flags),
     );
@@ -492,7 +493,7 @@ function addTransactionCommands(program: Command): void {
       "judge a history in JSON Lines; - is standard input; exit code 1 if it is violated",
     )
     .addOption(
-      new Option("--level <level>", "what it has to keep")
+      new Option("--level <level>", "the isolation level that the history must satisfy")
         .choices(HISTORY_LEVELS)
         .default("strict-serializable"),
     )
@@ -503,13 +504,13 @@ function addTransactionCommands(program: Command): void {
 
 function addCopyCommands(program: Command): void {
   offline(program.command("copy <file>"))
-    .description("write a copy of it into a file")
+    .description("write a backup of it to a file")
     .action(async (file: string, flags: OfflineFlags, command: Command) =>
       (await load.copy()).copy(invocationOf(command), file, flags),
     );
   program
     .command("restore <file>")
-    .description("make one from a backup or a copy; - is standard input")
+    .description("create one from a backup; - is standard input")
     .option("--data-dir <folder>", "where the data will be", DEFAULT_DATA_DIR)
     .action(async (file: string, flags: { dataDir: string }, command: Command) =>
       (await load.copy()).restore(invocationOf(command), file, flags.dataDir),
@@ -521,7 +522,7 @@ function addKeysCommands(program: Command): void {
   keys
     .command("new")
     .description("print a line with a fresh master key")
-    .option("--name <name>", "what to call it; default: a drawn one")
+    .option("--name <name>", "the key's name; default: a random one")
     .action(async (flags: { name?: string }, command: Command) =>
       (await load.keys()).newKey(invocationOf(command), flags.name),
     );
@@ -531,7 +532,7 @@ function addKeysCommands(program: Command): void {
       (await load.keys()).listDataKeys(invocationOf(command), flags),
     );
   offline(keys.command("rotate"))
-    .description("seal a stopped server's data with a fresh key")
+    .description("re-encrypt a stopped server's data with a new data key")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.keys()).rotateKeys(invocationOf(command), flags),
     );
@@ -545,7 +546,7 @@ function addKeysCommands(program: Command): void {
 /** Options of commands that may do with older data. */
 function reading(command: Command): Command {
   return command.addOption(
-    new Option("--consistency <level>", "how new the data are to be").choices(CONSISTENCIES),
+    new Option("--consistency <level>", "how up to date the data must be").choices(CONSISTENCIES),
   );
 }
 
@@ -575,7 +576,7 @@ function addGlobalOptions(command: Command): void {
     .addOption(new Option("--url <url>", `the database (default: KVS_URL, or ${DEFAULT_URL})`))
     .option("--json", "one JSON value per line")
     .addOption(
-      new Option("--timeout <ms>", "give up after so long (default 10000)").argParser(count),
+      new Option("--timeout <ms>", "time limit of a request (default 10000)").argParser(count),
     );
   addTlsOptions(command);
   addLoginOptions(command);

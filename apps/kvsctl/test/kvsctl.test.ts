@@ -360,11 +360,7 @@ test("mistakes are told in a line, with what was meant", async () => {
     ],
     [["find", "people", "{age:5}"], 1, /^kvsctl: not JSON: .*; expected a query such as /],
     [["find", "people", '{"filter":{"a":{"$foo":1}}}'], 1, /\$foo.*\(QUERY_/],
-    [
-      ["export", "people", "people.txt"],
-      1,
-      /people.txt does not tell its format; export to .jsonl/,
-    ],
+    [["export", "people", "people.txt"], 1, /people.txt has no known extension; export to .jsonl/],
     [
       ["import", "bad.jsonl", "people"],
       1,

@@ -24,7 +24,7 @@ export function readCommandLine(argv: readonly string[], version: string): Comma
     .showHelpAfterError("(kvs-server --help lists the options)");
   for (const name of Object.keys(SETTINGS) as SettingName[]) {
     const { flag, description, fallback, variable } = SETTINGS[name];
-    const shown = fallback === false ? "" : `, default ${fallback}`;
+    const shown = fallback === false || fallback === "" ? "" : `, default ${fallback}`;
     command.addOption(new Option(flag, `${description} (${variable}${shown})`));
   }
   parse(command, argv);

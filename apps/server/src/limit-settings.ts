@@ -103,7 +103,7 @@ export const LIMIT_SETTINGS: {
     "limits.idle_timeout",
     "idle-timeout",
     time(IDLE_MS_MIN, DEFAULT_LIMITS.idleTimeoutMs),
-    "a connection without a request or heartbeat for so long is closed",
+    "a connection without a request or heartbeat for this long is closed",
   ),
   slowSenderTimeout: row(
     "limits.slow_sender_timeout",
@@ -115,7 +115,7 @@ export const LIMIT_SETTINGS: {
     "limits.slow_reader_timeout",
     "slow-reader-timeout",
     time(1000, DEFAULT_LIMITS.slowReaderMs),
-    "a client that reads none of its answers for so long is disconnected",
+    "a client that reads none of its answers for this long is disconnected",
   ),
   transactionTimeout: row(
     "limits.transaction_timeout",

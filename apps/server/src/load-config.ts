@@ -75,7 +75,7 @@ export function loadConfig(sources: ConfigSources): ServerConfig {
     const found = find("host", sources, inFile) ?? find("clusterNodes", sources, inFile);
     mistakes.push(
       `${found!.place}: ${SETTINGS.host.path} ${config.host} can be reached from other machines, and ` +
-        "encryption is not required: whoever is on the way can read and change everything; say " +
+        "encryption is not required: anyone on the network path can read and change everything; say " +
         "--network-encryption required, use 127.0.0.1, or say --insecure if every machine of the network is trusted",
     );
   }

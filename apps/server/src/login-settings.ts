@@ -37,7 +37,7 @@ export const LOGIN_SETTINGS: {
   },
   firstAdminPasswordFile: {
     ...named("first_admin_password_file", "file"),
-    description: "file with that one's password",
+    description: "file with the first administrator's password",
     schema: place(0),
     fallback: "",
   },
@@ -49,13 +49,13 @@ export const LOGIN_SETTINGS: {
   },
   jwtAudience: {
     ...named("jwt.audience", "audience"),
-    description: "what their claim aud must hold",
+    description: "the value that a JWT's claim aud must contain",
     schema: text(0, 2048),
     fallback: "",
   },
   jwtAlgorithms: {
     ...named("jwt.algorithms", "list"),
-    description: "what they may be signed with",
+    description: "accepted signature algorithms of JWTs",
     schema: text(1, 256),
     fallback: "RS256,ES256",
   },

@@ -183,7 +183,7 @@ function explainDenied({ details }: KvsError, { dataDir }: ServerConfig): string
     return `${refused} cannot be written; ${advice}`;
   }
   const who = `user ${user} may not write ${refused}`;
-  return `${who}: ${owner.path} belongs to user ${owner.uid}; run as that one, or: chown -R ${user} ${dataDir}`;
+  return `${who}: ${owner.path} belongs to user ${owner.uid}; run as that user, or: chown -R ${user} ${dataDir}`;
 }
 
 /** Who owns a path, or the folder above it that there is. */

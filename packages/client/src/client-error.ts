@@ -112,7 +112,7 @@ export function deadConnection(): KvsError<ClientErrorCode> {
 
 /** The reason for no longer using a removed node. */
 export function noMember(): KvsError<ClientErrorCode> {
-  const message = "the node was taken out of the cluster";
+  const message = "the node was removed from the cluster";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 

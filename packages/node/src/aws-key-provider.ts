@@ -147,7 +147,7 @@ function explain(name: string, error: NodeJS.ErrnoException): KvsError {
   const reason = quoted(error.name === "Error" ? (error.code ?? error.name) : error.name);
   const details = { reason };
   if (reason === "IncorrectKeyException") {
-    const what = `is not the key that the data are sealed under (${reason}); "kvsctl keys list" shows that one: name it as the other source`;
+    const what = `is not the key that protects the data (${reason}); "kvsctl keys list" shows the right key: name it as the other source`;
     return keyError("KEY_UNKNOWN_MASTER", name, what, details);
   }
   if (reason === "InvalidCiphertextException") {

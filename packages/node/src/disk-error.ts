@@ -24,13 +24,13 @@ const ADVICE: Readonly<Record<DiskErrorCode, string>> = {
   DISK_EXISTS: "the name is taken: choose another, or remove what has it",
   DISK_DENIED: "the system refuses it: check owner, permissions and kind of the file",
   DISK_FULL: "no space is left, or a quota or size limit is reached: free space, then try again",
-  DISK_IO: "the device or file system failed: look into the kernel's log",
+  DISK_IO: "the device or file system failed: check the kernel's log",
   DISK_SYNC_FAILED: "what was written is perhaps not on disk: close the file, recover from the log",
   DISK_READ_ONLY: "the file or its file system is read-only: open or mount it for writing",
   DISK_TOO_MANY_FILES: "too many files are open: raise the limit (ulimit -n)",
-  DISK_LOCKED: "another process uses it: stop that one first",
+  DISK_LOCKED: "another process uses it: stop that process first",
   DISK_LOCK_LOST:
-    "the lock's file was removed or replaced, or another process had it: close, look for that one, open again",
+    "the lock's file was removed or replaced, or another process had it: close the store, look for that process, and reopen the store",
   DISK_NOT_EMPTY: "the directory still holds names: remove them first",
   DISK_CLOSED: "the file was closed by its user: open it again",
 };

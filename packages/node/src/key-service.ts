@@ -92,7 +92,7 @@ export function badSource(what: string): KvsError<KeyProviderErrorCode> {
 /** The data key was wrapped by a master key that is elsewhere. */
 function otherMaster(source: string, wrapped: WrappedKey): KvsError<KeyProviderErrorCode> {
   const name = quoted(wrapped.masterKeyName);
-  const what = `does not have the master key ${name} that the data are sealed under; name its source as the other one`;
+  const what = `does not have the master key ${name} that protects the data; name its source as the other one`;
   return keyError("KEY_UNKNOWN_MASTER", source, what, { name });
 }
 

@@ -138,14 +138,14 @@ function badName(name: string): KvsError<KeyProviderErrorCode> {
 
 function unknownMaster(source: string, name: string): KvsError<KeyProviderErrorCode> {
   const message =
-    `the data are sealed under the master key ${name}, which ${source} does not have; ` +
+    `the data are protected by the master key ${name}, which ${source} does not have; ` +
     "put its line back, or use the source that has it";
   return new KvsError("KEY_UNKNOWN_MASTER", message, { outcome: "none", details: { name } });
 }
 
 function refused(source: string, name: string): KvsError<KeyProviderErrorCode> {
   const message =
-    `the master key ${name} of ${source} is not the one that the data are sealed under; ` +
+    `the master key ${name} of ${source} is not the one that protects the data; ` +
     "put the right key back under this name";
   return new KvsError("KEY_REFUSED", message, { outcome: "none", details: { name } });
 }

@@ -181,7 +181,7 @@ function refusal({ name }: Vault, status: number, words: string): KvsError {
   const said = words === "" ? `(status ${status})` : `(status ${status}: ${words})`;
   const details = { status };
   if (status === 400 && /key not found|too old|too new/.test(words)) {
-    const what = `lacks the key, or the version, that the data are sealed under ${said}; check the mount, or lower min_decryption_version`;
+    const what = `lacks the key, or the version, that protects the data ${said}; check the mount, or lower min_decryption_version`;
     return keyError("KEY_UNKNOWN_MASTER", name, what, details);
   }
   if (status === 400 && /authentication failed|invalid ciphertext/.test(words)) {

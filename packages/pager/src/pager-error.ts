@@ -65,7 +65,7 @@ export function corruptPage(
 
 /** @param keyId 0 if the page is plain, and must not be. */
 export function notAuthentic(path: string, page: number, keyId: number): KvsError<PagerErrorCode> {
-  const what = keyId === 0 ? "is not sealed" : `is not what was sealed with key ${keyId}`;
+  const what = keyId === 0 ? "is not encrypted" : `is not what was encrypted with key ${keyId}`;
   const message = `page ${page} of ${path} ${what}; somebody may have changed it: restore a copy`;
   const details = { path, page, offset: page * PAGE_BYTES, keyId };
   return new KvsError("PAGER_NOT_AUTHENTIC", message, { outcome: "none", details });

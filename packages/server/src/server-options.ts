@@ -211,7 +211,7 @@ function refuseExposure(host: string, { tls, login }: ServerOptions): void {
     throw serverError(
       "SERVER_INSECURE",
       `${host} can be reached from other machines, and encryption is not required: ` +
-        "whoever is on the way can read and change everything. Require TLS, listen on 127.0.0.1, or say " +
+        "anyone on the network path can read and change everything. Require TLS, listen on 127.0.0.1, or say " +
         "--insecure (option `insecure`) if every machine of the network is trusted",
       { details: { host } },
     );

@@ -226,6 +226,6 @@ function messageOf(block: number, stored: Uint8Array): CipherMessage {
 function damaged(block: number): Error {
   const message =
     `block ${block} of a temporary file was not read as it was written; ` +
-    "repeat the query, and look at the disk";
+    "repeat the query, and check the disk";
   return txnError("TXN_DAMAGED_TEMPORARY", message, { details: { block } });
 }

@@ -283,7 +283,7 @@ async function unlinkIfThere(environment: Environment, path: string): Promise<vo
 
 /** The head has begun, whatever happened: it holds what is durable, or the header of a new log. */
 function headDamaged(path: string): Error {
-  return damaged(`the log's first segment ${path} has no sound header`, { path, offset: 0 });
+  return damaged(`the log's first segment ${path} has no valid header`, { path, offset: 0 });
 }
 
 function segmentMissing(path: string, expected: number, next: FoundSegment): Error {

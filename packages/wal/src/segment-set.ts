@@ -211,7 +211,7 @@ export class SegmentSet {
     const header = decodeSegmentHeader(bytes);
     if (header === undefined || header.base !== base) {
       const path = this.pathOf(base);
-      throw damaged(`the segment ${path} has no sound header`, { path, offset: 0 });
+      throw damaged(`the segment ${path} has no valid header`, { path, offset: 0 });
     }
     return header.previousLsn;
   }

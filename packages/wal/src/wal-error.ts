@@ -79,21 +79,21 @@ export interface SealedPlace {
 /** A record can be read only with a key that nobody gave. */
 export function keyUnknown(place: SealedPlace): KvsError<WalErrorCode> {
   const message =
-    `the record in ${place.path} at offset ${place.offset} is sealed with key ${place.keyId}, ` +
+    `the record in ${place.path} at offset ${place.offset} is encrypted with key ${place.keyId}, ` +
     "which is not known; open the log with the keys that it was written with";
   return new KvsError("WAL_KEY_UNKNOWN", message, { outcome: "none", details: { ...place } });
 }
 
 /** The key for new records is not among the keys. */
 export function currentKeyUnknown(keyId: number): KvsError<WalErrorCode> {
-  const message = `records are to be sealed with key ${keyId}, which is not known; nothing was appended`;
+  const message = `records are to be encrypted with key ${keyId}, which is not known; nothing was appended`;
   return new KvsError("WAL_KEY_UNKNOWN", message, { outcome: "none", details: { keyId } });
 }
 
 /** A sealed record with a sound checksum is not what was sealed in its place. */
 export function notAuthentic(place: SealedPlace): KvsError<WalErrorCode> {
   const message =
-    `the record in ${place.path} at offset ${place.offset} is not what was sealed there with key ` +
+    `the record in ${place.path} at offset ${place.offset} is not what was encrypted there with key ` +
     `${place.keyId}; look for who may write to the disk, and restore the log from a backup or a replica`;
   return new KvsError("WAL_NOT_AUTHENTIC", message, { outcome: "none", details: { ...place } });
 }

@@ -116,7 +116,7 @@ export async function show(
     if (item.type === "damage") {
       process.exitCode = 1;
       const what = `lines are missing or damaged after record ${item.afterSeq}, in ${item.file}`;
-      process.stderr.write(`kvsctl: ${what}; kvsctl audit verify tells more\n`);
+      process.stderr.write(`kvsctl: ${what}; run kvsctl audit verify for details\n`);
     } else if (item.type === "record") {
       unsaved = item.record;
       if (matches(item.record, flags))

@@ -82,9 +82,7 @@ function exportFormatOf(file: string, collection: string): SourceFormat {
   if (formatOf(collection) !== undefined) {
     throw new CommandFailure(`the file comes last: kvsctl export ${file} ${collection}`);
   }
-  throw new CommandFailure(
-    `${file} does not tell its format; export to .jsonl or .json, or to .csv`,
-  );
+  throw new CommandFailure(`${file} has no known extension; export to .jsonl or .json, or to .csv`);
 }
 
 function jsonLayout(format: "json" | "jsonl", { extendedJson }: JsonFlags, losses: Losses): Layout {
@@ -120,7 +118,7 @@ async function intoFile<T>(file: string, fill: (stream: Writable) => Promise<T>)
   } catch (error) {
     const { syscall, code } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
-    const advice = "look at the folder, its rights and the room on its disk";
+    const advice = "check the folder, its permissions and the free disk space";
     throw new CommandFailure(`${file} cannot be written (${code}); ${advice}`, { cause: error });
   }
 }

@@ -45,7 +45,7 @@ export function rotateKeys(invocation: Invocation, flags: OfflineFlags): Promise
     const rotated = await store.rotateKeys();
     if (invocation.output.isJson) return invocation.output.value(rotated);
     const { keyId, rewrittenPages, destroyed, kept } = rotated;
-    await invocation.output.say(`${rewrittenPages} pages are sealed anew, with key ${keyId}`);
+    await invocation.output.say(`${rewrittenPages} pages are re-encrypted with key ${keyId}`);
     if (destroyed.length > 0) await invocation.output.say(`destroyed: ${destroyed.join(", ")}`);
     if (kept.length > 0) await invocation.output.say(`still needed: ${kept.join(", ")}`);
   });

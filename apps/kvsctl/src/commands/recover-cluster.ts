@@ -48,7 +48,7 @@ function warningOf({
     "  If several nodes are left, recover the one with the highest term, and among equals the last entry.",
     "- Writes that were never acknowledged may appear.",
     `- The others can never come back with their data: ${names === "" ? "there are none" : names}.`,
-    "  Make sure that they are stopped, and stay so: else there are two clusters that both take writes.",
+    "  Stop them and keep them stopped, or two clusters will both accept writes.",
     "",
     "Do this only if a majority of the nodes is lost for good. If enough of them can be started, start them.",
   ];

@@ -212,7 +212,7 @@ function askForFormat(path: string): never {
   throw new CommandFailure(
     isWorkbook
       ? `${path} is a workbook; save its sheet as CSV, and import that`
-      : `the name ${path} does not tell its format; say --format json, jsonl or csv`,
+      : `the name ${path} has no known extension; say --format json, jsonl or csv`,
   );
 }
 

@@ -387,7 +387,8 @@ class Cursor implements BoundedCursor {
     if (!isShort || this.facts.isSingleBatch !== true) return isShort;
     const othersBytes = memory.usedBytes - this.#batchBytes - this.#stepBytes;
     if (othersBytes <= memory.limitBytes / 2) return false;
-    const message = "the server is short of memory for so long a batch; try again, or use a cursor";
+    const message =
+      "the server is short of memory for a batch of this size; try again, or use a cursor";
     throw mongoError("TemporarilyUnavailable", message);
   }
 }

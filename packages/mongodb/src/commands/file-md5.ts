@@ -26,7 +26,7 @@ export async function fileMd5(
   try {
     let numChunks = 0;
     for (let isEnd = false; !isEnd;) {
-      if (command.signal.aborted) throw mongoError("Interrupted", "nobody waits any more");
+      if (command.signal.aborted) throw mongoError("Interrupted", "the operation was canceled");
       const step = await chunks.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
       for (const { data } of step.items) hash.update(bytesOfChunk(data, numChunks++));
       ({ isEnd } = step);

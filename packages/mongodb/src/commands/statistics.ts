@@ -185,7 +185,8 @@ async function averageBsonBytes(
   { executor, context }: Scope,
   turns: Turns,
 ): Promise<number> {
-  if (context.signal?.aborted === true) throw mongoError("Interrupted", "nobody waits any more");
+  if (context.signal?.aborted === true)
+    throw mongoError("Interrupted", "the operation was canceled");
   const batches = await executor.execute({ type: "find", collection, query: {} }, context);
   try {
     let [count, bytes, isAll] = [0, 0, false];

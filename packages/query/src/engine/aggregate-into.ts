@@ -216,7 +216,7 @@ export class AggregateInto {
       if (!isKvsError(error, "CANCELED")) throw error;
       // Retryable, or a cluster would take it as the final answer of a write whose client sends it again.
       const options = { outcome: "none", retryable: true } as const;
-      throw new KvsError("CANCELED", "the pipeline was given up", options);
+      throw new KvsError("CANCELED", "the pipeline was canceled", options);
     } finally {
       signal?.removeEventListener("abort", cancel);
       await run.close();

@@ -81,7 +81,7 @@ export class DecodingMemory {
 
 function tooLarge(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
-    `the fields that the query looks into take ${bytes} bytes of memory in one document, and ${limitBytes} ` +
+    `the fields that the query reads take ${bytes} bytes of memory in one document, and ${limitBytes} ` +
     "are allowed; query other fields, split the document, or give the server or the query more memory";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
 }

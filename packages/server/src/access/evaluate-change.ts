@@ -264,7 +264,7 @@ function put(table: "users" | "keys" | "roles", name: string, value: object): Ba
 }
 
 function exists(what: string, name: string): KvsError {
-  const message = `there is ${what} called ${quote(name)}; choose another name, or remove that one`;
+  const message = `there is ${what} called ${quote(name)}; choose another name, or remove the existing one`;
   return protocolError("ACCOUNT_EXISTS", message);
 }
 

@@ -353,7 +353,7 @@ export class Logins {
     this.#checkThrottle(origin, attempt.claim);
     if (accounts === undefined) throw this.#refuse(attempt, "this server cannot hold accounts");
     if (accounts.hasAccounts) {
-      throw this.#refuse(attempt, "the cluster has an administrator already; log in as that one");
+      throw this.#refuse(attempt, "the cluster has an administrator already; log in as that user");
     }
     if (!accounts.isLeading) throw this.redirect();
     if (this.isNeeded && !this.#first!.isCode(setup.code)) {

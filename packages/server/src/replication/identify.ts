@@ -148,7 +148,7 @@ export async function whyStranger(
     const isNewer = node.self >= nextId; // than the list that the leader read last
     return role === "leader" && !isNewer && members.every(({ id }) => id !== node.self);
   });
-  return isOut ? "are those of a node that was taken out of the cluster" : undefined;
+  return isOut ? "are those of a node that was removed from the cluster" : undefined;
 }
 
 async function askAll(

@@ -118,7 +118,7 @@ function changeOf(tx: Transaction, { clock }: Environment): BookChange {
   return {
     members: async () => {
       const list = await tx.getForUpdate<MemberList>(MEMBERS_KEY);
-      assert(list !== undefined, "a book is changed when it has begun");
+      assert(list !== undefined, "the membership store is changed only after it has begun");
       return list;
     },
     setMembers: (list) => tx.put(MEMBERS_KEY, list),

@@ -225,7 +225,7 @@ function needed(name: string, reason: string): Error {
 }
 
 function changing({ name }: MemberEntry): Error {
-  const message = `${name} is being taken out; ask again when it is gone`;
+  const message = `${name} is being removed; ask again when it is gone`;
   return protocolError("CLUSTER_CHANGING", message, { details: { name } });
 }
 

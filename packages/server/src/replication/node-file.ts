@@ -307,7 +307,7 @@ export class NodeFile {
     const stored = await read(this.#environment, pathOf(this.#directory));
     // `open` removes the file when it takes a folder over, and may have done so before this process got the lock.
     if (stored === undefined ? this.identity !== undefined : stored.state !== state) {
-      const message = `${this.#directory} is in use by another process; stop that one first`;
+      const message = `${this.#directory} is in use by another process; stop that process first`;
       throw new KvsError("DISK_LOCKED", message, { outcome: "none" });
     }
     const names = await this.#environment.disk.list(this.#directory);
@@ -361,7 +361,7 @@ function parse(bytes: Uint8Array, path: string, newest: number): Content {
       if (issue !== undefined) throw damaged(path, issue.path.join("."));
       return content; // keeps fields that a later release added, so the next save writes them too
     }
-    const message = `${path} was written by a program of another version; use that one`;
+    const message = `${path} was written by a program of another version; use that program`;
     throw serverError("SERVER_DAMAGED_NODE", message, { details: { format } });
   } catch (error) {
     throw isKvsError(error, "SERVER_DAMAGED_NODE") ? error : damaged(path);
@@ -371,7 +371,7 @@ function parse(bytes: Uint8Array, path: string, newest: number): Content {
 /** @param member The field of the file that is missing or wrong. */
 function damaged(path: string, member?: string): Error {
   const place = member === undefined ? "" : ` at "${member}"`;
-  const message = `${path} is damaged${place}, so that nobody knows which node the data belong to; restore it from a copy`;
+  const message = `${path} is damaged${place}, so it is unknown which node the data belong to; restore it from a copy`;
   return serverError("SERVER_DAMAGED_NODE", message, { details: { path } });
 }
 

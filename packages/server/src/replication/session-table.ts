@@ -251,7 +251,7 @@ export class SessionFile {
   }
 
   #damaged(): Error {
-    const message = `${this.#path} is damaged: the node cannot tell which writes were done; remove its data, and let it join anew`;
+    const message = `${this.#path} is damaged: the node cannot tell which writes were done; remove its data, and let it join again`;
     return serverError("SERVER_DAMAGED_NODE", message, { details: { path: this.#path } });
   }
 }

@@ -123,7 +123,7 @@ export class WriteClaims {
 /** The session is unknown. A write that was sent only once certainly had no effect. */
 function sessionExpired({ session, isRepeated }: NumberedWrite): Error {
   const message = isRepeated
-    ? "the cluster has forgotten the session of this write, so that nobody knows whether it happened; read before you repeat it"
+    ? "the cluster has forgotten the session of this write, so it is unknown whether it happened; read before you repeat it"
     : "the cluster does not know the session of this write; nothing happened, begin another session";
   const outcome = isRepeated ? "unknown" : "none";
   return protocolError("SESSION_EXPIRED", message, { outcome, details: { session } });

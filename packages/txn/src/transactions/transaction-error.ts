@@ -64,8 +64,8 @@ export function conflictError(
 
 export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {
   const message =
-    `transaction ${id} is open for so long, with so many writes of others in between, ` +
-    "that nobody can tell any more whether they conflict; begin it again";
+    `transaction ${id} has been open during so many writes of others ` +
+    "that conflicts can no longer be detected; begin it again";
   return transactionError("TXN_CONFLICT", message, { transaction: id });
 }
 

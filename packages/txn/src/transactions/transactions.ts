@@ -645,7 +645,7 @@ export class Transactions extends ManyFields {
       if (transaction.isCommitting) continue;
       const { id, options, lastUseMs, beganMs, readTimestamp } = transaction;
       if (nowMs - lastUseMs > options.timeoutMs) {
-        const message = `nobody used transaction ${id} for ${options.timeoutMs} ms; it is rolled back`;
+        const message = `transaction ${id} was idle for ${options.timeoutMs} ms; it is rolled back`;
         transaction.abort(transactionError("TXN_TIMEOUT", message, { transaction: id }));
       } else if (readTimestamp !== undefined && nowMs - beganMs > ageMsMax) {
         const message = `transaction ${id} is open for more than ${ageMsMax} ms; it is aborted, because its snapshot keeps too many old versions`;

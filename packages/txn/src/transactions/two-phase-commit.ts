@@ -211,7 +211,7 @@ export class TwoPhaseCommit {
 function decidedByHand(globalId: string, participant: string, what: string): KvsError {
   const message =
     `transaction ${JSON.stringify(globalId)}: ${what} is decided, and somebody decided the opposite ` +
-    `at ${participant}, by hand; look at its part there, and mend it`;
+    `at ${participant}, by hand; inspect and repair its changes there`;
   const details = { globalId, participant };
   return new KvsError("TXN_PREPARED_DECIDED", message, { outcome: "unknown", details });
 }

@@ -292,7 +292,7 @@ test("thousands of transactions that nobody ends are rolled back, each by its na
     for (const tx of left.slice(0, 100)) {
       const error = await tx.get(bytes("k0")).then(String, String);
       expect(error).toContain(tx.id);
-      expect(error).toContain("nobody used transaction");
+      expect(error).toContain("was idle for");
     }
     expect(await contentOf(store)).toEqual({});
   }));

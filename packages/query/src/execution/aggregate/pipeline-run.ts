@@ -143,7 +143,7 @@ export class PipelineRun implements Turns {
 
   #whileOpen<T>(value: T): T {
     if (this.#isClosed)
-      throw new KvsError("CANCELED", "the pipeline was given up", { outcome: "none" });
+      throw new KvsError("CANCELED", "the pipeline was canceled", { outcome: "none" });
     return value;
   }
 

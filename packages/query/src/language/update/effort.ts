@@ -162,7 +162,7 @@ export class Effort {
     throw updateError(
       "UPDATE_TOO_LARGE",
       Mongo.EXCEEDED_MEMORY_LIMIT,
-      `the values that the update looks into take ${size} bytes of memory in one document, and ` +
+      `the values that the update reads take ${size} bytes of memory in one document, and ` +
         `${maxBytes} are allowed; name narrower fields, or split the document`,
     );
   }
