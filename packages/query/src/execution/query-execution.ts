@@ -502,5 +502,5 @@ function testedBytesOf({ id, data }: StoredDocument, names: MemberNames): number
 }
 
 function canceled(): KvsError<"CANCELED"> {
-  return new KvsError("CANCELED", "the query was given up", { outcome: "none" });
+  return new KvsError("CANCELED", "the query was canceled", { outcome: "none" });
 }
