@@ -103,37 +103,39 @@ export {
   type RequestMethods,
   type TransactionExecutor,
 } from "./executors/executor.ts";
-export { RequestCode, type RequestKind } from "./requests/request-kind.ts";
+export { type RequestKind } from "./requests/request-kind.ts";
 export {
-  type Access,
   type AnswerTo,
   type Answers,
-  type BatchOperation,
   type DataRequest,
-  type InsertRequest,
-  type PutRequest,
-  type QueryFields,
   REQUEST_FORMATS,
   REQUEST_KINDS,
-  type RemoveRequest,
+  RequestCode,
   type RequestFormat,
   type RequestOf,
   type RequestType,
-  type UpdateRequest,
   requestFormat,
   requestKind,
 } from "./requests/requests.ts";
+export { type AuditMembers } from "./requests/request-row.ts";
+export { type Access, type Operation, type Target } from "./requests/targets.ts";
+export { type BatchOperation, type PutRequest } from "./requests/key-requests.ts";
+export {
+  type InsertRequest,
+  type RemoveRequest,
+  type UpdateRequest,
+} from "./requests/document-requests.ts";
+export { type QueryFields } from "./requests/query-requests.ts";
 export { NO_REQUEST, OperationCode, ResponseStatus, ScanFlag } from "./wire/wire-code.ts";
 export {
   type AggregateIntoRequest,
   type AggregateRequest,
   type Aggregation,
   aggregateRequest,
-  pipelineTargets,
 } from "./requests/aggregate.ts";
 export { type AggregateCursor } from "./api/aggregate-cursor.ts";
 export { type AccessRequest, type Authorize, authorized } from "./security/authorized.ts";
-export { Encoded, type FoundDocument, keyBytes, objectOf } from "./requests/encoded.ts";
+export { Encoded, EncodedKey, type FoundDocument, keyBytes, objectOf } from "./requests/encoded.ts";
 export {
   badArgument,
   batchTooLarge,
@@ -278,7 +280,7 @@ export {
   TTL_MS_MAX,
   WIRE_PATH,
 } from "./wire/limits.ts";
-export { RawView } from "./api/deprecated.ts";
+export { RawView, pipelineTargets } from "./api/deprecated.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./wire/not-leader.ts";
 export {
   CATALOG_OPTIONS,

@@ -7,8 +7,7 @@ import { readError, writeError } from "../src/wire/error-message.ts";
 import { FrameReader } from "../src/wire/frame-reader.ts";
 import { FrameWriter } from "../src/wire/frame-writer.ts";
 import { helloDocument, readHello } from "../src/wire/handshake.ts";
-import { RequestCode } from "../src/requests/request-kind.ts";
-import { REQUEST_KINDS } from "../src/requests/requests.ts";
+import { REQUEST_KINDS, RequestCode } from "../src/requests/requests.ts";
 import { fromHex, toHex } from "./hex.ts";
 
 const page = await readFile(join(import.meta.dirname, "../../../docs/formats/wire.md"), "utf8");

@@ -23,6 +23,7 @@ test("the package exports these names", () => {
       "DEFAULT_PORT",
       "DELETE_OPTIONS",
       "Encoded",
+      "EncodedKey",
       "ExecutorCollection",
       "ExecutorDatabase",
       "ExecutorKeyValue",

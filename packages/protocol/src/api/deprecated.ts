@@ -2,7 +2,9 @@ import type { DocumentObject } from "@kvs/codec";
 import type { Collection } from "./collection.ts";
 import { ExecutorCollection } from "./executor-collection.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
-import type { AnswerTo, DataRequest } from "../requests/requests.ts";
+import type { AggregateIntoRequest, AggregateRequest } from "../requests/aggregate.ts";
+import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
+import type { Access } from "../requests/targets.ts";
 import { Encoded } from "../requests/encoded.ts";
 import type {
   RawAccess,
@@ -108,4 +110,19 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
     if (!isHeld) release();
     return answer;
   }
+}
+
+/**
+ * All that a pipeline reaches, its own collection first.
+ *
+ * @deprecated Use `REQUEST_FORMATS[request.type].targets`, which every request has.
+ */
+export function pipelineTargets(
+  request: AggregateRequest | AggregateIntoRequest,
+): { readonly collection: string; readonly access: Access }[] {
+  return REQUEST_FORMATS[request.type].targets
+    .filter(({ checkedBy }) => checkedBy.includes("authorize"))
+    .flatMap(({ access, collectionsOf }) =>
+      collectionsOf(request).map((collection) => ({ collection: collection!, access })),
+    );
 }

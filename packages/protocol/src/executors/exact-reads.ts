@@ -1,7 +1,8 @@
 import { type DocumentObject, decodeExact, decodeExactInto } from "@kvs/codec";
 import { FOUND_LIMITS, type FoundDocument } from "../requests/encoded.ts";
 import { type Batches, type Executor, OpenBatches } from "./executor.ts";
-import type { AnswerTo } from "../requests/requests.ts";
+import { type AnswerTo, REQUEST_FORMATS } from "../requests/requests.ts";
+import { DOCUMENT, DOCUMENTS } from "../wire/answer-formats.ts";
 
 /** Passes requests on, and decodes the documents that they find to exact values: see `DocumentReadOptions.exact`. */
 export function exactReads(inner: Executor): Executor {
@@ -9,11 +10,12 @@ export function exactReads(inner: Executor): Executor {
     execute(request, context) {
       type Answer = AnswerTo<typeof request>;
       const answer = inner.execute(request, { ...context, decodes: false });
-      if (request.type === "fetch" || request.type === "fetchEnvelope") {
+      const format: object = REQUEST_FORMATS[request.type].answer;
+      if (format === DOCUMENT) {
         const found = Promise.resolve(answer as FoundDocument | undefined);
         return found.then((document) => (document && exact(document)) as Answer);
       }
-      if (!["find", "distinct", "aggregate"].includes(request.type)) return answer;
+      if (format !== DOCUMENTS) return answer;
       return exactBatches(new OpenBatches(answer as Batches<FoundDocument>)) as Answer;
     },
   };

@@ -1,4 +1,4 @@
-/** The rows of the table of requests for accounts. */
+/** The requests that list and change users, roles and API keys. */
 import { type DocumentValue, decodeDocument } from "@kvs/codec";
 import { checkAccountChange } from "../security/account-change.ts";
 import type {
@@ -9,8 +9,8 @@ import type {
 } from "../security/accounts.ts";
 import { NOTHING } from "../wire/answer-formats.ts";
 import type { Batches } from "../executors/executor.ts";
-import { RequestCode, kind } from "./request-kind.ts";
-import type { RequestFormat } from "./requests.ts";
+import type { RequestRows } from "./request-row.ts";
+import { WITHOUT_ROLES } from "./targets.ts";
 import type { ScramSalting } from "../security/scram.ts";
 
 export type AccountRequest =
@@ -37,12 +37,21 @@ export interface AccountAnswers {
 const LISTS = ["users", "roles", "keys", "password"] as const;
 /** A role with the most grants, each with every operation, takes about 70 KB. */
 const CHANGE_LIMITS = { maxBytes: 128 << 10, depthMax: 8 };
+/** Of a change in an audit record: several hundred roles or grants. */
+const CHANGE_CHARACTERS_MAX: number = 32 << 10;
 
-export const ACCOUNT_FORMATS: { readonly [T in keyof AccountAnswers]: RequestFormat<T> } = {
+const ACCOUNTS = [
+  { scope: "server", checkedBy: WITHOUT_ROLES },
+  { scope: "server", when: needsGrant, checkedBy: ["roles"] },
+] as const;
+
+export const ACCOUNT_ROWS: RequestRows<AccountRequest["type"]> = {
   accounts: {
-    kind: kind(RequestCode.ACCOUNTS, "accounts"),
+    code: 70,
     access: "admin",
     scope: "cluster",
+    targets: ACCOUNTS,
+    audit: { facts: ({ of }) => ({ list: of }) },
     fields: 1,
     write: (frame, { of }) => frame.uint(LISTS.indexOf(of)),
     read(reader) {
@@ -58,9 +67,15 @@ export const ACCOUNT_FORMATS: { readonly [T in keyof AccountAnswers]: RequestFor
     },
   },
   changeAccounts: {
-    kind: kind(RequestCode.CHANGE_ACCOUNTS, "change-accounts", "write"),
+    code: 71,
+    isWrite: true,
     access: "admin",
     scope: "cluster",
+    targets: ACCOUNTS,
+    audit: {
+      facts: ({ change }) => ({ change: auditedChange(change) }),
+      factCharactersMax: CHANGE_CHARACTERS_MAX,
+    },
     fields: 1,
     write: (frame, { change }) => frame.document(change as unknown as DocumentValue, CHANGE_LIMITS),
     read: (reader) => ({
@@ -70,3 +85,17 @@ export const ACCOUNT_FORMATS: { readonly [T in keyof AccountAnswers]: RequestFor
     answer: NOTHING,
   },
 };
+
+/** Every user may change its own password, without a grant. The accounts see to it that it is its own. */
+function needsGrant(request: AccountRequest): boolean {
+  if (request.type === "accounts") return request.of !== "password";
+  return request.change.action !== "changePassword";
+}
+
+/** It names each member, so that no verifier, proof or hash is recorded. */
+function auditedChange(change: AccountChange): object {
+  const { action, name, grant, revoke, limits, isDisabled, grants, key, verifier } = change;
+  const setsPassword = verifier !== undefined || undefined;
+  const ofKey = { apiKeyId: key?.id, expiresAtMs: key?.expiresAtMs };
+  return { action, name, setsPassword, isDisabled, ...ofKey, limits, grant, revoke, grants };
+}

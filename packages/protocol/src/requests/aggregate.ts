@@ -6,16 +6,24 @@ import { type DocumentValue, encodeDocument, entriesOf, isDocument, memberOf } f
 import { KvsError } from "@kvs/env";
 import { DOCUMENTS, FLAG } from "../wire/answer-formats.ts";
 import type { FindQuery } from "../api/cursor.ts";
-import { Encoded } from "./encoded.ts";
+import type { Batches } from "../executors/executor.ts";
+import { Encoded, type FoundDocument } from "./encoded.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import type { Atomicity } from "./modify.ts";
 import { QUERY_LIMITS, checkMember } from "./query-document.ts";
-import { RequestCode, kind } from "./request-kind.ts";
-import type { Access, RequestFormat } from "./requests.ts";
+import {
+  type AuditMembers,
+  REPEAT_AS_CHANGED,
+  type RequestRows,
+  unlessChanged,
+} from "./request-row.ts";
+import { SHOWS_DOCUMENTS, type TargetRow } from "./targets.ts";
 
 /** Other collections that one pipeline reads. Each takes a check of rights at every step of its cursor. */
 const READS_MAX = 64;
+/** Their names in an audit record, with every character escaped. None is left out, and the line still fits. */
+const READS_CHARACTERS_MAX = 49_500;
 
 /** A pipeline with its options. */
 export interface Aggregation extends Pick<
@@ -56,6 +64,12 @@ export interface AggregateIntoRequest extends PipelineFields {
   readonly atomicity?: Atomicity | undefined;
 }
 
+export interface AggregateAnswers {
+  readonly aggregate: Batches<FoundDocument>;
+  /** Whether something was written. */
+  readonly aggregateInto: boolean;
+}
+
 /**
  * The request for a pipeline: a write if it ends in `$out` or `$merge`. The database checks the stages.
  *
@@ -87,25 +101,6 @@ export function aggregateRequest(
   };
 }
 
-/** A collection that a request reaches, and the access to it that the request needs. */
-interface PipelineTarget {
-  readonly collection: string;
-  readonly access: Access;
-}
-
-/** All that a pipeline reaches, its own collection first. */
-export function pipelineTargets(
-  request: AggregateRequest | AggregateIntoRequest,
-): PipelineTarget[] {
-  const read = [request.collection, ...request.reads];
-  const targets = read.map((collection): PipelineTarget => ({ collection, access: "read" }));
-  if (request.type === "aggregate") return targets;
-  targets.push({ collection: request.into, access: "write" });
-  if (request.bypassValidation === true)
-    targets.push({ collection: request.into, access: "admin" });
-  return targets;
-}
-
 /** Recursion ends: the pipeline has been encoded. */
 function addReads(pipeline: unknown, names: Set<string>): void {
   for (const stage of Array.isArray(pipeline) ? pipeline : []) {
@@ -129,22 +124,57 @@ function at(value: unknown, name: string): DocumentValue | undefined {
   return isDocument(value) ? memberOf(value, name) : undefined;
 }
 
-export const AGGREGATE_FORMATS: {
-  readonly [T in "aggregate" | "aggregateInto"]: RequestFormat<T>;
-} = {
+/** All that a pipeline reads, its own collection first. */
+const READS: TargetRow<PipelineFields> = {
+  scope: "collection",
+  operation: "find",
+  collections: ({ collection, reads }) => [collection, ...reads],
+};
+
+export const AGGREGATE_ROWS: RequestRows<keyof AggregateAnswers> = {
   aggregate: {
-    kind: kind(RequestCode.AGGREGATE, "aggregate"),
+    code: 67,
     access: "read",
     scope: "data",
+    targets: [READS],
+    audit: {
+      facts: readsOf,
+      factCharactersMax: READS_CHARACTERS_MAX,
+      values: ({ pipeline }) => ({ pipeline }),
+    },
     fields: 3,
     write: writePipeline,
     read: (reader) => ({ type: "aggregate", ...readPipeline(reader) }),
     answer: DOCUMENTS,
   },
   aggregateInto: {
-    kind: kind(RequestCode.AGGREGATE_INTO, "aggregate-into", "write"),
+    code: 68,
+    isWrite: true,
     access: "write",
     scope: "data",
+    targets: [
+      READS,
+      { scope: "collection", operation: "modify", collections: destination },
+      { ...SHOWS_DOCUMENTS, collections: destination },
+      {
+        scope: "collection",
+        operation: "changeCollection",
+        collections: destination,
+        when: ({ bypassValidation }) => bypassValidation === true,
+      },
+    ],
+    audit: {
+      facts: (request) => ({
+        ...readsOf(request),
+        into: request.into,
+        bypassValidation: request.bypassValidation || undefined,
+      }),
+      factCharactersMax: READS_CHARACTERS_MAX,
+      values: ({ pipeline }) => ({ pipeline }),
+      result: unlessChanged,
+    },
+    onRepeat: REPEAT_AS_CHANGED,
+    isLong: true,
     fields: 5,
     write(frame, request) {
       writePipeline(frame, request);
@@ -157,10 +187,17 @@ export const AGGREGATE_FORMATS: {
       into: reader.text(),
       bypassValidation: reader.bool(),
     }),
-    isLong: true,
     answer: FLAG,
   },
 };
+
+function destination({ into }: AggregateIntoRequest): readonly string[] {
+  return [into];
+}
+
+function readsOf({ reads }: PipelineFields): AuditMembers {
+  return { reads: reads.length === 0 ? undefined : reads };
+}
 
 function writePipeline(frame: FrameWriter, fields: PipelineFields): void {
   frame.text(fields.collection);

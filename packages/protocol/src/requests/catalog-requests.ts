@@ -1,4 +1,4 @@
-/** The requests that create, list, change and rename collections, and that list and drop databases. */
+/** The requests that create, list, change, rename and drop collections, and that list and drop databases. */
 import {
   type DocumentLimits,
   type DocumentObject,
@@ -13,9 +13,9 @@ import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
 import { checkMember } from "./query-document.ts";
 import type { CollationOptions } from "../api/query-spelling.ts";
 import { readValue, writeTextIfAny } from "./request-fields.ts";
-import { RequestCode, kind } from "./request-kind.ts";
-import type { RequestFormat } from "./requests.ts";
+import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
 import type { ValidationOptions } from "./schema-rules.ts";
+import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
 
 /** A filter that documents must match, and how strictly. */
 export interface ValidatorOptions extends Pick<ValidationOptions, "validationAction"> {
@@ -105,6 +105,7 @@ export type CatalogRequest =
     }
   // `changes` is what `encodeChanges` gives.
   | { readonly type: "changeCollection"; readonly collection: string; readonly changes: Encoded }
+  | { readonly type: "drop"; readonly collection: string }
   | { readonly type: "dropDatabase" }
   | { readonly type: "databases" };
 
@@ -117,6 +118,8 @@ export interface CatalogAnswers {
   readonly renameCollection: boolean;
   /** Whether something differed. */
   readonly changeCollection: boolean;
+  /** Whether the collection was there. */
+  readonly drop: boolean;
   /** Whether there was a collection or a key. */
   readonly dropDatabase: boolean;
   /** The names of those with a collection or a key, sorted. */
@@ -194,11 +197,30 @@ function listFormat<T>(): AnswerFormat<readonly T[]> {
   };
 }
 
-export const CATALOG_FORMATS: { readonly [T in CatalogRequest["type"]]: RequestFormat<T> } = {
+/** An audit rule for writes also asks for the administration that removes documents. */
+const AUDITED_AS_WRITE = { scope: "collection", access: "write", checkedBy: ["audit"] } as const;
+
+export const CATALOG_ROWS: RequestRows<CatalogRequest["type"]> = {
   createCollection: {
-    kind: kind(RequestCode.CREATE_COLLECTION, "create-collection", "write"),
+    code: 80,
+    isWrite: true,
     access: "write", // an insert makes one, too
     scope: "database",
+    targets: [
+      { scope: "collection", operation: "insert" },
+      // Whoever may remove a validator may set one.
+      {
+        scope: "collection",
+        operation: "createWithOptions",
+        or: ["changeCollection"],
+        when: ({ options }) => options !== undefined,
+      },
+    ],
+    audit: {
+      values: ({ options }) => ({ options }),
+      result: (answer) => unlessChanged(answer === "created"),
+    },
+    onRepeat: { isProof: (answer) => answer === "created", answer: { always: "created" } },
     fields: 2,
     write(frame, { collection, options }) {
       frame.text(collection);
@@ -211,18 +233,56 @@ export const CATALOG_FORMATS: { readonly [T in CatalogRequest["type"]]: RequestF
     answer: TEXT as unknown as AnswerFormat<CatalogAnswers["createCollection"]>,
   },
   collections: {
-    kind: kind(RequestCode.COLLECTIONS, "collections"),
+    code: 81,
     access: "read",
     scope: "data",
+    targets: [
+      { scope: "anyPart", checkedBy: WITHOUT_ROLES },
+      // Whoever may list the indexes of a collection, or count its documents, may ask for it by name.
+      {
+        scope: "anyPart",
+        operation: "stats",
+        or: ["indexes"],
+        collections: ({ name }) => [name],
+        when: ({ name, sizes }) => name === undefined || sizes === undefined,
+        checkedBy: ["roles"],
+      },
+      {
+        scope: "collection",
+        operation: "count",
+        or: ["stats"],
+        collections: ({ name }) => [name],
+        when: ({ name, sizes }) => name !== undefined && sizes !== undefined,
+        checkedBy: ["roles"],
+      },
+    ],
     fields: 1,
     write: (frame, { name }) => writeTextIfAny(frame, name),
     read: (reader) => ({ type: "collections", name: reader.textIfAny() }),
     answer: listFormat(),
   },
   renameCollection: {
-    kind: kind(RequestCode.RENAME_COLLECTION, "rename-collection", "write"),
+    code: 82,
+    isWrite: true,
     access: "admin",
     scope: "database",
+    targets: [
+      { scope: "collection" },
+      // Under the new name, others may read the documents.
+      SHOWS_DOCUMENTS,
+      { scope: "collection", collections: newName },
+      { ...SHOWS_DOCUMENTS, collections: newName, refusedAs: "renameCollection" },
+      {
+        scope: "collection",
+        operation: "drop",
+        collections: newName,
+        when: ({ dropTarget }) => dropTarget,
+        checkedBy: ["roles"],
+      },
+      { ...AUDITED_AS_WRITE, collections: ({ collection, to }) => [collection, to] },
+    ],
+    audit: { facts: ({ to, dropTarget }) => ({ to, dropTarget: dropTarget || undefined }) },
+    onRepeat: REPEAT_AS_CHANGED,
     fields: 3,
     write(frame, { collection, to, dropTarget }) {
       frame.text(collection);
@@ -238,9 +298,13 @@ export const CATALOG_FORMATS: { readonly [T in CatalogRequest["type"]]: RequestF
     answer: FLAG,
   },
   changeCollection: {
-    kind: kind(RequestCode.CHANGE_COLLECTION, "change-collection", "write"),
+    code: 83,
+    isWrite: true,
     access: "admin",
     scope: "database",
+    targets: [{ scope: "collection" }],
+    audit: { values: ({ changes }) => ({ changes }), result: unlessChanged },
+    onRepeat: REPEAT_AS_CHANGED,
     fields: 2,
     write(frame, { collection, changes }) {
       frame.text(collection);
@@ -253,22 +317,48 @@ export const CATALOG_FORMATS: { readonly [T in CatalogRequest["type"]]: RequestF
     }),
     answer: FLAG,
   },
+  drop: {
+    code: 27,
+    isWrite: true,
+    access: "admin",
+    scope: "data",
+    targets: [{ scope: "collection" }, AUDITED_AS_WRITE],
+    audit: { result: unlessChanged },
+    onRepeat: REPEAT_AS_CHANGED,
+    fields: 1,
+    write: (frame, { collection }) => frame.text(collection),
+    read: (reader) => ({ type: "drop", collection: reader.text() }),
+    answer: FLAG,
+  },
   dropDatabase: {
-    kind: kind(RequestCode.DROP_DATABASE, "drop-database", "write"),
+    code: 84,
+    isWrite: true,
     access: "admin",
     scope: "database",
+    targets: [
+      { scope: "database", hasAllCollections: true },
+      { ...AUDITED_AS_WRITE, scope: "database", hasAllCollections: true },
+    ],
+    audit: { result: unlessChanged },
+    onRepeat: REPEAT_AS_CHANGED,
+    seesAllKeys: true,
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "dropDatabase" }),
     answer: FLAG,
   },
   databases: {
-    kind: kind(RequestCode.DATABASES, "databases"),
+    code: 85,
     access: "read",
     scope: "data",
+    targets: [{ scope: "anyDatabase", operation: "stats" }],
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "databases" }),
     answer: listFormat(),
   },
 };
+
+function newName({ to }: { readonly to: string }): readonly string[] {
+  return [to];
+}

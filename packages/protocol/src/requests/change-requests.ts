@@ -13,8 +13,8 @@ import type { FrameWriter } from "../wire/frame-writer.ts";
 import { KnownOptions } from "../api/known-options.ts";
 import { protocolError } from "../protocol-error.ts";
 import { writeTextIfAny } from "./request-fields.ts";
-import { RequestCode, kind } from "./request-kind.ts";
-import type { RequestFormat } from "./requests.ts";
+import { REPEAT_AS_CHANGED, type RequestRows } from "./request-row.ts";
+import { SHOWS_DOCUMENTS } from "./targets.ts";
 
 /** The longest that a request waits for a commit. A server or a client that closes waits for its answer. */
 export const CHANGES_WAIT_MS = 1000;
@@ -204,11 +204,34 @@ function readRetention(reader: FrameReader): Required<ChangeRetention> {
   return { mode: reader.text() as "on", maxAgeMs: reader.uint(), maxBytes: reader.uint() };
 }
 
-export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFormat<T> } = {
+/**
+ * A program's own check sees one collection at a time, so it is asked for admin access to the changes of several. Roles
+ * can grant reads of a whole database, so for them, and for the audit log, these changes are a read.
+ */
+const BEYOND_ONE_COLLECTION = {
+  scope: "server",
+  access: "admin",
+  checkedBy: ["authorize"],
+} as const;
+
+export const CHANGE_ROWS: RequestRows<ChangeRequest["type"]> = {
   watch: {
-    kind: kind(RequestCode.WATCH, "watch"),
+    code: 90,
     access: "read",
     scope: "data",
+    targets: [
+      { scope: "collection", hasAllCollections: true },
+      SHOWS_DOCUMENTS,
+      {
+        scope: "database",
+        operation: "scan",
+        when: ({ withKeys }) => withKeys,
+        checkedBy: ["roles"],
+      },
+      { ...BEYOND_ONE_COLLECTION, scope: "collection", when: ({ collection }) => !collection },
+    ],
+    audit: { isEmpty: hasNoChanges },
+    isLong: true,
     fields: 6,
     write(frame, request) {
       writeTextIfAny(frame, request.collection);
@@ -221,32 +244,35 @@ export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFor
       withKeys: reader.bool(),
       ...readWatch(reader),
     }),
-    isLong: true,
     answer: CHANGES,
   },
   watchAll: {
-    kind: kind(RequestCode.WATCH_ALL, "watch-all"),
+    code: 91,
     access: "read",
     scope: "data",
+    targets: [{ scope: "server", hasAllCollections: true }, BEYOND_ONE_COLLECTION],
+    audit: { isEmpty: hasNoChanges },
+    isLong: true,
     fields: 4,
     write: writeWatch,
     read: (reader) => ({ type: "watchAll", ...readWatch(reader) }),
-    isLong: true,
     answer: CHANGES,
   },
   startChanges: {
-    kind: kind(RequestCode.START_CHANGES, "start-changes"),
+    code: 92,
     access: "read",
     scope: "database",
+    targets: [{ scope: "collection", operation: "watch" }, SHOWS_DOCUMENTS],
     fields: 1,
     write: (frame, { collection }) => writeTextIfAny(frame, collection),
     read: (reader) => ({ type: "startChanges", collection: reader.textIfAny() }),
     answer: NOTHING,
   },
   changeRetention: {
-    kind: kind(RequestCode.CHANGE_RETENTION, "change-retention"),
+    code: 93,
     access: "read",
     scope: "database",
+    targets: [{ scope: "anyPart", operation: "stats" }],
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "changeRetention" }),
@@ -262,12 +288,23 @@ export const CHANGE_FORMATS: { readonly [T in ChangeRequest["type"]]: RequestFor
     },
   },
   setChangeRetention: {
-    kind: kind(RequestCode.SET_CHANGE_RETENTION, "set-change-retention", "write"),
+    code: 94,
+    isWrite: true,
     access: "admin",
     scope: "database",
+    targets: [{ scope: "server" }],
+    audit: {
+      facts: ({ retention: { mode, maxAgeMs, maxBytes } }) => ({ mode, maxAgeMs, maxBytes }),
+    },
+    onRepeat: REPEAT_AS_CHANGED,
     fields: 3,
     write: (frame, { retention }) => writeRetention(frame, checkedRetention(retention)),
     read: (reader) => ({ type: "setChangeRetention", retention: readRetention(reader) }),
     answer: FLAG,
   },
 };
+
+/** A reader of changes asks every second, whether there are any or not. */
+function hasNoChanges({ changes }: RawChanges): boolean {
+  return changes.length === 0;
+}

@@ -18,6 +18,9 @@ export class Encoded {
   }
 }
 
+/** Marks encoded bytes as a key, for the audit log, which decodes them only if it has room for the key. */
+export class EncodedKey extends Encoded {}
+
 /** @throws {KvsError} as `encodeKey`. */
 export function keyBytes(key: Key | Encoded): Uint8Array {
   return key instanceof Encoded ? key.bytes : encodeKey(key);

@@ -15,7 +15,9 @@ import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
 import { QUERY_LIMITS, queryDocument } from "./query-document.ts";
-import { type ReadSteps, readList } from "./request-fields.ts";
+import { type ReadSteps, inSteps, readList } from "./request-fields.ts";
+import { type RequestRows, lazily } from "./request-row.ts";
+import { SHOWS_DOCUMENTS } from "./targets.ts";
 
 export interface ModifyRequest {
   readonly type: "modify";
@@ -51,6 +53,10 @@ export interface Modification {
   readonly upsertId?: DocumentValue | undefined;
   /** Only if the document that matches has this `_version`; 0: only if none matches. */
   readonly ifVersion?: number | undefined;
+}
+
+export interface ModifyAnswers {
+  readonly modify: ModifyAnswer;
 }
 
 /** What the operations did. An absent member is 0, or empty. */
@@ -104,12 +110,69 @@ export function decodeModifyAnswer(bytes: Uint8Array): ModifyAnswer {
   return decodeDocument(bytes, ANSWER_LIMITS) as ModifyAnswer;
 }
 
-export const MODIFIED: AnswerFormat<ModifyAnswer> = {
+const MODIFIED: AnswerFormat<ModifyAnswer> = {
   type: "value",
   fields: 1,
   write: (frame, answer) => frame.document(answer as DocumentObject, ANSWER_LIMITS),
   read: (reader) => decodeModifyAnswer(reader.bytes()),
 };
+
+export const MODIFY_ROWS: RequestRows<keyof ModifyAnswers> = {
+  modify: {
+    code: 60,
+    isWrite: true,
+    access: "write",
+    scope: "data",
+    targets: [
+      { scope: "collection" },
+      // A filter tests what is stored, and the number of matches tells the result. A list of inserts reads nothing.
+      {
+        ...SHOWS_DOCUMENTS,
+        when: ({ operations }) => operations.some(({ type }) => type !== "insert"),
+      },
+      // Whoever may remove a validator may bypass it.
+      {
+        scope: "collection",
+        operation: "changeCollection",
+        when: ({ bypassValidation }) => bypassValidation === true,
+      },
+      {
+        scope: "collection",
+        operation: "find",
+        when: ({ returns }) => returns !== undefined,
+        checkedBy: ["audit"],
+      },
+    ],
+    audit: {
+      facts: ({ operations, bypassValidation }) => ({
+        items: operations.length,
+        bypassValidation: bypassValidation || undefined,
+      }),
+      values: ({ operations }) => ({ operations: lazily(operations, auditedModification) }),
+      result: ({ matched, modified, deleted, inserted, upserted, errors }) => ({
+        matched,
+        modified,
+        deleted,
+        inserted: inserted?.length,
+        upserted: upserted?.length,
+        failed: errors?.length,
+      }),
+      newIds: ({ inserted = [], upserted = [] }) =>
+        inserted.length + upserted.length === 0
+          ? undefined
+          : lazily([...inserted, ...upserted], ([, id]) => id),
+    },
+    onRepeat: { isProof: hasModified, answer: "stored" },
+    fields: 5,
+    write: writeModify,
+    ...inSteps(readModify),
+    answer: MODIFIED,
+  },
+};
+
+function auditedModification({ type, query, content, isMany, upsert }: Modification): object {
+  return { type, query, content: content && new Encoded(content), isMany, upsert };
+}
 
 const TYPES = ["insert", "update", "replace", "delete"] as const;
 const ON_ERROR = ["undo", "stop", "continue"] as const;
@@ -122,7 +185,7 @@ const FLAG_BYPASS = 4;
 const OPERATION_FIELDS = 5;
 
 /** collection, onError, returns, [[type, flags, query?, content?, ifVersion?] …], atomicity? */
-export function writeModify(frame: FrameWriter, request: ModifyRequest): void {
+function writeModify(frame: FrameWriter, request: ModifyRequest): void {
   frame.text(request.collection);
   frame.uint(ON_ERROR.indexOf(request.onError) | (request.bypassValidation ? FLAG_BYPASS : 0));
   frame.uint(RETURNS.indexOf(request.returns));
@@ -139,7 +202,7 @@ export function writeModify(frame: FrameWriter, request: ModifyRequest): void {
   frame.uintIfAny(request.atomicity && ATOMICITIES.indexOf(request.atomicity));
 }
 
-export function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
+function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
   const collection = reader.text();
   const mode = reader.uint();
   const bypassValidation = mode >= FLAG_BYPASS || undefined;

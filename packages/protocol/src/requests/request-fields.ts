@@ -14,7 +14,8 @@ import type { FrameWriter } from "../wire/frame-writer.ts";
 import { BATCH_OPERATIONS_MAX, TTL_MS_MAX } from "../wire/limits.ts";
 import { protocolError } from "../protocol-error.ts";
 import { QUERY_LIMITS, decodeQuery, queryDocument } from "./query-document.ts";
-import type { BatchOperation, QueryFields } from "./requests.ts";
+import type { BatchOperation } from "./key-requests.ts";
+import type { QueryFields } from "./query-requests.ts";
 import { OperationCode } from "../wire/wire-code.ts";
 
 export function writeQuery(frame: FrameWriter, { collection, query }: QueryFields): void {

@@ -1,15 +1,28 @@
 /**
- * The requests about the files of a store. A compaction may take longer than any request may, so it is answered like a
+ * The requests about a store and its files. A compaction may take longer than any request may, so it is answered like a
  * cursor: steps without an item while it works, then one item.
  */
 import { throwIfCanceled } from "@kvs/env";
-import { CHUNKS, type ItemFormat, NOTHING } from "../wire/answer-formats.ts";
-import type { Executor, RequestContext } from "../executors/executor.ts";
+import type { DatabaseStats } from "../api/database.ts";
+import { CHUNKS, type ItemFormat, NOTHING, STATS } from "../wire/answer-formats.ts";
+import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
 import { CURSOR_BATCH_BYTES } from "../wire/limits.ts";
 import { protocolError } from "../protocol-error.ts";
-import { RequestCode, kind } from "./request-kind.ts";
 import { writeTextIfAny } from "./request-fields.ts";
-import type { RequestFormat } from "./requests.ts";
+import type { RequestRows } from "./request-row.ts";
+
+export type StoreRequest =
+  | { readonly type: "stats" }
+  | { readonly type: "checkpoint" }
+  | { readonly type: "copy" }
+  | { readonly type: "compact" };
+
+export interface StoreAnswers {
+  readonly stats: DatabaseStats;
+  readonly checkpoint: undefined;
+  readonly copy: Batches<Uint8Array>;
+  readonly compact: Batches<CompactionResult>;
+}
 
 /** What a compaction did. */
 export interface CompactionResult {
@@ -38,31 +51,51 @@ const COMPACTED: ItemFormat<CompactionResult> = {
   },
 };
 
-export const STORE_FORMATS: {
-  readonly [T in "checkpoint" | "copy" | "compact"]: RequestFormat<T>;
-} = {
+export const STORE_ROWS: RequestRows<StoreRequest["type"]> = {
+  stats: {
+    code: 2,
+    access: "read",
+    scope: "database",
+    targets: [{ scope: "anyPart" }],
+    isOfNode: true,
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "stats" }),
+    answer: STATS,
+  },
   checkpoint: {
-    kind: kind(RequestCode.CHECKPOINT, "checkpoint"),
+    code: 3,
     access: "admin",
     scope: "database",
+    targets: [{ scope: "server" }],
+    isOfNode: true,
+    seesAllKeys: true,
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "checkpoint" }),
     answer: NOTHING,
   },
   copy: {
-    kind: kind(RequestCode.COPY, "copy"),
+    code: 4,
     access: "admin",
     scope: "database",
+    // A copy holds all databases, and the accounts.
+    targets: [
+      { scope: "server", hasAllCollections: true },
+      { scope: "server", access: "read", hasAllCollections: true, checkedBy: ["audit"] },
+    ],
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "copy" }),
     answer: CHUNKS,
   },
   compact: {
-    kind: kind(RequestCode.COMPACT, "compact"),
+    code: 5,
     access: "admin",
     scope: "database",
+    // All databases share their files.
+    targets: [{ scope: "server" }],
+    isOfNode: true,
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "compact" }),

@@ -1,6 +1,6 @@
 /** Users, roles and API keys as plain data: what is listed of them, and the changes that can be asked for. */
 import type { CallerLimits } from "./caller-limits.ts";
-import type { Access } from "../requests/requests.ts";
+import type { Access } from "../requests/targets.ts";
 import type { ScramVerifier } from "./scram.ts";
 
 /** One right. An absent member means all. */

@@ -1,9 +1,9 @@
 import type { KvsError } from "@kvs/env";
-import { pipelineTargets } from "../requests/aggregate.ts";
 import type { DatabaseExecutor, Executor, RequestContext } from "../executors/executor.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { protocolError } from "../protocol-error.ts";
-import { type Access, type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
+import { type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
+import type { Access } from "../requests/targets.ts";
 
 /** A request to authorize, with its caller and its target. */
 export interface AccessRequest {
@@ -25,8 +25,9 @@ export type Authorize = (asked: AccessRequest) => boolean;
  * 1. Every client may begin a transaction and roll it back: neither shows or changes data.
  * 2. A refused commit or prepare ends its transaction, as every failed one does.
  * 3. A long answer is authorized once, before its first batch.
- * 4. A pipeline is authorized once for each collection that it reads or writes, a rename for both names. Options of a new
- *    collection, `bypassValidation`, and the changes of more than one collection, are asked for as admin access besides.
+ * 4. A request is authorized once for each of its targets: a pipeline for each collection that it reads or writes, a rename
+ *    for both names. Options of a new collection, `bypassValidation`, and the changes of more than one collection, are asked
+ *    for as admin access besides.
  * 5. A list of databases or collections has only those for which the same request would be allowed.
  */
 export function authorized(
@@ -34,21 +35,25 @@ export function authorized(
   database: string,
   authorize: Authorize,
 ): DatabaseExecutor {
+  const firstRefusal = (request: DataRequest, context: RequestContext): KvsError | undefined => {
+    for (const { access, checkedBy, collectionsOf } of REQUEST_FORMATS[request.type].targets) {
+      if (!checkedBy.includes("authorize")) continue;
+      for (const collection of collectionsOf(request)) {
+        const refusal = refusalOf({ access, database, collection, request, context }, authorize);
+        if (refusal !== undefined) return refusal;
+      }
+    }
+    return undefined;
+  };
   const guard =
     (executor: Executor): Executor["execute"] =>
     (request, context) => {
-      if (request.type === "rollback") return executor.execute(request, context);
-      const { access } = REQUEST_FORMATS[request.type];
-      const collection = "collection" in request ? request.collection : undefined;
-      const asked = { access, database, collection, request, context };
-      let refusal: KvsError | undefined;
-      for (const each of questionsFor(asked)) refusal ??= refusalOf(each, authorize);
-      if (refusal === undefined && (request.type === "databases" || request.type === "collections"))
-        return allowedOf(executor.execute(request, context), asked, authorize) as never;
-      if (refusal === undefined) return executor.execute(request, context);
-      if (request.type !== "commit" && request.type !== "prepare") throw refusal;
-      const ended = executor.execute({ type: "rollback" }, context);
-      return Promise.resolve(ended).then(() => Promise.reject(refusal));
+      const refusal = firstRefusal(request, context);
+      if (refusal !== undefined) return refuse(executor, { request, context }, refusal);
+      const answer = executor.execute(request, context);
+      if (request.type !== "databases" && request.type !== "collections") return answer;
+      const asked = { access: "read", database, collection: undefined, request, context } as const;
+      return allowedOf(answer, asked, authorize) as never;
     };
   return {
     execute: guard(inner),
@@ -59,18 +64,14 @@ export function authorized(
   };
 }
 
-/** All that a request needs. */
-function questionsFor(asked: AccessRequest): AccessRequest[] {
-  const { request } = asked;
-  if (request.type === "aggregate" || request.type === "aggregateInto")
-    return pipelineTargets(request).map((target) => ({ ...asked, ...target }));
-  if (request.type === "renameCollection") return [asked, { ...asked, collection: request.to }];
-  const isWide = request.type === "watchAll" || (request.type === "watch" && !request.collection);
-  const isOfAdmin =
-    request.type === "modify"
-      ? request.bypassValidation === true
-      : request.type === "createCollection" && request.options !== undefined;
-  return isWide || isOfAdmin ? [asked, { ...asked, access: "admin" }] : [asked];
+function refuse(
+  executor: Executor,
+  { request, context }: Pick<AccessRequest, "request" | "context">,
+  refusal: KvsError,
+): Promise<never> {
+  if (REQUEST_FORMATS[request.type].endsTransaction !== true) throw refusal;
+  const ended = executor.execute({ type: "rollback" }, context);
+  return Promise.resolve(ended).then(() => Promise.reject(refusal));
 }
 
 async function allowedOf(

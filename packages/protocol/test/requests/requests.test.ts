@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import { RequestCode } from "../../src/requests/request-kind.ts";
-import { REQUEST_KINDS, requestKind } from "../../src/requests/requests.ts";
+import { REQUEST_KINDS, RequestCode, requestKind } from "../../src/requests/requests.ts";
 
 test("every code has a kind, and every kind a code of its own", () => {
   const codes = Object.values(RequestCode);

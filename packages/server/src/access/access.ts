@@ -70,7 +70,7 @@ export class Access {
   /** Whether a principal may do something now. */
   authorise(principal: Principal, asked: Asked): boolean {
     const rights = this.rightsOf(principal, asked.database);
-    return rights !== undefined && rights.missing(asked) === undefined;
+    return rights !== undefined && rights.allows(asked.operation, asked.collection);
   }
 
   /** As `authorise`, for a request. @throws {KvsError} `UNAUTHENTICATED`, `FORBIDDEN`. */

@@ -37,7 +37,7 @@ import {
   shownError,
   withOutcome,
 } from "./refusals.ts";
-import { type Rights } from "./rights.ts";
+import { type Need, type Reached, type Rights, reachedBy, rightsKeyOf } from "./rights.ts";
 
 export interface RightsGuardDependencies {
   readonly clock: Clock;
@@ -65,8 +65,8 @@ interface WritesUnderWay {
 /** What is known of an open transaction. */
 interface Watched {
   readonly transaction: TransactionExecutor;
-  /** One request for each kind of write and collection, without its content. */
-  readonly written: Map<string, DataRequest>;
+  /** What its writes have reached, by `rightsKeyOf`. */
+  readonly written: Map<string, readonly Reached[]>;
   /** Why it was rolled back. */
   refusal?: KvsError;
 }
@@ -148,7 +148,10 @@ export class RightsGuard implements DatabaseExecutor {
   #refusalOf(request: DataRequest): KvsError | undefined {
     if (this.#revision !== this.#accounts.revision) this.refresh();
     if (this.#rights === undefined) return loggedOut(this.principal);
-    const missing = this.#rights.missingFor(request);
+    return this.#forbidden(this.#rights.missingFor(request));
+  }
+
+  #forbidden(missing: Need | undefined): KvsError | undefined {
     return missing && forbidden(this.#caller, missing);
   }
 
@@ -288,14 +291,14 @@ export class RightsGuard implements DatabaseExecutor {
       return transaction.execute(request, context);
     }
     const refusal = this.#refusalOf(request);
-    const isEnd = type === "commit" || type === "prepare";
+    const { access, endsTransaction: isEnd } = REQUEST_FORMATS[type];
     if (isEnd && refusal !== undefined) this.#rollBack(watched, refusal);
     if (watched.refusal !== undefined) throw watched.refusal;
     if (refusal !== undefined) throw refusal;
     if (isEnd) this.#transactions.delete(watched);
-    else if (REQUEST_FORMATS[type].access !== "read" && written.size < WRITTEN_MAX) {
-      const bare = withoutContent(request);
-      written.set("collection" in bare ? `${kindOf(bare)} ${bare.collection}` : type, bare);
+    else if (access !== "read" && written.size < WRITTEN_MAX) {
+      const key = rightsKeyOf(request);
+      if (!written.has(key)) written.set(key, reachedBy(request));
     }
     return this.#pass(transaction, request, context);
   }
@@ -311,7 +314,8 @@ export class RightsGuard implements DatabaseExecutor {
   #check(watched: Watched): void {
     const { written } = watched;
     let refusal = this.#refusalOfTransactions();
-    for (const request of written.values()) refusal ??= this.#refusalOf(request);
+    for (const reached of written.values())
+      refusal ??= this.#forbidden(this.#rights!.missingAmong(reached));
     if (written.size >= WRITTEN_MAX) refusal ??= forbidden(this.#caller, { operation: "batch" });
     if (refusal !== undefined) this.#rollBack(watched, refusal);
   }
@@ -332,27 +336,6 @@ export class RightsGuard implements DatabaseExecutor {
     }
     this.#pruneAt = Math.max(PRUNE_TRANSACTIONS, 2 * this.#transactions.size);
   }
-}
-
-/** As much of a write as its rights depend on. */
-function withoutContent(request: DataRequest): DataRequest {
-  const { type } = request;
-  if (type === "aggregateInto") return { ...request, pipeline: undefined as never };
-  if (type === "createCollection") return request; // its options need a right of their own
-  if (type !== "modify") {
-    return ("collection" in request ? { type, collection: request.collection } : { type }) as never;
-  }
-  const other = request.operations.find((operation) => operation.type !== "insert");
-  const operations = other === undefined ? [] : [{ type: other.type }];
-  const { collection, bypassValidation } = request;
-  return { type, collection, operations, onError: "undo", bypassValidation };
-}
-
-/** Writes of one kind need the same rights on their collection. */
-function kindOf(bare: DataRequest): string {
-  if (bare.type === "modify") return `${bare.operations.length} ${bare.bypassValidation}`;
-  const hasOptions = bare.type === "createCollection" && bare.options !== undefined;
-  return hasOptions ? "createWithOptions" : bare.type;
 }
 
 /** Copies the bytes of an answer that was given at once. */

@@ -1,19 +1,23 @@
 /**
- * What each request needs, and what a list of roles allows. Nothing else in the server knows either.
+ * What a list of roles allows. What a request needs is in the targets of its row of `REQUEST_FORMATS`.
  *
- * An *operation* is the type of a request, the name of a route of HTTP, or `createWithOptions`.
+ * An *operation* is a name that a grant may list: one that a target states, or that of a route of HTTP.
  */
+import { assert } from "@kvs/env";
 import {
   type Access,
   type DataRequest,
   type Grant,
   REQUEST_FORMATS,
+  type Operation as RequestOperation,
   type RequestType,
-  pipelineTargets,
+  type Target,
   splitHeldRole,
 } from "@kvs/protocol";
 
-export type Operation = RequestType | "health" | "metrics" | "cluster" | "createWithOptions";
+const ROUTES = ["health", "metrics", "cluster"] as const;
+
+export type Operation = RequestOperation | (typeof ROUTES)[number];
 
 /** An operation, and its collection if it has one. */
 export interface Need {
@@ -21,108 +25,50 @@ export interface Need {
   readonly collection?: string | undefined;
 }
 
-interface Rule {
-  /**
-   * What a grant must cover. `target`: the collection of the request, or else the whole database. `part`: any part of
-   * the database. `server`: all databases. `none`: no grant is needed.
-   */
-  readonly place: "target" | "part" | "server" | "none";
-  /** The name under which it is granted, where that is not its own. */
-  readonly grantedAs?: Operation;
-  /** A read that it needs besides, because its answer or its errors show what is stored. */
-  readonly shows?: "get" | "find";
-  /** Whether `write` allows it, too: `collection()` asks for it before the first write. */
-  readonly isForWriters?: true;
+/** One target of a request, with one of its collections. */
+export interface Reached {
+  readonly target: Target;
+  readonly collection: string | undefined;
 }
 
-const TARGET: Rule = { place: "target" };
-const SERVER: Rule = { place: "server" };
-const FREE: Rule = { place: "none" };
+/** The targets of each request that need a grant. */
+const GUARDED_TARGETS: ReadonlyMap<string, readonly Target[]> = new Map(
+  Object.entries(REQUEST_FORMATS).map(([type, { targets }]) => [
+    type,
+    targets.filter(({ checkedBy }) => checkedBy.includes("roles")),
+  ]),
+);
 
-/** The compiler demands a row for each new request. */
-const RULES: Readonly<Record<Operation, Rule>> = {
-  get: TARGET,
-  put: TARGET,
-  delete: TARGET,
-  batch: TARGET,
-  scan: TARGET,
-  getForUpdate: { place: "target", shows: "get" },
-  insert: TARGET,
-  fetch: TARGET,
-  fetchEnvelope: { place: "target", grantedAs: "fetch" },
-  update: TARGET,
-  remove: TARGET,
-  drop: TARGET,
-  find: TARGET,
-  count: TARGET,
-  explain: TARGET,
-  distinct: TARGET,
-  // These two rules hold for each collection that a pipeline reads or writes.
-  aggregate: { place: "target", grantedAs: "find" },
-  aggregateInto: { place: "target", grantedAs: "modify", shows: "find" },
-  // A filter tests what is stored, and the number of matches tells the result.
-  modify: { place: "target", shows: "find" },
-  // A unique index that fails names two documents and their key.
-  createIndex: { place: "target", shows: "find" },
-  awaitIndex: { place: "target", grantedAs: "createIndex", shows: "find" },
-  dropIndex: TARGET,
-  indexes: { place: "target", isForWriters: true },
-  setSchema: TARGET,
-  schema: { place: "target", isForWriters: true },
-  checkSchema: TARGET,
-  createCollection: { place: "target", grantedAs: "insert" },
-  // A grant of `changeCollection` allows it, too.
-  createWithOptions: TARGET,
-  changeCollection: TARGET,
-  // It holds for both names. Under the new one, others may read the documents.
-  renameCollection: { place: "target", shows: "find" },
-  dropDatabase: TARGET,
-  // For the keys of a database it needs `scan` besides.
-  watch: { place: "target", shows: "find" },
-  startChanges: { place: "target", grantedAs: "watch", shows: "find" },
-  watchAll: SERVER,
-  changeRetention: { place: "part", grantedAs: "stats" },
-  setChangeRetention: SERVER,
-  stats: { place: "part" },
-  collections: { place: "part", grantedAs: "stats" },
-  // It needs a grant that shows some database.
-  databases: { place: "part", grantedAs: "stats" },
-  prepare: { place: "part" },
-  // The rights for the writes of a transaction are checked again at its end.
-  commit: FREE,
-  rollback: FREE,
-  savepoint: FREE,
-  rollbackTo: FREE,
-  // Prepared transactions have one list for all databases; a copy holds all of them, and the accounts.
-  inDoubt: SERVER,
-  decidePrepared: SERVER,
-  checkpoint: SERVER,
-  copy: SERVER,
-  // All databases share their files.
-  compact: SERVER,
-  // Every client needs it to find the leader.
-  clusterStatus: FREE,
-  transferLeadership: SERVER,
-  addNode: SERVER,
-  joinCluster: SERVER,
-  leaveCluster: SERVER,
-  accounts: SERVER,
-  changeAccounts: SERVER,
-  health: SERVER,
-  metrics: SERVER,
-  cluster: SERVER,
-};
+interface OperationRule {
+  readonly access: Access;
+  readonly isForWriters: boolean;
+  /** Whether only a grant for all databases allows it. */
+  readonly isOfServer: boolean;
+}
 
-const OF_PIPELINE = {
-  read: "aggregate",
-  write: "aggregateInto",
-  admin: "changeCollection",
-} as const;
+const OPERATIONS: ReadonlyMap<Operation, OperationRule> = new Map<Operation, OperationRule>([
+  ...Array.from(
+    Map.groupBy([...GUARDED_TARGETS.values()].flat(), ({ operation }) => operation),
+    ([operation, targets]) => [operation, ruleFrom(targets)] as const,
+  ),
+  ...ROUTES.map(
+    (route) => [route, { access: "admin", isForWriters: false, isOfServer: true }] as const,
+  ),
+]);
+
+/** The rule of an operation, from all targets that name it. Grants are checked against it when a role is defined. */
+function ruleFrom(targets: readonly Target[]): OperationRule {
+  const { access, scope } = targets[0]!;
+  const isOfServer = scope === "server";
+  assert(
+    targets.every((each) => each.access === access && (each.scope === "server") === isOfServer),
+    "the targets of one operation agree on its access, and on whether it concerns all databases",
+  );
+  return { access, isForWriters: targets.some((each) => each.isForWriters), isOfServer };
+}
 
 /** The names that the `operations` of a grant may have. */
-export const GRANTED_OPERATIONS: readonly Operation[] = (Object.keys(RULES) as Operation[]).filter(
-  (operation) => RULES[operation].place !== "none" && RULES[operation].grantedAs === undefined,
-);
+export const GRANTED_OPERATIONS: readonly Operation[] = [...OPERATIONS.keys()];
 
 /**
  * The one built-in role that a definition of the same name replaces. Format 2 has no such built-in role, so its stores and
@@ -172,8 +118,8 @@ export class Rights {
   readonly #grants: readonly Grant[];
   readonly #ofDatabase: Grant[] = [];
   readonly #ofCollections = new Map<string, Grant[]>();
-  /** Whether an operation is allowed whatever its collection. */
-  readonly #everywhere = new Map<Operation, boolean>();
+  /** For each type of request, the targets that the grants do not allow in every collection. */
+  readonly #restricted = new Map<RequestType, readonly Target[]>();
 
   /** @param database `undefined` over HTTP, where only grants for all databases count. */
   constructor(grants: readonly Grant[], database: string | undefined) {
@@ -191,49 +137,32 @@ export class Rights {
 
   /** What is missing for a request; `undefined` if it is allowed. Cost: one look-up, with a right to the whole database. */
   missingFor(request: DataRequest): Need | undefined {
-    if (request.type === "aggregate" || request.type === "aggregateInto") {
-      return pipelineTargets(request)
-        .map(({ collection, access }) =>
-          this.missing({ operation: OF_PIPELINE[access], collection }),
-        )
-        .find((need) => need !== undefined);
-    }
-    if (request.type === "databases" && this.#grants.some(showsName)) return undefined;
-    if (request.type === "collections" && request.name !== undefined) {
-      const collection = request.name;
-      if (request.sizes !== undefined)
-        return this.knowsSizeOf(collection) ? undefined : { operation: "count", collection };
-      if (this.allows("indexes", collection)) return undefined;
-    }
-    const missing = this.#missingOwn(request);
-    return missing ?? furtherNeeds(request)?.find((need) => this.missing(need) !== undefined);
+    const targets = this.#restricted.get(request.type) ?? this.#findRestricted(request.type);
+    return targets.length === 0 ? undefined : this.missingAmong(reachedOf(targets, request));
   }
 
-  #missingOwn(request: DataRequest): Need | undefined {
-    const operation = request.type;
-    if (this.#everywhere.get(operation) === true) return undefined;
-    if (isOwnPassword(request)) return undefined;
-    const collection = "collection" in request ? request.collection : undefined;
-    if (operation !== "modify" || request.operations.some(({ type }) => type !== "insert")) {
-      return this.missing({ operation, collection });
-    }
-    // A list of inserts reads nothing, unless it returns the document, which is the caller's own.
-    return this.#has(operation, collection) ? undefined : { operation, collection };
+  #findRestricted(type: RequestType): readonly Target[] {
+    const targets = GUARDED_TARGETS.get(type)!.filter(
+      ({ operation, scope }) => !this.#has(operation, scope, undefined),
+    );
+    this.#restricted.set(type, targets);
+    return targets;
   }
 
-  /** What is missing for an operation; `undefined` if it is allowed. */
-  missing(need: Need): Need | undefined {
-    const { operation, collection } = need;
-    let isAllowed = this.#everywhere.get(operation);
-    if (isAllowed === undefined) {
-      isAllowed = this.#missing(operation, undefined) === undefined;
-      this.#everywhere.set(operation, isAllowed);
+  /** What the first target needs that is not allowed; `undefined` if all are. */
+  missingAmong(reached: readonly Reached[]): Need | undefined {
+    for (const { target, collection } of reached) {
+      const { operation, scope, or, refusedAs = operation } = target;
+      if (this.#has(operation, scope, collection)) continue;
+      if (collection !== undefined && or?.some((other) => this.allows(other, collection))) continue;
+      return { operation: refusedAs, collection: scope === "collection" ? collection : undefined };
     }
-    return isAllowed ? undefined : this.#missing(operation, collection);
+    return undefined;
   }
 
+  /** Whether an operation is allowed on a collection; without one, on the whole database or server. */
   allows(operation: Operation, collection?: string): boolean {
-    return this.missing({ operation, collection }) === undefined;
+    return this.#has(operation, concernsServer(operation) ? "server" : "collection", collection);
   }
 
   /** Whether some grant allows more than reads, in whatever database. */
@@ -259,70 +188,73 @@ export class Rights {
 
   /** Whether a list of databases may name this one. */
   knowsOfDatabase(name: string): boolean {
-    return this.#grants.some((grant) => (grant.database ?? name) === name && showsName(grant));
+    return this.#grants.some(
+      (grant) => (grant.database ?? name) === name && showsName(grant, "stats"),
+    );
   }
 
-  #missing(operation: Operation, collection: string | undefined): Need | undefined {
-    const { grantedAs = operation, shows } = RULES[operation];
-    if (!this.#has(grantedAs, collection)) return { operation: grantedAs, collection };
-    if (shows === undefined || this.#has(shows, collection)) return undefined;
-    return { operation: shows, collection };
-  }
-
-  #has(operation: Operation, collection: string | undefined): boolean {
-    const { place } = RULES[operation];
+  #has(operation: Operation, scope: Target["scope"], collection: string | undefined): boolean {
     const isCovered = (grant: Grant): boolean => covers(grant, operation);
-    if (place === "none") return true;
-    if (place === "server") {
+    if (scope === "anyDatabase") return this.#grants.some((grant) => showsName(grant, operation));
+    if (scope === "server") {
       return this.#ofDatabase.some((grant) => grant.database === undefined && isCovered(grant));
     }
     if (this.#ofDatabase.some(isCovered)) return true;
-    if (place === "part") return [...this.#ofCollections.values()].flat().some(isCovered);
-    return (
-      collection !== undefined && this.#ofCollections.get(collection)?.some(isCovered) === true
-    );
+    if (scope === "anyPart") return [...this.#ofCollections.values()].flat().some(isCovered);
+    if (scope === "database" || collection === undefined) return false;
+    return this.#ofCollections.get(collection)?.some(isCovered) === true;
   }
 }
 
-/** What the members of a request need, beside its operation. Whoever may remove a validator may set or bypass it. */
-function furtherNeeds(request: DataRequest): readonly Need[] | undefined {
-  if (request.type === "renameCollection") {
-    const operations: Operation[] = request.dropTarget ? [request.type, "drop"] : [request.type];
-    return operations.map((operation) => ({ operation, collection: request.to }));
+/** All that a request reaches and needs a grant for. It holds nothing of the request but names of collections. */
+export function reachedBy(request: DataRequest): Reached[] {
+  return reachedOf(GUARDED_TARGETS.get(request.type)!, request);
+}
+
+function reachedOf(targets: readonly Target[], request: DataRequest): Reached[] {
+  const reached: Reached[] = [];
+  for (const target of targets) {
+    for (const collection of target.collectionsOf(request)) reached.push({ target, collection });
   }
-  if (request.type === "watch" && request.withKeys) return [{ operation: "scan" }];
-  if (request.type === "createCollection" && request.options !== undefined)
-    return [{ operation: "createWithOptions", collection: request.collection }];
-  return request.type === "modify" && request.bypassValidation === true
-    ? [{ operation: "changeCollection", collection: request.collection }]
-    : undefined;
+  return reached;
 }
 
-function showsName(grant: Grant): boolean {
-  return grant.collection !== undefined || covers(grant, "stats");
+/** A text that two requests share only if they need the same rights. */
+export function rightsKeyOf(request: DataRequest): string {
+  let key: string = request.type;
+  for (const { operation, isFixed, collectionsOf } of GUARDED_TARGETS.get(request.type)!) {
+    for (const collection of collectionsOf(request)) {
+      // A name may hold any character, so its length tells where it ends.
+      if (collection !== undefined) key += ` ${operation} ${collection.length} ${collection}`;
+      else if (!isFixed) key += ` ${operation}`;
+    }
+  }
+  return key;
 }
 
-/** Every user may change its own password. The accounts see to it that it is its own. */
-function isOwnPassword(request: DataRequest): boolean {
-  if (request.type === "accounts") return request.of === "password";
-  return request.type === "changeAccounts" && request.change.action === "changePassword";
+/** Whether a grant lets its holder learn the name of its database. */
+function showsName(grant: Grant, operation: Operation): boolean {
+  return grant.collection !== undefined || covers(grant, operation);
 }
 
 /** Whether a grant includes an operation, wherever it applies. */
 export function covers({ access, operations }: Grant, operation: Operation): boolean {
-  if (operations !== undefined && !operations.includes(operation)) {
-    if (operation !== "createWithOptions" || !operations.includes("changeCollection")) return false;
-  }
-  if (access === "admin" || access === accessOf(operation)) return true;
-  return access === "write" && RULES[operation].isForWriters === true;
+  if (operations !== undefined && !operations.includes(operation)) return false;
+  const rule = ruleOf(operation);
+  return access === "admin" || access === rule.access || (access === "write" && rule.isForWriters);
 }
 
 export function accessOf(operation: Operation): Access {
-  const isRoute = operation === "health" || operation === "metrics" || operation === "cluster";
-  return isRoute || operation === "createWithOptions" ? "admin" : REQUEST_FORMATS[operation].access;
+  return ruleOf(operation).access;
 }
 
 /** Whether only a grant for all databases allows an operation. */
 export function concernsServer(operation: Operation): boolean {
-  return RULES[operation].place === "server";
+  return ruleOf(operation).isOfServer;
+}
+
+function ruleOf(operation: Operation): OperationRule {
+  const rule = OPERATIONS.get(operation);
+  assert(rule !== undefined, "only operations that can be granted are asked for");
+  return rule;
 }

@@ -18,13 +18,12 @@ import {
   OpenBatches,
   PassedTransaction,
   REQUEST_FORMATS,
-  type RawChanges,
   type RequestContext,
-  type RequestOf,
+  type RequestFormat,
   type RequestType,
+  type Target,
   type TransactionExecutor,
   type TransactionOptions,
-  pipelineTargets,
   toKvsError,
 } from "@kvs/protocol";
 import { type Caller, type Guard } from "../connection/guard.ts";
@@ -41,6 +40,9 @@ export function auditGuard(clock: Clock, log: AuditLog): Guard {
 /** What all requests of one type to one collection have in common. */
 interface Subject {
   readonly type: RequestType;
+  readonly format: RequestFormat;
+  /** The targets that differ from request to request. The two flags below do not count them yet. */
+  readonly varying: readonly Target[];
   /** Whether the rules ask for all of these requests, and for those that are denied. */
   readonly isAudited: boolean;
   readonly isAuditedIfDenied: boolean;
@@ -65,31 +67,6 @@ interface Scope {
   category: AuditCategory | undefined;
 }
 
-/** The type of a request; `findAndModify` is a `modify` that returns its document. */
-type Kind = RequestType | "findAndModify";
-
-/** A rule for either category asks for these requests. */
-const SECOND_CATEGORY: { readonly [K in Kind]?: AuditCategory } = {
-  drop: "write",
-  dropDatabase: "write",
-  renameCollection: "write",
-  decidePrepared: "write",
-  copy: "read",
-  getForUpdate: "read",
-  findAndModify: "read",
-};
-/** Clients ask these by themselves, again and again. They show no data, and are recorded only if denied. */
-const ROUTINE: ReadonlySet<RequestType> = new Set(["clusterStatus", "awaitIndex"]);
-const WATCHES: ReadonlySet<RequestType> = new Set(["watch", "watchAll"]);
-const OF_SERVER: ReadonlySet<RequestType> = new Set([
-  "copy",
-  "checkpoint",
-  "compact",
-  "watchAll",
-  "setChangeRetention",
-]);
-const ENDS: ReadonlySet<RequestType> = new Set(["commit", "prepare", "rollback"]);
-const MARKS: ReadonlySet<RequestType> = new Set(["savepoint", "rollbackTo"]);
 /** From this many transactions on, those that have expired unnoticed are looked for. */
 const UNENDED_SWEEP = 64;
 /** Subjects that a connection keeps, each of about a kilobyte. */
@@ -105,8 +82,8 @@ class AuditedConnection implements DatabaseExecutor {
   readonly #database: Scope;
   readonly #waiting: WaitingRequests;
   readonly #trail: Trail = new Map();
-  /** By kind and collection. */
-  readonly #subjects = new Map<Kind, Map<string | undefined, Subject>>();
+  /** By type and collection. */
+  readonly #subjects = new Map<RequestType, Map<string | undefined, Subject>>();
   #subjectCount = 0;
   /** Transactions that have records, and whose end was not requested. */
   readonly #unended = new FreshSet<Scope>();
@@ -167,7 +144,7 @@ class AuditedConnection implements DatabaseExecutor {
       hasBegun = true;
       return this.#begin(scope, this.#subjectOf(scope, request), request, later);
     }, context);
-    if (!ENDS.has(request.type)) return answer;
+    if (REQUEST_FORMATS[request.type].endsTransaction !== true) return answer;
     // A commit that fails ends its transaction.
     return answer.catch((error: unknown) => {
       if (!hasBegun) this.#rollBack(scope);
@@ -194,18 +171,20 @@ class AuditedConnection implements DatabaseExecutor {
       if (written === undefined) throw error;
       return written.then(() => Promise.reject(error));
     }
-    if (REQUEST_FORMATS[subject.type].answer.type === "batches") {
+    if (subject.format.answer.type === "batches") {
       return this.#cursor(new OpenBatches(answer as Batches<unknown>), subject, recorder);
     }
-    if (WATCHES.has(subject.type))
-      return this.#observeChanges(Promise.resolve(answer as RawChanges), subject, recorder);
+    if (subject.format.audit.isEmpty !== undefined)
+      return this.#observeUnlessEmpty(Promise.resolve(answer as never), subject, recorder);
     return this.#observe(answer, subject, recorder);
   }
 
-  /** A reader of changes asks every second. An answer without changes is not recorded. */
-  #observeChanges(answer: Promise<RawChanges>, subject: Subject, recorder: Recorder): unknown {
+  #observeUnlessEmpty(answer: Promise<never>, subject: Subject, recorder: Recorder): unknown {
     const observe = (): unknown => this.#observe(answer, subject, recorder);
-    return answer.then((found) => (found.changes.length === 0 ? found : observe()), observe);
+    return answer.then(
+      (found) => (subject.format.audit.isEmpty!(found) ? found : observe()),
+      observe,
+    );
   }
 
   /** Records the outcome, and returns the answer that the caller is to get. */
@@ -262,12 +241,13 @@ class AuditedConnection implements DatabaseExecutor {
     const isRepeated = context.write?.isRepeated === true;
     const isPlain = scope.transaction === undefined && !isRepeated;
     if (isPlain && subject.plain !== undefined) return subject.plain;
+    const { audit } = subject.format;
     const members =
       member("transaction", scope.transaction?.id) +
       (isRepeated ? ',"repeated":true' : "") +
-      requestMembers(request, subject.isAudited ? data : "none");
+      requestMembers(audit, request, subject.isAudited ? data : "none");
     const recorder = this.#recorder(subject, members, !isPlain);
-    if (isPlain && hasNoMembers(subject.type, subject.isAudited ? data : "none")) {
+    if (isPlain && hasNoMembers(audit, subject.isAudited ? data : "none")) {
       subject.plain = recorder;
     }
     return recorder;
@@ -276,19 +256,19 @@ class AuditedConnection implements DatabaseExecutor {
   #recorder(subject: Subject, members: string, isSpecial: boolean): Recorder {
     const log = this.#log;
     const { type, category, place, isAudited } = subject;
+    const { audit, kind } = subject.format;
     const start = `,"category":"${category}","action":"${type}"`;
     const ok = `${start},"outcome":"ok"${place}${members}`;
-    const isFixed = hasNoMembers(type, log.data);
+    const isFixed = hasNoMembers(audit, log.data);
     const isOrdered = isSpecial || category === "admin" || log.data !== "none";
     const adding = { hasBegun: true, isOrdered };
     return {
       succeed: (answer) =>
-        log.add(this.#trail, isFixed ? ok : ok + answerMembers(type, answer, log.data), adding),
+        log.add(this.#trail, isFixed ? ok : ok + answerMembers(audit, answer, log.data), adding),
       fail: (error) => {
         const isDenied = isKvsError(error, "FORBIDDEN", "UNAUTHENTICATED");
         if (error instanceof AssertionFailure || (!isAudited && !isDenied)) return undefined;
-        const { isWrite } = REQUEST_FORMATS[type].kind;
-        const { code, outcome } = toKvsError(error, isWrite ? "unknown" : "none");
+        const { code, outcome } = toKvsError(error, kind.isWrite ? "unknown" : "none");
         const failure = member("outcome", code) + member("effect", outcome);
         // A refusal whose answer waits counts as in flight, so the server bounds these records as well.
         const hasBegun = isAudited || log.isSynchronous;
@@ -301,67 +281,69 @@ class AuditedConnection implements DatabaseExecutor {
   }
 
   #subjectOf(scope: Scope, request: DataRequest): Subject {
-    const { type } = request;
     const collection = (request as { readonly collection?: string }).collection;
-    const kind = type === "modify" && request.returns !== undefined ? "findAndModify" : type;
-    const subject =
-      this.#subjects.get(kind)?.get(collection) ?? this.#keepSubject(kind, collection);
-    if (type === "aggregate" || type === "aggregateInto") return this.#ofPipeline(subject, request);
-    if (type === "renameCollection") return eitherOf(subject, this.#newSubject(type, request.to));
+    let subject =
+      this.#subjects.get(request.type)?.get(collection) ?? this.#keepSubject(request, collection);
+    if (subject.varying.length > 0) subject = this.#withTargets(subject, subject.varying, request);
     const { category } = scope;
     if (category === undefined || !this.#unended.has(scope)) return subject;
-    return ENDS.has(type) || MARKS.has(type) ? { ...subject, category, isAudited: true } : subject;
+    if (subject.format.audit.recorded !== "withTransaction") return subject;
+    return { ...subject, category, isAudited: true };
   }
 
-  /** A rule for any of the collections of a pipeline asks for its record. */
-  #ofPipeline(subject: Subject, request: RequestOf<"aggregate" | "aggregateInto">): Subject {
-    const { principal, database } = this.#caller;
-    const isAsked = (category?: AuditCategory): boolean =>
-      pipelineTargets(request).some(({ collection, access }) =>
-        isAskedFor(this.#log.rules, category ?? access, {
-          user: principal.name,
-          database,
-          collection,
-        }),
-      );
-    return { ...subject, isAudited: isAsked(), isAuditedIfDenied: isAsked("denied") };
-  }
-
-  #keepSubject(kind: Kind, collection: string | undefined): Subject {
-    const subject = this.#newSubject(kind, collection);
+  #keepSubject(request: DataRequest, collection: string | undefined): Subject {
+    const subject = this.#newSubject(request, collection);
     if (collection !== undefined && collection.length > NAME_CHARACTERS_MAX) return subject;
     if (++this.#subjectCount % SUBJECTS_MAX === 0) this.#subjects.clear();
-    const ofKind = this.#subjects.get(kind) ?? new Map<string | undefined, Subject>();
-    this.#subjects.set(kind, ofKind.set(collection, subject));
+    const ofType = this.#subjects.get(request.type) ?? new Map<string | undefined, Subject>();
+    this.#subjects.set(request.type, ofType.set(collection, subject));
     return subject;
   }
 
-  #newSubject(kind: Kind, collection: string | undefined): Subject {
-    const type = kind === "findAndModify" ? "modify" : kind;
-    const { rules } = this.#log;
-    const { access, scope } = REQUEST_FORMATS[type];
-    const isOfServer = scope === "cluster" || OF_SERVER.has(type);
-    const isOfAll =
-      type === "copy" || type === "dropDatabase" || (WATCHES.has(type) && !collection);
-    const target: AuditTarget = {
-      user: this.#caller.principal.name,
-      database: isOfServer ? undefined : this.#caller.database,
-      collection: isOfAll || collection,
-    };
-    const categories = [access, SECOND_CATEGORY[kind] ?? access];
-    const isByRule = !ROUTINE.has(type) && !ENDS.has(type) && !MARKS.has(type);
-    return {
-      type,
-      isAudited: isByRule && categories.some((each) => isAskedFor(rules, each, target)),
-      isAuditedIfDenied: isAskedFor(rules, "denied", target),
-      category: access,
+  #newSubject(request: DataRequest, collection: string | undefined): Subject {
+    const format = REQUEST_FORMATS[request.type] as unknown as RequestFormat;
+    const targets = format.targets.filter(({ checkedBy }) => checkedBy.includes("audit"));
+    const unaudited: Subject = {
+      type: request.type,
+      format,
+      varying: targets.filter(({ isFixed }) => !isFixed),
+      isAudited: false,
+      isAuditedIfDenied: false,
+      category: format.access,
       place: this.#who + member("collection", collection),
       plain: undefined,
     };
+    const fixed = targets.filter(({ isFixed }) => isFixed);
+    return this.#withTargets(unaudited, fixed, request);
   }
 
-  #track(scope: Scope, { type, category }: Subject): void {
-    if (ENDS.has(type)) this.#unended.delete(scope);
+  /** The subject, recorded also where a rule asks for one of these targets. */
+  #withTargets(subject: Subject, targets: readonly Target[], request: DataRequest): Subject {
+    const { rules } = this.#log;
+    const isByRule = subject.format.audit.recorded === undefined;
+    let { isAudited, isAuditedIfDenied } = subject;
+    for (const target of targets) {
+      for (const collection of target.collectionsOf(request)) {
+        const place = this.#placeOf(target, collection);
+        isAudited ||= isByRule && isAskedFor(rules, target.access, place);
+        isAuditedIfDenied ||= isAskedFor(rules, "denied", place);
+      }
+    }
+    const isSame =
+      isAudited === subject.isAudited && isAuditedIfDenied === subject.isAuditedIfDenied;
+    return isSame ? subject : { ...subject, isAudited, isAuditedIfDenied, plain: undefined };
+  }
+
+  #placeOf({ scope, hasAllCollections }: Target, collection: string | undefined): AuditTarget {
+    return {
+      user: this.#caller.principal.name,
+      database: scope === "server" ? undefined : this.#caller.database,
+      collection: hasAllCollections === true && !collection ? true : collection,
+    };
+  }
+
+  #track(scope: Scope, { format, category }: Subject): void {
+    if (format.endsTransaction === true) this.#unended.delete(scope);
     else if (scope.category === undefined) this.#unended.add(scope);
     if (scope.category !== "write") scope.category = category;
   }
@@ -372,15 +354,6 @@ class AuditedConnection implements DatabaseExecutor {
       if (isOver || scope.transaction?.isOpen === false) this.#rollBack(scope);
     }
   }
-}
-
-/** The first subject, recorded also where the rules ask for the second. */
-function eitherOf(first: Subject, second: Subject): Subject {
-  return {
-    ...first,
-    isAudited: first.isAudited || second.isAudited,
-    isAuditedIfDenied: first.isAuditedIfDenied || second.isAuditedIfDenied,
-  };
 }
 
 /** In a function of its own, so that the caller allocates no closure when it need not wait. */

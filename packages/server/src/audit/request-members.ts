@@ -1,202 +1,63 @@
 /**
- * What a record says of a request and its answer, beside its type and collection. Only what is named here is recorded,
- * so a token or a verifier in a request stays out, also in a request that is added later.
+ * What a record says of a request and its answer, beside its type and collection: what the member `audit` of the request's
+ * row names, and nothing else.
  */
-import {
-  type DocumentValue,
-  decodeDocument,
-  decodeKey,
-  entriesOf,
-  isDate,
-  isDocument,
-} from "@kvs/codec";
+import { decodeDocument, decodeKey, entriesOf, isDate, isDocument } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import {
-  type Answers,
+  type AuditMembers,
   type DataRequest,
   Encoded,
-  type Modification,
-  type RequestOf,
-  type RequestType,
+  EncodedKey,
+  type RequestFormat,
 } from "@kvs/protocol";
 import { toHex } from "../hex.ts";
 import { member, quote, scalar } from "./audit-format.ts";
 
 /** Of users' data in one record. With the escapes of its last text it stays far below the longest line. */
 const DATA_CHARACTERS_MAX = 4096;
-/** Of a change of accounts: several hundred roles or grants. */
-const CHANGE_CHARACTERS_MAX: number = 32 << 10;
-/** The 64 collections that a pipeline may read, with every character escaped. None is left out, and the line still fits. */
-const READS_CHARACTERS_MAX = 49_500;
 /** Longer encoded values are not decoded, which would take time from other requests. */
 const DECODED_BYTES_MAX = 4096;
 /** Parsers of JSON have limits, that of jq 1.6 is 256. */
 const DEPTH_MAX = 20;
 const OMITTED = '"..."';
 
-type Table<Given extends Record<RequestType, unknown>, Result> = {
-  readonly [T in RequestType]?: (given: Given[T]) => Result;
-};
-type Requests = { readonly [T in RequestType]: RequestOf<T> };
-
-/** Facts that are no data of users. */
-const FACTS: Table<Requests, string> = {
-  batch: ({ operations }) => member("items", operations.length),
-  insert: ({ documents }) => member("items", documents.length),
-  modify: ({ operations, bypassValidation }) =>
-    member("items", operations.length) + member("bypassValidation", bypassValidation || undefined),
-  renameCollection: ({ to, dropTarget }) =>
-    member("to", to) + member("dropTarget", dropTarget || undefined),
-  aggregate: readsMember,
-  aggregateInto: (request) =>
-    readsMember(request) +
-    member("into", request.into) +
-    member("bypassValidation", request.bypassValidation || undefined),
-  dropIndex: ({ name }) => member("index", name),
-  setSchema: ({ rules }) => member("removes", rules === undefined || undefined),
-  setChangeRetention: ({ retention: { mode, maxAgeMs, maxBytes } }) =>
-    member("mode", mode) + member("maxAgeMs", maxAgeMs) + member("maxBytes", maxBytes),
-  rollbackTo: ({ mark }) => member("savepoint", mark),
-  prepare: ({ globalId }) => member("globalId", globalId),
-  decidePrepared: ({ globalId, isCommit }) =>
-    member("globalId", globalId) + member("decision", isCommit ? "commit" : "rollback"),
-  transferLeadership: ({ to }) => member("member", to),
-  addNode: ({ name }) => member("member", name),
-  joinCluster: ({ node }) => member("member", node.name) + member("memberAddress", node.address),
-  leaveCluster: ({ name }) => member("member", name),
-  accounts: ({ of }) => member("list", of),
-  changeAccounts: ({ change }) => {
-    const { action, name, grant, revoke, limits, isDisabled, grants, key, verifier } = change;
-    const setsPassword = verifier !== undefined || undefined;
-    const ofKey = { apiKeyId: key?.id, expiresAtMs: key?.expiresAtMs };
-    const told = {
-      action,
-      name,
-      setsPassword,
-      isDisabled,
-      ...ofKey,
-      limits,
-      grant,
-      revoke,
-      grants,
-    };
-    return `,"change":${new Excerpt(CHANGE_CHARACTERS_MAX).of(told, 0)}`;
-  },
-};
-
-function readsMember({ reads }: { readonly reads: readonly string[] }): string {
-  return reads.length === 0 ? "" : `,"reads":${new Excerpt(READS_CHARACTERS_MAX).of(reads, 0)}`;
-}
-
-const unchanged = (hasChanged: boolean): string => (hasChanged ? "" : ',"changed":false');
-
-const RESULTS: Table<Answers, string> = {
-  delete: unchanged,
-  update: unchanged,
-  remove: unchanged,
-  drop: unchanged,
-  dropIndex: unchanged,
-  setSchema: unchanged,
-  createCollection: (answer) => unchanged(answer === "created"),
-  changeCollection: unchanged,
-  dropDatabase: unchanged,
-  aggregateInto: unchanged,
-  modify: ({ matched, modified, deleted, inserted, upserted, errors }) =>
-    member("matched", matched) +
-    member("modified", modified) +
-    member("deleted", deleted) +
-    member("inserted", inserted?.length) +
-    member("upserted", upserted?.length) +
-    member("failed", errors?.length),
-  createIndex: ({ name }) => member("index", name),
-  savepoint: (mark) => member("savepoint", mark),
-  commit: (version) => member("version", version),
-};
-
-/** An encoded key, which is decoded only if there is room for it. */
-class EncodedKey extends Encoded {}
-
-const keyOf = (key: unknown): unknown => (key instanceof Encoded ? new EncodedKey(key.bytes) : key);
-const byKey = ({ key }: { readonly key: unknown }): object => ({ key: keyOf(key) });
-const byId = ({ id }: { readonly id: DocumentValue }): object => ({ id });
-const byQuery = ({ query }: { readonly query: unknown }): object => ({ query });
-
-const KEYS: Table<Requests, object> = {
-  get: byKey,
-  getForUpdate: byKey,
-  put: byKey,
-  delete: byKey,
-  batch: ({ operations }) => ({ keys: lazily(operations, ({ key }) => keyOf(key)) }),
-  scan: ({ range: { from, to } }) => ({
-    from: from && new EncodedKey(from),
-    to: to && new EncodedKey(to),
-  }),
-  fetch: byId,
-  fetchEnvelope: byId,
-  update: byId,
-  remove: byId,
-};
-
-const VALUES: Table<Requests, object> = {
-  ...KEYS,
-  put: ({ key, value }) => ({ key: keyOf(key), value }),
-  batch: ({ operations }) => ({
-    operations: lazily(operations, (each) => ({ ...each, key: keyOf(each.key) })),
-  }),
-  insert: ({ documents }) => ({ documents }),
-  update: ({ id, replacement }) => ({ id, replacement }),
-  find: byQuery,
-  count: byQuery,
-  explain: byQuery,
-  distinct: ({ field, query }) => ({ field, query }),
-  aggregate: ({ pipeline }) => ({ pipeline }),
-  aggregateInto: ({ pipeline }) => ({ pipeline }),
-  modify: ({ operations }) => ({ operations: lazily(operations, modificationOf) }),
-  createIndex: ({ definition }) => ({ definition }),
-  setSchema: ({ rules }) => ({ rules }),
-  createCollection: ({ options }) => ({ options }),
-  changeCollection: ({ changes }) => ({ changes }),
-};
-
-/** The ids of new documents, which only the answer knows. */
-const NEW_IDS: Table<Answers, Iterable<unknown> | undefined> = {
-  insert: (ids) => ids,
-  modify: ({ inserted = [], upserted = [] }) =>
-    inserted.length + upserted.length === 0
-      ? undefined
-      : lazily([...inserted, ...upserted], ([, id]) => id),
-};
-
 /** How much of users' data records hold. */
 export type AuditData = "none" | "keys" | "values";
 
-/** Whether requests of this type differ in no member of their records, so that the text of one serves all. */
-export function hasNoMembers(type: RequestType, data: AuditData): boolean {
-  if (type in FACTS || type in RESULTS) return false;
-  return data === "none" || !(type in (data === "keys" ? KEYS : VALUES));
+type Audit = RequestFormat["audit"];
+
+/** Whether the requests of a row differ in no member of their records, so that the text of one serves all. */
+export function hasNoMembers(audit: Audit, data: AuditData): boolean {
+  if (audit.facts !== undefined || audit.result !== undefined) return false;
+  return data === "none" || (dataOf(audit, data) === undefined && audit.newIds === undefined);
 }
 
 /** Call it before the request is answered: its bytes may be reused then. */
-export function requestMembers(request: DataRequest, data: AuditData): string {
-  const facts = FACTS[request.type]?.(request as never) ?? "";
-  if (data === "none") return facts;
-  const held = (data === "keys" ? KEYS : VALUES)[request.type]?.(request as never);
+export function requestMembers(audit: Audit, request: DataRequest, data: AuditData): string {
+  const facts = membersText(audit.facts?.(request), audit.factCharactersMax);
+  const held = data === "none" ? undefined : dataOf(audit, data)?.(request);
   return held === undefined ? facts : `${facts},"data":${new Excerpt().of(held, 0)}`;
 }
 
-export function answerMembers(type: RequestType, answer: unknown, data: AuditData): string {
-  const facts = RESULTS[type]?.(answer as never) ?? "";
-  const ids = data === "none" ? undefined : NEW_IDS[type]?.(answer as never);
+export function answerMembers(audit: Audit, answer: unknown, data: AuditData): string {
+  const facts = membersText(audit.result?.(answer as never), audit.factCharactersMax);
+  const ids = data === "none" ? undefined : audit.newIds?.(answer as never);
   return ids === undefined ? facts : `${facts},"newIds":${new Excerpt().of(ids, 0)}`;
 }
 
-function modificationOf({ type, query, content, isMany, upsert }: Modification): object {
-  return { type, query, content: content && new Encoded(content), isMany, upsert };
+function dataOf({ keys, values = keys }: Audit, data: "keys" | "values"): Audit["keys"] {
+  return data === "keys" ? keys : values;
 }
 
-/** A list may have 100,000 items, of which few fit. */
-function* lazily<T>(items: readonly T[], map: (item: T) => unknown): Generator {
-  for (const item of items) yield map(item);
+function membersText(members: AuditMembers | undefined, charactersMax: number | undefined): string {
+  let text = "";
+  for (const name in members) {
+    const value = members[name];
+    if (typeof value !== "object") text += member(name, value);
+    else text += `,"${name}":${new Excerpt(charactersMax).of(value, 0)}`;
+  }
+  return text;
 }
 
 /** Writes a value as JSON for people, with "..." for what does not fit. Types that JSON lacks become texts. */

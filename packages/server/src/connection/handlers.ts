@@ -114,15 +114,13 @@ function execute(handled: HandledRequest, request: DataRequest, format: RequestF
     return;
   }
   const answer = target.execute(request, context);
-  if (answer instanceof Promise && target === handled.executor && ONE_VALUE.has(request.type)) {
+  if (answer instanceof Promise && target === handled.executor && format.isOneValue === true) {
     handled.laterOrAgain(answer, writer, () => target.execute(request, context));
     return;
   }
   if (answer instanceof Promise) handled.later(answer, writer);
   else handled.answer(answer, writer);
 }
-
-const ONE_VALUE: ReadonlySet<DataRequest["type"]> = new Set(["get", "fetch", "fetchEnvelope"]);
 
 interface CursorRequest {
   readonly request: DataRequest;

@@ -19,13 +19,12 @@ import {
   REQUEST_FORMATS,
   type RawEntry,
   type RequestContext,
+  type RequestFormat,
   type RequestOf,
-  type RequestType,
   type TransactionExecutor,
   type TransactionOptions,
   freshnessOf,
   givenId,
-  hasModified,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
@@ -43,7 +42,7 @@ import { toClientError } from "./replication-error.ts";
  * 3. The answer of a write that changed nothing, such as a version mismatch, is as fresh as a read.
  * 4. A write with a number is executed once, however often it is asked for.
  * 5. A put may be answered before it is applied. Whatever reads keys without their locks waits for it: reads, the
- *    begin of a transaction, and the requests in `SEE_ALL_KEYS`.
+ *    begin of a transaction, and the requests whose rows say `seesAllKeys`.
  */
 export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #replica: ReplicaAccess;
@@ -97,18 +96,17 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   };
 
   #answer(request: DataRequest, context: RequestContext): unknown {
-    if (this.#replica.isBehindAnswers && SEE_ALL_KEYS.has(request.type)) {
+    if (this.#replica.isBehindAnswers && REQUEST_FORMATS[request.type].seesAllKeys === true) {
       return this.#replica.confirm().then(() => this.#answerNow(request, context));
     }
     return this.#answerNow(request, context);
   }
 
   #answerNow(request: DataRequest, context: RequestContext): unknown {
-    const { scope, kind, answer } = REQUEST_FORMATS[request.type];
+    const { scope, kind, answer, isOfNode } = REQUEST_FORMATS[request.type];
     const local = (): unknown => this.#local().execute(request, context);
     if (request.type === "stats") return this.#stats(local() as Promise<Answers["stats"]>);
-    // Both are about this node's files, also if it is behind.
-    if (request.type === "checkpoint" || request.type === "compact") return local();
+    if (isOfNode === true) return local();
     if (answer.type === "batches") {
       const open = local as () => Batches<unknown>;
       return new ReplicatedBatches(this.#replica, freshnessOf(context.consistency), open);
@@ -154,9 +152,6 @@ function copyOf(found: RawEntry | undefined): RawEntry | undefined {
   return found && { ...found, value: copies.copy(found.value, 0, found.value.length) };
 }
 
-/** Requests that are no reads, and must see every key that was acknowledged. */
-const SEE_ALL_KEYS: ReadonlySet<RequestType> = new Set(["dropDatabase", "checkpoint"]);
-
 /** A long answer that begins once this node is new enough. */
 class ReplicatedBatches<T> implements Batches<T> {
   readonly #replica: ReplicaAccess;
@@ -198,15 +193,23 @@ class ReplicatedBatches<T> implements Batches<T> {
  * @param again Asks the database for the answer of the write that took effect under a version.
  */
 export function answersOf(request: DataRequest, again: Recall<unknown>): WriteAnswers<unknown> {
-  const recall: Recall<unknown> = async (version) => {
-    try {
-      return await again(version);
-    } catch (error) {
-      throw afterEffect(error);
-    }
+  const { onRepeat } = REQUEST_FORMATS[request.type];
+  if (onRepeat === undefined) return UNPROVEN;
+  const { isProof, answer } = onRepeat as NonNullable<RequestFormat["onRepeat"]>;
+  const recall: Recall<unknown> = (version) => {
+    if (answer === "version") return version;
+    if (answer === "givenIds") return (request as RequestOf<"insert">).documents.map(idOf);
+    return answer === "stored" ? storedAnswer(again, version) : answer.always;
   };
-  return (ANSWERS[request.type]?.(request as never, recall as never) ??
-    UNPROVEN) as WriteAnswers<unknown>;
+  return { isProof: isProof as WriteAnswers<unknown>["isProof"], recall };
+}
+
+async function storedAnswer(again: Recall<unknown>, version: Timestamp): Promise<unknown> {
+  try {
+    return await again(version);
+  } catch (error) {
+    throw afterEffect(error);
+  }
 }
 
 /** The write took effect, so failing to read its answer must not say that it had none, unless the client asks again. */
@@ -218,44 +221,10 @@ function afterEffect(error: unknown): unknown {
   return new KvsError(code, text, { outcome: "applied", details, cause: error });
 }
 
-const VERSION: WriteAnswers<Timestamp> = { isProof: isAlways, recall: (version) => version };
-
-/** For writes that answer whether their target existed. */
-const CHANGED: WriteAnswers<boolean> = { isProof: (answer) => answer, recall: () => true };
+const VERSION: WriteAnswers<Timestamp> = { isProof: () => true, recall: (version) => version };
 
 /** Answers that say nothing of what was committed. */
 const UNPROVEN = { isProof: () => false, recall: undefined };
-
-/** Every write of data needs a row, and a test demands it: a repeated write is answered by its `recall`. */
-const ANSWERS: {
-  readonly [T in RequestType]?: (
-    request: RequestOf<T>,
-    again: Recall<Answers[T]>,
-  ) => WriteAnswers<Answers[T]>;
-} = {
-  put: () => VERSION,
-  batch: () => VERSION,
-  insert: ({ documents }) => ({ isProof: isAlways, recall: () => documents.map(idOf) }),
-  delete: () => CHANGED,
-  update: () => CHANGED,
-  remove: () => CHANGED,
-  drop: () => CHANGED,
-  modify: (_request, recall) => ({ isProof: hasModified, recall }),
-  createIndex: (_request, recall) => ({ isProof: () => false, recall }),
-  dropIndex: () => CHANGED,
-  setSchema: () => CHANGED,
-  createCollection: () => ({ isProof: (answer) => answer === "created", recall: () => "created" }),
-  renameCollection: () => CHANGED,
-  changeCollection: () => CHANGED,
-  dropDatabase: () => CHANGED,
-  aggregateInto: () => CHANGED,
-  setChangeRetention: () => CHANGED,
-};
-
-/** Whatever it answers was committed. */
-function isAlways(): boolean {
-  return true;
-}
 
 const ID = new MemberNames(new Set(["_id"]));
 

@@ -342,9 +342,9 @@ export const mutants = [
   {
     id: "server.drop-before-answered-put",
     breaks: "a key survives the drop of its database",
-    file: "packages/server/src/replication/replicated-executor.ts",
-    find: '["dropDatabase", "checkpoint"]',
-    replace: '["checkpoint"]',
+    file: "packages/protocol/src/requests/catalog-requests.ts",
+    find: "seesAllKeys: true,",
+    replace: "",
     tests: {
       "packages/server/test/replication/short-puts.test.ts":
         "dropping a database removes a key whose put is answered",

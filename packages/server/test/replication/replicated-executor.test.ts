@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { ReplicatedExecutor, answersOf } from "../../src/replication/replicated-executor.ts";
 import { toClientError } from "../../src/replication/replication-error.ts";
 
-test("every write has a row in ANSWERS, unless repeating it gives the same answer anyway", () => {
+test("the row of every write says how to answer its repetition, unless repeating it gives the same answer anyway", () => {
   const writes = Object.entries(REQUEST_FORMATS)
     .filter(([, { kind, scope }]) => kind.isWrite && (scope === "data" || scope === "database"))
     .map(([type]) => type);

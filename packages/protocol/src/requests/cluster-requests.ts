@@ -1,0 +1,106 @@
+/** The requests about the members of a cluster and its leader. */
+import { INVITATION, NOTHING, STATUS, TEXT, TOKEN } from "../wire/answer-formats.ts";
+import type { ClusterStatus } from "../wire/cluster-status.ts";
+import {
+  type Invitation,
+  type JoinRequest,
+  type JoinToken,
+  joinRequestDocument,
+  readJoinRequest,
+} from "../wire/join-messages.ts";
+import { writeTextIfAny } from "./request-fields.ts";
+import type { RequestRows } from "./request-row.ts";
+import { WITHOUT_ROLES } from "./targets.ts";
+
+export type ClusterRequest =
+  | { readonly type: "clusterStatus" }
+  | { readonly type: "transferLeadership"; readonly to: string | undefined }
+  | { readonly type: "addNode"; readonly name: string | undefined; readonly ttlMs: number }
+  | { readonly type: "joinCluster"; readonly node: JoinRequest }
+  | { readonly type: "leaveCluster"; readonly name: string };
+
+/** The names in `RequestCode` of the requests whose rows state a name. */
+export interface ClusterCodeNames {
+  readonly transferLeadership: "CLUSTER_TRANSFER";
+  readonly addNode: "CLUSTER_ADD";
+  readonly joinCluster: "CLUSTER_JOIN";
+  readonly leaveCluster: "CLUSTER_REMOVE";
+}
+
+export interface ClusterAnswers {
+  readonly clusterStatus: ClusterStatus;
+  /** The name of the new leader. */
+  readonly transferLeadership: string;
+  readonly addNode: JoinToken;
+  readonly joinCluster: Invitation;
+  readonly leaveCluster: undefined;
+}
+
+export const CLUSTER_ROWS: RequestRows<ClusterRequest["type"]> = {
+  clusterStatus: {
+    code: 40,
+    access: "read",
+    scope: "cluster",
+    // Every client needs it to find the leader.
+    targets: [{ scope: "server", checkedBy: WITHOUT_ROLES }],
+    audit: { recorded: "ifDenied" },
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "clusterStatus" }),
+    answer: STATUS,
+  },
+  transferLeadership: {
+    code: 41,
+    name: "cluster-transfer",
+    access: "admin",
+    scope: "cluster",
+    targets: [{ scope: "server" }],
+    audit: { facts: ({ to }) => ({ member: to }) },
+    fields: 1,
+    write: (frame, { to }) => writeTextIfAny(frame, to),
+    read: (reader) => ({ type: "transferLeadership", to: reader.textIfAny() }),
+    answer: TEXT,
+  },
+  addNode: {
+    code: 42,
+    name: "cluster-add",
+    isWrite: true,
+    access: "admin",
+    scope: "cluster",
+    targets: [{ scope: "server" }],
+    audit: { facts: ({ name }) => ({ member: name }) },
+    fields: 2,
+    write(frame, { name, ttlMs }) {
+      writeTextIfAny(frame, name);
+      frame.uint(ttlMs);
+    },
+    read: (reader) => ({ type: "addNode", name: reader.textIfAny(), ttlMs: reader.uint() }),
+    answer: TOKEN,
+  },
+  joinCluster: {
+    code: 43,
+    name: "cluster-join",
+    isWrite: true,
+    access: "admin",
+    scope: "cluster",
+    targets: [{ scope: "server" }],
+    audit: { facts: ({ node }) => ({ member: node.name, memberAddress: node.address }) },
+    fields: 1,
+    write: (frame, { node }) => frame.message(joinRequestDocument(node)),
+    read: (reader) => ({ type: "joinCluster", node: readJoinRequest(reader.bytes()) }),
+    answer: INVITATION,
+  },
+  leaveCluster: {
+    code: 44,
+    name: "cluster-remove",
+    isWrite: true,
+    access: "admin",
+    scope: "cluster",
+    targets: [{ scope: "server" }],
+    audit: { facts: ({ name }) => ({ member: name }) },
+    fields: 1,
+    write: (frame, { name }) => frame.text(name),
+    read: (reader) => ({ type: "leaveCluster", name: reader.text() }),
+    answer: NOTHING,
+  },
+};

@@ -1,0 +1,153 @@
+/** The requests that insert documents, and that read and write one by its id. */
+import type { DocumentValue } from "@kvs/codec";
+import { DOCUMENT, FLAG, IDS } from "../wire/answer-formats.ts";
+import type { Encoded, FoundDocument } from "./encoded.ts";
+import { inSteps, readId, readList, readValue, writePlace, writeValue } from "./request-fields.ts";
+import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
+
+export type DocumentRequest =
+  | InsertRequest
+  | { readonly type: "fetch"; readonly collection: string; readonly id: DocumentValue }
+  | { readonly type: "fetchEnvelope"; readonly collection: string; readonly id: DocumentValue }
+  | UpdateRequest
+  | RemoveRequest;
+
+export interface InsertRequest {
+  readonly type: "insert";
+  readonly collection: string;
+  readonly documents: readonly (object | Encoded)[];
+  /** Ids for the documents without an `_id`, by position. If absent, the database generates them. */
+  readonly ids?: readonly (string | undefined)[];
+}
+
+export interface UpdateRequest {
+  readonly type: "update";
+  readonly collection: string;
+  readonly id: DocumentValue;
+  readonly replacement: object | Encoded;
+  readonly ifVersion?: number | undefined;
+  readonly upsert?: boolean;
+}
+
+export interface RemoveRequest {
+  readonly type: "remove";
+  readonly collection: string;
+  readonly id: DocumentValue;
+  readonly ifVersion?: number | undefined;
+}
+
+export interface DocumentAnswers {
+  /** The ids. */
+  readonly insert: DocumentValue[];
+  readonly fetch: FoundDocument | undefined;
+  readonly fetchEnvelope: FoundDocument | undefined;
+  /** Whether the document was there, or `upsert` made it. */
+  readonly update: boolean;
+  /** Whether the document was there. */
+  readonly remove: boolean;
+}
+
+export const DOCUMENT_ROWS: RequestRows<DocumentRequest["type"]> = {
+  insert: {
+    code: 20,
+    isWrite: true,
+    access: "write",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: {
+      facts: ({ documents }) => ({ items: documents.length }),
+      values: ({ documents }) => ({ documents }),
+      newIds: (ids) => ids,
+    },
+    onRepeat: { isProof: () => true, answer: "givenIds" },
+    fields: 2,
+    write(frame, { collection, documents, ids }) {
+      frame.text(collection);
+      frame.array(documents.length);
+      for (const [at, document] of documents.entries()) writeValue(frame, document, ids?.[at]);
+    },
+    ...inSteps(function* (reader) {
+      const collection = reader.text();
+      return { type: "insert", collection, documents: yield* readList(reader, readValue) };
+    }),
+    answer: IDS,
+  },
+  fetch: {
+    code: 21,
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { keys: byId },
+    isOneValue: true,
+    fields: 2,
+    write: writePlace,
+    read: (reader) => ({ type: "fetch", collection: reader.text(), id: readId(reader) }),
+    answer: DOCUMENT,
+  },
+  fetchEnvelope: {
+    code: 22,
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection", operation: "fetch" }],
+    audit: { keys: byId },
+    isOneValue: true,
+    fields: 2,
+    write: writePlace,
+    read: (reader) => ({ type: "fetchEnvelope", collection: reader.text(), id: readId(reader) }),
+    answer: DOCUMENT,
+  },
+  update: {
+    code: 23,
+    isWrite: true,
+    access: "write",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: {
+      keys: byId,
+      values: ({ id, replacement }) => ({ id, replacement }),
+      result: unlessChanged,
+    },
+    onRepeat: REPEAT_AS_CHANGED,
+    fields: 5,
+    write(frame, request) {
+      writePlace(frame, request);
+      writeValue(frame, request.replacement);
+      frame.uintIfAny(request.ifVersion);
+      frame.bool(request.upsert === true);
+    },
+    read: (reader) => ({
+      type: "update",
+      collection: reader.text(),
+      id: readId(reader),
+      replacement: readValue(reader),
+      ifVersion: reader.uintIfAny(),
+      upsert: reader.boolIfAny() ?? false,
+    }),
+    answer: FLAG,
+  },
+  remove: {
+    code: 24,
+    isWrite: true,
+    access: "write",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { keys: byId, result: unlessChanged },
+    onRepeat: REPEAT_AS_CHANGED,
+    fields: 3,
+    write(frame, request) {
+      writePlace(frame, request);
+      frame.uintIfAny(request.ifVersion);
+    },
+    read: (reader) => ({
+      type: "remove",
+      collection: reader.text(),
+      id: readId(reader),
+      ifVersion: reader.uintIfAny(),
+    }),
+    answer: FLAG,
+  },
+};
+
+function byId({ id }: { readonly id: DocumentValue }): object {
+  return { id };
+}

@@ -1,0 +1,84 @@
+/** The requests that read the documents which a query finds. */
+import type { FindQuery } from "../api/cursor.ts";
+import type { Explanation } from "../api/explanation.ts";
+import type { Batches } from "../executors/executor.ts";
+import { DOCUMENTS, EXPLANATION, NUMBER } from "../wire/answer-formats.ts";
+import type { Encoded, FoundDocument } from "./encoded.ts";
+import { readQuery, writeQuery } from "./request-fields.ts";
+import type { RequestRows } from "./request-row.ts";
+
+export type QueryRequest =
+  | ({ readonly type: "find" } & QueryFields)
+  | ({ readonly type: "count" } & QueryFields)
+  | ({ readonly type: "explain" } & QueryFields)
+  | ({ readonly type: "distinct"; readonly field: string } & QueryFields);
+
+export interface QueryFields {
+  readonly collection: string;
+  /** A long one that came over a wire is still encoded: decoding it takes several turns. */
+  readonly query: FindQuery | Encoded;
+}
+
+export interface QueryAnswers {
+  readonly find: Batches<FoundDocument>;
+  readonly count: number;
+  readonly explain: Explanation;
+  /** For each value a document whose member `v` holds it. */
+  readonly distinct: Batches<FoundDocument>;
+}
+
+export const QUERY_ROWS: RequestRows<QueryRequest["type"]> = {
+  find: {
+    code: 25,
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: byQuery },
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "find", ...readQuery(reader) }),
+    answer: DOCUMENTS,
+  },
+  count: {
+    code: 26,
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: byQuery },
+    isLong: true,
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "count", ...readQuery(reader) }),
+    answer: NUMBER,
+  },
+  explain: {
+    code: 29,
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: byQuery },
+    isLong: true,
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "explain", ...readQuery(reader) }),
+    answer: EXPLANATION,
+  },
+  distinct: {
+    code: 28,
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: ({ field, query }) => ({ field, query }) },
+    fields: 3,
+    write(frame, request) {
+      writeQuery(frame, request);
+      frame.text(request.field);
+    },
+    read: (reader) => ({ type: "distinct", ...readQuery(reader), field: reader.text() }),
+    answer: DOCUMENTS,
+  },
+};
+
+function byQuery({ query }: QueryFields): object {
+  return { query };
+}
