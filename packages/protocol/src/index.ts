@@ -55,7 +55,7 @@ export {
   checkCallerLimits,
   retryAfterMsOf,
 } from "./security/caller-limits.ts";
-export { ExecutorCollection } from "./api/executor-collection.ts";
+export { ExecutorCollection } from "./api/collection.ts";
 export {
   CHANGE_LIMITS,
   type Modification,

@@ -1,9 +1,9 @@
 /** The options of `collection()`: what they ask for, and the executor that sees to it before the first call. */
 import { compareBytes, encodeDocument, toExact } from "@kvs/codec";
 import { badArgument, describeGiven } from "./arguments.ts";
-import type { Collection, CollectionOptions } from "./collection.ts";
+import { type Collection, type CollectionOptions, ExecutorCollection } from "./collection.ts";
 import type { Encoded } from "../requests/encoded.ts";
-import { ExecutorCollection, withEncodedQuery } from "./executor-collection.ts";
+import { withEncodedQuery } from "./collection-writes.ts";
 import { type Executor, PLAIN, type RequestContext } from "../executors/executor.ts";
 import { type IndexDefinition, type IndexDescription, indexDefinition } from "./index-options.ts";
 import { COLLECTION_OPTIONS } from "./known-options.ts";

@@ -1,29 +1,80 @@
-import type { DocumentObject, DocumentValue } from "@kvs/codec";
-import type { AggregateCursor } from "./aggregate-cursor.ts";
+import { type DocumentObject, type DocumentValue, encodeDocument, toPlain } from "@kvs/codec";
+import { exactReads } from "../executors/exact-reads.ts";
+import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
+import { protocolError } from "../protocol-error.ts";
 import type { Aggregation } from "../requests/aggregate.ts";
-import type { ChangeFeed, DocumentChange, WatchOptions } from "./change-feed.ts";
-import type { Cursor, FindQuery } from "./cursor.ts";
-import type { IndexDescription, IndexFields, IndexOptions } from "./index-options.ts";
-import type { ReadOptions } from "./read-options.ts";
-import type {
-  JsonSchema,
-  SchemaReport,
-  SchemaRules,
-  ValidationOptions,
+import { Encoded, objectOf } from "../requests/encoded.ts";
+import { noFilter } from "../requests/query-document.ts";
+import {
+  type JsonSchema,
+  type SchemaReport,
+  type SchemaRules,
+  type ValidationOptions,
+  checkAgainst,
+  encodeRules,
+  withOutcome,
 } from "../requests/schema-rules.ts";
-import type {
-  BulkOperation,
-  BulkOptions,
-  BulkResult,
-  BypassOptions,
-  DeleteManyOptions,
-  DeleteOneOptions,
-  DeleteResult,
-  ReplaceOneOptions,
-  ReturnOptions,
-  UpdateManyOptions,
-  UpdateOneOptions,
-  UpdateResult,
+import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
+import { type AggregateCursor, PipelineCursor } from "./aggregate-cursor.ts";
+import {
+  badArgument,
+  batchTooLarge,
+  checkInteger,
+  describeGiven,
+  refuseCallback,
+} from "./arguments.ts";
+import { CallerStackExecutor } from "./caller-stack.ts";
+import {
+  type ChangeFeed,
+  type DocumentChange,
+  ExecutorFeed,
+  type WatchOptions,
+} from "./change-feed.ts";
+import { CollectionWrites } from "./collection-writes.ts";
+import { type Cursor, ExecutorCursor, type FindQuery, readAll } from "./cursor.ts";
+import {
+  checkCountFilter,
+  checkDocumentInput,
+  checkReplacement,
+  idArgument,
+  isQueryForFilter,
+  isUpdate,
+  listOf,
+} from "./document-input.ts";
+import {
+  type IndexDescription,
+  type IndexFields,
+  type IndexOptions,
+  indexDefinition,
+} from "./index-options.ts";
+import {
+  AGGREGATE_OPTIONS,
+  DELETE_OPTIONS,
+  FIND_QUERY,
+  UPDATE_OPTIONS,
+  VALIDATION_OPTIONS,
+} from "./known-options.ts";
+import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
+import { type ReadOptions, checkReadOptions } from "./read-options.ts";
+import {
+  type BulkOperation,
+  type BulkOptions,
+  type BulkResult,
+  type BypassOptions,
+  type DeleteManyOptions,
+  type DeleteOneOptions,
+  type DeleteResult,
+  INSERT_OPTIONS,
+  type ReplaceOneOptions,
+  type ReturnOptions,
+  type UpdateManyOptions,
+  type UpdateOneOptions,
+  type UpdateResult,
+  WRITE_METHODS,
+  type WriteOptions,
+  checkFlag,
+  insertion,
+  updateResult,
 } from "./write-options.ts";
 
 /** A document as it was stored: the caller's members and its `_id`. */
@@ -241,4 +292,371 @@ export interface DocumentCondition {
 export interface UpdateOptions extends DocumentCondition {
   /** Inserts the replacement if there is no document. Default: false. */
   readonly upsert?: boolean;
+}
+
+const READS: RequestContext = { decodes: true };
+
+/** Implements `Collection` over an executor. */
+export class ExecutorCollection<T extends object, Id = string> implements Collection<T, Id> {
+  readonly name: string;
+  readonly #executor: Executor;
+  readonly #isInTransaction: boolean;
+  readonly #writes: CollectionWrites<T, Id>;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "collection");
+  }
+
+  /** @param name One that `checkCollectionName` accepts. */
+  constructor(executor: Executor, name: string, isInTransaction = false) {
+    this.#executor = new CallerStackExecutor(executor);
+    this.name = name;
+    this.#isInTransaction = isInTransaction;
+    this.#writes = new CollectionWrites(this, this.#executor, isInTransaction);
+  }
+
+  async insert(document: T, callback?: unknown): Promise<Id> {
+    refuseCallback("insert", callback);
+    const [id] = await this.insertMany([document]);
+    return id!;
+  }
+
+  async insertOne(document: T, options?: BypassOptions): Promise<{ readonly insertedId: Id }> {
+    checkDocumentInput("insertOne", document);
+    const [id] = await this.insertMany([document], INSERT_OPTIONS.read(options));
+    return { insertedId: id! };
+  }
+
+  async insertMany(list: readonly T[], options?: BulkOptions): Promise<Id[]> {
+    refuseCallback("insertMany", options);
+    const documents = listOf("insertMany", list);
+    if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
+    // The first release ignored whatever followed the list, as `lists.map(insertMany)` relies on.
+    const { ordered, bypassValidation } = (typeof options === "object" && options) || {};
+    if ((ordered ?? bypassValidation) !== undefined) {
+      const operations = documents.map((document) => insertion("insert", document));
+      const { inserted = [] } = await this.#writes.writeList(operations, options, "undo");
+      return inserted.map(([, id]) => toPlain(id) as Id);
+    }
+    for (const document of documents) checkDocumentInput("insert", document);
+    const request = { type: "insert", collection: this.name, documents } as const;
+    return (await this.#executor.execute(request, PLAIN)).map(toPlain) as Id[];
+  }
+
+  async get(id: Id, options?: DocumentReadOptions): Promise<Stored<T, Id> | undefined> {
+    const context = reading(options);
+    const request = { type: "fetch", collection: this.name, id: idArgument(id) } as const;
+    const found = await this.#reader(options).execute(request, context);
+    return found && (objectOf(found) as Stored<T, Id>);
+  }
+
+  async getDocument(
+    id: Id,
+    options?: DocumentReadOptions,
+  ): Promise<DocumentEnvelope<T, Id> | undefined> {
+    const context = reading(options);
+    const request = { type: "fetchEnvelope", collection: this.name, id: idArgument(id) } as const;
+    const found = await this.#reader(options).execute(request, context);
+    return found && (objectOf(found) as unknown as DocumentEnvelope<T, Id>);
+  }
+
+  async update(given: Id, replacement: object, options?: UpdateOptions): Promise<boolean> {
+    const { ifVersion, upsert = false } = UPDATE_OPTIONS.read(options);
+    checkInteger("ifVersion", ifVersion, 0);
+    const id = idArgument(given);
+    if (isUpdate(replacement)) {
+      const condition = { upsert, ...(ifVersion !== undefined && { ifVersion }) };
+      const result = await this.updateOne({ _id: id }, replacement, condition);
+      return result.matchedCount + result.upsertedCount > 0;
+    }
+    checkDocumentInput("update", replacement);
+    checkReplacement(replacement);
+    const change = { id, replacement, ifVersion, upsert };
+    return this.#executor.execute({ type: "update", collection: this.name, ...change }, PLAIN);
+  }
+
+  async delete(id: Id, options?: DocumentCondition): Promise<boolean> {
+    const { ifVersion } = DELETE_OPTIONS.read(options);
+    checkInteger("ifVersion", ifVersion, 0);
+    const request = {
+      type: "remove",
+      collection: this.name,
+      id: idArgument(id),
+      ifVersion,
+    } as const;
+    return this.#executor.execute(request, PLAIN);
+  }
+
+  async drop(): Promise<boolean> {
+    return this.#executor.execute({ type: "drop", collection: this.name }, PLAIN);
+  }
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  find(query: FindQuery = {}, options?: DocumentReadOptions): Cursor<Stored<T, Id>> {
+    return new ExecutorCursor(this.#reader(options), this.name, query, reading(options));
+  }
+
+  async findOne(
+    ...given: [filter?: object, options?: FindOneOptions]
+  ): Promise<Stored<T, Id> | undefined> {
+    const [filter, options] = given;
+    if (given.length > 0 && filter === undefined) throw noFilter("filter", filter);
+    return this.#cursor("findOne", filter, options).first();
+  }
+
+  async count(filter?: object, options?: ReadOptions): Promise<number> {
+    const context = reading(options);
+    checkCountFilter(filter);
+    const query = filter === undefined ? {} : { filter };
+    return this.#executor.execute({ type: "count", collection: this.name, query }, context);
+  }
+
+  async countDocuments(
+    filter?: object,
+    options?: Omit<FindQuery, "filter"> & ReadOptions,
+  ): Promise<number> {
+    return this.#cursor("countDocuments", filter, options).count();
+  }
+
+  estimatedDocumentCount(options?: ReadOptions): Promise<number> {
+    return this.count(undefined, options);
+  }
+
+  async distinct<V>(
+    field: string,
+    filter?: object,
+    options?: DocumentReadOptions & Pick<FindQuery, "collation">,
+  ): Promise<V[]> {
+    if (typeof field !== "string") {
+      throw badArgument(
+        "field",
+        `distinct takes the name of a field first, not ${describeGiven(field)}`,
+      );
+    }
+    const { query, read } = queryOf("distinct", filter, options);
+    const context = reading(read);
+    const request = { type: "distinct", collection: this.name, field, query } as const;
+    const found = await readAll(
+      () => new OpenBatches(this.#reader(read).execute(request, context)),
+    );
+    return found.map(({ v }) => v as V);
+  }
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  aggregate<R>(pipeline: readonly object[], options?: AggregateOptions): AggregateCursor<R> {
+    if (!Array.isArray(pipeline)) {
+      const problem = `aggregate takes a list of stages first, not ${describeGiven(pipeline)}`;
+      throw badArgument("pipeline", problem);
+    }
+    const {
+      exact: isExact,
+      consistency,
+      maxStalenessMs,
+      ...rest
+    } = AGGREGATE_OPTIONS.read(options);
+    const read = { exact: isExact, consistency, maxStalenessMs } as DocumentReadOptions;
+    const context = reading(options && read);
+    return new PipelineCursor(this.#reader(read), this.name, { pipeline, ...rest }, context);
+  }
+
+  watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>> {
+    this.#refuseTransaction("changes are not watched");
+    const find = (): Cursor<Stored<T, Id>> => this.find(filter === undefined ? {} : { filter });
+    return new ExecutorFeed(this.#executor, options, { name: this.name, filter, find });
+  }
+
+  async updateOne(
+    filter: object,
+    update: object,
+    options?: WriteOptions,
+  ): Promise<UpdateResult<Id>> {
+    return updateResult(
+      await this.#writes.write(WRITE_METHODS.updateOne, [filter, update, options]),
+    );
+  }
+
+  async updateMany(
+    filter: object,
+    update: object,
+    options?: WriteOptions,
+  ): Promise<UpdateResult<Id>> {
+    return updateResult(
+      await this.#writes.write(WRITE_METHODS.updateMany, [filter, update, options]),
+    );
+  }
+
+  async replaceOne(
+    filter: object,
+    replacement: T,
+    options?: WriteOptions,
+  ): Promise<UpdateResult<Id>> {
+    return updateResult(
+      await this.#writes.write(WRITE_METHODS.replaceOne, [filter, replacement, options]),
+    );
+  }
+
+  async deleteOne(filter: object, options?: WriteOptions): Promise<DeleteResult> {
+    const { deleted = 0 } = await this.#writes.write(WRITE_METHODS.deleteOne, [
+      filter,
+      undefined,
+      options,
+    ]);
+    return { deletedCount: deleted };
+  }
+
+  async deleteMany(filter: object, options?: WriteOptions): Promise<DeleteResult> {
+    const { deleted = 0 } = await this.#writes.write(WRITE_METHODS.deleteMany, [
+      filter,
+      undefined,
+      options,
+    ]);
+    return { deletedCount: deleted };
+  }
+
+  findOneAndUpdate(
+    filter: object,
+    update: object,
+    options?: WriteOptions,
+  ): Promise<Stored<T, Id> | undefined> {
+    return this.#writes.writeAndReturn(WRITE_METHODS.findOneAndUpdate, [filter, update, options]);
+  }
+
+  findOneAndReplace(
+    filter: object,
+    replacement: T,
+    options?: WriteOptions,
+  ): Promise<Stored<T, Id> | undefined> {
+    return this.#writes.writeAndReturn(WRITE_METHODS.findOneAndReplace, [
+      filter,
+      replacement,
+      options,
+    ]);
+  }
+
+  findOneAndDelete(filter: object, options?: WriteOptions): Promise<Stored<T, Id> | undefined> {
+    return this.#writes.writeAndReturn(WRITE_METHODS.findOneAndDelete, [
+      filter,
+      undefined,
+      options,
+    ]);
+  }
+
+  bulkWrite(list: readonly BulkOperation<T>[], options?: BulkOptions): Promise<BulkResult<Id>> {
+    return this.#writes.bulkWrite(list, options);
+  }
+
+  async createIndex(fields: IndexFields, options?: IndexOptions): Promise<string> {
+    this.#refuseTransaction("an index is not created");
+    const collection = this.name;
+    const definition = new Encoded(
+      encodeDocument(indexDefinition(fields, options) as unknown as DocumentObject),
+    );
+    const { name, id } = await this.#executor.execute(
+      { type: "createIndex", collection, definition },
+      PLAIN,
+    );
+    // Each answer comes within a second or so, however long the build takes and whoever leads.
+    for (let isReady = id === undefined; !isReady;) {
+      isReady = await this.#executor.execute({ type: "awaitIndex", collection, id: id! }, PLAIN);
+    }
+    return name;
+  }
+
+  async dropIndex(name: string): Promise<boolean> {
+    this.#refuseTransaction("an index is not dropped");
+    if (typeof name !== "string") {
+      throw badArgument(
+        "name",
+        `dropIndex takes a name that indexes() lists, not ${describeGiven(name)}`,
+      );
+    }
+    return this.#executor.execute({ type: "dropIndex", collection: this.name, name }, PLAIN);
+  }
+
+  async indexes(options?: ReadOptions): Promise<IndexDescription[]> {
+    return [
+      ...(await this.#executor.execute(
+        { type: "indexes", collection: this.name },
+        reading(options),
+      )),
+    ];
+  }
+
+  async setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>> {
+    this.#refuseTransaction("a schema is not set");
+    const rules = encodeRules(schema, VALIDATION_OPTIONS.read(options));
+    await this.#executor.execute({ type: "setSchema", collection: this.name, rules }, PLAIN);
+    return checkAgainst<Id>(this.#executor, this.name, rules).catch((error: unknown) => {
+      throw withOutcome(error, "applied", "the schema is set, and its report failed");
+    });
+  }
+
+  async schema(options?: ReadOptions): Promise<SchemaRules | undefined> {
+    const found = await this.#executor.execute(
+      { type: "schema", collection: this.name },
+      reading(options),
+    );
+    return found && (objectOf(found) as unknown as SchemaRules);
+  }
+
+  async checkSchema(schema?: JsonSchema): Promise<SchemaReport<Id>> {
+    if (schema !== undefined)
+      return checkAgainst(this.#executor, this.name, encodeRules(schema, {}));
+    const found = await this.#executor.execute({ type: "schema", collection: this.name }, PLAIN);
+    if (found === undefined)
+      throw badArgument("schema", `${this.name} has no schema; give the one to check`);
+    return checkAgainst(this.#executor, this.name, new Encoded(found.data));
+  }
+
+  async dropSchema(): Promise<boolean> {
+    this.#refuseTransaction("a schema is not dropped");
+    return this.#executor.execute(
+      { type: "setSchema", collection: this.name, rules: undefined },
+      PLAIN,
+    );
+  }
+
+  #reader(options: DocumentReadOptions | undefined): Executor {
+    return options?.exact === true ? exactReads(this.#executor) : this.#executor;
+  }
+
+  #cursor(
+    call: string,
+    filter: object | undefined,
+    options: object | undefined,
+  ): Cursor<Stored<T, Id>> {
+    const { query, read } = queryOf(call, filter, options);
+    return this.find(query, read);
+  }
+
+  #refuseTransaction(what: string): void {
+    if (!this.#isInTransaction) return;
+    throw protocolError("BAD_OPTION", `${what} within a transaction; do it outside`);
+  }
+}
+
+function reading(options: DocumentReadOptions | undefined): RequestContext {
+  if (options === undefined || options === null) return READS;
+  const consistency = options.exact === undefined ? options : { ...options, exact: undefined };
+  checkFlag("exact", options.exact);
+  checkReadOptions(consistency);
+  return { decodes: true, consistency };
+}
+
+/** Separates the options that belong to the query from those of the read. */
+function queryOf(
+  call: string,
+  filter: object | undefined,
+  options: object | undefined,
+): { readonly query: FindQuery; readonly read: DocumentReadOptions | undefined } {
+  if (isQueryForFilter(filter)) {
+    throw protocolError("BAD_OPTION", `${call} takes the filter itself, not {filter: …}`);
+  }
+  const query: Record<string, unknown> = filter === undefined ? {} : { filter };
+  if (typeof options !== "object" || options === null) return { query, read: options };
+  const read: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(options)) {
+    (FIND_QUERY.has(name) && name !== "filter" ? query : read)[name] = value;
+  }
+  return { query, read };
 }

@@ -1,0 +1,167 @@
+import { type DocumentObject, type DocumentValue, encodeDocument, memberOf } from "@kvs/codec";
+import { exact } from "../executors/exact-reads.ts";
+import { type Executor, PLAIN } from "../executors/executor.ts";
+import { Encoded, objectOf } from "../requests/encoded.ts";
+import type { Atomicity, Modification, ModifyAnswer, ModifyRequest } from "../requests/modify.ts";
+import { QUERY_LIMITS, queryDocument } from "../requests/query-document.ts";
+import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
+import { batchTooLarge } from "./arguments.ts";
+import { withCallerStack } from "./caller-stack.ts";
+import type { Collection, Stored } from "./collection.ts";
+import type { FindQuery } from "./cursor.ts";
+import { isQueryForFilter, listOf } from "./document-input.ts";
+import { modifyInParts } from "./in-parts.ts";
+import { refuseWrappedFilter } from "./wrapped-filter.ts";
+import {
+  BULK_OPTIONS,
+  type BulkOperation,
+  type BulkOptions,
+  type BulkResult,
+  BulkWriteError,
+  type WriteMethod,
+  type WriteOptions,
+  bulkOperation,
+  bulkResult,
+  checkFlag,
+} from "./write-options.ts";
+
+/** The arguments of a method that writes by a filter. */
+type WriteCall = readonly [
+  filter: object,
+  change: object | undefined,
+  options: WriteOptions | undefined,
+];
+
+type FilteredWrite = ReturnType<WriteMethod["operation"]>;
+
+/** Turns a collection's writes by a filter, and its lists of writes, into `modify` requests. */
+export class CollectionWrites<T extends object, Id> {
+  readonly #collection: Pick<Collection<T, Id>, "name" | "find">;
+  readonly #executor: Executor;
+  readonly #isInTransaction: boolean;
+
+  constructor(
+    collection: Pick<Collection<T, Id>, "name" | "find">,
+    executor: Executor,
+    isInTransaction: boolean,
+  ) {
+    this.#collection = collection;
+    this.#executor = executor;
+    this.#isInTransaction = isInTransaction;
+  }
+
+  write(
+    method: WriteMethod,
+    [filter, change, options]: WriteCall,
+    returns?: ModifyRequest["returns"],
+  ): Promise<ModifyAnswer> {
+    let operation: FilteredWrite;
+    try {
+      operation = method.operation(filter, change, options);
+    } catch (error) {
+      throw withCallerStack(error); // the frames of the encoder would leave no room for the caller
+    }
+    if (!isQueryForFilter(filter)) return this.#send(operation, options, returns);
+    // The caller may change its filter while the check runs. A write in parts needs the filter itself.
+    const kept = options?.atomic === false ? operation : withEncodedQuery(operation);
+    return this.#refuseWrapped(method.name, filter).then(() => this.#send(kept, options, returns));
+  }
+
+  async writeAndReturn(
+    method: WriteMethod,
+    [filter, change, options]: WriteCall,
+  ): Promise<Stored<T, Id> | undefined> {
+    const returns = options?.returnDocument ?? "before";
+    const { document: data } = await this.write(method, [filter, change, options], returns);
+    return (
+      data && (objectOf(options?.exact === true ? exact({ data }) : { data }) as Stored<T, Id>)
+    );
+  }
+
+  async writeList(
+    operations: readonly Modification[],
+    options: BulkOptions | undefined,
+    byDefault: ModifyRequest["onError"] = "stop",
+  ): Promise<ModifyAnswer> {
+    const { ordered, bypassValidation } = BULK_OPTIONS.read(options);
+    checkFlag("ordered", ordered);
+    checkFlag("bypassValidation", bypassValidation);
+    const onError = ordered === undefined ? byDefault : ordered ? "stop" : "continue";
+    const answer = await this.#modify(operations, onError, options);
+    if (answer.errors !== undefined) throw new BulkWriteError(answer, answer.errors);
+    return answer;
+  }
+
+  async bulkWrite(
+    list: readonly BulkOperation<T>[],
+    options: BulkOptions | undefined,
+  ): Promise<BulkResult<Id>> {
+    const entries = listOf("bulkWrite", list);
+    if (entries.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(entries.length);
+    let operations: Modification[];
+    let wrapped: object | undefined;
+    try {
+      operations = entries.map(bulkOperation);
+      wrapped = operations.map(filterOf).find(isQueryForFilter);
+      operations = operations.map(withEncodedQuery);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+    if (wrapped !== undefined) await this.#refuseWrapped("an operation of bulkWrite", wrapped);
+    return bulkResult(await this.writeList(operations, options));
+  }
+
+  #refuseWrapped(call: string, given: object): Promise<void> {
+    const exists = async (filter: object): Promise<boolean> =>
+      (await this.#collection.find({ filter, limit: 1 }, { consistency: "linearizable" }).count()) >
+      0;
+    return refuseWrappedFilter(call, given, exists);
+  }
+
+  #send(
+    operation: FilteredWrite,
+    options: WriteOptions | undefined,
+    returns: ModifyRequest["returns"],
+  ): Promise<ModifyAnswer> {
+    // Within a transaction all parts would be one commit all the same.
+    if (options?.atomic !== false || this.#isInTransaction)
+      return this.#modify([operation], "undo", options, returns);
+    const modify = (part: Modification, atomicity?: Atomicity): Promise<ModifyAnswer> =>
+      this.#modify([part], "undo", { bypassValidation: options.bypassValidation, atomicity });
+    return modifyInParts({ ids: (query) => this.#ids(query), modify }, operation);
+  }
+
+  async *#ids(query: FindQuery): AsyncGenerator<DocumentValue, void, undefined> {
+    for await (const document of this.#collection.find(
+      { ...query, projection: { _id: 1 } },
+      { exact: true },
+    )) {
+      yield memberOf(document as DocumentObject, "_id")!;
+    }
+  }
+
+  async #modify(
+    operations: readonly Modification[],
+    onError: ModifyRequest["onError"],
+    options: Pick<ModifyRequest, "bypassValidation" | "atomicity"> | undefined,
+    returns?: ModifyRequest["returns"],
+  ): Promise<ModifyAnswer> {
+    const { bypassValidation, atomicity } = options ?? {};
+    const collection = this.#collection.name;
+    return this.#executor.execute(
+      { type: "modify", collection, operations, onError, returns, bypassValidation, atomicity },
+      PLAIN,
+    );
+  }
+}
+
+function filterOf({ query }: Modification): object | undefined {
+  return (query as FindQuery | undefined)?.filter;
+}
+
+/** The operations of a list are executed later, when the caller may have changed its objects. */
+export function withEncodedQuery<T extends Pick<Modification, "query">>(operation: T): T {
+  const { query } = operation;
+  if (query === undefined || query instanceof Encoded) return operation;
+  return { ...operation, query: new Encoded(encodeDocument(queryDocument(query), QUERY_LIMITS)) };
+}
