@@ -146,6 +146,32 @@ test("a rule for reads records a write that returns its document, and no other w
     expect((await requests()).map(brief)).toEqual(["modify pay ok"]);
   }));
 
+test("the rule `admin` records a write that bypasses validation, and a new collection with options", () =>
+  audited({ rules: "admin@app/pay" }, async ({ client, requests }) => {
+    const operations = [{ type: "insert", content: encodeDocument({}) }] as const;
+
+    await client.ask(RequestCode.CREATE_COLLECTION, "pay", encodeDocument({ validator: {} }));
+    await client.ask(RequestCode.CREATE_COLLECTION, "pay", null);
+    for (const bypassValidation of [false, true, false]) {
+      const frame = new FrameWriter();
+      const { fields, kind, write } = REQUEST_FORMATS.modify;
+      frame.beginRequest(fields, 1000, kind.code, 10_000);
+      write(frame, {
+        type: "modify",
+        collection: "pay",
+        operations,
+        onError: "undo",
+        bypassValidation,
+      });
+      frame.end();
+      client.connection.send(frame.take());
+    }
+
+    const records = await requests();
+    expect(records.map(brief)).toEqual(["createCollection pay ok", "modify pay ok"]);
+    expect(records[1]).toMatchObject({ category: "write", bypassValidation: true });
+  }));
+
 test("a rule for any collection of a pipeline records it, with all of them", () =>
   audited({ rules: "read@app/pay,write@app/copy" }, async ({ client, requests }) => {
     const [joining, copying] = [{ $unionWith: "pay" }, { $out: "copy" }].map((stage) =>

@@ -3,7 +3,7 @@ import { type Clock } from "@kvs/env";
 import { type DatabaseExecutor, Encoded, notLeader } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type Accounts } from "../src/access/account-view.ts";
-import { Rights } from "../src/access/rights.ts";
+import { Rights, rightsKeyOf } from "../src/access/rights.ts";
 import { RightsGuard } from "../src/access/rights-guard.ts";
 import { ANN } from "./audit-world.ts";
 
@@ -52,4 +52,15 @@ test("a transaction ends with the right to its collection's options, also after 
   accounts.revision++;
 
   expect(() => transaction.execute({ type: "commit" }, {})).toThrow("createWithOptions");
+});
+
+test("a transaction tells its writes apart, also if one collection is named like the needs of another", () => {
+  const keyOf = (collection: string, type: "insert" | "delete"): string =>
+    rightsKeyOf({ type: "modify", collection, operations: [{ type }], onError: "undo" });
+  const deleting = keyOf("c", "delete");
+
+  const names = Array.from(deleting, (_, at) => deleting.slice(at));
+
+  expect(names.map((name) => keyOf(name, "insert"))).not.toContain(deleting);
+  expect(keyOf("c", "delete")).toBe(deleting);
 });

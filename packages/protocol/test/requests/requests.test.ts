@@ -1,5 +1,13 @@
-import { expect, test } from "vitest";
-import { REQUEST_KINDS, RequestCode, requestKind } from "../../src/requests/requests.ts";
+import { expect, expectTypeOf, test } from "vitest";
+import { pipelineTargets } from "../../src/api/deprecated.ts";
+import { aggregateRequest } from "../../src/requests/aggregate.ts";
+import type { RequestRow } from "../../src/requests/request-row.ts";
+import {
+  REQUEST_FORMATS,
+  REQUEST_KINDS,
+  RequestCode,
+  requestKind,
+} from "../../src/requests/requests.ts";
 
 test("every code has a kind, and every kind a code of its own", () => {
   const codes = Object.values(RequestCode);
@@ -39,5 +47,27 @@ test("all that changes data is a write", () => {
     "change-collection",
     "drop-database",
     "set-change-retention",
+  ]);
+});
+
+test("every row has a target, and the compiler refuses one without", () => {
+  type Rest = Omit<RequestRow<"get">, "targets">;
+
+  expectTypeOf<Rest & { targets: [{ scope: "database" }] }>().toExtend<RequestRow<"get">>();
+  expectTypeOf<Rest & { targets: [] }>().not.toExtend<RequestRow<"get">>();
+  expectTypeOf<Rest>().not.toExtend<RequestRow<"get">>();
+  for (const { targets } of Object.values(REQUEST_FORMATS)) expect(targets).not.toEqual([]);
+});
+
+test("a pipeline reaches what it reads, then what it writes", () => {
+  const pipeline = [{ $unionWith: "d" }, { $out: "e" }];
+
+  const targets = pipelineTargets(aggregateRequest("c", { pipeline, bypassValidation: true }));
+
+  expect(targets).toEqual([
+    { collection: "c", access: "read" },
+    { collection: "d", access: "read" },
+    { collection: "e", access: "write" },
+    { collection: "e", access: "admin" },
   ]);
 });
