@@ -50,7 +50,7 @@ import {
   writeInParts,
   type DocumentChange,
 } from "../rows/write-parts.ts";
-import { withScore } from "../language/text/text-score.ts";
+import { withMeta } from "../language/document-meta.ts";
 
 /** Documents that are evaluated together, and their bytes with those of the update. */
 const CHUNK_DOCUMENTS = 256;
@@ -610,8 +610,8 @@ export class ModifyDocuments {
     const { projecting } = operation;
     if (projecting === undefined) return wholeBytes(document);
     const { collection } = this.#request;
-    const scored = withScore({ ...document }, operation.plan.indexSearch?.lastScore);
-    const source = { ...this.#source(this.#documents), byId: async () => scored };
+    const matched = withMeta({ ...document }, operation.plan.indexSearch?.lastMeta);
+    const source = { ...this.#source(this.#documents), byId: async () => matched };
     const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
     const found = await QUERIES.find({ type: "find", collection, query }, source, {});
     try {

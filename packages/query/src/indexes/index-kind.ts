@@ -26,6 +26,7 @@
 import type { AnyDocument, DocumentObject, DocumentValue, Feature, Turns } from "@kvs/codec";
 import type { IndexDefinition, IndexState, IndexSyntax } from "@kvs/protocol";
 import type { Collation } from "../language/collation/collation.ts";
+import type { DocumentMeta } from "../language/document-meta.ts";
 import type { DocumentPath, DocumentQuestion } from "../language/document-path.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";
 import type { SortSpace } from "../language/sort/external-sorter.ts";
@@ -166,10 +167,10 @@ export interface IndexSearch {
   readonly operator: string;
   readonly operand: DocumentValue;
   /** Of the latest document that `matching` has kept: a write that returns its document has one. */
-  readonly lastScore: number;
+  readonly lastMeta: DocumentMeta;
 
-  /** Has the scores computed if `$meta` stands in these parts of a query or a pipeline. */
-  scoreFor(parts: unknown): void;
+  /** Has the `DocumentMeta` of each match computed if `$meta` stands in these parts of a query or a pipeline. */
+  prepareMeta(parts: unknown): void;
 
   /** The error for a collection that has no index of the kind, or does not exist. */
   missingIndex(): Error;
@@ -177,7 +178,7 @@ export interface IndexSearch {
   /** How to read the documents that match the operator. The caller tests the rest of the filter. */
   accessPath(view: CollectionView, query: PlannedQuery, turns: Turns): Promise<AccessPath>;
 
-  /** The documents that match. A write asks this after `accessPath`, when it has locked them and read them again. */
+  /** The documents that match, each with its `DocumentMeta`. A write asks this after `accessPath`, when it has locked them and read them again. */
   matching(
     documents: readonly StoredDocument[],
     turns: Turns,

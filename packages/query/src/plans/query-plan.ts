@@ -20,7 +20,7 @@ import { queryError } from "../language/query-error.ts";
 import type { IndexSearch } from "../indexes/index-kind.ts";
 import { kindWithOperator } from "../indexes/index-kinds.ts";
 import { errorAt } from "../language/expression/operator.ts";
-import { noScore } from "../language/text/text-score.ts";
+import { noScore } from "../language/document-meta.ts";
 
 /** A query that is parsed, checked and compiled. */
 export interface QueryPlan extends UnindexedFilter {
@@ -167,7 +167,7 @@ function checkIndexSearch(
     const message = `${indexSearch.operator} reads the ${indexSearch.kind.name} index; leave the hint out`;
     throw queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
   }
-  indexSearch.scoreFor(given);
+  indexSearch.prepareMeta(given);
 }
 
 function variablesOf(given: unknown, collation: Collation | undefined): Variables | undefined {

@@ -37,7 +37,7 @@ import {
   heapBytes,
 } from "./stage.ts";
 import { filterOf, matching, planWithoutIndex, unwindOptions } from "./stream-stages.ts";
-import { scoreOf, withScore } from "../../language/text/text-score.ts";
+import { metaOf, withMeta } from "../../language/document-meta.ts";
 
 export const JOINING_STAGES: Stages = {
   $lookup: lookup,
@@ -89,7 +89,7 @@ function joining(
       for await (const documents of input) {
         for (const document of documents)
           for await (const result of joined(document))
-            if (output.add(withScore(result, scoreOf(document)))) yield output.take();
+            if (output.add(withMeta(result, metaOf(document)))) yield output.take();
         if (!output.isEmpty) yield output.take();
       }
     } finally {

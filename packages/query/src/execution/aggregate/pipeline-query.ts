@@ -62,7 +62,7 @@ export function takeQuery(
   const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
   const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
   const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
-  plan.indexSearch?.scoreFor(stages.map(({ operand }) => operand));
+  plan.indexSearch?.prepareMeta(stages.map(({ operand }) => operand));
   return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
 }
 

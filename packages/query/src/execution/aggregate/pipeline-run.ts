@@ -34,7 +34,7 @@ import { type UpdateContext, finish } from "../../language/update/effort.ts";
 import { writeInTurns } from "../../language/update/pipeline-update.ts";
 import { Rewrite } from "../../language/update/rewrite.ts";
 import { PipelineMemory } from "./pipeline-memory.ts";
-import { scoreOf, withScore } from "../../language/text/text-score.ts";
+import { metaOf, withMeta } from "../../language/document-meta.ts";
 
 /** A value, or a promise of it if something had to be waited for. */
 export type Soon<T> = T | Promise<T>;
@@ -182,7 +182,7 @@ export class PipelineRun implements Turns {
     if (data.length > SHORT_DOCUMENT_BYTES) return this.#readInTurns(document, names, use);
     const head = headOf(document);
     const members = names ? decodeExactMembers(data, names, head) : decodeExactInto(data, head);
-    return use(withScore(members, scoreOf(document)));
+    return use(withMeta(members, metaOf(document)));
   }
 
   async #readInTurns<T>(
@@ -194,11 +194,11 @@ export class PipelineRun implements Turns {
     const { decoding } = this.#space;
     const body = async (): Promise<T> =>
       use(
-        withScore(
+        withMeta(
           await (names === undefined
             ? exactInTurns(document, this)
             : decodeExactMembersInTurns(data, names, this, headOf(document))),
-          scoreOf(document),
+          metaOf(document),
         ),
       );
     if (decoding === undefined) return body();

@@ -42,7 +42,7 @@ import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type PipelineRun, type Soon } from "./pipeline-run.ts";
-import { scoreOf, withScore } from "../../language/text/text-score.ts";
+import { metaOf, withMeta } from "../../language/document-meta.ts";
 
 /** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
 export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
@@ -327,7 +327,7 @@ export class Output {
   }
 }
 
-/** A stream of what each item becomes; `undefined` drops it. An item passes its text score on. */
+/** A stream of what each item becomes; `undefined` drops it. An item passes its `DocumentMeta` on. */
 export async function* mapped<T>(
   input: AsyncIterable<Iterable<T>> | readonly Iterable<T>[],
   run: PipelineRun,
@@ -339,8 +339,7 @@ export async function* mapped<T>(
       for (const item of items) {
         const mapping = map(item);
         const result = mapping instanceof Promise ? await mapping : mapping;
-        if (result !== undefined && output.add(withScore(result, scoreOf(item))))
-          yield output.take();
+        if (result !== undefined && output.add(withMeta(result, metaOf(item)))) yield output.take();
         const pause = run.wait();
         if (pause !== undefined) await pause;
       }

@@ -35,7 +35,7 @@ import {
   visitAll,
   wholeOf,
 } from "./stage.ts";
-import { scoreOf, withScore } from "../../language/text/text-score.ts";
+import { metaOf, withMeta } from "../../language/document-meta.ts";
 
 /** The stages that make one document of each. */
 const RESHAPES: readonly string[] = [
@@ -235,17 +235,17 @@ function* unwound(
 ): Iterable<Unwound> {
   for (const stored of some) {
     const document = wholeBytes(stored);
-    const scored = (each: Unwound): Unwound => withScore(each, scoreOf(stored));
+    const carryingMeta = (each: Unwound): Unwound => withMeta(each, metaOf(stored));
     const value = field.valueIn(document) ?? NULL;
     if (!isEncodedArray(value)) {
-      if (preserves || compareBytes(value, NULL) !== 0) yield scored([document, null]);
+      if (preserves || compareBytes(value, NULL) !== 0) yield carryingMeta([document, null]);
       continue;
     }
     const walk = new MemberWalk(value);
-    if (walk.count === 0 && preserves) yield scored([field.removedFrom(document), null]);
+    if (walk.count === 0 && preserves) yield carryingMeta([field.removedFrom(document), null]);
     const withElement = field.setterFor(document);
     for (let position = 0n; walk.find() === "found"; position++)
-      yield scored([withElement(value.subarray(walk.from, walk.to)), position]);
+      yield carryingMeta([withElement(value.subarray(walk.from, walk.to)), position]);
   }
 }
 

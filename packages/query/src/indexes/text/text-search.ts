@@ -17,7 +17,7 @@ import { type SortSpace } from "../../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type TextCondition, parseText } from "./parse-text.ts";
 import { TextMatcher } from "./text-matcher.ts";
-import { asksForScore, withScore } from "../../language/text/text-score.ts";
+import { type DocumentMeta, asksForMeta, withMeta } from "../../language/document-meta.ts";
 
 /**
  * The `$text` of one query.
@@ -30,7 +30,8 @@ export class TextSearch implements IndexSearch {
   readonly kind: IndexKind;
   readonly operator = "$text";
   readonly operand: DocumentValue;
-  lastScore = 0;
+  /** The document that an upsert inserts has matched nothing, and has the score 0. */
+  lastMeta: DocumentMeta = { textScore: 0 };
   /** Whether every document that the plan leads to matches, and needs no score. */
   #isDecidedByPlan = false;
   readonly #condition: TextCondition;
@@ -44,8 +45,8 @@ export class TextSearch implements IndexSearch {
     this.#condition = parseText(operand, at);
   }
 
-  scoreFor(parts: unknown): void {
-    this.#isScored ||= asksForScore(parts);
+  prepareMeta(parts: unknown): void {
+    this.#isScored ||= asksForMeta(parts);
   }
 
   missingIndex(): Error {
@@ -130,8 +131,8 @@ export class TextSearch implements IndexSearch {
         }
       });
       if (score === undefined) continue;
-      this.lastScore = score;
-      found.push(withScore({ ...document }, score));
+      this.lastMeta = { textScore: score };
+      found.push(withMeta({ ...document }, this.lastMeta));
     }
     return found;
   }

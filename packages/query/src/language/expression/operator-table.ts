@@ -13,7 +13,7 @@ import { TYPE_OPERATORS } from "./type-operators.ts";
 import { VECTOR_OPERATORS } from "./vectors.ts";
 import { type Evaluator } from "./evaluation.ts";
 import { type Call, type Operator, errorAt } from "./operator.ts";
-import { scoreValue } from "../text/text-score.ts";
+import { META_READERS } from "../document-meta.ts";
 
 /** Every operator of expressions but `$literal`, which the compiler knows itself. */
 export const OPERATORS: ReadonlyMap<string, Operator> = new Map(
@@ -62,6 +62,13 @@ export function operatorNamed(name: string, at: string): Operator {
 }
 
 function meta({ operand, at }: Call): Evaluator {
-  if (operand === "textScore") return (run) => scoreValue(run.root);
-  throw errorAt("QUERY_UNSUPPORTED", at, 'of $meta, only "textScore" is supported', 17_308);
+  const read = Object.entries(META_READERS).find(([name]) => name === operand)?.[1];
+  if (read !== undefined) return (run) => read(run.root);
+  const names = Object.keys(META_READERS).map((name) => quote(name));
+  throw errorAt(
+    "QUERY_UNSUPPORTED",
+    at,
+    `of $meta, only ${names.join(" or ")} is supported`,
+    17_308,
+  );
 }

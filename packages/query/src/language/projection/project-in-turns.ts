@@ -18,7 +18,7 @@ import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.t
 import { applyProjection, isKept, projectValue } from "./apply-projection.ts";
 import { type ComputedFields } from "./computed-fields.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
-import { scoreOf, withScore } from "../text/text-score.ts";
+import { metaOf, withMeta } from "../document-meta.ts";
 
 /** The encoded projection of a stored document, with the widths of its numbers and the order of its names. A promise only for a long one. */
 export function projectStored(
@@ -28,7 +28,7 @@ export function projectStored(
 ): Uint8Array | Promise<Uint8Array> {
   if (document.data.length > SHORT_DOCUMENT_BYTES)
     return projectInTurns(projection, document, turns);
-  const whole = withScore(decodeExactInto(document.data, headOf(document)), scoreOf(document));
+  const whole = withMeta(decodeExactInto(document.data, headOf(document)), metaOf(document));
   return encodeDocument(applyProjection(projection, whole));
 }
 
@@ -67,7 +67,7 @@ async function computeInTurns(
           turns,
           headOf(document),
         );
-  withScore(original, scoreOf(document));
+  withMeta(original, metaOf(document));
   const names = new MemberNames(writes);
   const before = new Map(entriesOf(await decodeExactMembersInTurns(selected, names, turns)));
   const changed = new Map(entriesOf(await computed.applyInTurns(original, before, turns)));

@@ -16,7 +16,7 @@ import {
   mergeRuns,
 } from "./sorted-runs.ts";
 import { type Comparator, TopK } from "./top-k.ts";
-import { scoreOf, withScore } from "../text/text-score.ts";
+import { metaOf, withMeta } from "../document-meta.ts";
 
 /** What sorts may use. */
 export interface SortSpace {
@@ -140,7 +140,7 @@ export class ExternalSorter {
       if (last !== entry) entry.document = { id: document.id, data: document.data.slice() };
       this.#heldBytes -= last?.bytes ?? 0;
     }
-    withScore(entry.document, scoreOf(document));
+    withMeta(entry.document, metaOf(document));
     this.#heldBytes += bytes;
     return this.#reserveMemory() ? undefined : this.#spill();
   }

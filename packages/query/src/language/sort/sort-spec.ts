@@ -2,7 +2,7 @@ import { sortPairs } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentPath, parsePath } from "../document-path.ts";
 import { queryError } from "../query-error.ts";
-import { scoreValue } from "../text/text-score.ts";
+import { META_READERS } from "../document-meta.ts";
 import type { SortKey } from "./sort-key.ts";
 
 /** One field to sort by. */
@@ -66,7 +66,7 @@ export function isByScore(field: SortField): boolean {
 /** The key of a document, with its text score where the sort asks for that. */
 export function withScores(key: SortKey, sort: SortSpec, document: object): SortKey {
   if (!sort.includes(BY_SCORE)) return key;
-  return key.map((value, at) => (sort[at] === BY_SCORE ? scoreValue(document) : value));
+  return key.map((value, at) => (sort[at] === BY_SCORE ? META_READERS.textScore(document) : value));
 }
 
 function badSort(at: string, problem: string, advice: string): Error {

@@ -10,6 +10,8 @@ import {
   decodeExactListedInTurns,
   decodeUtf8,
   encodeDocument,
+  entriesOf,
+  isDocument,
   prependMember,
   utf8Length,
 } from "@kvs/codec";
@@ -19,7 +21,7 @@ import { queryError } from "../query-error.ts";
 import { type SortPlace } from "./document-sorter.ts";
 import { type SortKey } from "./sort-key.ts";
 import { type Comparator } from "./top-k.ts";
-import { scoreOf, withScore } from "../text/text-score.ts";
+import { type DocumentMeta, metaOf, withMeta } from "../document-meta.ts";
 
 /** A document as it is stored. */
 export interface StoredDocument {
@@ -59,7 +61,7 @@ export interface SortEntry extends SortPlace {
  * Runs of sorted entries in a temporary file, one behind the other.
  *
  *   entry   key bytes (4), sequence (8), id bytes (4), data bytes (4), key, id, data
- *   key     a list with one list for each field: its value, or nothing for an empty array; then the text score, if any
+ *   key     a list with one list for each field: its value, or nothing for an empty array; then its `DocumentMeta`, if any
  */
 export class SortedRuns {
   readonly #file: TemporaryFile;
@@ -85,7 +87,7 @@ export class SortedRuns {
     writer.reset();
     for await (const { key, sequence, document } of entries) {
       const { id = "", data } = document;
-      const encodedKey = encodeKey(key, scoreOf(document));
+      const encodedKey = encodeKey(key, metaOf(document));
       if (encodedKey.length >= WRITE_BYTES) await turns.wait();
       writer.u32(encodedKey.length);
       writer.u64(sequence);
@@ -126,10 +128,10 @@ const HEAD_BYTES = 20;
 const KEY_LIMITS = { depthMax: 200, maxBytes: 64 << 20 };
 
 /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` if the fields of one document are too long to sort by. */
-function encodeKey(key: SortKey, score: number | undefined): Uint8Array {
+function encodeKey(key: SortKey, meta: DocumentMeta | undefined): Uint8Array {
   try {
     const lists = key.map(toList);
-    return encodeDocument(score === undefined ? lists : [...lists, score], KEY_LIMITS);
+    return encodeDocument(meta === undefined ? lists : [...lists, meta], KEY_LIMITS);
   } catch (error) {
     if (!isKvsError(error, "CODEC_TOO_LARGE")) throw error;
     const { maxBytes } = KEY_LIMITS;
@@ -161,7 +163,7 @@ export class RunReader implements EntrySource {
   #position: number;
   #idBytes = 0;
   #dataBytes = 0;
-  #score: number | undefined;
+  #meta: DocumentMeta | undefined;
   head: SortPlace | undefined;
 
   constructor(file: TemporaryFile, from: number, to: number, turns: Turns) {
@@ -182,7 +184,7 @@ export class RunReader implements EntrySource {
     const { head } = this;
     const id = this.#idBytes === 0 ? undefined : decodeUtf8(await this.#read(this.#idBytes));
     const data = (await this.#read(this.#dataBytes)).slice();
-    const document = withScore({ id, data }, this.#score);
+    const document = withMeta({ id, data }, this.#meta);
     await this.#next();
     return { ...head, document };
   }
@@ -207,7 +209,7 @@ export class RunReader implements EntrySource {
         ? decodeExact(encoded, KEY_LIMITS)
         : await decodeExactListedInTurns(encoded, this.#turns);
     const last = (lists as DocumentValue[]).at(-1);
-    this.#score = typeof last === "number" ? last : undefined;
+    this.#meta = isDocument(last) ? Object.fromEntries(entriesOf(last)) : undefined;
     const key = (lists as DocumentValue[][])
       .filter(Array.isArray)
       .map(([value]) => value as DocumentValue);

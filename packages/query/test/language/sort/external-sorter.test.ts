@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { ExternalSorter } from "../../../src/language/sort/external-sorter.ts";
 import { compareDocuments, sortKeyOf } from "../../../src/language/sort/sort-key.ts";
 import { parseSort } from "../../../src/language/sort/sort-spec.ts";
-import { scoreOf, withScore } from "../../../src/language/text/text-score.ts";
+import { metaOf, withMeta } from "../../../src/language/document-meta.ts";
 
 interface Sorting {
   readonly sort?: object;
@@ -43,16 +43,18 @@ async function sorted(
     const ids: number[] = [];
     try {
       for (const [id, document] of documents.entries()) {
-        const stored = withScore(
+        const stored = withMeta(
           { id: String(id), data: encodeDocument(document) },
-          id % 2 === 0 ? id / 4 : undefined,
+          id % 2 === 0 ? { textScore: id / 4 } : undefined,
         );
         await sorter.add(stored, sortKeyOf(document, spec));
       }
       for await (const batch of sorter.sorted()) {
         for (const document of batch) {
           const { id, data } = document;
-          expect(scoreOf(document)).toBe(Number(id) % 2 === 0 ? Number(id) / 4 : undefined);
+          expect(metaOf(document)?.textScore).toBe(
+            Number(id) % 2 === 0 ? Number(id) / 4 : undefined,
+          );
           expect(decodeDocument(data)).toEqual(documents[Number(id)]);
           ids.push(Number(id));
         }
