@@ -10,43 +10,19 @@ export const INDEX_OPERATORS: readonly string[] = Object.values(INDEX_SYNTAX).fl
   ({ operators }) => operators,
 );
 
+/** Operators that test the document as a whole, and not one of its fields. */
+export const DOCUMENT_OPERATORS: readonly string[] = ["$expr", "$jsonSchema", "$sampleRate"];
+
 /** Operators that stand in place of a field. */
 export const TOP_OPERATORS: readonly string[] = [
   ...LOGICAL_OPERATORS,
   "$comment",
-  "$expr",
-  "$jsonSchema",
-  "$sampleRate",
+  ...DOCUMENT_OPERATORS,
   ...INDEX_OPERATORS,
 ];
 
 /** The members of a DBRef: names of fields, though they begin with `$`. */
 export const REFERENCE_NAMES: readonly string[] = ["$ref", "$id", "$db"];
-
-/** Operators that stand beside a field. */
-export const FIELD_OPERATORS: readonly string[] = [
-  "$all",
-  "$bitsAllClear",
-  "$bitsAllSet",
-  "$bitsAnyClear",
-  "$bitsAnySet",
-  "$elemMatch",
-  "$eq",
-  "$exists",
-  "$gt",
-  "$gte",
-  "$in",
-  "$lt",
-  "$lte",
-  "$mod",
-  "$ne",
-  "$nin",
-  "$not",
-  "$options",
-  "$regex",
-  "$size",
-  "$type",
-];
 
 /** MongoDB's operators that KVS lacks, with the reason. Their names are no spelling mistakes. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
@@ -56,19 +32,27 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["$where", "the server runs no JavaScript; use $expr"],
 ]);
 
-/** The error for a name that begins with `$` and is none of `known`, with the nearest of them. */
-export function unknownOperator(name: string, at: string, known: readonly string[]): Error {
+/**
+ * The error for a name that begins with `$` and is none of `known`, with the nearest of them.
+ *
+ * @param elsewhere One of the two lists is `TOP_OPERATORS`, and the other has the operators that stand beside a field.
+ */
+export function unknownOperator(
+  name: string,
+  at: string,
+  known: readonly string[],
+  elsewhere: readonly string[],
+): Error {
   const lacking = UNSUPPORTED.get(name);
   if (lacking !== undefined) {
     const message = `at ${at}: ${name} is not supported: ${lacking}`;
     return queryError("QUERY_UNKNOWN_OPERATOR", message, { mongoCode: 2 });
   }
-  const elsewhere = known === FIELD_OPERATORS ? TOP_OPERATORS : FIELD_OPERATORS;
   const nearest = closestName(name, known);
   let advice = `known here are ${known.join(", ")}`;
   if (elsewhere.includes(name)) {
     advice =
-      known === FIELD_OPERATORS
+      elsewhere === TOP_OPERATORS
         ? `it ${LOGICAL_OPERATORS.includes(name) ? "combines whole filters" : "concerns the whole document"} and stands outside of fields`
         : `it stands beside a field: {field: {${name}: …}}`;
   } else if (nearest !== undefined) {

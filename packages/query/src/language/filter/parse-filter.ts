@@ -12,7 +12,12 @@ import {
   TOP_OPERATORS,
   unknownOperator,
 } from "./operator-names.ts";
-import { type OperandContext, isReference, parseOperators } from "./parse-operand.ts";
+import {
+  FIELD_OPERATORS,
+  type OperandContext,
+  isReference,
+  parseOperators,
+} from "./parse-operand.ts";
 import { type IndexOperatorSink, badOperand, QueryReader } from "./query-reader.ts";
 import { fromExpression, isExpression } from "./regular-expression.ts";
 import { errorAt } from "../expression/operator.ts";
@@ -93,7 +98,8 @@ function parseDocumentFilter(
 }
 
 function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
-  if (!TOP_OPERATORS.includes(name)) throw unknownOperator(name, at, TOP_OPERATORS);
+  if (!TOP_OPERATORS.includes(name))
+    throw unknownOperator(name, at, TOP_OPERATORS, FIELD_OPERATORS);
   if (isInElement && name !== "$jsonSchema") {
     throw badOperand(
       at,

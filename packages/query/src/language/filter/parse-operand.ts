@@ -7,12 +7,7 @@ import {
   type ValueTest,
 } from "./filter-node.ts";
 import { integerOf, parseBits, parseMod } from "./integer-tests.ts";
-import {
-  FIELD_OPERATORS,
-  REFERENCE_NAMES,
-  TOP_OPERATORS,
-  unknownOperator,
-} from "./operator-names.ts";
+import { REFERENCE_NAMES, TOP_OPERATORS, unknownOperator } from "./operator-names.ts";
 import { badOperand, type QueryReader } from "./query-reader.ts";
 import { fromExpression, fromPattern, isExpression } from "./regular-expression.ts";
 import { parseTypes } from "./type-names.ts";
@@ -50,7 +45,7 @@ export function parseOperators(
       context.reader.countTest();
       filters.push(parser(context, operand, `${at}.${name}`, operators));
     } else if (name !== "$options") {
-      throw unknownOperator(name, `${at}.${name}`, FIELD_OPERATORS);
+      throw unknownOperator(name, `${at}.${name}`, FIELD_OPERATORS, TOP_OPERATORS);
     } else if (!operators.some(([other]) => other === "$regex")) {
       throw badOperand(`${at}.$options`, "$options stands without $regex", "add a $regex");
     }
@@ -65,6 +60,10 @@ const BITS_OPERATORS: readonly BitsOperator[] = [
   "$bitsAnySet",
 ];
 
+/**
+ * The operators that stand beside a field. One that asks a new question also needs a `ValueTest` in filter-node.ts, and its
+ * case in `compileTest`. The planner draws no bounds from a test that it does not know.
+ */
 const PARSERS: ReadonlyMap<string, Parser> = new Map<string, Parser>([
   ["$all", parseAll],
   ...BITS_OPERATORS.map((operator): [string, Parser] => [
@@ -92,6 +91,9 @@ const PARSERS: ReadonlyMap<string, Parser> = new Map<string, Parser>([
       ask({ type: "type", names: parseTypes(reader.value(operand, at), at) }),
   ],
 ]);
+
+/** Their names. `$options` has no parser, because `$regex` reads it. */
+export const FIELD_OPERATORS: readonly string[] = [...PARSERS.keys(), "$options"].toSorted();
 
 function negation(filter: FilterNode): FilterNode {
   return { type: "not", filter };

@@ -6,7 +6,8 @@ import { type Collation } from "../collation/collation.ts";
 import { type DocumentQuestion } from "../document-path.ts";
 import { compileUnindexed } from "../filter/compile-filter.ts";
 import { FILTER_TESTS_MAX, FILTER_VALUES_MAX, type FilterNode } from "../filter/filter-node.ts";
-import { FIELD_OPERATORS, LOGICAL_OPERATORS } from "../filter/operator-names.ts";
+import { DOCUMENT_OPERATORS, LOGICAL_OPERATORS } from "../filter/operator-names.ts";
+import { FIELD_OPERATORS } from "../filter/parse-operand.ts";
 import { parseFilter } from "../filter/parse-filter.ts";
 import { isExpression } from "../filter/regular-expression.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
@@ -93,7 +94,7 @@ function identifierIn(filter: unknown, at: string): string {
 /** The first name of each path of a filter that `parseFilter` has accepted. Refuses what asks about a whole document. */
 function fieldsAtTop(filter: unknown, at: string): readonly string[] {
   return givenMembers(filter)!.flatMap(([name, operand]) => {
-    if (name === "$expr" || name === "$sampleRate" || name === "$jsonSchema") {
+    if (DOCUMENT_OPERATORS.includes(name)) {
       const message = `at ${at}: ${name} cannot stand in a condition on elements; use a pipeline with $filter or $map`;
       throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
     }
