@@ -68,3 +68,10 @@ test("documents are found by comparisons, sorted, cut and projected", async () =
     expect((await database.stats()).collections).toEqual(["people"]);
   });
 });
+
+test("calls that are newer than the model are refused by name", async () => {
+  await withDatabase(async (database) => {
+    expect(() => database.dropDatabase()).toThrow("MemoryDatabases have no dropDatabase");
+    expect(() => database.watch()).toThrow("MemoryDatabases have no watch");
+  });
+});

@@ -4,9 +4,10 @@
  */
 import { protocolError } from "../protocol-error.ts";
 
-/** Gives the objects of a class a method for each misnamed call. */
+/** Gives the objects of a class a method for each misnamed call, unless the class has one of that name. */
 export function adviseOnMisnamedCalls(prototype: object, owner: Owner): void {
   for (const [name, advice] of Object.entries(ADVICE[owner])) {
+    if (Object.hasOwn(prototype, name)) continue;
     const value = (): never => {
       throw protocolError("BAD_OPTION", `there is no ${owner}.${name}; write ${advice}`);
     };

@@ -89,7 +89,7 @@ export const ACCOUNT_ROWS: RequestRows<AccountRequest["type"]> = {
 /** Every user may change its own password, without a grant. The accounts see to it that it is its own. */
 function needsGrant(request: AccountRequest): boolean {
   if (request.type === "accounts") return request.of !== "password";
-  return request.change.action !== "changePassword";
+  return request.type !== "changeAccounts" || request.change.action !== "changePassword";
 }
 
 /** It names each member, so that no verifier, proof or hash is recorded. */

@@ -18,10 +18,13 @@ import {
   type Backups,
   type Collection,
   type Cursor,
+  type Database,
   type DatabaseProvider,
   type DatabaseStats,
   type DocumentCondition,
   type DocumentEnvelope,
+  ExecutorDatabase,
+  ExecutorKeyValue,
   type FindQuery,
   type HostedDatabase,
   type HostedTransaction,
@@ -108,8 +111,27 @@ interface MemoryDatabaseDependencies {
   readonly closed: () => void;
 }
 
+/** The members of `Database` that the model has. */
+type Modeled =
+  | "name"
+  | "kv"
+  | "collection"
+  | "begin"
+  | "transaction"
+  | "commitPrepared"
+  | "rollbackPrepared"
+  | "inDoubt"
+  | "checkpoint"
+  | "compact"
+  | "stats"
+  | "backup"
+  | "close"
+  | typeof Symbol.asyncDispose;
+
+const RefusingDatabase: new () => Omit<Database, Modeled> = refusing(ExecutorDatabase);
+
 /** One database of `MemoryDatabases`. */
-export class MemoryDatabase implements HostedDatabase {
+export class MemoryDatabase extends RefusingDatabase implements HostedDatabase {
   readonly name: string;
   readonly kv: KeyValue;
   readonly #environment: Environment;
@@ -121,6 +143,7 @@ export class MemoryDatabase implements HostedDatabase {
   #idCount = 0;
 
   constructor(environment: Environment, deps: MemoryDatabaseDependencies) {
+    super();
     const { name, storage } = deps;
     this.name = name;
     this.#environment = environment;
@@ -131,16 +154,6 @@ export class MemoryDatabase implements HostedDatabase {
     storage.collections.set(name, this.#collections);
     this.kv = new MemoryKeyValue(this);
   }
-
-  readonly createCollection = (): never => refuse("createCollection");
-  readonly collections = (): never => refuse("collections");
-  readonly changeCollection = (): never => refuse("changeCollection");
-  readonly renameCollection = (): never => refuse("renameCollection");
-  readonly dropDatabase = (): never => refuse("dropDatabase");
-  readonly watch = (): never => refuse("watch");
-  readonly changeRetention = (): never => refuse("changeRetention");
-  readonly setChangeRetention = (): never => refuse("setChangeRetention");
-  readonly databases = (): never => refuse("databases");
 
   backup(): Backups {
     throw notModeled("backup");
@@ -357,35 +370,42 @@ function takeBatch(
   return { entries, isEnd: rows.length === 0 };
 }
 
+const RefusingKeyValue: new () => KeyValue = refusing(ExecutorKeyValue);
+
 /** The interface for users, over the one on bytes. */
-class MemoryKeyValue implements KeyValue {
+class MemoryKeyValue extends RefusingKeyValue {
   readonly #database: MemoryDatabase;
 
   constructor(database: MemoryDatabase) {
+    super();
     this.#database = database;
   }
 
-  async get<V = DocumentValue>(key: Key): Promise<V | undefined> {
+  override async get<V = DocumentValue>(key: Key): Promise<V | undefined> {
     return (await this.getEntry<V>(key))?.value;
   }
 
-  async getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined> {
+  override async getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined> {
     const found = await this.#database.getRaw(encodeKey(key));
     if (found === undefined) return undefined;
     return { value: decodeDocument(found.value) as V, version: found.version };
   }
 
-  async put(key: Key, value: unknown, options: PutOptions = {}): Promise<{ version: number }> {
+  override async put(
+    key: Key,
+    value: unknown,
+    options: PutOptions = {},
+  ): Promise<{ version: number }> {
     const { ifVersion, ttlMs } = options;
     const encoded = encodeDocument(value as DocumentValue);
     return { version: await this.#database.putRaw(encodeKey(key), encoded, { ifVersion, ttlMs }) };
   }
 
-  delete(key: Key, options: VersionCondition = {}): Promise<boolean> {
+  override delete(key: Key, options: VersionCondition = {}): Promise<boolean> {
     return this.#database.deleteRaw(encodeKey(key), { ifVersion: options.ifVersion });
   }
 
-  scan<V = DocumentValue, K = Key>(range: KeyRangeOptions = {}): KeyScan<V, K> {
+  override scan<V = DocumentValue, K = Key>(range: KeyRangeOptions = {}): KeyScan<V, K> {
     return keyScanOf(this.#entries<V, K>(range));
   }
 
@@ -408,7 +428,7 @@ class MemoryKeyValue implements KeyValue {
     }
   }
 
-  async batch(operations: readonly KeyOperation[]): Promise<{ version: number }> {
+  override async batch(operations: readonly KeyOperation[]): Promise<{ version: number }> {
     const raw = operations.map((operation): RawOperation => {
       const key = encodeKey(operation.key);
       if (operation.type === "delete") return { type: "delete", key };
@@ -741,6 +761,18 @@ function notModeled(call: string): KvsError {
   return protocolError("BAD_OPTION", `MemoryDatabases have no ${call}; use EngineDatabases`);
 }
 
-function refuse(method: string): never {
-  throw notModeled(method);
+/** A base class that refuses every method of a real class, so that a method which is added there needs no line here. */
+function refusing({ prototype }: { readonly prototype: object }): new () => never {
+  class Refusing {
+    static {
+      for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+        if (name === "constructor" || typeof member.value !== "function") continue;
+        const value = (): never => {
+          throw notModeled(name);
+        };
+        Object.defineProperty(this.prototype, name, { ...member, value });
+      }
+    }
+  }
+  return Refusing as new () => never;
 }
