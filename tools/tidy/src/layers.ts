@@ -50,6 +50,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   wal: pure(["env", "codec"]),
   btree: pure(["env", "codec", "pager"]),
   txn: pure(["env", "codec", "pager", "wal", "btree"]),
+  archive: pure(["env", "codec", "txn"], { areas: [wiring("env", "codec", "txn")] }),
   raft: pure(["env", "codec", "wal"], {
     areas: [{ folder: "src/core/", imports: ["env"], externals: [] }],
   }),

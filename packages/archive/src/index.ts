@@ -1,0 +1,8 @@
+export {
+  type ListOptions,
+  type ListedObject,
+  type ObjectStore,
+  type TargetCallOptions,
+  type TargetErrorCode,
+  readObject,
+} from "./object-store.ts";

@@ -1,0 +1,135 @@
+import { type CancelSignal, KvsError, type Outcome, assert } from "@kvs/env";
+
+/**
+ * The storage of a backup target: a folder, a prefix in a bucket of S3, or one in a container of Azure.
+ *
+ * One conformance suite checks this contract on every store:
+ * 1. An object appears whole or not at all, and is durable when `create` resolves.
+ * 2. An object is never overwritten. Of several callers that create one name, at most one succeeds.
+ * 3. Reads and listings show every `create` and `delete` that resolved before they began.
+ * 4. Every request has a time limit. A store does not repeat a failed request; its caller decides that.
+ * 5. A failure is a `KvsError` with a `TargetErrorCode`, or the reason of the caller's signal. If its outcome is `unknown`,
+ *    or the call was canceled, the change may have happened or may still happen. A repeated `create` can therefore fail
+ *    with `TARGET_OBJECT_EXISTS` because of the caller's own first attempt: read the object to find out whose it is.
+ *
+ * A name consists of parts that are joined by "/". Each part has lower-case letters, digits, "-", "_" and ".", and does not
+ * begin with ".". No object may be named like the folder of another (`a` beside `a/b`): file systems cannot hold both.
+ */
+export interface ObjectStore {
+  /** The target's URL for messages. It holds no secret. */
+  readonly url: string;
+  /**
+   * Stores a new object. The caller must not change `bytes` until the call has ended.
+   *
+   * @throws {KvsError} `TARGET_OBJECT_EXISTS` if the name is taken.
+   */
+  create(name: string, bytes: Uint8Array, options?: TargetCallOptions): Promise<void>;
+  /**
+   * The bytes of an object, in chunks that belong to the caller. Leaving the loop ends the request.
+   *
+   * @throws {KvsError} `TARGET_OBJECT_MISSING`, at the first step of the loop.
+   */
+  read(name: string, options?: TargetCallOptions): AsyncIterable<Uint8Array>;
+  /**
+   * The objects whose names begin with `prefix`, in ascending order of their names. The prefix may be empty, and may end in
+   * the middle of a part. Files whose names break the rule above are left out.
+   */
+  list(prefix: string, options?: ListOptions): AsyncIterable<ListedObject>;
+  /** Removes an object. It is no error if the object does not exist. */
+  delete(name: string, options?: TargetCallOptions): Promise<void>;
+  /** Closes the connections. The store must not be used afterwards. */
+  close(): void;
+}
+
+export interface TargetCallOptions {
+  readonly signal?: CancelSignal | undefined;
+}
+
+export interface ListOptions extends TargetCallOptions {
+  /** Only names greater than this one are listed. Azure cannot start at a name, so there the earlier ones cost requests too. */
+  readonly after?: string | undefined;
+}
+
+export interface ListedObject {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/**
+ * Codes of backup targets.
+ *
+ * - `TARGET_UNREACHABLE` (retryable): the backup target does not answer in time, or reports a fault of its own; check the network and the service.
+ * - `TARGET_DENIED` (retryable): the backup target refuses the credentials, or there are none; give the process the rights to read, write, list and delete there.
+ * - `TARGET_FULL` (retryable): the backup target has no space left; free some, or raise its quota.
+ * - `TARGET_NOT_FOUND` (retryable): the bucket or container of the backup target does not exist; create it, or correct the URL.
+ * - `TARGET_INVALID`: the URL of the backup target is wrong, or the SDK for it is not installed; the message says which.
+ * - `TARGET_UNSUPPORTED`: the service overwrites objects although it is told not to, so it cannot hold backups safely; upgrade it, or use another.
+ * - `TARGET_OBJECT_MISSING`: the backup target has no object of this name.
+ * - `TARGET_OBJECT_EXISTS`: the backup target already has an object of this name.
+ */
+export type TargetErrorCode =
+  | "TARGET_UNREACHABLE"
+  | "TARGET_DENIED"
+  | "TARGET_FULL"
+  | "TARGET_NOT_FOUND"
+  | "TARGET_INVALID"
+  | "TARGET_UNSUPPORTED"
+  | "TARGET_OBJECT_MISSING"
+  | "TARGET_OBJECT_EXISTS";
+
+/** These failures can end while the process runs, because the service recovers or an administrator mends it. */
+const RETRYABLE: ReadonlySet<TargetErrorCode> = new Set([
+  "TARGET_UNREACHABLE",
+  "TARGET_DENIED",
+  "TARGET_FULL",
+  "TARGET_NOT_FOUND",
+]);
+
+/**
+ * The error of a store. It has no `cause`, because the errors of SDKs carry the signed request.
+ *
+ * @param what Continues the sentence "the backup target URL …".
+ */
+export function targetError(
+  code: TargetErrorCode,
+  url: string,
+  what: string,
+  outcome: Outcome,
+): KvsError<TargetErrorCode> {
+  const options = { outcome, retryable: RETRYABLE.has(code), details: { target: url } };
+  return new KvsError(code, `the backup target ${url} ${what}`, options);
+}
+
+export function objectMissing(url: string, name: string): KvsError<TargetErrorCode> {
+  return targetError("TARGET_OBJECT_MISSING", url, `has no object ${name}`, "none");
+}
+
+export function objectExists(url: string, name: string): KvsError<TargetErrorCode> {
+  return targetError("TARGET_OBJECT_EXISTS", url, `already has an object ${name}`, "none");
+}
+
+export function isObjectName(name: string): boolean {
+  return /^[a-z\d_-][a-z\d_.-]*(?:\/[a-z\d_-][a-z\d_.-]*)*$/.test(name);
+}
+
+export function assertObjectName(name: string): void {
+  assert(isObjectName(name), "the name of an object follows the rule of ObjectStore");
+}
+
+/** Reads an object whole. @throws {KvsError} As `ObjectStore.read`. */
+export async function readObject(
+  store: ObjectStore,
+  name: string,
+  options?: TargetCallOptions,
+): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of store.read(name, options)) chunks.push(chunk);
+  if (chunks.length === 1) return chunks[0]!;
+  const whole = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  for (const chunk of chunks) {
+    whole.set(chunk, offset);
+    offset += chunk.length;
+  }
+  return whole;
+}

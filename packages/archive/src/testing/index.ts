@@ -1,0 +1,1 @@
+export { MemoryObjectStore, type ObjectStoreFaults } from "./memory-object-store.ts";
