@@ -64,6 +64,7 @@ export {
 } from "./engine/open-database.ts";
 export { type FollowedKey, KeyFollower } from "./engine/key-follower.ts";
 export { LocalDatabase } from "./engine/local-database.ts";
-export { type EngineParts, KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
-export { type EnginePipe, type RowSource } from "./rows/row-store.ts";
+export { KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
+export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
+export { type RowSource } from "./rows/row-store.ts";
 export { noteStandalone, removeStandaloneNote } from "./engine/server-folder.ts";

@@ -48,12 +48,12 @@ export async function withRows<T>(
     return await world.run(async (environment) => {
       const { clock, random } = environment;
       const store = await Store.open(environment, { path: "data", ...SMALL });
-      const transactions = new Transactions(environment, { source: store, pipe: store });
+      const transactions = new Transactions(environment, { source: store, log: store.commitLog });
       const rows = new RowStore({
         clock,
         random,
         rows: store,
-        pipe: store,
+        log: store.commitLog,
         transactions,
         sortSpace,
         enable: ({ format }) => store.raiseFormat(format),

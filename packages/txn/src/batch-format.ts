@@ -119,7 +119,7 @@ const HEADROOM_BYTES = 64;
 const WITH_HEADROOM: WeakSet<Uint8Array> = new WeakSet();
 
 /**
- * A view of a batch and of `headBytes` free bytes before it, so that a `CommitPipe` can add a head without copying
+ * A view of a batch and of `headBytes` free bytes before it, so that a commit log can add a head without copying
  * the batch. `undefined` unless it has that much headroom: long batches have 64 bytes, which are given out once.
  */
 export function takeHeadroom(batch: Uint8Array, headBytes: number): Uint8Array | undefined {
@@ -376,7 +376,7 @@ export type Mutation =
       readonly tree?: number;
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      /** For `BatchWriter.history`. It is no part of the batch. */
+      /** For `Commit.history`. It is no part of the batch. */
       readonly note?: string | undefined;
     }
   | { readonly type: "delete"; readonly tree?: number; readonly key: Uint8Array };

@@ -6,7 +6,7 @@ import { type ApplicationState, type BatchApplication } from "./batch-applicatio
 import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "./space-reservation.ts";
-import { type BatchWriter } from "./commit-log.ts";
+import { type CommitListener } from "./commit-log.ts";
 import { type Forest } from "./forest.ts";
 import { type LiveUndo } from "./undo.ts";
 import { type LogSync } from "./log-sync.ts";
@@ -14,6 +14,8 @@ import { type MutationGuard } from "./mutation-guard.ts";
 import { type Published, type Publisher } from "./publisher.ts";
 import { CountingClock, type Timestamp, type TimestampSource } from "./timestamp.ts";
 import { txnError, withoutEffect } from "./txn-error.ts";
+
+type ApplyListener = Pick<CommitListener, "onApplied">;
 
 /** Batches that wait for their turn hold so many bytes at most: two of the longest. */
 const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
@@ -67,19 +69,19 @@ export class BatchQueue {
    *
    * @param batch Must stay unchanged until then.
    * @param timestamp Greater than all before. Default: now.
-   * @param writer Told when the batch has its place.
+   * @param listener Told when the batch is applied.
    * @throws {KvsError} `TXN_POISONED` (outcome none: refused; unknown: the store failed while the
    *   batch was under way); `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable, outcome
    *   none, or unknown if it is applied and the log has no room for a long time); errors of reading
    *   pages (outcome none).
    */
-  submit(batch: Uint8Array, timestamp?: Timestamp, writer?: BatchWriter): Published {
+  submit(batch: Uint8Array, timestamp?: Timestamp, listener?: ApplyListener): Published {
     const rows = this.#counter.reset(batch).remaining;
     this.#counter.release();
     const mustWait = this.#isBusy || this.#mustWait(batch.length, rows);
     return mustWait
-      ? this.#submitLater(batch, timestamp, writer)
-      : this.#submitNow(batch, timestamp, writer, false);
+      ? this.#submitLater(batch, timestamp, listener)
+      : this.#submitNow(batch, timestamp, listener, false);
   }
 
   /** See `ReplicatedWrites.applyRun`. */
@@ -150,7 +152,7 @@ export class BatchQueue {
   #submitNow(
     batch: Uint8Array,
     given: Timestamp | undefined,
-    writer: BatchWriter | undefined,
+    listener: ApplyListener | undefined,
     hasTurn: boolean,
   ): Published {
     const { application, pager } = this.#deps;
@@ -158,7 +160,7 @@ export class BatchQueue {
     application.begin(batch, timestamp);
     try {
       if (pager.attemptNow(this.#run) === "done") {
-        const isPublished = this.#publish(timestamp, writer);
+        const isPublished = this.#publish(timestamp, listener);
         if (!hasTurn) return isPublished;
         this.#release();
         // One more promise, as `#finish` has: or it would be answered before earlier batches of its group.
@@ -171,13 +173,13 @@ export class BatchQueue {
       }
     }
     this.#isBusy = true;
-    return this.#finish(timestamp, demandOf(batch, this.#counter), writer);
+    return this.#finish(timestamp, demandOf(batch, this.#counter), listener);
   }
 
   async #submitLater(
     batch: Uint8Array,
     given?: Timestamp,
-    writer?: BatchWriter,
+    listener?: ApplyListener,
   ): Promise<Timestamp> {
     const { application, clock, delayMs, prefetch } = this.#deps;
     const demand = demandOf(batch, this.#counter);
@@ -190,7 +192,7 @@ export class BatchQueue {
       prefetch.forget(batch);
       this.#waitingBytes -= held;
       if (!this.#mustWait(batch.length, demand.rows))
-        return this.#submitNow(batch, given, writer, true);
+        return this.#submitNow(batch, given, listener, true);
     }
     this.#isBusy = true;
     try {
@@ -204,7 +206,7 @@ export class BatchQueue {
     }
     const timestamp = this.#timestamp(given);
     application.begin(batch, timestamp);
-    return this.#finish(timestamp, demand, writer);
+    return this.#finish(timestamp, demand, listener);
   }
 
   #timestamp(given: Timestamp | undefined): Timestamp {
@@ -223,11 +225,11 @@ export class BatchQueue {
   async #finish(
     timestamp: Timestamp,
     demand: Demand,
-    writer: BatchWriter | undefined,
+    listener: ApplyListener | undefined,
   ): Promise<Timestamp> {
     let applied: { readonly isPublished: Published };
     try {
-      applied = await this.#applyRest(timestamp, demand, writer);
+      applied = await this.#applyRest(timestamp, demand, listener);
     } catch (error) {
       return this.#fail(error);
     }
@@ -239,7 +241,7 @@ export class BatchQueue {
   async #applyRest(
     timestamp: Timestamp,
     demand: Demand,
-    writer: BatchWriter | undefined,
+    listener: ApplyListener | undefined,
   ): Promise<{ readonly isPublished: Published }> {
     const { application, clock, space, logSync } = this.#deps;
     for (;;) {
@@ -247,7 +249,7 @@ export class BatchQueue {
       // in between.
       const applied = await this.#attempt(() => {
         if (application.run() === "slice-over") return undefined;
-        return { isPublished: this.#publish(timestamp, writer) };
+        return { isPublished: this.#publish(timestamp, listener) };
       });
       if (applied !== undefined) return applied;
       logSync.requestSlices();
@@ -267,11 +269,11 @@ export class BatchQueue {
     }
   }
 
-  #publish(timestamp: Timestamp, writer: BatchWriter | undefined): Published {
+  #publish(timestamp: Timestamp, listener: ApplyListener | undefined): Published {
     const { publisher, wal } = this.#deps;
     const isPublished = publisher.add(timestamp, wal.endLsn);
     this.#deps.logSync.request();
-    writer?.onPlaced();
+    listener?.onApplied();
     return isPublished;
   }
 

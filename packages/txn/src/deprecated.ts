@@ -1,12 +1,118 @@
-/** Names that earlier releases exported. */
-import { type CommitDependency } from "./commit-log.ts";
-import { type CatalogDependency, type SecondaryWrites } from "./transactions/evaluation.ts";
+/** What earlier releases exported, and how it is turned into what the package uses. */
+import type { Clock } from "@kvs/env";
+import {
+  type Commit,
+  type CommitDependency,
+  type CommitLog,
+  type Route,
+  type WriteNumber,
+  reportOutcome,
+  simpleCommitLog,
+} from "./commit-log.ts";
+import type { Timestamp } from "./timestamp.ts";
+import type { CatalogDependency, SecondaryWrites } from "./transactions/evaluation.ts";
+import type { TransactionsConfig } from "./transactions/transactions.ts";
+import type { TwoPhaseCommitDependencies } from "./transactions/two-phase-commit.ts";
 
-/** @deprecated Use `CommitDependency`. */
-export type BatchLink = CommitDependency;
+/** @deprecated Use `CommitLog`. */
+export interface CommitPipe {
+  /** As `CommitLog.appliesBeforeSync`. */
+  readonly tellsPlaces?: boolean;
+  /**
+   * As `CommitLog.append`, with a promise of the outcome.
+   *
+   * @param origin What the caller of `Transactions.write` or `Transaction.commit` gave that is no pipe.
+   */
+  propose(
+    batch: Uint8Array,
+    origin?: object,
+    writer?: BatchWriter,
+  ): Promise<{ readonly version: Timestamp }>;
+  /** As `ReplicatedCommitLog.acceptsBlind`. */
+  takesBlind?(batch: Uint8Array): boolean;
+  /** As `ReplicatedCommitLog.appendBlind`. */
+  proposeBlind?(batch: Uint8Array, origin: object, writer: BlindWriter): void;
+  sync?(): Promise<void>;
+  nowMs?(): number;
+}
+
+/** @deprecated Use `Commit`, whose listener has `onApplied` in place of `onPlaced`. */
+export interface BatchWriter {
+  onPlaced(): void;
+  readonly link?: BatchLink | undefined;
+}
+
+/** @deprecated Use `CommitDependency`, and `CommitListener.onProposed`. */
+export interface BatchLink extends CommitDependency {
+  readonly after: readonly BatchLink[] | undefined;
+  onProposed(version: Timestamp): void;
+}
+
+/** @deprecated Use `CommitListener`. */
+export interface BlindWriter {
+  onCommitted?(version: Timestamp): boolean;
+  onPublished(version: Timestamp): void;
+  onFailed(error: unknown): void;
+}
 
 /** @deprecated Use `CatalogDependency`. */
 export type WriteBasis = CatalogDependency;
 
 /** @deprecated Use `SecondaryWrites`. */
 export type FurtherRows = SecondaryWrites;
+
+/** @deprecated Use `TransactionsConfig`, which has a `log` in place of the `pipe`. */
+export interface TransactionsOptions extends Omit<TransactionsConfig, "log"> {
+  readonly pipe: CommitPipe;
+}
+
+/** @deprecated Use `TwoPhaseCommitDependencies`, which has a `log` in place of the `pipe`. */
+export interface TwoPhaseCommitParts extends Omit<TwoPhaseCommitDependencies, "log"> {
+  readonly pipe: CommitPipe;
+}
+
+/**
+ * What a caller may say about one write: its number. Earlier releases also took a pipe for that write alone, or any
+ * object, which their pipe got as `origin`. Both still work.
+ */
+export type Via = WriteNumber | CommitPipe | object;
+
+/** @deprecated Give the number of a write to `Transactions.write` or `Transaction.commit`. */
+export function pipeVia(pipe: CommitPipe, via: Via | undefined): CommitPipe {
+  if (via === undefined) return pipe;
+  if ("propose" in via) return via;
+  return { propose: (batch, _origin, writer) => pipe.propose(batch, via, writer) };
+}
+
+/** Makes a commit log of a `CommitPipe`. The clock and the store give the time if the pipe has none. */
+export function commitLogOf(
+  pipe: CommitPipe,
+  clock: Clock,
+  store: { readonly publishedTs: Timestamp },
+): CommitLog {
+  const simple = simpleCommitLog(clock, store, (commit) => propose(pipe, commit));
+  const log: CommitLog = {
+    ...simple,
+    acceptsBlind: (batch) => pipe.takesBlind?.(batch) === true,
+    appendBlind: ({ batch, number, listener }) => pipe.proposeBlind!(batch, number!, listener),
+    sync: () => pipe.sync?.(),
+    nowMs: () => pipe.nowMs?.() ?? simple.nowMs(),
+  };
+  return pipe.tellsPlaces === true ? { ...log, appliesBeforeSync: true } : log;
+}
+
+/** An origin travels in place of a number. Only the pipe that it is meant for looks at it. */
+export function routeOf(via: Via | undefined): Route {
+  if (via === undefined || !("propose" in via))
+    return { number: via as WriteNumber | undefined, log: undefined };
+  const append = (commit: Commit): void => reportOutcome(propose(via, commit), commit.listener);
+  return { number: undefined, log: { append } };
+}
+
+function propose(pipe: CommitPipe, commit: Commit): ReturnType<CommitPipe["propose"]> {
+  const { batch, number, dependency, listener } = commit;
+  const onProposed = (version: Timestamp): void => listener.onProposed(version);
+  // The dependency itself becomes the link, so that a pipe finds the same object in the `after` of later links.
+  const link = dependency && (Object.assign(dependency, { onProposed }) as BatchLink);
+  return pipe.propose(batch, number, { onPlaced: () => listener.onApplied(), link });
+}

@@ -14,15 +14,31 @@ export {
 export { type StampedBatch } from "./batch-run.ts";
 export { type StoreFinding } from "./check.ts";
 export {
+  type ChangeStage,
+  type Commit,
   type CommitDependency,
+  type CommitListener,
+  type CommitLog,
+  type LocalCommitLog,
+  type PastWrite,
+  type ReplicatedCommitLog,
+  type WriteNumber,
+  appendAndWait,
+  simpleCommitLog,
+} from "./commit-log.ts";
+export { type CompactionReport } from "./compactor.ts";
+export {
+  type BatchLink,
   type BatchWriter,
   type BlindWriter,
   type CommitPipe,
-  type PastWrite,
+  type FurtherRows,
+  type TransactionsOptions,
+  type TwoPhaseCommitParts,
+  type WriteBasis,
+  commitLogOf,
   pipeVia,
-} from "./commit-log.ts";
-export { type CompactionReport } from "./compactor.ts";
-export { type BatchLink, type FurtherRows, type WriteBasis } from "./deprecated.ts";
+} from "./deprecated.ts";
 export { recordKindName } from "./engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
 export { wholeCopy } from "./hot-copy-format.ts";
@@ -79,14 +95,13 @@ export { type TransactionScan } from "./transactions/transaction-scan.ts";
 export {
   type TransactionStats,
   Transactions,
-  type TransactionsOptions,
+  type TransactionsConfig,
 } from "./transactions/transactions.ts";
 export {
   type Decision,
   type Participant,
   TwoPhaseCommit,
   type TwoPhaseCommitDependencies,
-  type TwoPhaseCommitParts,
 } from "./transactions/two-phase-commit.ts";
 export { type LoadResult } from "./tree-loader.ts";
 export { type TxnErrorCode } from "./txn-error.ts";

@@ -6,8 +6,9 @@ import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";
 import { BatchMemory, MAIN_TREE, type Mutation, checkBatch } from "./batch-format.ts";
 import { type StoreFinding, checkStore } from "./check.ts";
-import { type BatchWriter, type CommitPipe } from "./commit-log.ts";
+import { type Commit, type LocalCommitLog } from "./commit-log.ts";
 import { type CompactionReport } from "./compactor.ts";
+import type { BatchWriter, CommitPipe } from "./deprecated.ts";
 import { type Entry, type EntryBatch } from "./scan.ts";
 import { CATALOG_TREE } from "./forest.ts";
 import { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
@@ -42,6 +43,14 @@ import { closedError, notEncrypted } from "./txn-error.ts";
  * formats: docs/formats.
  */
 export class Store implements CommitPipe, AsyncDisposable {
+  /** The store's own log, as `Transactions` take it. */
+  readonly commitLog: LocalCommitLog = {
+    appliesBeforeSync: true,
+    append: (commit) => void this.#append(commit),
+    sync: () => this.sync(),
+    requireNew: () => undefined, // only the clients of a server number their writes
+    nowMs: () => this.nowMs(),
+  };
   readonly #deps: StoreDependencies;
   readonly #reads: StoreDependencies["reads"];
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
@@ -101,7 +110,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     };
   }
 
-  /** See `CommitPipe`. */
+  /** @deprecated Use `commitLog.appliesBeforeSync`. */
   get tellsPlaces(): boolean {
     return true;
   }
@@ -211,7 +220,7 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * As `batch`, with mutations that are encoded already.
+   * As `batch`, with mutations that are encoded already. The other parameters are those of the deprecated `CommitPipe`.
    *
    * @throws {KvsError} as `batch`; `TXN_DAMAGED_BATCH` if the bytes are none.
    */
@@ -220,12 +229,29 @@ export class Store implements CommitPipe, AsyncDisposable {
     _origin?: object,
     writer?: BatchWriter,
   ): Promise<{ readonly version: Timestamp }> {
+    this.#checkEncoded(batch);
+    const listener = writer && { onApplied: () => writer.onPlaced() };
+    const version = await this.#deps.queue.submit(batch, undefined, listener);
+    this.#afterBatch(batch, version);
+    return { version };
+  }
+
+  async #append({ batch, listener }: Commit): Promise<void> {
+    let version: Timestamp;
+    try {
+      this.#checkEncoded(batch);
+      version = await this.#deps.queue.submit(batch, undefined, listener);
+      this.#afterBatch(batch, version);
+    } catch (error) {
+      return listener.onFailed(error);
+    }
+    listener.onPublished(version);
+  }
+
+  #checkEncoded(batch: Uint8Array): void {
     this.#requireOpen();
     const { forest } = this.#deps.engine;
     checkBatch(batch, (tree) => forest.has(tree) && tree !== CATALOG_TREE);
-    const version = await this.#deps.queue.submit(batch, undefined, writer);
-    this.#afterBatch(batch, version);
-    return { version };
   }
 
   /**

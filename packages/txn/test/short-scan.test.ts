@@ -38,7 +38,7 @@ test("the first entries of a range are those of its snapshot, unless one of them
 test("a transaction depends on a range as far as it was told of it", async () => {
   await withStore(newStorage(), async (store, environment) => {
     await fill(store, 9);
-    const transactions = new Transactions(environment, { source: store, pipe: store });
+    const transactions = new Transactions(environment, { source: store, log: store.commitLog });
     const outcome = async (limit: number, written: string): Promise<unknown> => {
       const [reader, writer] = [transactions.begin(), transactions.begin()];
       expect(reader.readFirst(range(2, 5), limit)).toBeDefined();

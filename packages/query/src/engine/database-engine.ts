@@ -9,26 +9,27 @@ import {
   checkDatabaseName,
   protocolError,
 } from "@kvs/protocol";
-import { type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
+import { type CommitLog, type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
 import { userCallSite } from "./call-site.ts";
 import { ChangeLog } from "./changes/change-log.ts";
 import { LogRetention } from "./changes/log-retention.ts";
 import { Watchers } from "./changes/watchers.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
+import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import { IndexService } from "./index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
 import { LocalDatabase } from "./local-database.ts";
-import { type EnginePipe, type RowSource, RowStore } from "../rows/row-store.ts";
+import { type RowSource, RowStore } from "../rows/row-store.ts";
 import { SpaceList } from "../indexes/space-list.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
 
 /** What sorts may hold where the environment has no budget. */
 const MEMORY_BYTES: number = 64 << 20;
 
-/** What databases live in: a store of rows, and the way in for changes. */
+/** What databases live in: a store of rows, and the commit log that changes it. */
 export interface EngineDependencies {
   readonly rows: RowSource;
-  readonly pipe: EnginePipe;
+  readonly log: CommitLog;
   /** The tree for prepared transactions; without it nothing is prepared. */
   readonly preparedTree?: number;
   /** Nothing is written, not even to remove what has expired. Default: false. */
@@ -55,7 +56,7 @@ export interface EngineDependencies {
 }
 
 /**
- * The databases of one store. It evaluates writes and sends them through the commit pipe; it does
+ * The databases of one store. It evaluates writes and sends them through the commit pipeline; it does
  * not own the store: close this first, then the store.
  */
 export class DatabaseEngine implements DatabaseProvider {
@@ -68,7 +69,7 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #expiry: Expiry;
   readonly #answers: StoredAnswers;
   readonly #indexes: IndexService;
-  readonly #log: ChangeLog;
+  readonly #changes: ChangeLog;
   readonly #keeper: LogRetention;
   readonly #watchers: Watchers;
 
@@ -76,10 +77,10 @@ export class DatabaseEngine implements DatabaseProvider {
     environment: Environment,
     deps: EngineDependencies,
     transactions: Transactions,
-    log: ChangeLog,
+    changes: ChangeLog,
   ) {
     const { clock, random } = environment;
-    const [{ rows }, { pipe }] = [deps, log];
+    const { rows } = deps;
     this.#environment = environment;
     this.#deps = deps;
     this.#transactions = transactions;
@@ -99,7 +100,8 @@ export class DatabaseEngine implements DatabaseProvider {
       transactions,
       sortSpace,
       slowQueries,
-      pipe,
+      log: deps.log,
+      changes,
       enable,
     };
     this.#rows = new RowStore({ ...rowParts, trace });
@@ -107,8 +109,8 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
-    this.#log = log;
-    this.#keeper = new LogRetention(this.#rows, log);
+    this.#changes = changes;
+    this.#keeper = new LogRetention(this.#rows, changes);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
     this.replica = {
       get version() {
@@ -124,14 +126,19 @@ export class DatabaseEngine implements DatabaseProvider {
   }
 
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
-  static async open(environment: Environment, deps: EngineDependencies): Promise<DatabaseEngine> {
-    const { rows: source, pipe, preparedTree, unloggedDatabase } = deps;
+  static async open(
+    environment: Environment,
+    given: EngineDependencies | EngineParts,
+  ): Promise<DatabaseEngine> {
+    const deps =
+      "pipe" in given ? { ...given, log: commitLogOfEngine(given, environment.clock) } : given;
+    const { rows: source, log, preparedTree, unloggedDatabase } = deps;
     const readNewest: Transactions["readNewest"] = (key) => transactions.readNewest(key);
-    const log = new ChangeLog({
+    const changes = new ChangeLog({
       clock: environment.clock,
       source,
       readNewest,
-      pipe,
+      commitLog: log,
       unloggedDatabase,
       memory: environment.memory,
     });
@@ -139,13 +146,14 @@ export class DatabaseEngine implements DatabaseProvider {
     let engine: DatabaseEngine | undefined = undefined;
     const transactions = await Transactions.open(environment, {
       source,
-      pipe: log.pipe,
-      ...(pipe.tellsPlaces === true && { callSite: userCallSite }), // a server runs no code of users
+      log,
+      changes,
+      ...(log.appliesBeforeSync && { callSite: userCallSite }), // a server runs no code of users
       readsNewest: true,
       describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
       ...prepared,
     });
-    engine = new DatabaseEngine(environment, deps, transactions, log);
+    engine = new DatabaseEngine(environment, deps, transactions, changes);
     if (deps.isReadOnly === true) return engine;
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
@@ -226,7 +234,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#spaces.close(reason);
     this.#watchers.close();
     await this.#transactions.inFlight.idle();
-    await this.#log.idle(); // a transaction is under way only until it is in that queue
+    await this.#changes.idle(); // a transaction is in flight only until it is in that queue
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
     await Promise.all(tasks.map((each) => each.stop()));
   }

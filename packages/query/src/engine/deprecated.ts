@@ -1,5 +1,7 @@
+import type { Environment } from "@kvs/env";
 import { ExecutorKeyValue, type HostedDatabase, hostedExecutor } from "@kvs/protocol";
-import type { EngineDependencies } from "./database-engine.ts";
+import type { Store } from "@kvs/txn";
+import type { EngineParts } from "./engine-pipe.ts";
 import { engineDependenciesOf } from "./open-database.ts";
 
 /** What keys and values are read from and written to. */
@@ -19,8 +21,12 @@ export class KeyValueView extends ExecutorKeyValue {
   }
 }
 
-/** @deprecated Use `EngineDependencies`. */
-export type EngineParts = EngineDependencies;
-
 /** @deprecated Use `engineDependenciesOf`. */
-export const enginePartsOf: typeof engineDependenciesOf = engineDependenciesOf;
+export async function enginePartsOf(
+  environment: Environment,
+  store: Store,
+  path: string,
+): Promise<EngineParts> {
+  const { log: _log, ...parts } = await engineDependenciesOf(environment, store, path);
+  return { ...parts, pipe: store };
+}

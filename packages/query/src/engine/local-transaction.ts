@@ -208,8 +208,7 @@ export class LocalTransaction
     { write, retryable }: RequestContext,
   ): Promise<number> {
     if (retryable !== undefined) await this.#noteCommit(retryable);
-    const via = this.#store.viaOf(write);
-    const { version } = await (this.#created?.commit(via) ?? this.#transaction.commit(via));
+    const { version } = await (this.#created?.commit(write) ?? this.#transaction.commit(write));
     return version;
   }
 

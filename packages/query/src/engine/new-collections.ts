@@ -9,7 +9,7 @@ import {
   decodeOptions,
   protocolError,
 } from "@kvs/protocol";
-import { type CommitPipe, type Transaction } from "@kvs/txn";
+import { type Transaction, type WriteNumber } from "@kvs/txn";
 import { Catalog, type CatalogEntry, type NewCatalogs, encodeEntry } from "../indexes/catalog.ts";
 import { ID_INDEX } from "../indexes/index-definition.ts";
 import { kindOf } from "../indexes/index-kinds.ts";
@@ -115,14 +115,14 @@ export class NewCollections implements NewCatalogs {
   }
 
   /** Commits the transaction, as a change of these names and catalogs. @throws {KvsError} as `Transaction.commit`. */
-  async commit(via: CommitPipe | object | undefined): Promise<{ readonly version: number }> {
+  async commit(number: WriteNumber | undefined): Promise<{ readonly version: number }> {
     const { database, spaces, transaction } = this.#deps;
     const changed = Array.from(this.#catalogs.values(), ({ space }) => space);
     try {
       await this.#write();
       return await spaces.catalogs.changeBy(changed, (decided) => {
         spaces.forget(database, [...this.#catalogs.keys()], decided);
-        return transaction.commit(via);
+        return transaction.commit(number);
       });
     } finally {
       await transaction.rollback(); // as a commit that fails

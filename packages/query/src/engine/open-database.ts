@@ -9,7 +9,13 @@ import {
   checkListener,
   describeGiven,
 } from "@kvs/protocol";
-import { type CompressionOptions, Store, type StoreOptions, storePaths } from "@kvs/txn";
+import {
+  type CompressionOptions,
+  Store,
+  type StoreOptions,
+  storePaths,
+  simpleCommitLog,
+} from "@kvs/txn";
 import { storeCompaction } from "./compaction.ts";
 import { DatabaseEngine, type EngineDependencies } from "./database-engine.ts";
 import { isServerFolder, takeOverFolder } from "./server-folder.ts";
@@ -196,13 +202,13 @@ async function openOn(
   const parts = storePartsOf(environment, store, path);
   return DatabaseEngine.open(environment, {
     ...parts,
-    pipe: { propose: refuse },
+    log: simpleCommitLog(environment.clock, store, refuse),
     isReadOnly: true,
   });
 }
 
 /**
- * What an engine needs of a store, which is its own way in for changes. Makes the tree for prepared
+ * What an engine needs of a store, which is its own commit log. Makes the tree for prepared
  * transactions if there is none.
  *
  * @param path The store's directory.
@@ -214,7 +220,7 @@ export async function engineDependenciesOf(
 ): Promise<EngineDependencies> {
   return {
     ...storePartsOf(environment, store, path),
-    pipe: store,
+    log: store.commitLog,
     preparedTree: await store.openTree(PREPARED_TREE),
     enable: ({ format }) => store.raiseFormat(format),
   };
@@ -225,7 +231,7 @@ function storePartsOf(
   environment: Environment,
   store: Store,
   path: string,
-): Omit<EngineDependencies, "pipe"> {
+): Omit<EngineDependencies, "log"> {
   return {
     rows: store,
     temporaryFile: () => store.temporaryFile(),

@@ -170,7 +170,7 @@ export class ImplicitTransactions {
     try {
       if (keepsWritersOut) await rows.transactions.prioritize(transaction, ...rangesOf(scope));
       const result = await body(new TransactionRows(rows, transaction));
-      await transaction.commit(rows.viaOf(context.write));
+      await transaction.commit(context.write);
       return result;
     } finally {
       await transaction.rollback();

@@ -11,7 +11,8 @@ import {
 } from "@kvs/env";
 import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
 import {
-  type CommitPipe,
+  type ChangeStage,
+  type CommitLog,
   type Entry,
   type Evaluate,
   type EntryBatch,
@@ -23,10 +24,7 @@ import {
   type Transactions,
   type VersionedValue,
   type WriteCall,
-  pipeVia,
-  timestampToMs,
 } from "@kvs/txn";
-import { NotedWrite } from "./noted-write.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
@@ -35,18 +33,6 @@ import { type RowAccess, type RowView, type SlowQueryLog, type WriteScope } from
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
   Partial<Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished">>;
-
-/** The way in for changes. */
-export interface EnginePipe extends CommitPipe {
-  /** The way in for the one write that a client gave this number. Absent: `propose` gets it as `origin`. */
-  numbered?(write: NumberedWrite): CommitPipe;
-  /** Throws what `numbered` would refuse this write with because another copy of it came first. */
-  requireNew?(write: NumberedWrite): void;
-  /** Whether a batch that was proposed may still be refused for a full disk. A pipe that tells places needs none. */
-  readonly waitsForSpace?: boolean;
-  /** Whether batches enter the change log. */
-  isLogging?(): boolean;
-}
 
 export interface RowStoreDependencies {
   readonly clock: Clock;
@@ -58,7 +44,8 @@ export interface RowStoreDependencies {
   readonly sortSpace: SortSpace;
   readonly slowQueries?: SlowQueryLog | undefined;
   readonly trace?: Trace;
-  readonly pipe: EnginePipe;
+  readonly log: CommitLog;
+  readonly changes?: ChangeStage;
   /** As `EngineDependencies.enable`. */
   readonly enable: (feature: Feature) => Promise<void>;
 }
@@ -82,7 +69,8 @@ export class RowStore extends ManyFields implements RowAccess {
   readonly #rows: RowSource;
   readonly #own = new ImplicitTransactions(this);
   readonly #copies = new ByteSlabs();
-  readonly #pipe: EnginePipe;
+  readonly #log: CommitLog;
+  readonly #changes: ChangeStage | undefined;
   readonly #enable: RowStoreDependencies["enable"];
   /** Features up to this format are known to be on. */
   #format = FIRST_FORMAT;
@@ -101,7 +89,8 @@ export class RowStore extends ManyFields implements RowAccess {
     this.uuids = new UuidSource(deps.clock, deps.random);
     this.#rows = deps.rows;
     this.transactions = deps.transactions;
-    this.#pipe = deps.pipe;
+    this.#log = deps.log;
+    this.#changes = deps.changes;
     this.#enable = deps.enable;
   }
 
@@ -116,12 +105,11 @@ export class RowStore extends ManyFields implements RowAccess {
   }
 
   get isLogging(): boolean {
-    return this.#pipe.isLogging?.() === true;
+    return this.#changes?.isOn === true;
   }
 
   nowMs(): number {
-    if (this.#pipe.nowMs !== undefined) return this.#pipe.nowMs();
-    return Math.max(this.clock.wallMs(), timestampToMs(this.publishedTs));
+    return this.#log.nowMs();
   }
 
   readMs(): number {
@@ -196,15 +184,9 @@ export class RowStore extends ManyFields implements RowAccess {
     }
   }
 
-  /** The way in for a write with this number, as `Transactions.write` takes it. */
-  viaOf(number: NumberedWrite | undefined): CommitPipe | object | undefined {
-    if (number === undefined) return undefined;
-    return this.#pipe.numbered?.(number) ?? number;
-  }
-
-  /** For a commit that a write makes before the one that has its number. See `EnginePipe.requireNew`. */
+  /** For a commit that a write makes before the one that has its number. See `CommitLog.requireNew`. */
   requireNew(number: NumberedWrite | undefined): void {
-    if (number !== undefined) this.#pipe.requireNew?.(number);
+    if (number !== undefined) this.#log.requireNew(number);
   }
 
   write(
@@ -213,16 +195,13 @@ export class RowStore extends ManyFields implements RowAccess {
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {
-    const via = this.viaOf(number);
-    const noted = this.isLogging ? new NotedWrite(evaluate, pipeVia(this.#pipe, via)) : undefined;
-    const run = noted?.evaluate ?? evaluate;
     return this.transactions.write(
       keys.map((key) => ({ key })),
       () => {
         const hasTime = this.budget.begin();
-        return hasTime === undefined ? run() : hasTime.then(run);
+        return hasTime === undefined ? evaluate() : hasTime.then(evaluate);
       },
-      noted ?? via,
+      number,
       call,
     );
   }

@@ -232,10 +232,10 @@ test.each(["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"])(
   (code) =>
     withThings(newStorage(), async ({ things, store, environment: { clock } }) => {
       await things.insertMany(Array.from({ length: 40 }, (_, _id) => ({ _id, at: new Date(0) })));
-      const propose = store.propose.bind(store);
+      const append = store.commitLog.append.bind(store.commitLog);
       const refusal = new KvsError(code, "a small store", { outcome: "none" });
-      vi.spyOn(store, "propose").mockImplementation((batch, ...rest) =>
-        batch.length > 400 ? Promise.reject(refusal) : propose(batch, ...rest),
+      vi.spyOn(store.commitLog, "append").mockImplementation((commit) =>
+        commit.batch.length > 400 ? commit.listener.onFailed(refusal) : append(commit),
       );
 
       await things.createIndex("at", { expireAfterSeconds: 0 });

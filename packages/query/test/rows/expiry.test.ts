@@ -1,6 +1,6 @@
 import { type Clock, type Environment, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
-import { Store, type CommitPipe } from "@kvs/txn";
+import { Store, simpleCommitLog } from "@kvs/txn";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { DatabaseEngine, type OpenedStore, openEngine } from "../../src/index.ts";
@@ -240,16 +240,14 @@ test("a removal that fails is tried again, and leaves no note behind", async () 
     const store = await Store.open(environment, { path: "data", ...SMALL });
     let failuresLeft = 0;
     let proposals = 0;
-    const pipe: CommitPipe = {
-      propose: async (batch) => {
-        proposals++;
-        if (failuresLeft-- > 0) throw new Error("not now");
-        return store.propose(batch);
-      },
-    };
+    const log = simpleCommitLog(clock, store, async ({ batch }) => {
+      proposals++;
+      if (failuresLeft-- > 0) throw new Error("not now");
+      return store.propose(batch);
+    });
     const engine = await DatabaseEngine.open(environment, {
       rows: store,
-      pipe,
+      log,
       checkpoint: () => store.checkpoint(),
       copy: () => store.hotCopy(),
       stats: () => store.stats(),

@@ -20,11 +20,11 @@ export interface LeadershipDependencies {
   readonly leader: () => LeaderHint | undefined;
 }
 
-/** The engine that evaluates writes and the pipe that proposes them, for the term that this node leads. */
+/** The engine that evaluates writes and the commit log that proposes them, for the term that this node leads. */
 interface LeaderTerm {
   readonly term: Term;
   engine: DatabaseEngine | undefined;
-  pipe: RaftCommitLog | undefined;
+  log: RaftCommitLog | undefined;
 }
 
 /**
@@ -68,10 +68,10 @@ export class Leadership {
     await this.#deps.node.transferLeadership(to).finally(() => this.#tell());
   }
 
-  /** The pipe of the current term. @throws {KvsError} `NOT_LEADER`. */
+  /** The commit log of the current term. @throws {KvsError} `NOT_LEADER`. */
   require(): RaftCommitLog {
-    const pipe = this.#leading?.pipe;
-    if (pipe !== undefined) return pipe;
+    const log = this.#leading?.log;
+    if (log !== undefined) return log;
     const isTakingOver = this.#leading !== undefined; // the hint would name this node
     throw notLeader(isTakingOver ? undefined : this.#deps.leader());
   }
@@ -84,7 +84,7 @@ export class Leadership {
     if (this.#leading !== undefined && (role !== "leader" || this.#leading.term !== term))
       this.#end();
     if (role !== "leader" || this.#leading !== undefined || this.#isClosed) return;
-    this.#leading = { term, engine: undefined, pipe: undefined };
+    this.#leading = { term, engine: undefined, log: undefined };
     void this.#begin(this.#leading);
   }
 
@@ -112,14 +112,14 @@ export class Leadership {
     const { environment } = this.#deps;
     while (this.#leading === leading) {
       try {
-        const pipe = await this.#openPipe(leading.term);
-        const engine = await this.#openEngine(pipe);
+        const log = await this.#openLog(leading.term);
+        const engine = await this.#openEngine(log);
         if (this.#leading !== leading) {
           await engine.close(leadershipMoved());
           return;
         }
         leading.engine = engine;
-        leading.pipe = pipe;
+        leading.log = log;
         environment.trace.event("info", "server.cluster", "this node leads", {
           term: leading.term,
         });
@@ -141,16 +141,16 @@ export class Leadership {
     for (const ready of this.#waiting.splice(0)) ready.reject(node.failure ?? error);
   }
 
-  async #openPipe(term: Term): Promise<RaftCommitLog> {
+  async #openLog(term: Term): Promise<RaftCommitLog> {
     const { environment, node, machine, diskSpace, leader } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
     return new RaftCommitLog({ clock: environment.clock, node, machine, diskSpace, term, leader });
   }
 
-  async #openEngine(pipe: RaftCommitLog): Promise<DatabaseEngine> {
+  async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {
     const { environment, engineParts } = this.#deps;
-    return DatabaseEngine.open(environment, { ...(await engineParts()), pipe });
+    return DatabaseEngine.open(environment, { ...(await engineParts()), log });
   }
 
   /** At the end of the turn: the role changes within a step of Raft. */

@@ -1,15 +1,14 @@
 import {
+  type Commit,
   type CommitDependency,
-  type BatchWriter,
-  type BlindWriter,
-  type CommitPipe,
+  type CommitListener,
   HybridClock,
+  type ReplicatedCommitLog,
   type Timestamp,
 } from "@kvs/txn";
 import { type Clock, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
-import { type EnginePipe } from "@kvs/query/engine";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { toClientError } from "./replication-error.ts";
@@ -30,10 +29,11 @@ export interface RaftCommitLogDependencies {
  * Commits batches during one term of this leader: each becomes an entry of the cluster's log, and takes effect once a
  * majority has it. A numbered write becomes an entry at most once.
  *
- * Every method throws {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable): nothing happened;
+ * Every method throws, and a commit fails with, {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable): nothing happened;
  * `RAFT_UNDECIDED` (outcome unknown).
  */
-export class RaftCommitLog implements EnginePipe {
+export class RaftCommitLog implements ReplicatedCommitLog {
+  readonly appliesBeforeSync = false;
   readonly claims: WriteClaims;
   readonly #deps: RaftCommitLogDependencies;
   readonly #encoder = new CommandEncoder();
@@ -60,88 +60,50 @@ export class RaftCommitLog implements EnginePipe {
     return this.#time.nowMs();
   }
 
-  /** @throws {KvsError} also `DISK_FULL` (retryable): nothing happened; for a numbered write, as `WriteClaims.claim`. */
-  propose(
-    batch: Uint8Array,
-    _origin?: object,
-    writer?: BatchWriter,
-  ): Promise<{ readonly version: Timestamp }> {
-    return this.#reserveAndPropose(batch, undefined, writer?.link);
+  /** A commit fails also with `DISK_FULL` (retryable, nothing happened), and a numbered one as `WriteClaims.claim` throws. */
+  append(commit: Commit): void {
+    const { diskSpace } = this.#deps;
+    if (diskSpace.tryTake(commit.batch)) return this.#submit(commit);
+    diskSpace
+      .takeLater(commit.batch, async () => this.#submit(commit))
+      .catch((error: unknown) => commit.listener.onFailed(error));
   }
 
-  /** The pipe for one numbered write: its batch takes effect at most once. */
-  numbered(write: NumberedWrite): CommitPipe {
-    return {
-      propose: (batch, _origin, writer) => this.#reserveAndPropose(batch, write, writer?.link),
-    };
+  acceptsBlind(batch: Uint8Array): boolean {
+    return this.#deps.diskSpace.canTake(batch);
+  }
+
+  appendBlind(commit: Commit): void {
+    this.#deps.diskSpace.take(commit.batch.length);
+    this.#submit(commit);
   }
 
   requireNew(write: NumberedWrite): void {
     this.claims.requireNew(write);
   }
 
-  takesBlind(batch: Uint8Array): boolean {
-    return this.#deps.diskSpace.canTake(batch);
+  /** The store has only batches that a majority has synced. */
+  sync(): undefined {
+    return undefined;
   }
 
-  /** @param origin The number of the write. */
-  proposeBlind(batch: Uint8Array, origin: object, writer: BlindWriter): void {
-    this.#deps.diskSpace.take(batch.length);
-    this.#submit(batch, origin as NumberedWrite, writer);
-  }
-
-  #reserveAndPropose(
-    batch: Uint8Array,
-    write: NumberedWrite | undefined,
-    link: CommitDependency | undefined,
-  ): Promise<{ readonly version: Timestamp }> {
-    const { diskSpace } = this.#deps;
-    if (diskSpace.tryTake(batch)) return this.#propose(batch, write, link);
-    return diskSpace.takeLater(batch, () => this.#propose(batch, write, link));
-  }
-
-  #propose(
-    batch: Uint8Array,
-    write: NumberedWrite | undefined,
-    link: CommitDependency | undefined,
-  ): Promise<{ readonly version: Timestamp }> {
-    return new Promise((resolve, onFailed) => {
-      this.#submit(
-        batch,
-        write,
-        { onPublished: (version) => resolve({ version }), onFailed },
-        link,
-      );
-    });
-  }
-
-  /** Makes a batch, whose space is taken, a command of the log. */
-  #submit(
-    batch: Uint8Array,
-    write: NumberedWrite | undefined,
-    writer: BlindWriter,
-    link?: CommitDependency,
-  ): void {
+  /** Makes a commit, whose space is taken, a command of the log. */
+  #submit(commit: Commit): void {
     const { node, term, diskSpace } = this.#deps;
+    const { batch, number, dependency, listener } = commit;
     let timestamp: Timestamp;
     try {
       timestamp = this.#next();
-      if (write !== undefined) this.claims.claim(write, timestamp);
+      if (number !== undefined) this.claims.claim(number, timestamp);
     } catch (error) {
       diskSpace.release(batch.length);
-      writer.onFailed(error);
+      listener.onFailed(error);
       return;
     }
     this.#barrier = undefined;
-    const submission = new Submission(this.#deps, this.claims, {
-      timestamp,
-      write,
-      writer,
-      batch,
-      link,
-    });
-    node.submitFor(this.#encoder.encode({ term, timestamp }, batch, write), submission);
-    if (link?.refusal === undefined) link?.onProposed(timestamp);
+    const submission = new Submission(this.#deps, this.claims, commit, timestamp);
+    node.submitFor(this.#encoder.encode({ term, timestamp }, batch, number), submission);
+    if (dependency?.refusal === undefined) listener.onProposed(timestamp);
   }
 
   /** Begins a session. Returns its id. @param owner As `NumberedWrite.owner`. */
@@ -183,14 +145,6 @@ export class RaftCommitLog implements EnginePipe {
   }
 }
 
-interface Submitted {
-  readonly timestamp: Timestamp;
-  readonly write: NumberedWrite | undefined;
-  readonly writer: BlindWriter;
-  readonly batch: Uint8Array;
-  readonly link: CommitDependency | undefined;
-}
-
 /** One batch from its proposal until it is decided. */
 class Submission implements Submitter<CommandResult> {
   readonly link: CommitDependency | undefined;
@@ -198,22 +152,27 @@ class Submission implements Submitter<CommandResult> {
   readonly #claims: WriteClaims;
   readonly #timestamp: Timestamp;
   readonly #write: NumberedWrite | undefined;
-  readonly #writer: BlindWriter;
+  readonly #listener: CommitListener;
   readonly #bytes: number;
 
-  constructor(deps: RaftCommitLogDependencies, claims: WriteClaims, submitted: Submitted) {
+  constructor(
+    deps: RaftCommitLogDependencies,
+    claims: WriteClaims,
+    commit: Commit,
+    timestamp: Timestamp,
+  ) {
     this.#deps = deps;
-    this.link = submitted.link;
+    this.link = commit.dependency;
     this.#claims = claims;
-    this.#timestamp = submitted.timestamp;
-    this.#write = submitted.write;
-    this.#writer = submitted.writer;
-    this.#bytes = submitted.batch.length;
+    this.#timestamp = timestamp;
+    this.#write = commit.number;
+    this.#listener = commit.listener;
+    this.#bytes = commit.batch.length;
   }
 
   committed(term: Term): boolean {
     if (term !== this.#deps.term) return false; // it will be refused
-    if (this.#writer.onCommitted?.(this.#timestamp) !== true) return false;
+    if (!this.#listener.onCommitted(this.#timestamp)) return false;
     this.#deps.machine.answeredTs = this.#timestamp;
     return true;
   }
@@ -222,7 +181,7 @@ class Submission implements Submitter<CommandResult> {
     // Leadership may have moved and come back before the entry was made: then it had no effect.
     if (result === "refused") return this.reject(notLeader(this.#deps.leader()));
     this.#deps.diskSpace.release(this.#bytes);
-    this.#writer.onPublished(this.#timestamp);
+    this.#listener.onPublished(this.#timestamp);
   }
 
   /** A write that certainly had no effect may be repeated. */
@@ -231,6 +190,6 @@ class Submission implements Submitter<CommandResult> {
     diskSpace.release(this.#bytes);
     const isOver = isKvsError(error) && error.outcome === "none";
     if (this.#write !== undefined && isOver) this.#claims.release(this.#write);
-    this.#writer.onFailed(toClientError(error, leader()));
+    this.#listener.onFailed(toClientError(error, leader()));
   }
 }

@@ -24,14 +24,14 @@ export type Recall<T> = (version: Timestamp) => T | Promise<T>;
  * @throws {KvsError} `SESSION_EXPIRED`; as `RaftCommitLog`, and `evaluate`.
  */
 export async function repeatWrite<T>(
-  pipe: RaftCommitLog,
+  log: RaftCommitLog,
   write: NumberedWrite,
   evaluate: () => Promise<T>,
   answers: Required<WriteAnswers<T>> & { readonly recall: Recall<T> },
 ): Promise<T> {
   for (;;) {
     // Only a write that is evaluated within this call can hold back the requests behind it.
-    const version = isUnderWay(pipe, write) ? await fateOf(pipe, write) : pipe.claims.find(write);
+    const version = isUnderWay(log, write) ? await fateOf(log, write) : log.claims.find(write);
     if (version === NO_EFFECT) throw abortedError(write);
     if (version !== undefined) return answers.recall(version);
     let settled: PromiseSettledResult<T>;
@@ -44,7 +44,7 @@ export async function repeatWrite<T>(
       if (!isFinalRefusal(error)) throw error;
       settled = { status: "rejected", reason: error };
     }
-    const done = await outcomeOf(pipe, write);
+    const done = await outcomeOf(log, write);
     if (done !== NO_EFFECT) return answers.recall(done);
     if (settled.status === "fulfilled") return settled.value;
     throw settled.reason;
@@ -52,11 +52,11 @@ export async function repeatWrite<T>(
 }
 
 /** What became of a write; one that was not executed by now never will be. */
-export async function outcomeOf(pipe: RaftCommitLog, write: NumberedWrite): Promise<Timestamp> {
-  const known = pipe.claims.find(write);
+export async function outcomeOf(log: RaftCommitLog, write: NumberedWrite): Promise<Timestamp> {
+  const known = log.claims.find(write);
   if (known !== undefined) return known;
-  await pipe.close(write);
-  const version = pipe.claims.find(write);
+  await log.close(write);
+  const version = log.claims.find(write);
   if (version !== undefined) return version;
   const message =
     "the cluster forgot the session of this write meanwhile; read before you repeat it";
@@ -73,10 +73,10 @@ function isUnderWay({ claims }: RaftCommitLog, write: NumberedWrite): boolean {
 }
 
 /** Waits for the copy that is under way. Returns its version; `undefined` if it was not executed. */
-async function fateOf(pipe: RaftCommitLog, write: NumberedWrite): Promise<Timestamp | undefined> {
-  await pipe.settle();
-  const version = pipe.claims.find(write);
-  if (version === undefined) pipe.claims.release(write);
+async function fateOf(log: RaftCommitLog, write: NumberedWrite): Promise<Timestamp | undefined> {
+  await log.settle();
+  const version = log.claims.find(write);
+  if (version === undefined) log.claims.release(write);
   return version;
 }
 

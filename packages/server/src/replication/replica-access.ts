@@ -228,9 +228,9 @@ export class ReplicaAccess implements LocalReplica {
     const { engine } = this.leadership;
     let answered: Promise<T>;
     try {
-      const pipe = this.leadership.require();
+      const log = this.leadership.require();
       const isRepeated = write?.isRepeated === true && recall !== undefined;
-      answered = isRepeated ? repeatWrite(pipe, write, body, { isProof, recall }) : body();
+      answered = isRepeated ? repeatWrite(log, write, body, { isProof, recall }) : body();
     } catch (error) {
       return this.#refused(error, engine);
     }

@@ -1,7 +1,7 @@
 import { type Environment, MemoryDisk, sleep } from "@kvs/env";
 import { type DatabaseProvider } from "@kvs/protocol";
 import { DatabaseEngine, type LocalDatabase, engineDependenciesOf } from "@kvs/query/engine";
-import { type CommitPipe, Store } from "@kvs/txn";
+import { type CommitLog, Store, simpleCommitLog } from "@kvs/txn";
 
 export { LocalDatabase as EngineDatabase } from "@kvs/query/engine";
 
@@ -76,25 +76,23 @@ export class EngineDatabases implements DatabaseProvider {
     const environment = { ...this.#environment, disk: await this.storage.takeDisk() };
     const store = await Store.open(environment, STORE);
     const parts = await engineDependenciesOf(environment, store, PATH);
-    const engine = await DatabaseEngine.open(environment, { ...parts, pipe: this.#pipeOf(store) });
+    const engine = await DatabaseEngine.open(environment, { ...parts, log: this.#logOf(store) });
     this.replica = engine.replica;
     return engine;
   }
 
-  #pipeOf(store: Store): CommitPipe {
+  #logOf(store: Store): CommitLog {
     const { storage } = this;
     const { commitMs = 0 } = this.#options;
     const { clock } = this.#environment;
-    return {
-      async propose(batch) {
-        const isOfCaller = !isNewSpace(batch);
-        if (isOfCaller && commitMs > 0) await sleep(clock, commitMs);
-        const { version } = await store.propose(batch);
-        storage.version = version;
-        storage.commitCount += Number(isOfCaller);
-        return { version };
-      },
-    };
+    return simpleCommitLog(clock, store, async ({ batch }) => {
+      const isOfCaller = !isNewSpace(batch);
+      if (isOfCaller && commitMs > 0) await sleep(clock, commitMs);
+      const { version } = await store.propose(batch);
+      storage.version = version;
+      storage.commitCount += Number(isOfCaller);
+      return { version };
+    });
   }
 }
 

@@ -91,8 +91,8 @@ export const mutants = [
     id: "server.ack-before-quorum",
     breaks: "a write is answered as soon as it is proposed",
     file: "packages/server/src/replication/raft-commit-log.ts",
-    find: "if (link?.refusal === undefined) link?.onProposed(timestamp);",
-    replace: "writer.onCommitted?.(timestamp) ?? writer.onPublished(timestamp);",
+    find: "if (dependency?.refusal === undefined) listener.onProposed(timestamp);",
+    replace: "listener.onCommitted(timestamp) || listener.onPublished(timestamp);",
     tests: {
       "packages/server/test/replication/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
@@ -354,7 +354,7 @@ export const mutants = [
     id: "server.answer-beside-transaction",
     breaks: "a put is answered that an open transaction cannot read yet",
     file: "packages/txn/src/transactions/blind-writes.ts",
-    find: "if (!this.#writes.mayAnswer) return false;",
+    find: "if (!this.#pipeline.mayAnswerEarly) return false;",
     replace: "",
     tests: {
       "packages/server/test/replication/short-puts.test.ts":

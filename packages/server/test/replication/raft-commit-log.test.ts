@@ -1,6 +1,7 @@
 import { type Environment, sleep } from "@kvs/env";
 import { type RaftNode, type Submitter } from "@kvs/raft";
 import { Simulation } from "@kvs/sim";
+import { appendAndWait } from "@kvs/txn";
 import { expect, test, vi } from "vitest";
 import { decodeCommand } from "../../src/replication/command.ts";
 import { DiskSpace, type DiskSpaceDependencies } from "../../src/replication/disk-space.ts";
@@ -40,7 +41,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
       handOver: () => undefined,
     } as unknown as DiskSpaceDependencies);
     const machine = { nowTs: 0 } as StoreMachine;
-    const pipe = new RaftCommitLog({
+    const log = new RaftCommitLog({
       clock,
       node,
       machine,
@@ -48,8 +49,8 @@ async function proposeOnFullDisk(isFreed: boolean) {
       term: 1,
       leader: () => undefined,
     });
-    const first = [LONG, SHORT].map((length) => pipe.propose(new Uint8Array(length)));
-    const later = sleep(clock, 50).then(() => pipe.propose(new Uint8Array(SHORT + 1)));
+    const first = [LONG, SHORT].map((length) => appendAndWait(log, new Uint8Array(length)));
+    const later = sleep(clock, 50).then(() => appendAndWait(log, new Uint8Array(SHORT + 1)));
     answers = await Promise.allSettled([...first, later]);
   };
   const simulation = new Simulation({ seed: 1 });

@@ -1,7 +1,7 @@
 /**
- * Blind writes: puts of one key that have read nothing. Two of them cannot conflict, and the pipe keeps their order. So
+ * Blind writes: puts of one key that have read nothing. Two of them cannot conflict, and the commit log keeps their order. So
  * while they are among themselves they need neither a lock nor an entry in the conflict window, and get both only when
- * somebody comes who could tell.
+ * somebody comes who could tell. This file keeps that account; their path is `CommitPipeline.writeBlind`.
  *
  *   proposed ─────────────────────▶ committed: answered ──────────────────▶ published
  *       └── another asks for a lock, proposes, begins or watches ──▶ locked ──┘
@@ -15,27 +15,20 @@
  */
 import { type KvsError, assert } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
-import { type BlindWriter, type CommitPipe } from "../commit-log.ts";
-import { type Timestamp } from "../timestamp.ts";
-import { type ConflictWindow, type WindowEntry } from "./conflict-window.ts";
+import type { CommitListener } from "../commit-log.ts";
+import type { CommitPipeline } from "../commit-pipeline.ts";
+import type { Timestamp } from "../timestamp.ts";
+import type { ConflictWindow, WindowEntry } from "./conflict-window.ts";
 import { lockKeyOf } from "./lock-key.ts";
-import { type LockOwner, type LockTable } from "./lock-table.ts";
-import { type InFlightWrites } from "./autocommit-write.ts";
+import type { LockOwner, LockTable } from "./lock-table.ts";
 
 export interface BlindWritesDependencies {
-  readonly pipe: CommitPipe;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
-  readonly inFlight: InFlightWrites;
   readonly nextAge: () => number;
-  /** Whether no transaction is open or prepared, and nothing is watched. */
-  readonly isUnobserved: () => boolean;
-  /** Tells the window what became of a batch that failed. */
-  readonly settleFailed: (entry: WindowEntry, error: unknown) => void;
-  /** An entry of the window is settled. */
-  readonly settled: () => void;
 }
 
+/** The blind writes in flight. */
 export class BlindWrites {
   readonly #deps: BlindWritesDependencies;
   /** In the order of their proposals. `#endedCount` of them are over. */
@@ -46,18 +39,11 @@ export class BlindWrites {
     this.#deps = deps;
   }
 
-  /** See `Transactions.writeBlind`. */
-  run(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
-    const { pipe, locks, inFlight, isUnobserved } = this.#deps;
-    if (pipe.takesBlind?.(batch) !== true || !isUnobserved()) return undefined;
-    if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
-    const write = new BlindWrite(this, key, inFlight.begin());
+  add(write: BlindWrite): void {
     this.#unlocked.push(write);
-    pipe.proposeBlind!(batch, origin, write);
-    return write.answer.promise;
   }
 
-  /** Gives those under way their locks and their entries in the window. */
+  /** Gives the writes in flight their locks and their entries in the window. */
   lockAll(): void {
     if (this.#unlocked.length === 0) return;
     const { locks, window, nextAge } = this.#deps;
@@ -79,75 +65,62 @@ export class BlindWrites {
     }
   }
 
-  /** For its writes alone: rule 4. */
-  get mayAnswer(): boolean {
-    return this.#deps.isUnobserved();
-  }
-
-  /** For its writes alone. */
-  published(write: BlindWrite, version: Timestamp): void {
-    if (write.locked !== undefined) this.#deps.window.settle(write.locked.entry, version);
-    this.#end(write);
-  }
-
-  /** For its writes alone. One whose outcome is unknown stays in the window, as any other. */
-  failed(write: BlindWrite, error: unknown): void {
-    this.lockAll();
-    this.#deps.settleFailed(write.locked!.entry, error);
-    this.#end(write);
-  }
-
-  #end(write: BlindWrite): void {
-    const { locks, inFlight, settled } = this.#deps;
+  /** Forgets a write that is published or has failed, and unlocks its key if it was the last write of that key. */
+  remove(write: BlindWrite): void {
+    const { locks } = this.#deps;
     const { locked } = write;
     write.isEnded = true;
-    inFlight.end(write.isCounted);
     if (locked !== undefined) {
       if (--locked.holder.writeCount === 0) locks.releaseAll(locked.holder);
-      settled();
     } else if (2 * ++this.#endedCount > this.#unlocked.length) {
-      this.#unlocked = this.#unlocked.filter(isUnderWay);
+      this.#unlocked = this.#unlocked.filter(isInFlight);
       this.#endedCount = 0;
     }
   }
 }
 
-class BlindWrite implements BlindWriter {
+/** One blind write. It is the listener of its commit, which saves two promises. */
+export class BlindWrite implements CommitListener {
   readonly answer: PromiseWithResolvers<Timestamp> = Promise.withResolvers();
   readonly key: Uint8Array;
   /** See `InFlightWrites.begin`. */
   readonly isCounted: boolean;
   locked: { readonly holder: KeyHolder; readonly entry: WindowEntry } | undefined = undefined;
   isEnded = false;
-  readonly #writes: BlindWrites;
+  readonly #pipeline: CommitPipeline;
   /** Node.js reports a promise that is settled twice, which costs more than the first time. */
   #isAnswered = false;
 
-  constructor(writes: BlindWrites, key: Uint8Array, isCounted: boolean) {
-    this.#writes = writes;
+  constructor(pipeline: CommitPipeline, key: Uint8Array, isCounted: boolean) {
+    this.#pipeline = pipeline;
     this.key = key;
     this.isCounted = isCounted;
   }
 
+  /** Nobody follows a blind write. */
+  onApplied(): void {}
+
+  onProposed(): void {}
+
   onCommitted(version: Timestamp): boolean {
-    if (!this.#writes.mayAnswer) return false;
+    if (!this.#pipeline.mayAnswerEarly) return false;
     this.#isAnswered = true;
     this.answer.resolve(version);
     return true;
   }
 
   onPublished(version: Timestamp): void {
-    this.#writes.published(this, version);
+    this.#pipeline.endBlind(this, version);
     if (!this.#isAnswered) this.answer.resolve(version);
   }
 
   onFailed(error: unknown): void {
-    this.#writes.failed(this, error);
+    this.#pipeline.endBlind(this, undefined, error);
     if (!this.#isAnswered) this.answer.reject(error);
   }
 }
 
-function isUnderWay({ isEnded }: BlindWrite): boolean {
+function isInFlight({ isEnded }: BlindWrite): boolean {
   return !isEnded;
 }
 

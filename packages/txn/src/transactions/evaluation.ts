@@ -1,6 +1,7 @@
 /** What the caller of `Transactions.write` gives to the commit pipeline, and what its evaluation returns. */
-import { type Mutation } from "../batch-format.ts";
+import { MAIN_TREE, type Mutation } from "../batch-format.ts";
 import { type Timestamp } from "../timestamp.ts";
+import { lockKeyOf } from "./lock-key.ts";
 
 /** A key of a tree. */
 export interface TreeKey {
@@ -31,6 +32,18 @@ export interface CatalogDependency {
   /** The version of the row; 0 if it is absent. */
   readonly version: Timestamp;
   readonly isCurrent: boolean;
+}
+
+/** The lock key of a catalog that has changed, or is newer than the snapshot that its reader has. */
+export function outdatedCatalog(
+  catalogs: ReadonlySet<CatalogDependency> | undefined,
+  readTimestamp: Timestamp = Infinity,
+): string | undefined {
+  if (catalogs === undefined) return undefined;
+  for (const { key, version, isCurrent } of catalogs) {
+    if (!isCurrent || version > readTimestamp) return lockKeyOf(MAIN_TREE, key);
+  }
+  return undefined;
 }
 
 /** Writes whose keys are known only after evaluation, such as the entries of indexes. */

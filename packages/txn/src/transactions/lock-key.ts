@@ -1,3 +1,4 @@
+import type { TurnBudget } from "@kvs/env";
 import { KEY_BYTES_MAX, MAIN_TREE } from "../batch-format.ts";
 import type { KeyInterval } from "../short-scan.ts";
 
@@ -46,6 +47,27 @@ export interface LockKeySet {
   readonly size: number;
   has(name: string): boolean;
   keys(): Iterable<string>;
+}
+
+/** The lock keys of the rows that one batch writes. */
+export interface WrittenKeys {
+  readonly lockKeys: readonly string[];
+  /** The same keys, if they are more than `SEPARATE_LOCKS_MAX`. */
+  readonly lockKeySet: LockKeySet | undefined;
+}
+
+/** Collects very many lock keys over several turns of the event loop. */
+export async function lockKeySetOf(
+  lockKeys: Iterable<string>,
+  turns: TurnBudget,
+): Promise<Set<string>> {
+  const set = new Set<string>();
+  let count = 0;
+  for (const lockKey of lockKeys) {
+    if (count++ % SLICE_KEYS === 0) await turns.wait();
+    set.add(lockKey);
+  }
+  return set;
 }
 
 /** More lock keys are kept as a `LockKeySet`: so many take about 8 ms to lock one by one. */

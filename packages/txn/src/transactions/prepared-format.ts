@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { BatchReader } from "../batch-format.ts";
+import { BatchReader, checkSizes, writeMutation } from "../batch-format.ts";
 import { txnError } from "../txn-error.ts";
 import { type LockKeyRange, lockKeyOf, keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 import { type Footprint } from "./read-set.ts";
@@ -125,4 +125,19 @@ function writeName(writer: ByteWriter, name: string): void {
 function readName(reader: ByteReader): string {
   const tree = reader.varint();
   return lockKeyOf(tree, reader.varBytes());
+}
+
+/** A row of a system tree; without a value it is removed. */
+export interface TreeRow {
+  readonly tree: number;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
+
+/** A batch of one mutation. @throws {KvsError} `TXN_VALUE_TOO_LARGE`: too much is to be prepared. */
+export function writeOne(writer: ByteWriter, { tree, key, value }: TreeRow): void {
+  checkSizes(key.length, value?.length ?? 0);
+  writer.reset();
+  writer.varint(1);
+  writeMutation(writer, tree, key, value);
 }

@@ -1,25 +1,25 @@
-import { ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
-import { type Clock, type KvsError, Mutex, TurnBudget, assert, isKvsError } from "@kvs/env";
-import { BatchReader, checkSizes, encodeBatchInTurns, writeMutation } from "../batch-format.ts";
-import { type GuardedKeys } from "./lock-guards.ts";
+import { type ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
+import { type Clock, type KvsError, Mutex, assert, isKvsError } from "@kvs/env";
+import { BatchReader, writeMutation } from "../batch-format.ts";
+import type { CommitPipeline } from "../commit-pipeline.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { type LockKeyRange, type LockKeySet, SEPARATE_LOCKS_MAX, isInRange } from "./lock-key.ts";
+import { type LockKeyRange, SEPARATE_LOCKS_MAX, type WrittenKeys, isInRange } from "./lock-key.ts";
 import {
   GLOBAL_ID_BYTES_MAX,
   type PreparedRow,
+  type TreeRow,
   decodePreparedRow,
   encodePreparedRow,
   lockKeysOfBatch,
+  writeOne,
 } from "./prepared-format.ts";
-import { type Footprint, type ReadSet } from "./read-set.ts";
-import { type Transaction } from "./transaction.ts";
-import { type TransactionSource } from "./transaction-context.ts";
-import { conflictError, describeLockKey, transactionError } from "./transaction-error.ts";
+import { guardedBy } from "./read-set.ts";
+import type { Transaction } from "./transaction.ts";
+import type { TransactionSource } from "./transaction-context.ts";
+import { transactionError } from "./transaction-error.ts";
 
-/** Beyond it what a prepared transaction has read is kept in few ranges that hold it all. */
-const FOOTPRINT_BYTES_MAX: number = 1 << 20;
 /** Prepared transactions at most: their locks and writes are held in memory. */
 const PREPARED_MAX = 10_000;
 
@@ -42,21 +42,29 @@ export interface PreparedTransactionsDependencies {
   /** Prepared transactions at most. */
   readonly countMax: number | undefined;
   readonly nextAge: () => number;
-  /** Proposes a batch that writes these keys. */
-  readonly propose: (
-    names: readonly string[],
-    batch: Uint8Array | ((writer: ByteWriter) => void),
-    lockKeySet?: LockKeySet,
-  ) => Promise<Timestamp>;
+  readonly pipeline: CommitPipeline;
 }
 
-/** One that is prepared: who holds its locks. */
-interface Held {
-  readonly owner: LockOwner;
+/** A transaction on its way to being prepared. */
+export interface Preparation {
+  /** Where its row goes. */
+  readonly tree: number;
+  readonly key: Uint8Array;
+  readonly coordinator: string;
+  /** Set by `CommitPipeline.prepare`, in the turn of the validation. */
+  pinned: Pinned | undefined;
+}
+
+/** A validated transaction whose keys are pinned in the conflict window, and whose reads are guarded. */
+interface Pinned {
+  readonly keys: WrittenKeys;
   readonly row: Extract<PreparedRow, { state: "prepared" }>;
-  readonly names: readonly string[];
-  /** The same, if they are many. */
-  readonly lockKeySet: LockKeySet | undefined;
+}
+
+/** A transaction that is prepared. */
+interface Held extends Pinned {
+  /** The holder of its locks. */
+  readonly owner: LockOwner;
   /** When it was prepared, in the order of all that the store did: clocks may show one time twice. */
   readonly preparedAt: Timestamp;
   /** What was decided, though nobody could tell yet whether that is durable. */
@@ -81,13 +89,11 @@ interface Held {
 export class PreparedTransactions {
   readonly #deps: PreparedTransactionsDependencies;
   readonly #held = new Map<string, Held>();
-  /** By id: what each has read or locked, from its validation on, which is before it is held. */
-  readonly #reads = new Map<string, Footprint>();
   /** Two calls about one id must see each other. Others need not wait: one may stand in a queue. */
   readonly #turns = new IdTurns();
   readonly #memory: DecisionMemory;
   /** Those that are on their way to `#held`. */
-  #preparing = 0;
+  readonly #preparing = new Set<Preparation>();
 
   constructor(deps: PreparedTransactionsDependencies) {
     this.#deps = deps;
@@ -104,7 +110,6 @@ export class PreparedTransactions {
         const globalId = decodeUtf8(batch.key(index));
         const held = this.#lockAll(globalId, lockKeysOfBatch(row.batch));
         this.#deps.locks.guard(held.owner, guardedBy(row.reads));
-        this.#reads.set(globalId, row.reads);
         this.#held.set(globalId, { ...held, row, preparedAt: batch.version(index) });
       }
     }
@@ -127,7 +132,9 @@ export class PreparedTransactions {
 
   /** A name of the range that one of them has read or locked, if there is any. */
   readIn(range: LockKeyRange): string | undefined {
-    for (const { points, ranges } of this.#reads.values()) {
+    const preparing = [...this.#preparing].flatMap(({ pinned }) => pinned ?? []);
+    for (const { row } of [...this.#held.values(), ...preparing]) {
+      const { points, ranges } = row.reads;
       if (ranges.some((read) => isInRange(range.from, read))) return range.from;
       const isWithin = (name: string): boolean => isInRange(name, range);
       const name = points.find(isWithin) ?? ranges.find(({ from }) => isWithin(from))?.from;
@@ -139,11 +146,11 @@ export class PreparedTransactions {
   /** Those that wait for a decision, the oldest first. */
   inDoubt(): InDoubt[] {
     const inOrder = [...this.#held].toSorted(([, a], [, b]) => a.preparedAt - b.preparedAt);
-    return inOrder.map(([globalId, { row, names }]) => ({
+    return inOrder.map(([globalId, { row, keys }]) => ({
       globalId,
       coordinator: row.coordinator,
       preparedAtMs: row.preparedAtMs,
-      keyCount: names.length,
+      keyCount: keys.lockKeys.length,
     }));
   }
 
@@ -152,7 +159,7 @@ export class PreparedTransactions {
    * waits for `commit` or `rollback`.
    *
    * @throws {KvsError} `TXN_PREPARED_EXISTS`, `TXN_TOO_MANY_PREPARED`: it is still open. `TXN_CONFLICT`,
-   *   `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT`, `TXN_VALUE_TOO_LARGE`: it is rolled back. As `CommitPipe.propose`: if the outcome is
+   *   `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT`, `TXN_VALUE_TOO_LARGE`: it is rolled back. Errors of the commit log: if the outcome is
    *   unknown, ask for the id after the store is open again.
    */
   prepare(transaction: Transaction, globalId: string, coordinator: string): Promise<void> {
@@ -160,73 +167,52 @@ export class PreparedTransactions {
       this.#checkId(globalId);
       if ((await this.#memory.find(globalId)) !== undefined) throw existsError(globalId);
       const countMax = this.#deps.countMax ?? PREPARED_MAX;
-      if (this.#held.size + this.#preparing >= countMax) throw tooManyError(countMax);
-      this.#preparing++;
+      if (this.#held.size + this.#preparing.size >= countMax) throw tooManyError(countMax);
+      const { tree } = this.#deps;
+      const preparation = { tree, key: encodeUtf8(globalId), coordinator, pinned: undefined };
+      this.#preparing.add(preparation);
       try {
-        await this.#prepare(transaction, globalId, coordinator);
+        await this.#prepare(transaction, globalId, preparation);
       } finally {
-        this.#preparing--;
+        this.#preparing.delete(preparation);
       }
     });
   }
 
-  /** Has a transaction locked, checked, and made durable as prepared, and takes it over. */
-  async #prepare(transaction: Transaction, globalId: string, coordinator: string): Promise<void> {
-    const { window, tree, propose, clock } = this.#deps;
-    const key = encodeUtf8(globalId);
-    const takeOver = (held: Omit<Held, "owner">): void => {
+  /** Sends a transaction through the commit pipeline, and takes it over if it is prepared, or may be. */
+  async #prepare(
+    transaction: Transaction,
+    globalId: string,
+    preparation: Preparation,
+  ): Promise<void> {
+    const { pipeline, window, locks } = this.#deps;
+    const takeOver = (preparedAt: Timestamp): void => {
       const owner = this.#ownerOf(globalId);
-      this.#deps.locks.transfer(transaction, owner);
-      this.#held.set(globalId, { owner, ...held });
+      locks.transfer(transaction, owner);
+      this.#held.set(globalId, { ...preparation.pinned!, owner, preparedAt });
       transaction.handOver(globalId);
     };
-    await transaction.prepareWith(async (names, encode, readSet, long) => {
-      const lockKeySet = long?.nameSet;
-      const reads = this.#guard(transaction, lockKeySet ?? new Set(names), readSet);
-      window.pin(names, lockKeySet); // what was validated stays so: the rest may take several turns
-      this.#reads.set(globalId, reads);
-      const preparedAtMs = Math.max(clock.wallMs(), 0);
-      const batch = long?.batch.slice() ?? bytesOf(encode); // kept for long, so without spare bytes
-      const row = { state: "prepared", preparedAtMs, coordinator, reads, batch } as const;
-      try {
-        const turns = TurnBudget.of(clock);
-        if (long !== undefined) await turns.wait();
-        const put = { type: "put", tree, key, value: encodePreparedRow(row) } as const;
-        const encoded = long && (await encodeBatchInTurns([put], turns));
-        const preparedAt = await propose([], encoded ?? ((into) => writeOne(into, put)));
-        takeOver({ names, lockKeySet, row, preparedAt });
-      } catch (error) {
-        // If nobody can tell yet whether it is prepared, it is kept as if it were, and can be decided.
-        const version = isKvsError(error) && error.details["version"];
-        if (typeof version === "number") takeOver({ names, lockKeySet, row, preparedAt: version });
-        else {
-          window.unpin(names, lockKeySet);
-          this.#reads.delete(globalId);
-        }
-        throw error;
+    const committing = transaction.beginCommit();
+    try {
+      takeOver(await pipeline.prepare(committing, preparation));
+    } catch (error) {
+      // If nobody can tell yet whether it is prepared, it is kept as if it were, and can be decided.
+      const version = isKvsError(error) && error.details["version"];
+      const keys = preparation.pinned?.keys;
+      if (keys !== undefined && typeof version === "number") takeOver(version);
+      else {
+        if (keys !== undefined) window.unpin(keys.lockKeys, keys.lockKeySet);
+        transaction.endCommit(false);
       }
-    });
-  }
-
-  /** From now on nobody writes what a transaction has read or locked. @returns what that is. */
-  #guard(transaction: Transaction, written: LockKeySet, readSet: ReadSet | undefined): Footprint {
-    const { locks } = this.#deps;
-    const read = readSet?.footprint(FOOTPRINT_BYTES_MAX) ?? { points: [], ranges: [] };
-    const points = [...read.points, ...locks.keysOf(transaction)];
-    const unwritten = new Set(points.filter((name) => !written.has(name))); // the others stay locked
-    const reads = { points: [...unwritten], ranges: read.ranges };
-    const guarded = guardedBy(reads);
-    const other = locks.heldByOthers(transaction, guarded);
-    if (other !== undefined) throw conflictError(transaction.id, describeLockKey(other));
-    locks.guard(transaction, guarded);
-    return reads;
+      throw error;
+    }
   }
 
   /**
    * Makes what was prepared take effect.
    *
-   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`, `TXN_PREPARED_DECIDED` (it was rolled back); as
-   *   `CommitPipe.propose`: it is still prepared, or nobody can tell.
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`, `TXN_PREPARED_DECIDED` (it was rolled back); errors of
+   *   the commit log: it is still prepared, or nobody can tell.
    */
   async commit(globalId: string): Promise<PreparedOutcome> {
     const outcome = await this.#turns.run(globalId, () => this.#commit(globalId));
@@ -237,11 +223,11 @@ export class PreparedTransactions {
   async #commit(globalId: string): Promise<PreparedOutcome> {
     const held = this.#held.get(globalId);
     if (held === undefined) return this.#memory.recall(globalId, "committed");
-    const { tree, propose } = this.#deps;
+    const { tree, pipeline } = this.#deps;
     const key = encodeUtf8(globalId);
     const row = { tree, key, value: encodePreparedRow({ state: "committed" }) };
     const version = await decide(globalId, held, "committed", () =>
-      propose(held.names, (writer) => copyBatch(writer, held.row.batch, row), held.lockKeySet),
+      pipeline.commitBatch((writer) => copyBatch(writer, held.row.batch, row), held.keys),
     );
     this.#letGo(globalId, held);
     return { outcome: "committed", version };
@@ -264,12 +250,12 @@ export class PreparedTransactions {
     const held = this.#held.get(globalId);
     const found = held === undefined ? await this.#memory.find(globalId) : undefined;
     if (found !== undefined) return this.#memory.recall(globalId, "rolled-back");
-    const { tree, propose } = this.#deps;
+    const { tree, pipeline } = this.#deps;
     const key = encodeUtf8(globalId);
     const state = held === undefined ? "barred" : "rolled-back";
     const value = encodePreparedRow({ state });
     const write = (): Promise<Timestamp> =>
-      propose([], (writer) => writeOne(writer, { tree, key, value }));
+      pipeline.commitBatch((writer) => writeOne(writer, { tree, key, value }));
     if (held === undefined) await write();
     else {
       await decide(globalId, held, "rolled-back", write);
@@ -300,9 +286,9 @@ export class PreparedTransactions {
       const found = await this.#memory.find(globalId);
       if (found === undefined || (version ?? found.version) !== found.version) return;
       if (found.row.state === "prepared") throw existsError(globalId);
-      const { tree, propose } = this.#deps;
+      const { tree, pipeline } = this.#deps;
       const key = encodeUtf8(globalId);
-      await propose([], (writer) => writeOne(writer, { tree, key, value: undefined }));
+      await pipeline.commitBatch((writer) => writeOne(writer, { tree, key, value: undefined }));
     });
   }
 
@@ -316,19 +302,16 @@ export class PreparedTransactions {
     }
   }
 
-  #lockAll(
-    globalId: string,
-    names: readonly string[],
-  ): Pick<Held, "owner" | "names" | "lockKeySet"> {
+  #lockAll(globalId: string, lockKeys: readonly string[]): Pick<Held, "owner" | "keys"> {
     const { locks, window } = this.#deps;
     const owner = this.#ownerOf(globalId);
-    const lockKeySet = names.length > SEPARATE_LOCKS_MAX ? new Set(names) : undefined;
-    window.pin(names, lockKeySet);
-    for (const key of names) {
+    const lockKeySet = lockKeys.length > SEPARATE_LOCKS_MAX ? new Set(lockKeys) : undefined;
+    window.pin(lockKeys, lockKeySet);
+    for (const key of lockKeys) {
       const waiting = locks.acquire({ owner, key, timeoutMs: 0 });
       assert(waiting === undefined, "two prepared transactions never write the same key");
     }
-    return { owner, names, lockKeySet };
+    return { owner, keys: { lockKeys, lockKeySet } };
   }
 
   #ownerOf(globalId: string): LockOwner {
@@ -339,10 +322,9 @@ export class PreparedTransactions {
     };
   }
 
-  #letGo(globalId: string, { owner, names, lockKeySet }: Held): void {
-    this.#deps.window.unpin(names, lockKeySet);
+  #letGo(globalId: string, { owner, keys }: Held): void {
+    this.#deps.window.unpin(keys.lockKeys, keys.lockKeySet);
     this.#held.delete(globalId);
-    this.#reads.delete(globalId);
     this.#deps.locks.releaseAll(owner);
   }
 
@@ -374,12 +356,6 @@ async function decide(
     if (hasNoEffect && before === undefined) delete held.decision;
     throw error;
   }
-}
-
-/** What nobody writes that a prepared transaction depends on. */
-function guardedBy({ points, ranges }: Footprint): GuardedKeys {
-  if (ranges.length === 0) return { points, covers: undefined };
-  return { points, covers: (name) => ranges.some((range) => isInRange(name, range)) };
 }
 
 function existsError(globalId: string): KvsError {
@@ -520,21 +496,6 @@ export class IdTurns {
   }
 }
 
-/** A row of a system tree; without a value it is removed. */
-export interface TreeRow {
-  readonly tree: number;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array | undefined;
-}
-
-/** A batch of one mutation. @throws {KvsError} `TXN_VALUE_TOO_LARGE`: too much is to be prepared. */
-function writeOne(writer: ByteWriter, { tree, key, value }: TreeRow): void {
-  checkSizes(key.length, value?.length ?? 0);
-  writer.reset();
-  writer.varint(1);
-  writeMutation(writer, tree, key, value);
-}
-
 /** A batch with one mutation more. */
 function copyBatch(writer: ByteWriter, batch: Uint8Array, { tree, key, value }: TreeRow): void {
   const reader = new BatchReader().reset(batch);
@@ -542,10 +503,4 @@ function copyBatch(writer: ByteWriter, batch: Uint8Array, { tree, key, value }: 
   writer.varint(reader.remaining + 1);
   writeMutation(writer, tree, key, value);
   writer.bytes(batch.subarray(reader.position));
-}
-
-function bytesOf(encode: (writer: ByteWriter) => void): Uint8Array {
-  const writer = new ByteWriter();
-  encode(writer);
-  return writer.toBytes();
 }

@@ -2,11 +2,11 @@ import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { lockKeyOf } from "./lock-key.ts";
 
-/** A batch that has its place in a pipe, and is neither applied nor decided. */
+/** A batch that has its position in a replicated log, and is neither applied nor decided. */
 export interface Proposal {
   readonly batch: Uint8Array | undefined;
   readonly version: Timestamp;
-  /** Of `ProposedRows`: the names of its rows, once they are shown. */
+  /** Of `ProposedRows`: the lock keys of its rows, once they are shown. */
   shownLockKeys: string[] | undefined;
 }
 

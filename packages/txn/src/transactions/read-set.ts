@@ -1,6 +1,7 @@
 import { type Timestamp } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";
-import { type LockKeyRange, treeOfLockKey } from "./lock-key.ts";
+import type { GuardedKeys } from "./lock-guards.ts";
+import { type LockKeyRange, isInRange, treeOfLockKey } from "./lock-key.ts";
 
 /** Keys remembered one by one; beyond it they become one range for each tree. */
 const POINTS_MAX = 50_000;
@@ -128,6 +129,12 @@ export class ReadSet {
 export interface Footprint {
   readonly points: readonly string[];
   readonly ranges: readonly LockKeyRange[];
+}
+
+/** The keys that the lock table guards, so that nobody writes what a prepared transaction has read. */
+export function guardedBy({ points, ranges }: Footprint): GuardedKeys {
+  if (ranges.length === 0) return { points, covers: undefined };
+  return { points, covers: (name) => ranges.some((range) => isInRange(name, range)) };
 }
 
 function changeIn(

@@ -23,7 +23,7 @@ interface Held {
  *    other such writes. While none of these is submitted, they may wait for it: then it goes on as `ValueMemory` says.
  * 3. It holds memory for one value, and none while it waits: for one of more than twice the length it gives that
  *    back first. Its other long values count as those of any reader under locks.
- * 4. A write that is submitted never waits. Later ones may hold the memory, and be queued behind it in the pipe.
+ * 4. A write that is submitted never waits. Later ones may hold the memory, and be queued behind it in the commit pipeline.
  */
 export class RewriteMemory {
   readonly #locks: LockTable;

@@ -1,17 +1,20 @@
 import { type KvsError, ManyFields } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
-import { type CommitPipe, type PastWrite } from "../commit-log.ts";
+import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
-import { type CatalogDependency } from "./evaluation.ts";
-import { findConflict } from "./conflict-window.ts";
+import { type CatalogDependency, outdatedCatalog } from "./evaluation.ts";
 import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
-import { SLICE_KEYS, lockKeyOf } from "./lock-key.ts";
-import type { PrepareWrites, TransactionContext } from "./transaction-context.ts";
+import { lockKeyOf } from "./lock-key.ts";
+import type {
+  CommittingTransaction,
+  PrepareWrites,
+  TransactionContext,
+} from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "./transaction-options.ts";
 import { type Footprint, ReadSet } from "./read-set.ts";
 import type { Attempts } from "./retries.ts";
@@ -29,7 +32,6 @@ import {
   scanTransaction,
   scanTransactionBatches,
 } from "./transaction-scan.ts";
-import { type WriteOrder, type QueuePosition } from "./write-order.ts";
 import { FREE_BYTES, WriteSet } from "./write-set.ts";
 
 type Found = VersionedValue | undefined;
@@ -133,6 +135,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Whether others wait for its locks: it must not wait for what they may have, such as memory. */
   get isAwaited(): boolean {
     return this.#context.isAwaited(this);
+  }
+
+  /** Why somebody else has ended it, if that happened. */
+  get abortReason(): KvsError | undefined {
+    return this.#endedBy;
   }
 
   /** When it was called last, on the monotonic clock. */
@@ -328,31 +335,16 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.checkCatalog();
   }
 
-  /** Attaches a text to its latest write of a key of the main tree. The pipe finds it in `history`. */
+  /** Attaches a text to its latest write of a key of the main tree. The change log finds it in `Commit.history`. */
   annotate(key: Uint8Array, note: string): void {
     this.#writes.annotate(lockKeyOf(MAIN_TREE, key), note);
   }
 
-  /** See `BatchWriter`. */
-  history(): Iterable<PastWrite> {
-    return this.#writes.history();
-  }
-
   /** @throws {KvsError} as `dependOn`, for all that it was given. */
   checkCatalog(): void {
-    const name = this.#outdatedCatalog();
+    const name = outdatedCatalog(this.#catalogs, this.readTimestamp);
     if (name !== undefined) this.abort(this.#context.conflict(this, { name }));
     this.#use();
-  }
-
-  #outdatedCatalog(): string | undefined {
-    if (this.#catalogs === undefined) return undefined;
-    const timestamp = this.#snapshot?.timestamp ?? Infinity;
-    for (const catalog of this.#catalogs) {
-      if (!catalog.isCurrent || catalog.version > timestamp)
-        return lockKeyOf(MAIN_TREE, catalog.key);
-    }
-    return undefined;
   }
 
   /** What it has read and written. Of its queries, only those that are in conflict count. */
@@ -383,13 +375,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Makes all writes take effect at once; `via` is as of `Transactions.write`.
+   * Makes all writes take effect at once. commit-pipeline.ts has the steps.
    *
+   * @param via The number of this commit, as in `Transactions.write`.
    * @returns When they are durable: the timestamp under which they are visible.
    * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` (retryable, outcome none);
-   *   as `CommitPipe.propose`, with outcome "unknown" if nobody can tell. It has ended in each case.
+   *   errors of the commit log, with outcome "unknown" if nobody can tell. It has ended in each case.
    */
-  commit(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
+  commit(via?: Via): Promise<{ readonly version: Timestamp }> {
     return this.#joint === undefined ? this.#commitNow(via) : this.#commitJointly(via);
   }
 
@@ -401,113 +394,41 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#joint.missing++;
   }
 
-  async #commitJointly(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
+  async #commitJointly(via?: Via): Promise<{ readonly version: Timestamp }> {
     this.#use();
     const joint = this.#joint!;
     if (--joint.missing === 0) joint.resolve(this.#commitNow(via));
     return joint.promise;
   }
 
-  async #commitNow(via?: CommitPipe | object): Promise<{ readonly version: Timestamp }> {
+  #commitNow(via?: Via): Promise<{ readonly version: Timestamp }> {
+    return this.#context.pipeline.commit(this, routeOf(via));
+  }
+
+  /** For the commit pipeline. From now on the transaction refuses calls, and waits for `endCommit` or `handOver`. */
+  beginCommit(): CommittingTransaction {
     this.#use();
     this.#state = "committing";
-    let isCommitted = false;
-    try {
-      if (this.#writes.size === 0) {
-        isCommitted = true;
-        return { version: this.#snapshot?.timestamp ?? this.#context.publishedTs() };
-      }
-      const version = await this.#withMemory(() => this.#proposeInOrder(via));
-      isCommitted = true;
-      return { version };
-    } finally {
-      this.#end(undefined, isCommitted);
-    }
-  }
-
-  /** Long writes are copied on their way to the log: waits for memory for that, unless others wait for its locks. */
-  #withMemory<T>(body: () => Promise<T>): Promise<T> {
-    if (this.#heldBytes === 0) return body();
-    return this.#context.writeMemory!.commit(this, this.#writes.sizeBytes, body);
-  }
-
-  /** After the writes that were called for before, unless these wait for this transaction. */
-  async #proposeInOrder(via: CommitPipe | object | undefined): Promise<Timestamp> {
-    const { inFlight } = this.#context;
-    const order = this.#isUnordered ? undefined : this.#context.order;
     const writes = this.#writes;
-    const isLong = this.#isLong;
-    const position = order?.isEmpty === true && this.#commitsAtOnce ? undefined : order?.come();
-    const isCounted = inFlight.begin(); // closing the store waits until it is proposed
-    try {
-      if (position !== undefined) await this.#waitForTurn(order!, position);
-      else if (this.#locksAtCommit) await this.#lockAll();
-      this.endsByItself = true;
-      const batch = isLong ? await this.#checkAndEncodeInTurns() : writes.encode.bind(writes);
-      if (this.#queries !== undefined) await this.#queries.testInTurns();
-      this.#validate(); // from here to `propose` in one turn
-      this.decided = this.#context.propose(this, writes, batch, via);
-    } finally {
-      if (position !== undefined) order!.leave(position);
-      inFlight.end(isCounted);
-    }
-    return await this.decided; // takes two steps fewer than returning the promise
+    const unchecked = this.#unchecked;
+    return {
+      owner: this,
+      writes,
+      checkedWrites: unchecked === undefined ? writes : without(writes, unchecked),
+      unchecked,
+      reads: this.#reads,
+      queries: this.#queries,
+      catalogs: this.#catalogs,
+      locksAtCommit: this.options.mode === "optimistic" || unchecked !== undefined,
+      isLong: writes.sizeBytes > LONG_WRITES_BYTES || writes.lockKeySet !== undefined,
+      isUnordered: this.#isUnordered,
+      holdsMemory: this.#heldBytes > 0,
+    };
   }
 
-  /** Whether nothing can make it wait between the call of `commit` and its proposal. */
-  get #commitsAtOnce(): boolean {
-    return !this.#locksAtCommit && !this.#isLong && this.#queries === undefined;
-  }
-
-  get #locksAtCommit(): boolean {
-    return this.options.mode === "optimistic" || this.#unchecked !== undefined;
-  }
-
-  /** Its writes, without those that cannot conflict. */
-  get #checkedWrites(): Pick<WriteSet, "names"> {
-    const [writes, unchecked] = [this.#writes, this.#unchecked];
-    if (unchecked === undefined) return writes;
-    return { names: () => [...writes.names()].filter((name) => !unchecked.has(name)).values() };
-  }
-
-  get #isLong(): boolean {
-    return this.#writes.sizeBytes > LONG_WRITES_BYTES || this.#writes.lockKeySet !== undefined;
-  }
-
-  /** Its writes are locked, so one that has no conflict now gets none later. That does not hold for its reads. */
-  async #checkAndEncodeInTurns(): Promise<Uint8Array> {
-    const { window, turns } = this.#context;
-    const timestamp = this.#snapshot?.timestamp;
-    if (timestamp !== undefined) {
-      let count = 0;
-      for (const name of this.#checkedWrites.names()) {
-        if (++count % SLICE_KEYS === 0) await turns.wait();
-        if (window.isWrittenAfter(name, timestamp)) throw this.#context.conflict(this, { name });
-      }
-    }
-    return this.#writes.encodeInTurns(turns);
-  }
-
-  /** Locks what it writes, unless it has: in order, too, or it would go before one whose keys are still looked for. */
-  async #waitForTurn(order: WriteOrder, position: QueuePosition): Promise<void> {
-    const mayLock = this.#locksAtCommit ? order.untilLocking(position) : undefined;
-    if (mayLock !== undefined) await mayLock;
-    const yieldIfStuck = (): void => order.yieldIf(position, () => this.#context.isStuck(this));
-    const locking = this.#locksAtCommit ? this.#lockAll(yieldIfStuck) : undefined;
-    order.hasAsked(position);
-    yieldIfStuck();
-    if (locking !== undefined) await locking;
-    order.comeBack(position);
-    const isFirst = order.untilFirst(position, this.#writes.sizeBytes);
-    this.waitsForTurn = isFirst !== undefined;
-    if (isFirst !== undefined) await isFirst;
-    this.waitsForTurn = false;
-  }
-
-  /** It is applied: autocommit writes may read and write what it has locked. */
-  onPlaced(): void {
-    this.canBeFollowed = true;
-    this.#context.passToFollowers(this);
+  /** For the commit pipeline: ends the transaction, and releases its locks. */
+  endCommit(isCommitted: boolean): void {
+    this.#end(undefined, isCommitted);
   }
 
   /** Ends it without any effect; one that has ended stays as it is. */
@@ -533,30 +454,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#end(error);
   }
 
-  /**
-   * Locks and checks all, as `commit` does, and hands the writes to `propose` in that turn. Afterwards
-   * it waits for `handOver`; if anything fails, it has ended.
-   */
-  async prepareWith(propose: PrepareWrites): Promise<void> {
-    this.#use();
-    this.#state = "committing";
-    try {
-      if (this.#locksAtCommit) await this.#lockAll();
-      const writes = this.#writes;
-      await this.#withMemory(async () => {
-        const batch = this.#isLong ? await this.#checkAndEncodeInTurns() : undefined;
-        if (this.#queries !== undefined) await this.#queries.testInTurns();
-        this.#validate(); // in one turn with `propose`
-        this.#queries?.addTo(this.#reads!); // filters are not stored, so plain ranges are guarded
-        const long = batch && { batch, nameSet: writes.lockKeySet };
-        await propose([...writes.names()], (writer) => writes.encode(writer), this.#reads, long);
-      });
-    } catch (error) {
-      this.#end(undefined);
-      throw error;
-    }
-  }
-
   /** The transaction lives on under this id, with its locks: here it has ended. */
   handOver(globalId: string): void {
     this.#endedBy = preparedError(this.id, globalId);
@@ -564,6 +461,27 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#letGo();
     this.#snapshot?.close();
     this.#context.ended(this, true);
+  }
+
+  /** @deprecated Use `Transactions.prepared`, which does this and stores the writes. */
+  async prepareWith(propose: PrepareWrites): Promise<void> {
+    const committing = this.beginCommit();
+    const { writes, reads, queries } = committing;
+    try {
+      await this.#context.pipeline.whenValidated(committing, (batch) => {
+        queries?.addTo(reads!);
+        const long = batch && { batch, nameSet: writes.lockKeySet };
+        return propose([...writes.names()], (writer) => writes.encode(writer), reads, long);
+      });
+    } catch (error) {
+      this.endCommit(false);
+      throw error;
+    }
+  }
+
+  /** @deprecated The commit log calls `CommitListener.onApplied`. */
+  onPlaced(): void {
+    this.#context.pipeline.applied(this);
   }
 
   /** @deprecated Use `dependOn`. */
@@ -666,7 +584,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   #lock(name: string): Promise<void> | undefined {
     if (name === this.#lockedLast) return undefined;
-    const waiting = this.#context.acquire(this, name);
+    const waiting = this.#context.pipeline.lockFor(this, name);
     if (waiting !== undefined) return this.#lockLater(name, waiting);
     return this.#catchUpSoon(name);
   }
@@ -696,26 +614,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     }
     this.#catchUpWith(name);
     return undefined;
-  }
-
-  /** Takes its place at every key in one turn, so that two commits never wait for each other in a circle. */
-  async #lockAll(onWait?: () => void): Promise<void> {
-    const isOptimistic = this.options.mode === "optimistic";
-    const lockKeySet = isOptimistic ? this.#writes.lockKeySet : undefined;
-    const names = isOptimistic ? this.#writes.names() : this.#unchecked!;
-    await ((lockKeySet && this.#context.acquireSet(this, lockKeySet, onWait)) ??
-      this.#lockEach(names));
-    if (this.#endedBy !== undefined) throw this.#endedBy;
-  }
-
-  async #lockEach(names: Iterable<string>): Promise<void> {
-    const waits: Promise<void>[] = [];
-    for (const name of names) {
-      const waiting = this.#context.acquire(this, name);
-      if (waiting !== undefined) waits.push(waiting);
-      if (this.#endedBy !== undefined) break; // the wait made it the victim of a deadlock
-    }
-    await Promise.all(waits);
   }
 
   /**
@@ -748,20 +646,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return name === undefined;
   }
 
-  /** @throws {KvsError} `TXN_CONFLICT`. */
-  #validate(): void {
-    if (this.#state === "ended") this.#requireOpen(); // an overlapping call failed, and the locks are gone
-    const outdated = this.#outdatedCatalog();
-    if (outdated !== undefined) throw this.#context.conflict(this, { name: outdated });
-    const timestamp = this.#snapshot?.timestamp;
-    if (timestamp === undefined) return;
-    const writes = this.#isLong ? undefined : this.#checkedWrites; // see `#checkAndEncodeInTurns`
-    const conflict = findConflict(this.#context.window, timestamp, writes, this.#reads);
-    if (conflict !== undefined) throw this.#context.conflict(this, conflict);
-    const name = this.#queries?.firstChange();
-    if (name !== undefined) throw this.#context.conflict(this, { name, isOfRead: true });
-  }
-
   #useToWrite(): void {
     this.#use();
     if (this.options.readOnly) throw readOnlyError(this.id);
@@ -788,6 +672,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#context.releaseLocks(this, told);
     this.#context.ended(this, isCommitted);
   }
+}
+
+function without(writes: WriteSet, unchecked: ReadonlySet<string>): Pick<WriteSet, "names"> {
+  return { names: () => [...writes.names()].filter((name) => !unchecked.has(name)).values() };
 }
 
 /** A moment of a transaction to go back to. */

@@ -1,4 +1,4 @@
-import { ByteSlabs, ByteWriter } from "@kvs/codec";
+import { ByteSlabs } from "@kvs/codec";
 import {
   type Environment,
   FreshMap,
@@ -6,30 +6,26 @@ import {
   ManyFields,
   type Timer,
   TurnBudget,
-  isKvsError,
   scheduleUpkeep,
   sleep,
 } from "@kvs/env";
-import { encodeBatch } from "../batch-format.ts";
-import { type BatchWriter, type CommitPipe, pipeVia } from "../commit-log.ts";
+import { MAIN_TREE } from "../batch-format.ts";
+import { type ChangeStage, type CommitLog } from "../commit-log.ts";
+import { CommitPipeline } from "../commit-pipeline.ts";
+import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../deprecated.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
-import {
-  InFlightWrites,
-  type AutocommitWrite,
-  AutocommitWrites,
-  type WriteCall,
-} from "./autocommit-write.ts";
+import { type InFlightWrites, type WriteCall } from "./autocommit-write.ts";
+import { ConflictWindow, type FoundConflict } from "./conflict-window.ts";
 import { type Evaluate, type TreeKey } from "./evaluation.ts";
-import { BlindWrites } from "./blind-writes.ts";
-import { ConflictWindow, type WindowEntry } from "./conflict-window.ts";
 import {
-  type LockKeySet,
   isInRange,
   keyOfLockKey,
+  lockKeyOf,
   lockKeyRangeOf,
+  lockKeySetOf,
   treeOfLockKey,
 } from "./lock-key.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
@@ -53,8 +49,6 @@ import {
 import { WriteOrder } from "./write-order.ts";
 import { FREE_BYTES, WriteMemory } from "./write-set.ts";
 
-/** A longer batch is handed over as it was encoded, and not copied. */
-const LONG_BATCH_BYTES: number = 1 << 20;
 /** Open transactions at most. */
 const OPEN_MAX = 10_000;
 /** Memory that the writes of one transaction take at most: less than a batch has. */
@@ -74,18 +68,12 @@ interface KeyRange {
   readonly lt: Uint8Array;
 }
 
-/** A batch on its way into the pipe. */
-interface Proposal {
-  readonly pipe: CommitPipe;
-  readonly lockKeySet: LockKeySet | undefined;
-  readonly writer?: BatchWriter | undefined;
-  /** Whose locks are released once it is decided. */
-  readonly write?: AutocommitWrite;
-}
-
-export interface TransactionsOptions {
+export interface TransactionsConfig {
   readonly source: TransactionSource;
-  readonly pipe: CommitPipe;
+  /** Of an embedded store, its `commitLog`. */
+  readonly log: CommitLog;
+  /** Adds the rows of a change log to each commit. */
+  readonly changes?: ChangeStage;
   /** Where in the user's code a call was made, for messages; called only when it has to wait. */
   readonly callSite?: () => string | undefined;
   /** What a key is to people, for messages; `undefined`: as text or bytes. */
@@ -110,14 +98,12 @@ export interface TransactionsOptions {
  * Begins transactions, and keeps them and all autocommit writes out of each other's way. Every write to
  * the store goes through it.
  *
- * How: writes lock their keys from before they are evaluated until they are published; commits are
- * validated against the window of what was written since, in the turn in which they are proposed.
+ * It owns the locks, the conflict window and the list of open transactions. The path of a write through them is in
+ * [commit-pipeline.ts](../commit-pipeline.ts).
  */
 export class Transactions extends ManyFields {
-  /** Autocommit writes, and what their callers do before and after. */
-  readonly inFlight: InFlightWrites = new InFlightWrites();
   readonly #environment: Environment;
-  readonly #options: TransactionsOptions;
+  readonly #options: Omit<TransactionsConfig, "log">;
   readonly #locks: LockTable;
   readonly #order: WriteOrder | undefined;
   readonly #window: ConflictWindow;
@@ -125,7 +111,6 @@ export class Transactions extends ManyFields {
   readonly #retries: Retries;
   /** By number. */
   readonly #open = new FreshMap<number, Transaction>();
-  readonly #encoder = new ByteWriter({ initialBytes: 4096 });
   /** An open transaction keeps two slabs in memory at most, which no budget counts. */
   readonly #copies = new ByteSlabs(FREE_BYTES / 2);
   readonly #writeMemory: WriteMemory | undefined;
@@ -135,15 +120,12 @@ export class Transactions extends ManyFields {
     memoryFor: (key, valueBytes) => this.#rewriteMemory?.memoryFor(key, valueBytes),
   };
   readonly #context: TransactionContext;
-  readonly #autocommitWrites: AutocommitWrites;
-  readonly #blindWrites: BlindWrites;
+  readonly #pipeline: CommitPipeline;
   readonly #prepared: PreparedTransactions | undefined;
   /** Where the calls of `watching` began. */
   readonly #watches = new Set<{ readonly timestamp: Timestamp }>();
   readonly #epoch: string;
   #lastAge = 0;
-  /** Up to here a crash may take back what is applied, though nobody waits for it any more. */
-  #doubtfulTs: Timestamp = 0;
   #endsSinceTrim = 0;
   #sweep: Timer | undefined;
   #conflicts = 0;
@@ -151,9 +133,11 @@ export class Transactions extends ManyFields {
   #rolledBack = 0;
   #isClosed = false;
 
-  constructor(environment: Environment, options: TransactionsOptions) {
+  constructor(environment: Environment, options: TransactionsConfig | TransactionsOptions) {
     super();
-    const { clock, random } = environment;
+    const { clock, random, memory } = environment;
+    const { source, preparedTree: tree } = options;
+    const log = "pipe" in options ? commitLogOf(options.pipe, clock, source) : options.log;
     this.#environment = environment;
     this.#options = options;
     this.#window = new ConflictWindow(options.windowKeysMax);
@@ -161,35 +145,18 @@ export class Transactions extends ManyFields {
     this.#locks = new LockTable({
       clock,
       describeKey: (name) => this.#describe(name),
-      beforeAsking: () => this.#blindWrites.lockAll(),
+      beforeAsking: () => this.#pipeline.lockBlindWrites(),
     });
-    this.#blindWrites = this.#makeBlindWrites();
     this.#retries = this.#makeRetries();
-    this.#order = options.pipe.tellsPlaces === true ? new WriteOrder() : undefined;
-    const { memory } = environment;
-    this.#writeMemory =
-      memory === undefined ? undefined : new WriteMemory(memory, environment.clock);
+    this.#order = log.appliesBeforeSync ? new WriteOrder() : undefined;
+    this.#writeMemory = memory && new WriteMemory(memory, clock);
     // Writes in order wait for earlier ones, which must not wait for their memory.
     this.#rewriteMemory =
       memory === undefined || this.#order !== undefined
         ? undefined
         : new RewriteMemory(memory, clock, this.#locks);
+    this.#pipeline = this.#makePipeline(log);
     this.#context = this.#makeContext();
-    this.#autocommitWrites = new AutocommitWrites({
-      clock,
-      locks: this.#locks,
-      proposed: this.#proposed,
-      order: this.#order,
-      callSite: options.callSite,
-      nextAge: () => ++this.#lastAge,
-      inFlight: this.inFlight,
-      encode: (mutations) => this.#encode((writer) => encodeBatch(writer, mutations)),
-      submit: (write, batch, pipe) => this.#submitAutocommit(write, batch, pipe),
-      end: (write) => this.#endWrite(write),
-      readsNewest: options.readsNewest === true,
-      untilCertain: () => this.#untilCertain(),
-    });
-    const { preparedTree: tree, source } = options;
     this.#prepared =
       tree === undefined
         ? undefined
@@ -201,8 +168,7 @@ export class Transactions extends ManyFields {
             tree,
             countMax: options.preparedMax,
             nextAge: () => ++this.#lastAge,
-            propose: (names, batch, lockKeySet) =>
-              this.#submit(names, batch, { pipe: options.pipe, lockKeySet }),
+            pipeline: this.#pipeline,
           });
   }
 
@@ -210,10 +176,18 @@ export class Transactions extends ManyFields {
    * Opens the transactions of a store, and takes up the transactions that were prepared before a restart.
    * Begin nothing before it has answered.
    */
-  static async open(environment: Environment, options: TransactionsOptions): Promise<Transactions> {
+  static async open(
+    environment: Environment,
+    options: TransactionsConfig | TransactionsOptions,
+  ): Promise<Transactions> {
     const transactions = new Transactions(environment, options);
     await transactions.#prepared?.load();
     return transactions;
+  }
+
+  /** Autocommit writes, and what their callers do before and after them. */
+  get inFlight(): InFlightWrites {
+    return this.#pipeline.inFlight;
   }
 
   /** Prepared transactions. @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
@@ -237,7 +211,7 @@ export class Transactions extends ManyFields {
       const message = `${openMax} transactions are open already; begin this one again later`;
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
-    this.#blindWrites.lockAll();
+    this.#pipeline.lockBlindWrites();
     const transaction = new Transaction(
       this.#context,
       resolveTransactionOptions(options),
@@ -275,19 +249,19 @@ export class Transactions extends ManyFields {
    *
    * @param keys What it reads and writes. Nobody else writes them meanwhile.
    * @param evaluate Reads what it needs, and returns the mutations; none: nothing is committed.
-   * @param via Its own way in, over the pipe of all: see `pipeVia`.
+   * @param via The number that a client gave to the write, so that a cluster commits it at most once.
    * @param call As of `beginCall`, if its keys were not known when it was called for.
    * @returns The commit timestamp, or `undefined` if there was nothing to commit.
    * @throws {KvsError} `TXN_LOCK_TIMEOUT`, `TXN_TOO_MANY_WAITS`, `TXN_DEADLOCK` (retryable, outcome
-   *   none); as `CommitPipe.propose`; what `evaluate` throws.
+   *   none); errors of the commit log; what `evaluate` throws.
    */
   write(
     keys: readonly TreeKey[],
     evaluate: Evaluate,
-    via?: CommitPipe | object,
+    via?: Via,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {
-    return this.#autocommitWrites.run(keys, evaluate, pipeVia(this.#options.pipe, via), call);
+    return this.#pipeline.write(keys, evaluate, routeOf(via), call);
   }
 
   /** A row of the main tree as the write before has left it, durable or not: for a write that holds its lock. */
@@ -318,19 +292,19 @@ export class Transactions extends ManyFields {
    *
    * @param key In the main tree; must stay unchanged until the promise settles.
    * @param batch Writes that key alone.
-   * @param origin For `CommitPipe.proposeBlind`.
-   * @returns The commit timestamp, perhaps as early as `BlindWriter.onCommitted`. `undefined`: nothing happened, call `write`.
-   * @throws {KvsError} as `CommitPipe.propose`, through the promise.
+   * @param via The number of the write.
+   * @returns The commit timestamp, perhaps as early as `CommitListener.onCommitted`. `undefined`: nothing happened, call `write`.
+   * @throws {KvsError} errors of the commit log, through the promise.
    */
-  writeBlind(key: Uint8Array, batch: Uint8Array, origin: object): Promise<Timestamp> | undefined {
-    return this.#blindWrites.run(key, batch, origin);
+  writeBlind(key: Uint8Array, batch: Uint8Array, via: Via): Promise<Timestamp> | undefined {
+    return this.#pipeline.writeBlind(key, batch, routeOf(via).number);
   }
 
   /**
-   * Notes that a caller's write begins, before its first wait: it keeps its place among all, and whoever closes
+   * Notes that a caller's write begins, before its first wait: it keeps its queue position, and whoever closes
    * the store waits for it. Give it to `write`, and to `endCall` however it ends.
    *
-   * @param isOrdered Whether it has a place: not if it only belongs to a transaction.
+   * @param isOrdered Whether it gets a position: not if it only belongs to a transaction.
    */
   beginCall(isOrdered = true): WriteCall {
     const place = isOrdered ? this.#order?.come() : undefined;
@@ -342,8 +316,9 @@ export class Transactions extends ManyFields {
    *
    * @returns The call to give to `write`, with the same keys.
    */
-  withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
-    return this.#autocommitWrites.withLockKeys(call, keys);
+  async withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
+    const turns = TurnBudget.of(this.#environment.clock);
+    return { ...call, nameSet: await lockKeySetOf(lockKeysIn(keys), turns) };
   }
 
   endCall({ isCounted, place }: WriteCall): void {
@@ -386,12 +361,12 @@ export class Transactions extends ManyFields {
   async watching<T>(body: (isUnwritten: (range: KeyRange) => boolean) => Promise<T>): Promise<T> {
     const window = this.#window;
     const watch = { timestamp: this.#options.source.publishedTs };
-    this.#blindWrites.lockAll();
+    this.#pipeline.lockBlindWrites();
     this.#watches.add(watch);
     try {
       return await body(
         (range) =>
-          !this.#isInDoubt &&
+          !this.#pipeline.isInDoubt &&
           watch.timestamp >= window.floor &&
           window.writtenInRange(lockKeyRangeOf(range), watch.timestamp) === undefined,
       );
@@ -456,16 +431,26 @@ export class Transactions extends ManyFields {
     return this.prioritize(transaction, ...ranges);
   }
 
-  #makeBlindWrites(): BlindWrites {
-    return new BlindWrites({
-      pipe: this.#options.pipe,
+  #makePipeline(log: CommitLog): CommitPipeline {
+    const { source, changes, callSite, readsNewest = false } = this.#options;
+    return new CommitPipeline({
+      clock: this.#environment.clock,
+      source,
+      log,
+      changes,
+      queue: this.#order,
       locks: this.#locks,
       window: this.#window,
-      inFlight: this.inFlight,
+      proposed: this.#proposed,
+      copies: this.#copies,
+      writeMemory: this.#writeMemory,
+      rewriteMemory: this.#rewriteMemory,
+      callSite,
+      readsNewest,
       nextAge: () => ++this.#lastAge,
       isUnobserved: () => this.#open.size + this.#watches.size + (this.#prepared?.count ?? 0) === 0,
-      settleFailed: (entry, error) => this.#settleFailed(entry, error),
-      settled: () => this.#trimSometimes(),
+      conflict: (transaction, found) => this.#conflict(transaction, found),
+      onEnded: () => this.#trimSometimes(),
     });
   }
 
@@ -479,17 +464,14 @@ export class Transactions extends ManyFields {
   }
 
   #makeContext(): TransactionContext {
-    const { source, callSite: site } = this.#options;
+    const { source } = this.#options;
     const { clock } = this.#environment;
     return {
       source,
       window: this.#window,
       turns: TurnBudget.of(clock),
-      inFlight: this.inFlight,
-      order: this.#order,
-      isStuck: (owner) => this.#locks.isStuck(owner),
+      pipeline: this.#pipeline,
       isAwaited: (owner) => this.#locks.isAwaited(owner),
-      passToFollowers: (owner) => this.#locks.passToFollowers(owner),
       copies: this.#copies,
       writeBytesMax: this.#options.writeBytesMax ?? WRITE_BYTES_MAX,
       writeMemory: this.#writeMemory,
@@ -497,37 +479,9 @@ export class Transactions extends ManyFields {
       nameOf: (number) => `t-${this.#epoch}-${number}`,
       nowMs: () => clock.monotonicMs(),
       publishedTs: () => source.publishedTs,
-      isInDoubt: () => this.#isInDoubt,
-      acquire: (owner, key) => {
-        const timeoutMs = owner.options.lockTimeoutMs;
-        return this.#locks.acquire({
-          owner,
-          key,
-          timeoutMs,
-          retriesOnTimeout: owner.isAutocommit,
-          site,
-        });
-      },
-      acquireSet: (owner, names, onWait) => {
-        if (!this.#locks.takesSet(names.size)) return undefined;
-        const request = { owner, timeoutMs: owner.options.lockTimeoutMs, site };
-        return this.#locks.acquireSet(request, names, onWait);
-      },
+      isInDoubt: () => this.#pipeline.isInDoubt,
       releaseLocks: (owner, error) => this.#locks.releaseAll(owner, error),
-      conflict: (transaction, { name, isOfRead }) => {
-        this.#conflicts++;
-        this.#retries.noteConflict(transaction, name);
-        if (name === undefined) return tooOldToValidate(transaction.id);
-        return conflictError(transaction.id, this.#describe(name), isOfRead);
-      },
-      propose: (writer, writes, batch, via) => {
-        const pipe = pipeVia(this.#options.pipe, via);
-        return this.#submit([...writes.names()], batch, {
-          pipe,
-          writer,
-          lockKeySet: writes.lockKeySet,
-        });
-      },
+      conflict: (transaction, found) => this.#conflict(transaction, found),
       ended: (owner, isCommitted) => this.#noteEnd(owner as Transaction, isCommitted),
     };
   }
@@ -537,77 +491,11 @@ export class Transactions extends ManyFields {
     return described ?? describeLockKey(name);
   }
 
-  #submitAutocommit(
-    write: AutocommitWrite,
-    batch: Uint8Array,
-    pipe: CommitPipe,
-  ): Promise<Timestamp> {
-    write.endsByItself = true;
-    write.batch = batch;
-    const { names, lockKeySet } = write.written;
-    const decided = this.#submit(names, batch, { pipe, lockKeySet, writer: write, write });
-    write.decided = decided;
-    return decided;
-  }
-
-  #encode(encode: (writer: ByteWriter) => void): Uint8Array {
-    encode(this.#encoder);
-    const { position } = this.#encoder;
-    if (position > LONG_BATCH_BYTES) return this.#encoder.take();
-    return this.#copies.copy(this.#encoder.buffer, 0, position);
-  }
-
-  #submit(
-    names: readonly string[],
-    given: Uint8Array | ((writer: ByteWriter) => void),
-    { pipe, lockKeySet, writer, write }: Proposal,
-  ): Promise<Timestamp> {
-    const batch = typeof given === "function" ? this.#encode(given) : given;
-    this.#blindWrites.lockAll();
-    const entry = this.#window.note(names, lockKeySet, batch);
-    const proposed = pipe.propose(batch, undefined, writer);
-    return proposed.then(
-      ({ version }) => {
-        this.#window.settle(entry, version);
-        if (write !== undefined) this.#endWrite(write);
-        return version;
-      },
-      async (error: unknown) => {
-        this.#settleFailed(entry, error);
-        const isLast = write?.untilLast();
-        if (isLast !== undefined) await isLast;
-        if (write !== undefined) this.#endWrite(write);
-        throw error;
-      },
-    );
-  }
-
-  #settleFailed(entry: WindowEntry, error: unknown): void {
-    if (isKvsError(error) && error.outcome !== "none") {
-      const { version } = error.details; // if it still may take effect, then there
-      const { publishedTs } = this.#options.source;
-      this.#window.settle(entry, typeof version === "number" ? version : publishedTs);
-      this.#doubtfulTs = Math.max(
-        this.#doubtfulTs,
-        typeof version === "number" ? version : Infinity,
-      );
-    } else this.#window.remove(entry);
-  }
-
-  get #isInDoubt(): boolean {
-    return this.#options.source.publishedTs < this.#doubtfulTs;
-  }
-
-  /** `undefined` if all that can be read is durable, or somebody waits for it. */
-  #untilCertain(): Promise<void> | undefined {
-    return this.#isInDoubt ? this.#options.pipe.sync?.() : undefined;
-  }
-
-  #endWrite(write: AutocommitWrite): void {
-    write.end();
-    this.#rewriteMemory?.release(write);
-    this.inFlight.end(write.isCounted);
-    this.#trimSometimes();
+  #conflict(transaction: Transaction, { name, isOfRead }: FoundConflict): KvsError {
+    this.#conflicts++;
+    this.#retries.noteConflict(transaction, name);
+    if (name === undefined) return tooOldToValidate(transaction.id);
+    return conflictError(transaction.id, this.#describe(name), isOfRead);
   }
 
   #noteEnd(transaction: Transaction, isCommitted: boolean): void {
@@ -653,6 +541,10 @@ export class Transactions extends ManyFields {
       }
     }
   }
+}
+
+function* lockKeysIn(keys: readonly Uint8Array[]): Iterable<string> {
+  for (const key of keys) yield lockKeyOf(MAIN_TREE, key);
 }
 
 /** What transactions are doing. Counters begin when they are opened. */

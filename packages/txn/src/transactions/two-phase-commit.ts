@@ -8,7 +8,8 @@ import {
   sleep,
   withoutCode,
 } from "@kvs/env";
-import { type CommitPipe } from "../commit-log.ts";
+import { type CommitLog, appendAndWait } from "../commit-log.ts";
+import { type TwoPhaseCommitParts, commitLogOf } from "../deprecated.ts";
 import { type Mutation, encodeBatch } from "../batch-format.ts";
 import { type TransactionSource } from "./transaction-context.ts";
 
@@ -38,7 +39,7 @@ export interface TwoPhaseCommitDependencies {
   readonly name: string;
   /** Where its decisions are kept, and in which tree. */
   readonly source: TransactionSource;
-  readonly pipe: CommitPipe;
+  readonly log: CommitLog;
   readonly tree: number;
   /** Finds participants again after a restart. */
   readonly participant: (name: string) => Participant;
@@ -67,8 +68,9 @@ export class TwoPhaseCommit {
   readonly #telling = new Set<Promise<void>>();
   #isStopped = false;
 
-  constructor(deps: TwoPhaseCommitDependencies) {
-    this.#deps = deps;
+  constructor(deps: TwoPhaseCommitDependencies | TwoPhaseCommitParts) {
+    const log = "pipe" in deps ? commitLogOf(deps.pipe, deps.clock, deps.source) : deps.log;
+    this.#deps = { ...deps, log };
   }
 
   /**
@@ -127,9 +129,12 @@ export class TwoPhaseCommit {
   }
 
   async #decide(globalId: string, participants: readonly Participant[]): Promise<void> {
-    const { pipe, tree } = this.#deps;
+    const { log, tree } = this.#deps;
     const value = encodeNames(participants.map(({ name }) => name));
-    const written = pipe.propose(batchOf({ type: "put", tree, key: encodeUtf8(globalId), value }));
+    const written = appendAndWait(
+      log,
+      batchOf({ type: "put", tree, key: encodeUtf8(globalId), value }),
+    );
     try {
       await written;
     } catch (error) {
@@ -182,9 +187,9 @@ export class TwoPhaseCommit {
   ): Promise<void> {
     if (this.#isStopped) return;
     if (what === "commit") {
-      const { pipe, tree } = this.#deps;
+      const { log, tree } = this.#deps;
       await this.#repeat(() =>
-        pipe.propose(batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
+        appendAndWait(log, batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
       );
     }
     if (this.#isStopped) return;
@@ -233,6 +238,3 @@ function decodeNames(bytes: Uint8Array): string[] {
   const reader = new ByteReader(bytes);
   return Array.from({ length: reader.varint() }, () => decodeUtf8(reader.varBytes()));
 }
-
-/** @deprecated Use `TwoPhaseCommitDependencies`. */
-export type TwoPhaseCommitParts = TwoPhaseCommitDependencies;

@@ -1,10 +1,11 @@
-import { type ByteSlabs, type ByteWriter } from "@kvs/codec";
+import { type ByteSlabs, ByteWriter } from "@kvs/codec";
 import { type Clock, type MemoryBudget, type TurnBudget, assert } from "@kvs/env";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
 import { type PastWrite } from "../commit-log.ts";
 import {
   type LockKeyRange,
   type LockKeySet,
+  type WrittenKeys,
   SEPARATE_LOCKS_MAX,
   isInRange,
   keyOfLockKey,
@@ -78,6 +79,17 @@ export class WriteSet {
   /** The same, if they are many. It does not keep the values in memory. */
   get lockKeySet(): LockKeySet | undefined {
     return this.size > SEPARATE_LOCKS_MAX ? this.#places : undefined;
+  }
+
+  writtenKeys(): WrittenKeys {
+    return { lockKeys: [...this.names()], lockKeySet: this.lockKeySet };
+  }
+
+  /** Its batch, without spare bytes behind it. */
+  toBatch(): Uint8Array {
+    const writer = new ByteWriter();
+    this.encode(writer);
+    return writer.toBytes();
   }
 
   has(name: string): boolean {

@@ -9,7 +9,7 @@ function withTransactions(
   body: (transactions: Transactions, clock: Clock) => Promise<void>,
 ): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
-    const options = { source: store, pipe: store, readsNewest: true };
+    const options = { source: store, log: store.commitLog, readsNewest: true };
     await body(await Transactions.open(environment, options), environment.clock);
   });
 }

@@ -1,45 +1,38 @@
 import { ByteSlabs } from "@kvs/codec";
 import { KvsError, yieldTurn } from "@kvs/env";
 import { expect, test } from "vitest";
-import { type BlindWriter, type CommitPipe, type Store, onePut } from "../../src/index.ts";
+import { type Commit, type ReplicatedCommitLog, type Store, onePut } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
 const ALL = { gte: bytes("a"), lt: bytes("z") };
 
-/** A pipe whose batches wait, in order, until the test decides them. */
-class HeldPipe implements CommitPipe {
-  readonly held: { readonly batch: Uint8Array; readonly writer: BlindWriter }[] = [];
+/** A replicated log whose commits wait, in order, until the test decides them. */
+class HeldLog implements ReplicatedCommitLog {
+  readonly appliesBeforeSync = false;
+  readonly waitsForSpace = false;
+  readonly held: Commit[] = [];
+  readonly append = (commit: Commit): void => void this.held.push(commit);
+  readonly appendBlind = this.append;
+  readonly acceptsBlind = (): boolean => true;
+  readonly sync = (): undefined => undefined;
+  readonly requireNew = (): void => undefined;
+  readonly nowMs = (): number => 0;
   readonly #store: Store;
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  propose(batch: Uint8Array): Promise<{ readonly version: number }> {
-    return new Promise((resolve, onFailed) => {
-      const onPublished = (version: number): void => resolve({ version });
-      this.held.push({ batch, writer: { onPublished, onFailed } });
-    });
-  }
-
-  takesBlind(): boolean {
-    return true;
-  }
-
-  proposeBlind(batch: Uint8Array, _origin: object, writer: BlindWriter): void {
-    this.held.push({ batch, writer });
-  }
-
   async publishNext(): Promise<void> {
-    const { batch, writer } = this.held.shift()!;
-    writer.onPublished((await this.#store.propose(batch)).version);
+    const { batch, listener } = this.held.shift()!;
+    listener.onPublished((await this.#store.propose(batch)).version);
   }
 }
 
 interface Parts {
   readonly transactions: Transactions;
-  readonly pipe: HeldPipe;
+  readonly log: HeldLog;
   readonly blind: (key: string, value: string) => Promise<number> | undefined;
   /** An autocommit write that reads a key, and adds a "+" to its value. */
   readonly extend: (key: string) => Promise<unknown>;
@@ -50,9 +43,9 @@ interface Parts {
 
 function withTransactions(body: (parts: Parts) => Promise<void>): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
-    const pipe = new HeldPipe(store);
+    const log = new HeldLog(store);
     const preparedTree = await store.openTree("prepared");
-    const options = { source: store, pipe, preparedTree };
+    const options = { source: store, log, preparedTree };
     const transactions = await Transactions.open(environment, options);
     const valueOf = async (key: string): Promise<string | undefined> => {
       const found = await store.get(bytes(key));
@@ -60,7 +53,7 @@ function withTransactions(body: (parts: Parts) => Promise<void>): Promise<void> 
     };
     await body({
       transactions,
-      pipe,
+      log,
       valueOf,
       blind: (key, value) => {
         const batch = onePut(new ByteSlabs(), bytes(key), value.length);
@@ -76,12 +69,12 @@ function withTransactions(body: (parts: Parts) => Promise<void>): Promise<void> 
 }
 
 test("blind writes of one key are proposed at once, in their order, and lock nothing", () =>
-  withTransactions(async ({ transactions, pipe, blind, valueOf }) => {
+  withTransactions(async ({ transactions, log, blind, valueOf }) => {
     const written = [blind("k", "1")!, blind("k", "2")!];
 
-    expect([pipe.held.length, transactions.stats().locks]).toEqual([2, 0]);
-    await pipe.publishNext();
-    await pipe.publishNext();
+    expect([log.held.length, transactions.stats().locks]).toEqual([2, 0]);
+    await log.publishNext();
+    await log.publishNext();
 
     const [first, second] = await Promise.all(written);
     expect(second).toBeGreaterThan(first!);
@@ -89,41 +82,41 @@ test("blind writes of one key are proposed at once, in their order, and lock not
   }));
 
 test("a write that reads a key waits for all its blind writes, also if the last one fails first", () =>
-  withTransactions(async ({ pipe, blind, extend, valueOf, settle }) => {
+  withTransactions(async ({ log, blind, extend, valueOf, settle }) => {
     const written = Promise.allSettled([blind("k", "1"), blind("k", "2"), extend("k")]);
 
-    pipe.held.pop()!.writer.onFailed(new KvsError("OVERLOADED", "refused", { outcome: "none" }));
+    log.held.pop()!.listener.onFailed(new KvsError("OVERLOADED", "refused", { outcome: "none" }));
     await settle();
-    expect(pipe.held).toHaveLength(1);
-    await pipe.publishNext();
+    expect(log.held).toHaveLength(1);
+    await log.publishNext();
     await settle();
-    await pipe.publishNext();
+    await log.publishNext();
 
     await written;
     expect(await valueOf("k")).toBe("1+");
   }));
 
 test("a key that somebody holds takes no blind write, and other keys do", () =>
-  withTransactions(async ({ pipe, blind, extend, settle }) => {
+  withTransactions(async ({ log, blind, extend, settle }) => {
     const extended = extend("k");
     await settle();
 
     const [same, other] = [blind("k", "1"), blind("other", "1")];
 
     expect(same).toBeUndefined();
-    await pipe.publishNext();
-    await pipe.publishNext();
+    await log.publishNext();
+    await log.publishNext();
     await extended;
     expect(await other).toBeGreaterThan(0);
   }));
 
 test("a transaction that begins while a blind write is under way conflicts with it", () =>
-  withTransactions(async ({ transactions, pipe, blind }) => {
+  withTransactions(async ({ transactions, log, blind }) => {
     const written = blind("k", "1");
     const transaction = transactions.begin();
 
     expect(await transaction.get(bytes("k"))).toBeUndefined();
-    await pipe.publishNext();
+    await log.publishNext();
     await written;
     await transaction.put(bytes("other"), bytes("k is absent"));
     const committed = transaction.commit();
@@ -132,13 +125,13 @@ test("a transaction that begins while a blind write is under way conflicts with 
   }));
 
 test("a watched range counts as written while a blind write is under way, and after it", () =>
-  withTransactions(async ({ transactions, pipe, blind }) => {
+  withTransactions(async ({ transactions, log, blind }) => {
     const written = blind("k", "1");
 
     await transactions.watching(async (isUnwritten) => {
       expect(isUnwritten(ALL)).toBe(false);
       expect(blind("other", "1")).toBeUndefined();
-      await pipe.publishNext();
+      await log.publishNext();
       expect(isUnwritten(ALL)).toBe(false);
     });
 
@@ -146,25 +139,25 @@ test("a watched range counts as written while a blind write is under way, and af
   }));
 
 test("no write is blind while a transaction is open or prepared", () =>
-  withTransactions(async ({ transactions, pipe, blind, settle }) => {
+  withTransactions(async ({ transactions, log, blind, settle }) => {
     const transaction = transactions.begin();
     expect(blind("k", "1")).toBeUndefined();
     await transaction.put(bytes("other"), bytes("1"));
     const prepared = transactions.prepared.prepare(transaction, "id", "the test");
-    while (pipe.held.length === 0) await settle();
-    await pipe.publishNext();
+    while (log.held.length === 0) await settle();
+    await log.publishNext();
     await prepared;
 
     expect(blind("k", "1")).toBeUndefined();
 
     const rolledBack = transactions.prepared.rollback("id");
-    while (pipe.held.length === 0) await settle();
-    await pipe.publishNext();
+    while (log.held.length === 0) await settle();
+    await log.publishNext();
     await rolledBack;
   }));
 
 test("a blind write comes before a later proposal in the window, though that had its lock first", () =>
-  withTransactions(async ({ transactions, pipe, blind, settle }) => {
+  withTransactions(async ({ transactions, log, blind, settle }) => {
     const gate = Promise.withResolvers<void>();
     const slow = transactions.write([{ key: bytes("slow") }], async () => {
       await gate.promise;
@@ -174,10 +167,10 @@ test("a blind write comes before a later proposal in the window, though that had
     gate.resolve();
     await settle();
     const open = transactions.begin();
-    await pipe.publishNext();
+    await log.publishNext();
 
     await transactions.watching(async (isUnwritten) => expect(isUnwritten(ALL)).toBe(false));
 
-    await pipe.publishNext();
+    await log.publishNext();
     await Promise.all([slow, written, open.rollback()]);
   }));

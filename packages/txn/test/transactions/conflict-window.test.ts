@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { simpleCommitLog } from "../../src/index.ts";
 import { ConflictWindow } from "../../src/transactions/conflict-window.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { txnError } from "../../src/txn-error.ts";
@@ -74,12 +75,11 @@ test("a transaction conflicts with a write before another that was refused", () 
     let isFull = false;
     const transactions = new Transactions(environment, {
       source: store,
-      pipe: {
-        propose: (batch) =>
-          isFull
-            ? Promise.reject(txnError("TXN_OVERLOADED", "no room now", { retryable: true }))
-            : store.propose(batch),
-      },
+      log: simpleCommitLog(environment.clock, store, ({ batch }) =>
+        isFull
+          ? Promise.reject(txnError("TXN_OVERLOADED", "no room now", { retryable: true }))
+          : store.propose(batch),
+      ),
     });
     const write = (value: string): Promise<number | undefined> =>
       transactions.write([{ key: bytes("a") }], () => [put("a", value)]);

@@ -10,7 +10,7 @@ const LONG_MS = 60_000;
 
 async function openTransactions(store: Store, environment: Environment): Promise<Transactions> {
   const preparedTree = await store.openTree("prepared");
-  return Transactions.open(environment, { source: store, pipe: store, preparedTree });
+  return Transactions.open(environment, { source: store, log: store.commitLog, preparedTree });
 }
 
 function lock(tx: Transaction, key: string): Promise<string> {

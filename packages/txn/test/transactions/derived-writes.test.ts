@@ -1,6 +1,11 @@
 import { type Environment, KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { type Evaluated, type Store, type CatalogDependency } from "../../src/index.ts";
+import {
+  type Evaluated,
+  type Store,
+  type CatalogDependency,
+  simpleCommitLog,
+} from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -10,7 +15,7 @@ interface Parts {
   readonly clock: Environment["clock"];
 }
 
-/** @param isOrdered As in a process of its own; else as on a server, whose pipe tells no places. */
+/** @param isOrdered As in a process of its own; else as on a server, whose log is replicated. */
 function withTransactions(
   isOrdered: boolean,
   body: (parts: Parts) => Promise<void>,
@@ -18,11 +23,13 @@ function withTransactions(
   return withStore(
     newStorage(),
     async (store, environment) => {
-      const pipe = isOrdered ? store : { propose: (batch: Uint8Array) => store.propose(batch) };
+      const log = isOrdered
+        ? store.commitLog
+        : simpleCommitLog(environment.clock, store, ({ batch }) => store.propose(batch));
       const preparedTree = await store.openTree("prepared");
       const transactions = await Transactions.open(environment, {
         source: store,
-        pipe,
+        log,
         readsNewest: true,
         preparedTree,
       });
@@ -326,7 +333,7 @@ test.each(BOTH)(
 
 test("a watch vouches for no range once the window has forgotten writes", () =>
   withStore(newStorage(), async (store, environment) => {
-    const options = { source: store, pipe: store, windowKeysMax: 4 };
+    const options = { source: store, log: store.commitLog, windowKeysMax: 4 };
     const transactions = await Transactions.open(environment, options);
 
     const answer = await transactions.watching(async (isUnwritten) => {

@@ -1,6 +1,6 @@
 import { type Environment, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { type CommitPipe, type RowFilter, type Store, Transactions } from "../../src/index.ts";
+import { type RowFilter, type Store, Transactions, simpleCommitLog } from "../../src/index.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -27,16 +27,14 @@ function scene(body: (scene: Scene) => Promise<void>): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
     await store.batch([put("r1", "red"), put("r2", "blue"), put("x", "0")]);
     let held: Promise<void> | undefined;
-    const pipe: CommitPipe = {
-      propose: async (batch) => {
-        if (held !== undefined) await held;
-        return store.propose(batch);
-      },
-    };
+    const log = simpleCommitLog(environment.clock, store, async ({ batch }) => {
+      if (held !== undefined) await held;
+      return store.propose(batch);
+    });
     const preparedTree = await store.openTree("prepared");
     const transactions = await Transactions.open(environment, {
       source: store,
-      pipe,
+      log,
       preparedTree,
     });
     const write: Scene["write"] = (key, value) =>

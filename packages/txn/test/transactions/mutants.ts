@@ -78,9 +78,9 @@ export const mutants = [
   {
     id: "txn.drop-in-flight",
     breaks: "commits do not see writes that are on their way",
-    file: "packages/txn/src/transactions/transactions.ts",
-    find: "const entry = this.#window.note(names, lockKeySet, batch);",
-    replace: "const entry = this.#window.note([]);",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: "window.note(keys.lockKeys, keys.lockKeySet, batch);",
+    replace: "window.note([]);",
     tests: {
       "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
     },
@@ -90,20 +90,20 @@ export const mutants = [
   {
     id: "txn.timestamp-before-visibility",
     breaks: "a write counts as older than it is",
-    file: "packages/txn/src/transactions/transactions.ts",
-    find: "const proposed = pipe.propose(batch, undefined, writer);",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: "this.#addChanges(commit, route);",
     replace:
-      "const proposed = pipe.propose(batch, undefined, writer);\n    entry.timestamp = this.#options.source.publishedTs;",
+      "this.#addChanges(commit, route);\n      entry.timestamp = this.#deps.source.publishedTs;",
     seeds: { transactions: 1 },
     shows: /wrong-value|shows|first-committer|bank|ring/,
   },
   {
     id: "txn.unlock-before-publish",
     breaks: "locks are released before what was written can be read",
-    file: "packages/txn/src/transactions/transactions.ts",
-    find: "const proposed = pipe.propose(batch, undefined, writer);",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: "this.#addChanges(commit, route);",
     replace:
-      "const proposed = pipe.propose(batch, undefined, writer);\n    if (writer !== undefined) this.#locks.releaseAll(writer as unknown as LockOwner);",
+      "this.#addChanges(commit, route);\n      if (owner !== undefined) this.#deps.locks.releaseAll(owner);",
     seeds: { transactions: 1 },
     shows: /counter|first-committer|wrong-value|bank|shows/,
   },
@@ -129,7 +129,7 @@ export const mutants = [
     id: "txn.write-overtakes",
     breaks: "a write that needs less time goes before one that was called for earlier",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "options.pipe.tellsPlaces === true ? new WriteOrder() : undefined;",
+    find: "log.appliesBeforeSync ? new WriteOrder() : undefined;",
     replace: "undefined;",
     tests: { "tools/simulator/test/database-lives.test.ts": "a database keeps its promises" },
     seeds: { storage: 1 },
@@ -137,7 +137,7 @@ export const mutants = [
   {
     id: "txn.answer-what-may-be-lost",
     breaks: "a write is answered by what a crash may take back",
-    file: "packages/txn/src/transactions/autocommit-write.ts",
+    file: "packages/txn/src/commit-pipeline.ts",
     find: "const durable = this.#untilDurable(write);",
     replace: "const durable = undefined;",
     tests: { "tools/simulator/test/database-lives.test.ts": "a database keeps its promises" },
@@ -249,7 +249,7 @@ export const mutants = [
   {
     id: "txn.prepare-forgets-reads",
     breaks: "what a prepared transaction has read may be written",
-    file: "packages/txn/src/transactions/prepared-transactions.ts",
+    file: "packages/txn/src/transactions/read-set.ts",
     find: "if (ranges.length === 0) return { points, covers: undefined };",
     replace: "if (ranges.length >= 0) return { points: [], covers: undefined };",
     tests: {
@@ -303,9 +303,9 @@ export const mutants = [
   {
     id: "txn.skip-secondary-locks",
     breaks: "two writes both find a key free that only their evaluation named",
-    file: "packages/txn/src/transactions/autocommit-write.ts",
-    find: "const waiting = write.lockSecondary(name);",
-    replace: "const waiting = undefined;",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: "const locking = write.lockSecondary(lockKey);",
+    replace: "const locking = undefined;",
     tests: {
       "packages/txn/test/transactions/derived-writes.test.ts":
         "of writes that find the same secondary key, one gets it",
@@ -315,9 +315,9 @@ export const mutants = [
   {
     id: "txn.propose-on-old-catalog",
     breaks: "a write is proposed though its catalog changed while it waited for its turn",
-    file: "packages/txn/src/transactions/autocommit-write.ts",
-    find: "while (ready === undefined || ready.catalog?.isCurrent === false) {",
-    replace: "while (ready === undefined) {",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: " && encoded.catalog?.isCurrent !== false;",
+    replace: ";",
     tests: {
       "packages/txn/test/transactions/derived-writes.test.ts":
         "a write whose catalog changes while it waits for its turn",
@@ -327,7 +327,7 @@ export const mutants = [
     id: "txn.blind-write-never-locks",
     breaks: "a write reads a key whose blind writes are under way",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "beforeAsking: () => this.#blindWrites.lockAll(),",
+    find: "beforeAsking: () => this.#pipeline.lockBlindWrites(),",
     replace: "",
     tests: {
       "packages/txn/test/transactions/blind-writes.test.ts":
@@ -349,7 +349,7 @@ export const mutants = [
     id: "txn.blind-write-unseen",
     breaks: "a transaction is not validated against blind writes that were under way when it began",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "this.#blindWrites.lockAll();\n    const transaction =",
+    find: "this.#pipeline.lockBlindWrites();\n    const transaction =",
     replace: "const transaction =",
     tests: {
       "packages/txn/test/transactions/blind-writes.test.ts":
@@ -359,9 +359,9 @@ export const mutants = [
   {
     id: "txn.blind-write-noted-late",
     breaks: "a blind write enters the window behind a later batch",
-    file: "packages/txn/src/transactions/transactions.ts",
-    find: "this.#blindWrites.lockAll();\n    const entry =",
-    replace: "const entry =",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: "this.lockBlindWrites(); // invariant 3: they are in the log already",
+    replace: "",
     tests: {
       "packages/txn/test/transactions/blind-writes.test.ts":
         "a blind write comes before a later proposal in the window",
@@ -370,7 +370,7 @@ export const mutants = [
   {
     id: "txn.blind-write-of-locked-key",
     breaks: "a blind write ignores the lock of its key",
-    file: "packages/txn/src/transactions/blind-writes.ts",
+    file: "packages/txn/src/commit-pipeline.ts",
     find: "if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;",
     replace: "",
     tests: {

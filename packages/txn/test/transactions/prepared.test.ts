@@ -2,7 +2,7 @@ import { type Clock, type Environment, createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { type Store } from "../../src/index.ts";
+import { type Store, simpleCommitLog } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { txnError } from "../../src/txn-error.ts";
 import { bytes, codeIs, contentOf, newStorage, put, withStore } from "../fixture.ts";
@@ -15,7 +15,7 @@ interface Scene {
 
 async function openTransactions(store: Store, environment: Environment): Promise<Transactions> {
   const preparedTree = await store.openTree("prepared");
-  return Transactions.open(environment, { source: store, pipe: store, preparedTree });
+  return Transactions.open(environment, { source: store, log: store.commitLog, preparedTree });
 }
 
 /** One life of a process with a store and its transactions. */
@@ -226,7 +226,7 @@ test("as many wait for a decision as may; one that is decided by hand makes room
     const preparedTree = await store.openTree("prepared");
     const transactions = await Transactions.open(environment, {
       source: store,
-      pipe: store,
+      log: store.commitLog,
       preparedTree,
       preparedMax: 20,
     });
@@ -384,12 +384,11 @@ test("a prepare that a full disk refuses leaves nothing behind: neither locks, n
     const transactions = await Transactions.open(environment, {
       source: store,
       preparedTree: await store.openTree("prepared"),
-      pipe: {
-        propose: (batch) =>
-          isFull
-            ? Promise.reject(txnError("TXN_OVERLOADED", "no room", { retryable: true }))
-            : store.propose(batch),
-      },
+      log: simpleCommitLog(environment.clock, store, ({ batch }) =>
+        isFull
+          ? Promise.reject(txnError("TXN_OVERLOADED", "no room", { retryable: true }))
+          : store.propose(batch),
+      ),
     });
     const scene = { clock: environment.clock, store, transactions };
     const reader = transactions.begin();

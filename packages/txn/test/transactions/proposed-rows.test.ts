@@ -2,9 +2,9 @@ import { KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import {
   type CommitDependency,
-  type CommitPipe,
   UNORDERED,
   type WriteCall,
+  simpleCommitLog,
 } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
@@ -13,7 +13,7 @@ const KEY = bytes("hot");
 const REFUSAL = new KvsError("OVERLOADED", "no room", { outcome: "none", retryable: true });
 
 interface Held {
-  readonly link: CommitDependency;
+  readonly dependency: CommitDependency;
   readonly apply: () => void;
   readonly refuse: () => void;
 }
@@ -29,16 +29,17 @@ interface World {
 function withHeldBatches(body: (world: World) => Promise<void>): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
     const held: Held[] = [];
-    const pipe: CommitPipe = {
-      propose: (batch, _origin, writer) =>
+    const log = simpleCommitLog(
+      environment.clock,
+      store,
+      ({ batch, dependency, listener }) =>
         new Promise((resolve, reject) => {
-          const link = writer!.link!;
           const apply = (): void => resolve(store.propose(batch));
-          held.push({ link, apply, refuse: () => reject(REFUSAL) });
-          link.onProposed(Number.MAX_SAFE_INTEGER - 100 + held.length);
+          held.push({ dependency: dependency!, apply, refuse: () => reject(REFUSAL) });
+          listener.onProposed(Number.MAX_SAFE_INTEGER - 100 + held.length);
         }),
-    };
-    const transactions = new Transactions(environment, { source: store, pipe, readsNewest: true });
+    );
+    const transactions = new Transactions(environment, { source: store, log, readsNewest: true });
     const append: World["append"] = (letter, call) => {
       let found = "";
       const evaluate = async () => {
@@ -61,7 +62,7 @@ test("a write reads what the one before has proposed, and one without effect is 
     const answers = [append("a"), append("b"), append("")];
     await settle();
 
-    expect(held[1]!.link.after).toEqual([held[0]!.link]);
+    expect(held[1]!.dependency.after).toEqual([held[0]!.dependency]);
     held[0]!.apply();
     held[1]!.refuse();
 
@@ -98,7 +99,7 @@ test("a refusal does not pass from write to write for as long as some wait for t
   withHeldBatches(async ({ held, append, settle }) => {
     const answers = [append("a")];
     await settle();
-    held[0]!.link.refusal = REFUSAL;
+    held[0]!.dependency.refusal = REFUSAL;
     answers.push(append("b"), append("c"));
     await settle();
 

@@ -25,7 +25,7 @@ export function makeTransactions(
   store: Store,
   limits: Partial<HistoryOptions[1]> = {},
 ): Transactions {
-  return new Transactions(environment, { source: store, pipe: store, ...limits });
+  return new Transactions(environment, { source: store, log: store.commitLog, ...limits });
 }
 
 /** Runs a crowd on a store, and tells what each transaction was told. */

@@ -1,6 +1,6 @@
 import { type Environment, MemoryBudget, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { type CommitPipe, Store, Transactions } from "../../src/index.ts";
+import { Store, Transactions, simpleCommitLog } from "../../src/index.ts";
 import { SMALL, bytes, newStorage, put, withStore } from "../fixture.ts";
 
 const VALUE_BYTES = 100_000;
@@ -30,15 +30,13 @@ function withWorld(body: (world: World) => Promise<void>, commitMs = 100): Promi
     const store = await Store.open(environment, SMALL);
     const pause = (ms: number): Promise<void> => sleep(environment.clock, ms);
     let version = store.publishedTs + 2 ** 40;
-    const pipe: CommitPipe = {
-      propose: async (batch, _origin, writer) => {
-        await world.beforeCommit?.();
-        writer?.link?.onProposed(++version);
-        await pause(commitMs);
-        return store.propose(batch);
-      },
-    };
-    const transactions = new Transactions(environment, { source: store, pipe, readsNewest: true });
+    const log = simpleCommitLog(environment.clock, store, async ({ batch, listener }) => {
+      await world.beforeCommit?.();
+      listener.onProposed(++version);
+      await pause(commitMs);
+      return store.propose(batch);
+    });
+    const transactions = new Transactions(environment, { source: store, log, readsNewest: true });
     const read: string[] = [];
     const rewrite: World["rewrite"] = (names, afterReading) => {
       const keys = names.split("").map((name) => ({ name, key: bytes(name) }));
@@ -129,7 +127,7 @@ test("a write that has memory for one value waits again for a much longer one", 
     await write;
   }));
 
-test("a submitted write that reads its old value does not wait for one that is behind it in the pipe", () =>
+test("a submitted write that reads its old value does not wait for one that is behind it in the commit log", () =>
   withWorld(async (world) => {
     const { transactions, read, rewrite, pause } = world;
     const isFirstRead = Promise.withResolvers<unknown>();

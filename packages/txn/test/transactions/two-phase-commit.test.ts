@@ -2,7 +2,7 @@ import { type Clock, type Environment, KvsError, createRandom, sleep } from "@kv
 import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { Store } from "../../src/index.ts";
+import { Store, simpleCommitLog } from "../../src/index.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { type Participant, TwoPhaseCommit } from "../../src/transactions/two-phase-commit.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
@@ -27,7 +27,7 @@ class Bank implements Participant {
   static async open(environment: Environment, name: string): Promise<Bank> {
     const store = await Store.open(environment, { ...SMALL, path: name });
     const preparedTree = await store.openTree("prepared");
-    const parts = { source: store, pipe: store, preparedTree };
+    const parts = { source: store, log: store.commitLog, preparedTree };
     return new Bank(name, store, await Transactions.open(environment, parts));
   }
 
@@ -93,12 +93,10 @@ async function life(
         random,
         name: "a",
         source: store,
-        pipe: {
-          propose: async (batch) => {
-            if (options.decidesIn === "b") await sleep(clock, 5); // a log that is far away
-            return store.propose(batch);
-          },
-        },
+        log: simpleCommitLog(clock, store, async ({ batch }) => {
+          if (options.decidesIn === "b") await sleep(clock, 5); // a log that is far away
+          return store.propose(batch);
+        }),
         tree: await store.openTree("decisions"),
         participant: (name) => (name === "a" ? a : b),
       });

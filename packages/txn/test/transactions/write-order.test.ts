@@ -29,7 +29,7 @@ function withTransactions(
     async (store, environment) => {
       const transactions = new Transactions(environment, {
         source: store,
-        pipe: store,
+        log: store.commitLog,
         readsNewest,
       });
       await body({ store, transactions, environment });

@@ -29,7 +29,10 @@ export function versionBytes(): Measure {
 async function overheadPerWrite(context: RunContext): Promise<number> {
   const environment = createNodeEnvironment({ root: mkdtempSync(join(context.folder, "open-")) });
   await using store = await Store.open(environment, { path: "kvs", memoryBytes: 16 << 20 });
-  const transactions = await Transactions.open(environment, { source: store, pipe: store });
+  const transactions = await Transactions.open(environment, {
+    source: store,
+    log: store.commitLog,
+  });
   const values = randomValues(VALUE_BYTES);
   const random = createRandom(1);
   await fill(transactions.begin(), WRITES_MAX, values, 1e9); // code is compiled, buffers are made

@@ -3,7 +3,7 @@ import { decodeKey, decodeUtf8 } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import {
   BatchReader,
-  type BatchWriter,
+  type Commit,
   MAIN_TREE,
   MUTATION_DELETE,
   type Mutation,
@@ -159,7 +159,7 @@ export class BatchChanges {
    */
   async *changesIn(
     batch: ReadBatch,
-    history: BatchWriter["history"],
+    history: Commit["history"],
     stepBytesMax: number,
   ): AsyncGenerator<LoggedChange, void, undefined> {
     for await (const [write, name] of this.#named(mutationsIn(batch))) {

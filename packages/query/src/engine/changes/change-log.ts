@@ -1,12 +1,12 @@
 /**
- * Writes the change log. It stands in the pipe, which every commit passes: autocommit writes, transactions, prepared ones,
- * expiry. So it also sees a write that was evaluated before the log was on.
+ * Writes the change log. It is the stage "add changes" of the commit pipeline, which every commit passes: autocommit
+ * writes, transactions, prepared ones, expiry. So it also sees a write that was evaluated before the log was on.
  *
- *   batch ─▶ off: as it is ──────────────────────────────────────────────────────────▶ pipe
- *         └▶ on:  queue ─▶ its changes, with the values before ─▶ parts, if they are long ─▶ batch + head ─▶ pipe
+ *   batch ─▶ off: as it is ──────────────────────────────────────────────────────────▶ commit log
+ *         └▶ on:  queue ─▶ its changes, with the values before ─▶ parts, if they are long ─▶ batch + head ─▶ commit log
  *
  * 1. The head is a row of the batch that it describes. Parts go before it, and mean nothing without it.
- * 2. Batches enter the pipe one by one, and it keeps their order. So heads become visible in the order of their
+ * 2. Batches enter the commit log one by one, and it keeps their order. So heads become visible in the order of their
  *    offsets, and a reader that has seen one never finds an earlier one later.
  * 3. While the state row exists, every batch with changes has a head. One that cannot have one deletes that row: a
  *    delete on a full disk, and a commit that is longer than the whole log may be.
@@ -26,13 +26,16 @@ import {
 } from "@kvs/env";
 import {
   BATCH_BYTES_MAX,
-  type BatchWriter,
-  type CommitPipe,
+  type ChangeStage,
+  type Commit,
+  type CommitLog,
   type Mutation,
+  type Timestamp,
   type Transactions,
+  appendAndWait,
   encodeDistinctInTurns,
 } from "@kvs/txn";
-import { type EnginePipe, type RowSource } from "../../rows/row-store.ts";
+import { type RowSource } from "../../rows/row-store.ts";
 import { BatchChanges, type ReadBatch, mutationsIn, readBatch } from "./batch-changes.ts";
 import { CHUNK_BYTES, CommitWriter } from "./commit-writer.ts";
 import {
@@ -60,27 +63,22 @@ const ROW_BYTES = 40;
 const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
 const TURN_OFF: Mutation = { type: "delete", key: STATE_KEY };
 
-type Proposed = ReturnType<CommitPipe["propose"]>;
-/** Sends a batch on its caller's way. */
-type Send = (batch: Uint8Array, writer: BatchWriter | undefined) => Proposed;
 /** Wrapped, because the next batch need not wait for the decision. */
 interface Sent {
-  readonly decided: Proposed;
+  readonly decided: Promise<Timestamp>;
 }
 
 export interface ChangeLogDependencies {
   readonly clock: Clock;
   readonly source: RowSource;
   readonly readNewest: Transactions["readNewest"];
-  readonly pipe: EnginePipe;
+  readonly commitLog: CommitLog;
   readonly unloggedDatabase: string | undefined;
   /** For requests; `undefined` in a process without a limit. */
   readonly memory: MemoryBudget | undefined;
 }
 
-export class ChangeLog {
-  /** The way in for all writes of the engine. */
-  readonly pipe: EnginePipe;
+export class ChangeLog implements ChangeStage {
   isOn = false;
   /** The offset of the next head. */
   end = 0;
@@ -95,27 +93,20 @@ export class ChangeLog {
   #changes: BatchChanges | undefined;
 
   constructor(deps: ChangeLogDependencies) {
-    const { pipe } = deps;
     this.#deps = deps;
     this.#turns = TurnBudget.of(deps.clock);
-    const through = (via: CommitPipe): CommitPipe => ({
-      propose: (batch, origin, writer) =>
-        this.isOn || this.#queue.isHeld
-          ? this.#enqueue((bytes, told) => via.propose(bytes, origin, told), batch, writer)
-          : via.propose(batch, origin, writer),
-    });
-    this.pipe = {
-      ...through(pipe),
-      tellsPlaces: pipe.tellsPlaces === true,
-      isLogging: () => this.isOn,
-      // The log reads the value before each write, so the writes of a key must wait for each other.
-      takesBlind: (batch) => !this.isOn && !this.#queue.isHeld && pipe.takesBlind?.(batch) === true,
-      proposeBlind: (batch, origin, writer) => pipe.proposeBlind!(batch, origin, writer),
-      requireNew: (write) => pipe.requireNew?.(write),
-      ...(pipe.numbered && { numbered: (write) => through(pipe.numbered!(write)) }),
-      ...(pipe.nowMs && { nowMs: () => pipe.nowMs!() }),
-      ...(pipe.sync && { sync: () => this.idle()?.then(() => pipe.sync!()) ?? pipe.sync!() }),
-    };
+  }
+
+  get takesCommits(): boolean {
+    return this.isOn || this.#queue.isHeld;
+  }
+
+  append(commit: Commit): void {
+    const { listener } = commit;
+    this.#enqueue(commit).then(
+      (version) => listener.onPublished(version),
+      (error: unknown) => listener.onFailed(error),
+    );
   }
 
   /** Waits until the batches in the queue are proposed or refused. `undefined` if there are none. */
@@ -172,55 +163,43 @@ export class ChangeLog {
     this.onChange?.();
   }
 
-  async #enqueue(send: Send, batch: Uint8Array, writer: BatchWriter | undefined): Proposed {
+  async #enqueue(commit: Commit): Promise<Timestamp> {
+    const { batch } = commit;
     if (this.#waitingBytes + batch.length > WAITING_BYTES_MAX) {
       const message = "too many writes wait for the change log; repeat this one later";
       throw new KvsError("TXN_OVERLOADED", message, { outcome: "none", retryable: true });
     }
     this.#waitingBytes += batch.length;
     const sending = this.#queue.run(async () =>
-      this.isOn ? this.#sendOrTurnOff(send, batch, writer) : { decided: send(batch, writer) },
+      this.isOn ? this.#sendOrTurnOff(commit) : this.#sendUnchanged(commit),
     );
     return (await sending.finally(() => (this.#waitingBytes -= batch.length))).decided;
   }
 
   /** Rule 3. */
-  async #sendOrTurnOff(
-    send: Send,
-    bytes: Uint8Array,
-    writer: BatchWriter | undefined,
-  ): Promise<Sent> {
-    const batch = await readBatch(bytes, this.#turns);
+  async #sendOrTurnOff(commit: Commit): Promise<Sent> {
+    const batch = await readBatch(commit.batch, this.#turns);
     let head: Mutation | "none" | "too-long" | undefined;
     try {
-      head = await this.#record(batch, writer).catch(notProposed);
-      if (head === "none" && batch.names.length === 0) return { decided: send(bytes, writer) };
+      head = await this.#record(batch, commit.history).catch(notProposed);
+      if (head === "none" && batch.names.length === 0) return this.#sendUnchanged(commit);
       if (head !== "too-long")
-        return await this.#send(send, batch, head === "none" ? [] : [head], writer);
+        return await this.#send(commit, batch, head === "none" ? [] : [head]);
     } catch (error) {
       const isFull = isKvsError(error, "DISK_FULL", "WAL_DISK_FULL") && error.outcome === "none";
       if (!isFull || batch.hasPuts) throw error;
     }
-    const { decided } = await this.#sendWith(send, batch, [TURN_OFF], writer);
+    const { decided } = await this.#sendWith(commit, batch, [TURN_OFF]);
     await decided;
     this.#noteOff();
     return { decided };
   }
 
   /** Holds up the queue for as long as the next batch depends on what becomes of this one. */
-  async #send(
-    send: Send,
-    batch: ReadBatch,
-    rows: readonly Mutation[],
-    writer: BatchWriter | undefined,
-  ): Promise<Sent> {
-    const { pipe } = this.#deps;
-    const placed = Promise.withResolvers<void>();
-    const onPlaced = (): void => {
-      placed.resolve();
-      writer?.onPlaced();
-    };
-    const { decided } = await this.#sendWith(send, batch, rows, { onPlaced, link: writer?.link });
+  async #send(commit: Commit, batch: ReadBatch, rows: readonly Mutation[]): Promise<Sent> {
+    const { commitLog } = this.#deps;
+    const applied = Promise.withResolvers<void>();
+    const { decided } = await this.#sendWith(commit, batch, rows, applied.resolve);
     this.onChange?.();
     if (batch.names.length > 0) {
       const changes = this.#changes!;
@@ -228,15 +207,15 @@ export class ChangeLog {
       await decided;
       changes.follow(batch.names);
       this.#changes = changes;
-    } else if (!batch.hasPuts && (pipe.tellsPlaces === true || pipe.waitsForSpace === true))
-      await Promise.race([placed.promise, decided]); // a second try keeps its place
+    } else if (!batch.hasPuts && (commitLog.appliesBeforeSync || commitLog.waitsForSpace))
+      await Promise.race([applied.promise, decided]); // a second try keeps its place
     return { decided };
   }
 
   /** Stores the parts of a batch, if it needs any, and gives its head. */
   async #record(
     batch: ReadBatch,
-    writer: BatchWriter | undefined,
+    history: Commit["history"],
   ): Promise<Mutation | "none" | "too-long"> {
     const changes = (this.#changes ??= await this.#loadNames());
     const offset = this.end;
@@ -244,7 +223,6 @@ export class ChangeLog {
       this.end += piece.value.length;
       return this.#write([piece]);
     });
-    const history = writer?.history?.bind(writer);
     for await (const change of changes.changesIn(batch, history, this.maxBytes * STEPS_SHARE)) {
       const adding = commit.add(change, this.maxBytes - ROW_BYTES);
       if (!(await this.#charged(change.previous?.length ?? 0, adding))) return "too-long";
@@ -257,14 +235,14 @@ export class ChangeLog {
   }
 
   async #loadNames(): Promise<BatchChanges> {
-    const { source, readNewest, pipe, unloggedDatabase } = this.#deps;
-    await pipe.sync?.(); // a full disk may have left a change of them in doubt
+    const { source, readNewest, commitLog, unloggedDatabase } = this.#deps;
+    await commitLog.sync(); // a full disk may have left a change of them in doubt
     return new BatchChanges(readNewest, this.#turns, unloggedDatabase).load(source);
   }
 
   async #write(mutations: readonly Mutation[]): Promise<void> {
     const bytes = await this.#encode(mutations);
-    await this.#charged(ROW_COPIES * bytes.length, this.#deps.pipe.propose(bytes));
+    await this.#charged(ROW_COPIES * bytes.length, appendAndWait(this.#deps.commitLog, bytes));
   }
 
   /** Rule 5. */
@@ -275,15 +253,20 @@ export class ChangeLog {
     return work.finally(() => memory.give(bytes));
   }
 
+  #sendUnchanged(commit: Commit): Sent {
+    return { decided: appendAndWait(this.#deps.commitLog, commit.batch, commit) };
+  }
+
   /** Sends a copy of the batch, without its marks and with further rows. */
   async #sendWith(
-    send: Send,
+    commit: Commit,
     batch: ReadBatch,
     rows: readonly Mutation[],
-    writer: BatchWriter | undefined,
+    onApplied?: () => void,
   ): Promise<Sent> {
     const copy = await this.#charged(batch.bytes.length, this.#encode(rows, batch));
-    return { decided: this.#charged(copy.length, send(copy, writer)) };
+    const decided = appendAndWait(this.#deps.commitLog, copy, commit, onApplied);
+    return { decided: this.#charged(copy.length, decided) };
   }
 
   #encode(rows: readonly Mutation[], batch?: ReadBatch): Promise<Uint8Array> {

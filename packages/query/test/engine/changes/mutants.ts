@@ -31,9 +31,9 @@ export const mutants = [
   {
     id: "changes.blind-while-on",
     breaks: "puts of one key do not wait for each other while the change log is on",
-    file: "packages/query/src/engine/changes/change-log.ts",
-    find: "!this.isOn && !this.#queue.isHeld && pipe.takesBlind",
-    replace: "pipe.takesBlind",
+    file: "packages/txn/src/commit-pipeline.ts",
+    find: "log.appliesBeforeSync || changes?.takesCommits === true",
+    replace: "log.appliesBeforeSync",
     tests: {
       "packages/server/test/replication/short-puts.test.ts":
         "the change log has the value before each of several puts of one key",

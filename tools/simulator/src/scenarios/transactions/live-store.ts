@@ -47,7 +47,7 @@ export class LiveStore implements Participant {
     await store.openTree(DECISIONS_TREE);
     const transactions = await Transactions.open(environment, {
       source: store,
-      pipe: store,
+      log: store.commitLog,
       preparedTree: await store.openTree(PREPARED_TREE),
       snapshotAgeMsMax,
       readsNewest,

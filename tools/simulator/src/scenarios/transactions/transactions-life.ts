@@ -1,5 +1,5 @@
 import { type Environment, type Random, isKvsError, sleep } from "@kvs/env";
-import { type Participant, TwoPhaseCommit } from "@kvs/txn";
+import { type Participant, TwoPhaseCommit, simpleCommitLog } from "@kvs/txn";
 import { Client } from "./client.ts";
 import { checkInDoubt, checkLocks, decideAll } from "./in-doubt.ts";
 import { LiveStore } from "./live-store.ts";
@@ -92,12 +92,10 @@ export class TransactionsLife {
       hooks,
       name: "coordinator",
       source: first!.store,
-      pipe: {
-        propose: async (batch) => {
-          await far();
-          return first!.store.propose(batch);
-        },
-      },
+      log: simpleCommitLog(clock, first!.store, async ({ batch }) => {
+        await far();
+        return first!.store.propose(batch);
+      }),
       tree: first!.decisionsTree,
       participant: (name) => participants.find((one) => one.name === name)!,
     });
