@@ -196,7 +196,7 @@ test("a coordinator writes its decision through a pipe", () =>
       participant: () => participant,
     };
 
-    const coordinator = new TwoPhaseCommit(parts);
+    const coordinator = new TwoPhaseCommit(Object.create(parts)); // as the instance of a class
     await coordinator.run("id", [participant]);
     await coordinator.settled();
 

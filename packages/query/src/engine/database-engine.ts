@@ -62,7 +62,7 @@ export interface EngineDependencies {
 export class DatabaseEngine implements DatabaseProvider {
   readonly replica: LocalReplica;
   readonly #environment: Environment;
-  readonly #deps: EngineDependencies;
+  readonly #deps: Omit<EngineDependencies, "log">;
   readonly #transactions: Transactions;
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
@@ -75,9 +75,9 @@ export class DatabaseEngine implements DatabaseProvider {
 
   private constructor(
     environment: Environment,
-    deps: EngineDependencies,
+    deps: Omit<EngineDependencies, "log">,
     transactions: Transactions,
-    changes: ChangeLog,
+    { log, changes }: { readonly log: CommitLog; readonly changes: ChangeLog },
   ) {
     const { clock, random } = environment;
     const { rows } = deps;
@@ -100,7 +100,7 @@ export class DatabaseEngine implements DatabaseProvider {
       transactions,
       sortSpace,
       slowQueries,
-      log: deps.log,
+      log,
       changes,
       enable,
     };
@@ -128,11 +128,10 @@ export class DatabaseEngine implements DatabaseProvider {
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
   static async open(
     environment: Environment,
-    given: EngineDependencies | EngineParts,
+    deps: EngineDependencies | EngineParts,
   ): Promise<DatabaseEngine> {
-    const deps =
-      "pipe" in given ? { ...given, log: commitLogOfEngine(given, environment.clock) } : given;
-    const { rows: source, log, preparedTree, unloggedDatabase } = deps;
+    const { rows: source, preparedTree, unloggedDatabase } = deps;
+    const log = "pipe" in deps ? commitLogOfEngine(deps, environment.clock) : deps.log;
     const readNewest: Transactions["readNewest"] = (key) => transactions.readNewest(key);
     const changes = new ChangeLog({
       clock: environment.clock,
@@ -153,7 +152,7 @@ export class DatabaseEngine implements DatabaseProvider {
       describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
       ...prepared,
     });
-    engine = new DatabaseEngine(environment, deps, transactions, changes);
+    engine = new DatabaseEngine(environment, deps, transactions, { log, changes });
     if (deps.isReadOnly === true) return engine;
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])

@@ -38,7 +38,7 @@ export interface LocalDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly transactions: Transactions;
-  readonly engine: EngineDependencies;
+  readonly engine: Omit<EngineDependencies, "log">;
   readonly rows: RowStore;
   readonly spaces: SpaceList;
   readonly expiry: Expiry;

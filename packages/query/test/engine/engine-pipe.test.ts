@@ -63,3 +63,15 @@ test("changes are logged above a pipe, and values expire by its time", () =>
     expect(await database.kv.get("k")).toBeUndefined();
     await engine.close();
   }));
+
+test("the parts of an engine may inherit their members, as the instance of a class does", () =>
+  withRows(newStorage(), async (_rows, store, environment) => {
+    const parts: EngineParts = Object.create(await enginePartsOf(environment, store, "data"));
+    const engine = await DatabaseEngine.open(environment, parts);
+    const database = engine.database("default");
+
+    const { version } = await database.kv.put("k", 1);
+
+    expect(await database.stats()).toMatchObject({ version });
+    await engine.close();
+  }));

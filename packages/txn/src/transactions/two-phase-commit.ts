@@ -63,14 +63,15 @@ export type Decision = "committed" | "rolled-back" | "undecided";
  * System" (1986), presumed abort.
  */
 export class TwoPhaseCommit {
-  readonly #deps: TwoPhaseCommitDependencies;
+  readonly #deps: Omit<TwoPhaseCommitDependencies, "log">;
+  readonly #log: CommitLog;
   readonly #active = new Set<string>();
   readonly #telling = new Set<Promise<void>>();
   #isStopped = false;
 
   constructor(deps: TwoPhaseCommitDependencies | TwoPhaseCommitParts) {
-    const log = "pipe" in deps ? commitLogOf(deps.pipe, deps.clock, deps.source) : deps.log;
-    this.#deps = { ...deps, log };
+    this.#log = "pipe" in deps ? commitLogOf(deps.pipe, deps.clock, deps.source) : deps.log;
+    this.#deps = deps;
   }
 
   /**
@@ -129,10 +130,10 @@ export class TwoPhaseCommit {
   }
 
   async #decide(globalId: string, participants: readonly Participant[]): Promise<void> {
-    const { log, tree } = this.#deps;
+    const { tree } = this.#deps;
     const value = encodeNames(participants.map(({ name }) => name));
     const written = appendAndWait(
-      log,
+      this.#log,
       batchOf({ type: "put", tree, key: encodeUtf8(globalId), value }),
     );
     try {
@@ -187,9 +188,9 @@ export class TwoPhaseCommit {
   ): Promise<void> {
     if (this.#isStopped) return;
     if (what === "commit") {
-      const { log, tree } = this.#deps;
+      const { tree } = this.#deps;
       await this.#repeat(() =>
-        appendAndWait(log, batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
+        appendAndWait(this.#log, batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
       );
     }
     if (this.#isStopped) return;
