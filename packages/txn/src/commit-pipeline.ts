@@ -9,7 +9,7 @@
  *   embedded:  → apply → sync → publish → unlock
  *   cluster:   → replicate → apply → publish → unlock
  *
- *   order        An embedded store proposes writes in the order of their calls. A server orders them by connection.
+ *   order        An embedded store proposes writes in the order of their calls (write-order.ts). A cluster skips this.
  *   lock         The write takes exclusive locks on its keys.
  *   evaluate     An autocommit write reads its rows and returns mutations. A transaction has done so before its commit.
  *   encode       The mutations become a batch. A long batch takes several turns of the event loop.
@@ -389,7 +389,7 @@ export class CommitPipeline {
     const set = isOptimistic ? writes.lockKeySet : undefined;
     if (set !== undefined && locks.takesSet(set.size))
       await locks.acquireSet({ owner, timeoutMs: owner.options.lockTimeoutMs, site }, set, onWait);
-    else await this.#lockEach(owner, isOptimistic ? writes.names() : unchecked!);
+    else await this.#lockEach(owner, isOptimistic ? writes.lockKeys() : unchecked!);
     if (owner.abortReason !== undefined) throw owner.abortReason;
   }
 
@@ -515,9 +515,9 @@ export class CommitPipeline {
     const timestamp = owner.readTimestamp;
     if (timestamp !== undefined) {
       let count = 0;
-      for (const name of committing.checkedWrites.names()) {
+      for (const lockKey of committing.checkedWrites.lockKeys()) {
         if (++count % SLICE_KEYS === 0) await this.#turns.wait();
-        if (window.isWrittenAfter(name, timestamp)) throw conflict(owner, { name });
+        if (window.isWrittenAfter(lockKey, timestamp)) throw conflict(owner, { lockKey });
       }
     }
     return writes.encodeInTurns(this.#turns);
@@ -549,13 +549,13 @@ export class CommitPipeline {
     if (owner.isDecided) throw owner.abortReason ?? endedError(owner.id, "has ended");
     const timestamp = owner.readTimestamp;
     const outdated = outdatedCatalog(catalogs, timestamp);
-    if (outdated !== undefined) throw conflict(owner, { name: outdated });
+    if (outdated !== undefined) throw conflict(owner, { lockKey: outdated });
     if (timestamp === undefined) return;
     const writes = committing.isLong ? undefined : committing.checkedWrites; // see `#encodeLong`
     const found = findConflict(window, timestamp, writes, reads);
     if (found !== undefined) throw conflict(owner, found);
-    const name = queries?.firstChange();
-    if (name !== undefined) throw conflict(owner, { name, isOfRead: true });
+    const lockKey = queries?.firstChange();
+    if (lockKey !== undefined) throw conflict(owner, { lockKey, isOfRead: true });
   }
 
   /** Keeps others from writing what a transaction that is being prepared has read or locked. Returns these keys. */

@@ -10,7 +10,7 @@ import { StoreModel } from "../src/scenarios/storage/store-model.ts";
 
 const PAGES = "store/pages.kvs";
 /** Longer than the store needs to give back the pages of two long values. */
-const JANITOR_MS = 1000;
+const VACUUM_MS = 1000;
 
 test("each page of a closed store is reachable exactly once or free, as its bytes say", async () => {
   const compressed = { compression: { values: true } };
@@ -97,7 +97,7 @@ test("values at every boundary up to 16 MiB come back after a crash, and leave n
       expect(Buffer.compare(found!, valueOf(length))).toBe(0);
       await store.batch([{ type: "delete", key: key(length) }]);
     }
-    await sleep(environment.clock, JANITOR_MS);
+    await sleep(environment.clock, VACUUM_MS);
     expect(await store.check()).toEqual([]);
     await store.close();
   });

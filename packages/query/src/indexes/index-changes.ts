@@ -1,6 +1,6 @@
 import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES, compareBytes } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { type FurtherRows, type Mutation } from "@kvs/txn";
+import { type SecondaryWrites, type Mutation } from "@kvs/txn";
 import { describeIdOf, keyDetails } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
@@ -32,7 +32,7 @@ interface Claim {
  * The key of an ordinary entry ends in the id, so whoever has locked the document may write it unseen. The key of a
  * unique entry is shared by all documents that want it: it is locked first, and then looked up.
  */
-export class IndexChanges implements FurtherRows {
+export class IndexChanges implements SecondaryWrites {
   readonly keys: Uint8Array[] = [];
   readonly #rows: RowAccess;
   readonly #indexes: readonly Index[];

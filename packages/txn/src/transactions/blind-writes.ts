@@ -53,15 +53,15 @@ export class BlindWrites {
     const holders = new Map<string, KeyHolder>();
     for (const write of writes) {
       if (write.isEnded) continue;
-      const name = lockKeyOf(MAIN_TREE, write.key);
-      let holder = holders.get(name);
+      const lockKey = lockKeyOf(MAIN_TREE, write.key);
+      let holder = holders.get(lockKey);
       if (holder === undefined) {
-        holders.set(name, (holder = new KeyHolder(nextAge())));
-        const waiting = locks.acquire({ owner: holder, key: name, timeoutMs: 0 });
+        holders.set(lockKey, (holder = new KeyHolder(nextAge())));
+        const waiting = locks.acquire({ owner: holder, key: lockKey, timeoutMs: 0 });
         assert(waiting === undefined, "the key of a blind write is free until it is locked");
       }
       holder.writeCount++;
-      write.locked = { holder, entry: window.note([name]) };
+      write.locked = { holder, entry: window.note([lockKey]) };
     }
   }
 

@@ -9,7 +9,7 @@ const WINDOW_KEYS_MAX = 200_000;
 
 /** The keys of one batch, and when it took effect. */
 export interface WindowEntry {
-  readonly names: readonly string[];
+  readonly lockKeys: readonly string[];
   /** `Infinity` while it is under way. */
   timestamp: Timestamp;
   /** Its place among all batches that were noted, from 1. */
@@ -60,14 +60,19 @@ export class ConflictWindow {
   /**
    * Notes a batch that is about to be proposed.
    *
-   * @param lockKeySet The same names, of a large batch: it is then noted and forgotten in constant time.
+   * @param lockKeySet The same keys, of a large batch: it is then noted and forgotten in constant time.
    */
-  note(names: readonly string[], lockKeySet?: LockKeySet, batch?: Uint8Array): WindowEntry {
-    const entry = { names, timestamp: Number.POSITIVE_INFINITY, sequence: ++this.#sequence, batch };
+  note(lockKeys: readonly string[], lockKeySet?: LockKeySet, batch?: Uint8Array): WindowEntry {
+    const entry = {
+      lockKeys,
+      timestamp: Number.POSITIVE_INFINITY,
+      sequence: ++this.#sequence,
+      batch,
+    };
     this.#entries.push(entry);
-    if (lockKeySet === undefined) for (const name of names) this.#latest.set(name, entry);
+    if (lockKeySet === undefined) for (const lockKey of lockKeys) this.#latest.set(lockKey, entry);
     else this.#sets.set(entry, lockKeySet);
-    this.#keyCount += names.length;
+    this.#keyCount += lockKeys.length;
     if (this.#keyCount > this.#keysMax) this.#shrink();
     return entry;
   }
@@ -83,55 +88,58 @@ export class ConflictWindow {
     const at = this.#entries.indexOf(entry);
     if (at < 0) return; // it has left the window already
     this.#entries.splice(at, 1);
-    this.#keyCount -= entry.names.length;
+    this.#keyCount -= entry.lockKeys.length;
     if (this.#sets.delete(entry)) return;
-    const left = new Set(entry.names.filter((name) => this.#latest.get(name) === entry));
-    for (const name of left) this.#latest.delete(name);
+    const left = new Set(entry.lockKeys.filter((lockKey) => this.#latest.get(lockKey) === entry));
+    for (const lockKey of left) this.#latest.delete(lockKey);
     for (let older = at - 1; older >= 0 && left.size > 0; older--) {
       const before = this.#entries[older]!;
       if (this.#sets.has(before)) continue;
-      for (const name of before.names) if (left.delete(name)) this.#latest.set(name, before);
+      for (const lockKey of before.lockKeys)
+        if (left.delete(lockKey)) this.#latest.set(lockKey, before);
     }
   }
 
   /** Keys that may be written at any time, until `unpin`: of a transaction that waits for a decision. */
-  pin(names: readonly string[], lockKeySet?: LockKeySet): void {
+  pin(lockKeys: readonly string[], lockKeySet?: LockKeySet): void {
     if (lockKeySet !== undefined) this.#pinnedSets.add(lockKeySet);
-    else for (const name of names) this.#pinned.set(name, (this.#pinned.get(name) ?? 0) + 1);
+    else
+      for (const lockKey of lockKeys)
+        this.#pinned.set(lockKey, (this.#pinned.get(lockKey) ?? 0) + 1);
   }
 
-  unpin(names: readonly string[], lockKeySet?: LockKeySet): void {
+  unpin(lockKeys: readonly string[], lockKeySet?: LockKeySet): void {
     if (lockKeySet !== undefined && this.#pinnedSets.delete(lockKeySet)) return;
-    for (const name of names) {
-      const count = this.#pinned.get(name);
+    for (const lockKey of lockKeys) {
+      const count = this.#pinned.get(lockKey);
       assert(count !== undefined, "only what was pinned is unpinned");
-      if (count === 1) this.#pinned.delete(name);
-      else this.#pinned.set(name, count - 1);
+      if (count === 1) this.#pinned.delete(lockKey);
+      else this.#pinned.set(lockKey, count - 1);
     }
   }
 
   /** Whether the key was written after this timestamp, or is being written. */
-  isWrittenAfter(name: string, timestamp: Timestamp): boolean {
-    if (this.#pinned.size > 0 && this.#pinned.has(name)) return true;
+  isWrittenAfter(lockKey: string, timestamp: Timestamp): boolean {
+    if (this.#pinned.size > 0 && this.#pinned.has(lockKey)) return true;
     if (this.#sets.size + this.#pinnedSets.size > 0) {
-      for (const names of this.#pinnedSets) if (names.has(name)) return true;
-      for (const [large, names] of this.#sets) {
-        if (large.timestamp > timestamp && names.has(name)) return true;
+      for (const lockKeys of this.#pinnedSets) if (lockKeys.has(lockKey)) return true;
+      for (const [large, lockKeys] of this.#sets) {
+        if (large.timestamp > timestamp && lockKeys.has(lockKey)) return true;
       }
     }
-    const entry = this.#latest.get(name);
+    const entry = this.#latest.get(lockKey);
     return entry !== undefined && entry.timestamp > timestamp;
   }
 
   /** A key of the range that was written after this timestamp, `undefined` if there is none. */
   writtenInRange(range: LockKeyRange, timestamp: Timestamp): string | undefined {
     for (const pinned of [this.#pinned, ...this.#pinnedSets]) {
-      for (const name of pinned.keys()) if (isInRange(name, range)) return name;
+      for (const lockKey of pinned.keys()) if (isInRange(lockKey, range)) return lockKey;
     }
     for (let at = this.#entries.length - 1; at >= 0; at--) {
       const entry = this.#entries[at]!;
       if (entry.timestamp <= timestamp) return undefined; // so are all before it
-      const found = entry.names.find((name) => isInRange(name, range));
+      const found = entry.lockKeys.find((lockKey) => isInRange(lockKey, range));
       if (found !== undefined) return found;
     }
     return undefined;
@@ -151,8 +159,8 @@ export class ConflictWindow {
   }
 
   /** Whether a later batch than this one is known to have written the key, and is decided. */
-  isSuperseded(name: string, { sequence }: WindowEntry): boolean {
-    const latest = this.#latest.get(name);
+  isSuperseded(lockKey: string, { sequence }: WindowEntry): boolean {
+    const latest = this.#latest.get(lockKey);
     return latest !== undefined && latest.sequence > sequence && latest.timestamp !== Infinity;
   }
 
@@ -170,7 +178,7 @@ export class ConflictWindow {
     let count = 0;
     let keys = 0;
     while (keys < this.#keyCount / 2 && this.#entries[count]!.timestamp !== Infinity) {
-      keys += this.#entries[count]!.names.length;
+      keys += this.#entries[count]!.lockKeys.length;
       count++;
     }
     if (count === 0) return;
@@ -182,10 +190,10 @@ export class ConflictWindow {
   #drop(count: number): void {
     for (let at = 0; at < count; at++) {
       const entry = this.#entries[at]!;
-      this.#keyCount -= entry.names.length;
+      this.#keyCount -= entry.lockKeys.length;
       if (this.#sets.size > 0 && this.#sets.delete(entry)) continue;
-      for (const name of entry.names) {
-        if (this.#latest.get(name) === entry) this.#latest.delete(name);
+      for (const lockKey of entry.lockKeys) {
+        if (this.#latest.get(lockKey) === entry) this.#latest.delete(lockKey);
       }
     }
     if (count > 0) this.#entries = this.#entries.slice(count);
@@ -194,7 +202,7 @@ export class ConflictWindow {
 
 /** What others changed: a key, or nobody can tell any more. */
 export interface FoundConflict {
-  readonly name: string | undefined;
+  readonly lockKey: string | undefined;
   /** True if the transaction has only read the key, so that `snapshot` would have let it commit. */
   readonly isOfRead?: boolean;
 }
@@ -209,13 +217,14 @@ export interface FoundConflict {
 export function findConflict(
   window: ConflictWindow,
   timestamp: Timestamp,
-  writes: Pick<WriteSet, "names"> | undefined,
+  writes: Pick<WriteSet, "lockKeys"> | undefined,
   reads: ReadSet | undefined,
 ): FoundConflict | undefined {
-  if (timestamp < window.floor) return { name: undefined };
+  if (timestamp < window.floor) return { lockKey: undefined };
   if (writes !== undefined) {
-    for (const name of writes.names()) if (window.isWrittenAfter(name, timestamp)) return { name };
+    for (const lockKey of writes.lockKeys())
+      if (window.isWrittenAfter(lockKey, timestamp)) return { lockKey };
   }
-  const name = reads?.firstChange(window, timestamp);
-  return name === undefined ? undefined : { name, isOfRead: true };
+  const lockKey = reads?.firstChange(window, timestamp);
+  return lockKey === undefined ? undefined : { lockKey, isOfRead: true };
 }

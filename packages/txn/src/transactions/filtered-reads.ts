@@ -138,10 +138,10 @@ export class FilteredReads {
 
   *#findFirstMatch(countsUnread: boolean): Steps<string | undefined> {
     for (const query of this.#queries) {
-      const name = this.#isOutdated(query, countsUnread)
+      const lockKey = this.#isOutdated(query, countsUnread)
         ? yield* this.#findMatch(query)
         : undefined;
-      if (name !== undefined) return name;
+      if (lockKey !== undefined) return lockKey;
     }
     return undefined;
   }
@@ -152,10 +152,10 @@ export class FilteredReads {
    * @param countsUnread As for `ReadSet.firstChange`.
    */
   firstChange(countsUnread = false): string | undefined {
-    return this.#changes(countsUnread).next().value?.name;
+    return this.#changes(countsUnread).next().value?.lockKey;
   }
 
-  *#changes(countsUnread: boolean): Generator<{ name: string; query: FilteredRead }, undefined> {
+  *#changes(countsUnread: boolean): Generator<{ lockKey: string; query: FilteredRead }, undefined> {
     let stepCount = 0;
     for (const query of this.#queries) {
       if (!this.#isOutdated(query, countsUnread)) continue;
@@ -164,17 +164,17 @@ export class FilteredReads {
       while (step.done !== true && step.value === undefined && ++stepCount <= STEPS_AT_ONCE_MAX)
         step = steps.next();
       if (step.done !== true) step.value?.catch(() => undefined); // nobody waits for this read
-      const name = step.done === true ? step.value : this.#anyChange(query);
-      if (name !== undefined) yield { name, query };
+      const lockKey = step.done === true ? step.value : this.#anyChange(query);
+      if (lockKey !== undefined) yield { lockKey, query };
     }
     return undefined;
   }
 
   /** What the queries that are in conflict have read, and the rows that put them there. */
   conflicting(): Footprint[] {
-    return Array.from(this.#changes(false), ({ name, query }) => {
+    return Array.from(this.#changes(false), ({ lockKey, query }) => {
       const { points, ranges } = query.reads.exactFootprint();
-      return { points: [name, ...points], ranges };
+      return { points: [lockKey, ...points], ranges };
     });
   }
 
@@ -200,7 +200,7 @@ export class FilteredReads {
     return this.#deps.window.writtenInRange(range, this.#snapshot()!.timestamp);
   }
 
-  /** Rule 2. @returns The name of a row that matches. */
+  /** Rule 2. @returns The lock key of a row that matches. */
   *#findMatch(query: FilteredRead): Steps<string | undefined> {
     const { window } = this.#deps;
     try {
@@ -208,8 +208,8 @@ export class FilteredReads {
         if (this.#deps.isInDoubt()) return this.#anyChange(query);
         const entry = window.nextEntry(query.testedSequence, this.#snapshot()!.timestamp);
         if (entry === undefined) return window.writtenInRange(query.range, Infinity);
-        const name = yield* this.#findMatchIn(entry, query);
-        if (name !== undefined) return name;
+        const lockKey = yield* this.#findMatchIn(entry, query);
+        if (lockKey !== undefined) return lockKey;
         query.testedSequence = Math.max(query.testedSequence, entry.sequence);
       }
     } catch (error) {
@@ -227,13 +227,13 @@ export class FilteredReads {
     const { range, filter } = query;
     const inBatch = yield* findMatchInBatch(entry, query);
     if (typeof inBatch === "string") return inBatch;
-    for (const [at, name] of entry.names.entries()) {
+    for (const [at, lockKey] of entry.lockKeys.entries()) {
       if (at % SLICE_KEYS === SLICE_KEYS - 1) yield undefined;
-      if (!isInRange(name, range) || window.isSuperseded(name, entry)) continue;
-      if (!inBatch && entry.timestamp > source.publishedTs) return name;
-      const key = keyOfLockKey(name);
-      if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return name;
-      if (!inBatch && (yield* this.#matchesAt(undefined, key, filter))) return name;
+      if (!isInRange(lockKey, range) || window.isSuperseded(lockKey, entry)) continue;
+      if (!inBatch && entry.timestamp > source.publishedTs) return lockKey;
+      const key = keyOfLockKey(lockKey);
+      if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return lockKey;
+      if (!inBatch && (yield* this.#matchesAt(undefined, key, filter))) return lockKey;
       yield undefined;
     }
     return undefined;
@@ -253,7 +253,7 @@ export class FilteredReads {
 /**
  * Tests the values of a batch that is under way.
  *
- * @returns The name of a row that matches, or else whether all were tested: the window lets a decided batch go.
+ * @returns The lock key of a row that matches, or else whether all were tested: the window lets a decided batch go.
  */
 function* findMatchInBatch(
   entry: WindowEntry,
@@ -264,11 +264,11 @@ function* findMatchInBatch(
   let count = 0;
   for (const reader = new BatchReader().reset(batch); reader.next();) {
     const key = batch.subarray(reader.keyFrom, reader.keyTo);
-    const name = reader.tree === MAIN_TREE ? lockKeyOf(MAIN_TREE, key) : undefined;
+    const lockKey = reader.tree === MAIN_TREE ? lockKeyOf(MAIN_TREE, key) : undefined;
     const isTested =
-      reader.type !== MUTATION_DELETE && name !== undefined && isInRange(name, range);
+      reader.type !== MUTATION_DELETE && lockKey !== undefined && isInRange(lockKey, range);
     if (isTested && filter.matches(key, batch.subarray(reader.valueFrom, reader.valueTo)))
-      return name;
+      return lockKey;
     if (isTested || ++count % SLICE_KEYS === 0) yield undefined;
     if (entry.batch === undefined) return false;
   }

@@ -18,21 +18,21 @@ export function lockKeyOf(tree: number, key: Uint8Array): string {
   bytes.set(key, TREE_CHARACTERS);
   // In one piece: text put together from two takes twice the memory, and as long again to look up.
   // Not by spreading, four times as slow; nor byte by byte, twice.
-  const name = bytes === scratch ? (views[length] ??= scratch.subarray(0, length)) : bytes;
-  return String.fromCharCode.apply(undefined, name as unknown as number[]);
+  const lockKey = bytes === scratch ? (views[length] ??= scratch.subarray(0, length)) : bytes;
+  return String.fromCharCode.apply(undefined, lockKey as unknown as number[]);
 }
 
 /** The tree of a lock key. */
-export function treeOfLockKey(name: string): number {
+export function treeOfLockKey(lockKey: string): number {
   let tree = 0;
-  for (let at = 0; at < TREE_CHARACTERS; at++) tree = tree * 0x100 + name.charCodeAt(at);
+  for (let at = 0; at < TREE_CHARACTERS; at++) tree = tree * 0x100 + lockKey.charCodeAt(at);
   return tree;
 }
 
 /** The key that a lock key stands for, in bytes of its own. */
-export function keyOfLockKey(name: string): Uint8Array {
-  const key = new Uint8Array(name.length - TREE_CHARACTERS);
-  for (let at = 0; at < key.length; at++) key[at] = name.charCodeAt(at + TREE_CHARACTERS);
+export function keyOfLockKey(lockKey: string): Uint8Array {
+  const key = new Uint8Array(lockKey.length - TREE_CHARACTERS);
+  for (let at = 0; at < key.length; at++) key[at] = lockKey.charCodeAt(at + TREE_CHARACTERS);
   return key;
 }
 
@@ -45,7 +45,7 @@ const views: (Uint8Array | undefined)[] = [];
 /** The lock keys of a large write, which the lock table and the conflict window take and drop as a whole. */
 export interface LockKeySet {
   readonly size: number;
-  has(name: string): boolean;
+  has(lockKey: string): boolean;
   keys(): Iterable<string>;
 }
 
@@ -88,6 +88,6 @@ export function lockKeyRangeOf({ gte, lt }: KeyInterval): LockKeyRange {
 }
 
 /** Whether a lock key lies in the range. */
-export function isInRange(name: string, { tree, from, to }: LockKeyRange): boolean {
-  return treeOfLockKey(name) === tree && name >= from && (to === undefined || name < to);
+export function isInRange(lockKey: string, { tree, from, to }: LockKeyRange): boolean {
+  return treeOfLockKey(lockKey) === tree && lockKey >= from && (to === undefined || lockKey < to);
 }

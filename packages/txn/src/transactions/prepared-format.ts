@@ -83,22 +83,22 @@ export function decodePreparedRow(bytes: Uint8Array): PreparedRow {
   }
 }
 
-/** The names of the keys that a batch writes. */
+/** The lock keys of the rows that a batch writes. */
 export function lockKeysOfBatch(batch: Uint8Array): string[] {
   const reader = new BatchReader().reset(batch);
-  const names: string[] = [];
+  const lockKeys: string[] = [];
   while (reader.next()) {
-    names.push(lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo)));
+    lockKeys.push(lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo)));
   }
-  return names;
+  return lockKeys;
 }
 
 function writeFootprint(writer: ByteWriter, { points, ranges }: Footprint): void {
   writer.varint(points.length);
-  for (const name of points) writeName(writer, name);
+  for (const lockKey of points) writeLockKey(writer, lockKey);
   writer.varint(ranges.length);
   for (const { from, to } of ranges) {
-    writeName(writer, from);
+    writeLockKey(writer, from);
     writer.u8(to === undefined ? 0 : 1);
     if (to !== undefined) writer.varBytes(keyOfLockKey(to));
   }
@@ -106,10 +106,10 @@ function writeFootprint(writer: ByteWriter, { points, ranges }: Footprint): void
 
 function readFootprint(reader: ByteReader): Footprint {
   const points: string[] = [];
-  for (let left = reader.varint(); left > 0; left--) points.push(readName(reader));
+  for (let left = reader.varint(); left > 0; left--) points.push(readLockKey(reader));
   const ranges: LockKeyRange[] = [];
   for (let left = reader.varint(); left > 0; left--) {
-    const from = readName(reader);
+    const from = readLockKey(reader);
     const tree = treeOfLockKey(from);
     const to = reader.u8() === 0 ? undefined : lockKeyOf(tree, reader.varBytes());
     ranges.push({ tree, from, to });
@@ -117,12 +117,12 @@ function readFootprint(reader: ByteReader): Footprint {
   return { points, ranges };
 }
 
-function writeName(writer: ByteWriter, name: string): void {
-  writer.varint(treeOfLockKey(name));
-  writer.varBytes(keyOfLockKey(name));
+function writeLockKey(writer: ByteWriter, lockKey: string): void {
+  writer.varint(treeOfLockKey(lockKey));
+  writer.varBytes(keyOfLockKey(lockKey));
 }
 
-function readName(reader: ByteReader): string {
+function readLockKey(reader: ByteReader): string {
   const tree = reader.varint();
   return lockKeyOf(tree, reader.varBytes());
 }

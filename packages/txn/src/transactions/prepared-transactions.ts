@@ -130,15 +130,15 @@ export class PreparedTransactions {
     return oldestMs;
   }
 
-  /** A name of the range that one of them has read or locked, if there is any. */
+  /** A lock key of the range that one of them has read or locked, if there is any. */
   readIn(range: LockKeyRange): string | undefined {
     const preparing = [...this.#preparing].flatMap(({ pinned }) => pinned ?? []);
     for (const { row } of [...this.#held.values(), ...preparing]) {
       const { points, ranges } = row.reads;
       if (ranges.some((read) => isInRange(range.from, read))) return range.from;
-      const isWithin = (name: string): boolean => isInRange(name, range);
-      const name = points.find(isWithin) ?? ranges.find(({ from }) => isWithin(from))?.from;
-      if (name !== undefined) return name;
+      const isWithin = (lockKey: string): boolean => isInRange(lockKey, range);
+      const lockKey = points.find(isWithin) ?? ranges.find(({ from }) => isWithin(from))?.from;
+      if (lockKey !== undefined) return lockKey;
     }
     return undefined;
   }

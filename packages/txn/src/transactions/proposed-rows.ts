@@ -35,18 +35,18 @@ export class ProposedRows {
     if (proposal.shownLockKeys !== undefined || batch === undefined) return;
     proposal.shownLockKeys = [];
     for (const reader = new BatchReader().reset(batch); reader.next();) {
-      const name = lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo));
+      const lockKey = lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo));
       const isDeleted = reader.type === MUTATION_DELETE;
       const value = isDeleted ? undefined : batch.subarray(reader.valueFrom, reader.valueTo);
-      this.#rows.set(name, { value, version });
-      proposal.shownLockKeys.push(name);
+      this.#rows.set(lockKey, { value, version });
+      proposal.shownLockKeys.push(lockKey);
     }
   }
 
   /** Call it when the batch is decided. */
   hide({ shownLockKeys = [], version }: Proposal): void {
-    for (const name of shownLockKeys) {
-      if (this.#rows.get(name)?.version === version) this.#rows.delete(name);
+    for (const lockKey of shownLockKeys) {
+      if (this.#rows.get(lockKey)?.version === version) this.#rows.delete(lockKey);
     }
   }
 }

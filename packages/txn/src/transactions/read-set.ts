@@ -42,8 +42,8 @@ export class ReadSet {
     this.#quota = quota;
   }
 
-  addPoint(name: string): void {
-    this.#points.add(name);
+  addPoint(lockKey: string): void {
+    this.#points.add(lockKey);
     if (this.#points.size > this.#pointsMax) this.#widenPoints();
     if (this.#quota !== undefined) this.#keepWithin(this.#quota);
   }
@@ -51,7 +51,7 @@ export class ReadSet {
   /** Adds what another set has read so far. */
   addAll(other: ReadSet): void {
     const { points, ranges } = other.footprint(Infinity);
-    for (const name of points) this.addPoint(name);
+    for (const lockKey of points) this.addPoint(lockKey);
     for (const range of ranges) this.closeRange(this.openRange({ ...range }));
   }
 
@@ -83,14 +83,15 @@ export class ReadSet {
     timestamp: Timestamp,
     countsUnread = false,
   ): string | undefined {
-    for (const name of this.#points) if (window.isWrittenAfter(name, timestamp)) return name;
+    for (const lockKey of this.#points)
+      if (window.isWrittenAfter(lockKey, timestamp)) return lockKey;
     const open = countsUnread
       ? Array.from(this.#open ?? [], (each) => each.bounds ?? each)
       : this.#open;
     return changeIn(this.#ranges, window, timestamp) ?? changeIn(open, window, timestamp);
   }
 
-  /** All that was read, in points and ranges; in few ranges, if the names would take more than this. */
+  /** All that was read, in points and ranges; in few ranges, if the keys would take more than this. */
   footprint(bytesMax: number): Footprint {
     const ranges = [...this.#ranges, ...(this.#open ?? [])].map(({ tree, from, to }) => ({
       tree,
@@ -98,10 +99,10 @@ export class ReadSet {
       to,
     }));
     let bytes = 0;
-    for (const name of this.#points) bytes += name.length;
+    for (const lockKey of this.#points) bytes += lockKey.length;
     for (const { from, to } of ranges) bytes += from.length + (to?.length ?? 0);
     if (bytes <= bytesMax) return { points: [...this.#points], ranges };
-    const points = [...this.#points].map((name) => pointRange(name));
+    const points = [...this.#points].map((lockKey) => pointRange(lockKey));
     return { points: [], ranges: spansOf([...ranges, ...points]) };
   }
 
@@ -119,7 +120,7 @@ export class ReadSet {
 
   #widenPoints(): void {
     this.#isWidened = true;
-    const points = [...this.#points].map((name) => pointRange(name));
+    const points = [...this.#points].map((lockKey) => pointRange(lockKey));
     this.#ranges = spansOf([...this.#ranges, ...points]);
     this.#points.clear();
   }
@@ -134,7 +135,7 @@ export interface Footprint {
 /** The keys that the lock table guards, so that nobody writes what a prepared transaction has read. */
 export function guardedBy({ points, ranges }: Footprint): GuardedKeys {
   if (ranges.length === 0) return { points, covers: undefined };
-  return { points, covers: (name) => ranges.some((range) => isInRange(name, range)) };
+  return { points, covers: (lockKey) => ranges.some((range) => isInRange(lockKey, range)) };
 }
 
 function changeIn(
@@ -151,8 +152,8 @@ function changeIn(
 }
 
 /** The range of one key alone. */
-function pointRange(name: string): LockKeyRange {
-  return { tree: treeOfLockKey(name), from: name, to: `${name}\0` };
+function pointRange(lockKey: string): LockKeyRange {
+  return { tree: treeOfLockKey(lockKey), from: lockKey, to: `${lockKey}\0` };
 }
 
 /** For each tree one range that spans all of its. */

@@ -92,8 +92,8 @@ export class Retries {
     return failed;
   }
 
-  /** Call it before the transaction ends. @param name The key of the conflict, if that is known. */
-  noteConflict(transaction: Transaction, name: string | undefined): void {
+  /** Call it before the transaction ends. @param lockKey The key of the conflict, if that is known. */
+  noteConflict(transaction: Transaction, lockKey: string | undefined): void {
     if (transaction.options.database === undefined) return;
     const before = attemptsOf(transaction);
     const conflictCount = before.conflictCount + 1;
@@ -109,7 +109,7 @@ export class Retries {
       points = points.filter((point) => window.isWrittenAfter(point, timestamp));
       ranges = ranges.filter((range) => window.writtenInRange(range, timestamp) !== undefined);
     }
-    const found = { points: name === undefined ? [] : [name], ranges: [] };
+    const found = { points: lockKey === undefined ? [] : [lockKey], ranges: [] };
     const contended = unionOf([found, before.contended, { points, ranges }]);
     transaction.attempts = { ...before, conflictCount, contended };
   }
@@ -149,11 +149,12 @@ export class Retries {
     this.#admitWaiting();
     await turn;
     const endMs = clock.monotonicMs() + WRITERS_WAIT_MS;
-    const writers = locks.waitersAt((name) => covers(reservation, name));
+    const writers = locks.waitersAt((lockKey) => covers(reservation, lockKey));
     while (writers.some((writer) => locks.isWaiting(writer)) && clock.monotonicMs() < endMs)
       await sleep(clock, 1);
     if (!this.#holding.has(transaction)) return;
-    const inRanges = (name: string): boolean => ranges.some((range) => isInRange(name, range));
+    const inRanges = (lockKey: string): boolean =>
+      ranges.some((range) => isInRange(lockKey, range));
     await this.#deps.guard(transaction, {
       points,
       covers: ranges.length > 0 ? inRanges : undefined,
@@ -230,8 +231,8 @@ function unionOf(footprints: readonly Footprint[]): Footprint {
   return { points: [...points].slice(0, POINTS_MAX), ranges };
 }
 
-function covers({ points, ranges }: Reservation, name: string): boolean {
-  return points.has(name) || ranges.some((range) => isInRange(name, range));
+function covers({ points, ranges }: Reservation, lockKey: string): boolean {
+  return points.has(lockKey) || ranges.some((range) => isInRange(lockKey, range));
 }
 
 function overlaps(a: Reservation, b: Reservation): boolean {
@@ -240,6 +241,6 @@ function overlaps(a: Reservation, b: Reservation): boolean {
 
 /** Whether a key of the first, or the start of one of its ranges, lies in the second. */
 function beginsWithin(first: Reservation, second: Reservation): boolean {
-  for (const name of first.points) if (covers(second, name)) return true;
+  for (const lockKey of first.points) if (covers(second, lockKey)) return true;
   return first.ranges.some(({ from }) => covers(second, from));
 }

@@ -10,7 +10,7 @@ const SHARE = 1 / 2;
 
 /** The long value that a write has memory for. */
 interface Held {
-  readonly name: string;
+  readonly lockKey: string;
   readonly valueBytes: number;
 }
 
@@ -41,22 +41,22 @@ export class RewriteMemory {
   /** As `ReadOptions.memoryFor`, for the write that has locked this key of the main tree. */
   memoryFor(key: Uint8Array, valueBytes: number): ReaderMemory | undefined {
     if (valueBytes <= LONG_BYTES) return undefined;
-    const name = lockKeyOf(MAIN_TREE, key);
-    const write = this.#locks.holderOf(name);
+    const lockKey = lockKeyOf(MAIN_TREE, key);
+    const write = this.#locks.holderOf(lockKey);
     if (!(write instanceof AutocommitWrite) || isSubmitted(write)) return undefined;
     const held = this.#held.get(write);
-    if (held?.name === name) return TAKEN;
+    if (held?.lockKey === lockKey) return TAKEN;
     if (held !== undefined && valueBytes <= 2 * held.valueBytes) return undefined;
     this.release(write);
     return {
       tryTake: () => {
         const isTaken = this.#share.tryTake(valueBytes);
-        if (isTaken) this.#hold(write, { name, valueBytes });
+        if (isTaken) this.#hold(write, { lockKey, valueBytes });
         return isTaken;
       },
       take: async () => {
         await this.#share.take(valueBytes);
-        this.#hold(write, { name, valueBytes });
+        this.#hold(write, { lockKey, valueBytes });
       },
       give: () => undefined, // rule 1
     };

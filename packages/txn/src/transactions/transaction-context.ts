@@ -45,7 +45,7 @@ export interface CommittingTransaction {
   readonly owner: Transaction;
   readonly writes: WriteSet;
   /** Its writes without those that cannot conflict. */
-  readonly checkedWrites: Pick<WriteSet, "names">;
+  readonly checkedWrites: Pick<WriteSet, "lockKeys">;
   /** The lock keys of `Transaction.claim` and `Transaction.ensure`, which are not validated. */
   readonly unchecked: ReadonlySet<string> | undefined;
   /** `undefined` unless it is serializable. */
@@ -64,7 +64,7 @@ export interface CommittingTransaction {
 
 /** Of the deprecated `Transaction.prepareWith`: gets the lock keys of the writes, what encodes them, and what was read. */
 export type PrepareWrites = (
-  names: readonly string[],
+  lockKeys: readonly string[],
   encode: (writer: ByteWriter) => void,
   reads: ReadSet | undefined,
   /** Long writes come encoded. */

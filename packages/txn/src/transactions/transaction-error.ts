@@ -70,13 +70,13 @@ export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {
 }
 
 /** A key for people: as text if it is printable, else as bytes. */
-export function describeLockKey(name: string): string {
-  const key = keyOfLockKey(name);
+export function describeLockKey(lockKey: string): string {
+  const key = keyOfLockKey(lockKey);
   const isText = key.every((byte) => byte >= 0x20 && byte < 0x7f);
   const text = isText
     ? JSON.stringify(String.fromCharCode(...key))
     : `0x${[...key].map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
-  return `key ${text} of tree ${treeOfLockKey(name)}`;
+  return `key ${text} of tree ${treeOfLockKey(lockKey)}`;
 }
 
 /** The transaction is over, or about to be. */

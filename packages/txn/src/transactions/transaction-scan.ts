@@ -30,7 +30,7 @@ export interface ScanSource {
 
 /** A key of the range and what is there; the bytes are views, valid until the next write. */
 interface Row {
-  readonly name: string;
+  readonly lockKey: string;
   readonly key: Uint8Array;
   /** `undefined` if the transaction deleted it. */
   readonly value: Uint8Array | undefined;
@@ -52,7 +52,7 @@ export async function* scanTransaction(
       while (merge.isWaiting) await merge.load();
       source.use();
       const row = merge.next();
-      merge.noteSeen(row?.name);
+      merge.noteSeen(row?.lockKey);
       if (row === undefined) return;
       if (row.value === undefined) continue;
       count++;
@@ -114,10 +114,10 @@ class ScanMerge {
   readonly #own: string[];
   readonly #range: TransactionScan;
   #committed: AsyncGenerator<EntryBatch, void, undefined> | undefined;
-  /** Committed rows in memory, the next one's number, and its name once somebody asked for it. */
+  /** Committed rows in memory, the next one's number, and its lock key once somebody asked for it. */
   #batch: EntryBatch | undefined;
   #index = 0;
-  #name: string | undefined;
+  #lockKey: string | undefined;
   #isAtEnd = false;
 
   constructor(source: ScanSource, range: TransactionScan) {
@@ -145,19 +145,19 @@ class ScanMerge {
     this.#isAtEnd = result.done === true;
     this.#batch = result.done === true ? undefined : result.value;
     this.#index = 0;
-    this.#name = undefined;
+    this.#lockKey = undefined;
   }
 
   /** The next row, `undefined` at the end of the range. */
   next(): Row | undefined {
-    const committed = this.#committedName();
+    const committed = this.#committedLockKey();
     for (let own = this.#own.at(-1); own !== undefined; own = this.#own.at(-1)) {
       if (committed !== undefined && this.#isBefore(committed, own)) break;
       this.#own.pop();
       const write = this.#source.writes.get(own, this.#range.mark);
       if (write === undefined) continue; // taken back since the scan began
       if (committed === own) this.#skipCommitted(); // the transaction's write stands for it
-      return { name: own, key: keyOfLockKey(own), value: write.value, version: 0 };
+      return { lockKey: own, key: keyOfLockKey(own), value: write.value, version: 0 };
     }
     return committed === undefined ? undefined : this.#takeCommitted(committed);
   }
@@ -176,7 +176,7 @@ class ScanMerge {
       if (last !== undefined && this.isWaiting) break;
       const row = this.next();
       if (row === undefined) break;
-      last = row.name;
+      last = row.lockKey;
       const { key, value, version } = row;
       if (value === undefined) continue;
       rows.push({ key, value, version });
@@ -199,13 +199,13 @@ class ScanMerge {
     return batch;
   }
 
-  /** Everything up to this name was seen; everything, if there is none. */
-  noteSeen(name: string | undefined): void {
+  /** Everything up to this lock key was seen; everything, if there is none. */
+  noteSeen(lockKey: string | undefined): void {
     const seen = this.#seen;
     if (seen === undefined) return;
     const { from, to } = this.#bounds;
-    if (this.#isReverse) seen.from = name ?? from;
-    else seen.to = name === undefined ? to : behind(name);
+    if (this.#isReverse) seen.from = lockKey ?? from;
+    else seen.to = lockKey === undefined ? to : behind(lockKey);
   }
 
   async close(): Promise<void> {
@@ -213,17 +213,17 @@ class ScanMerge {
     if (this.#seen !== undefined) this.#source.reads!.closeRange(this.#seen);
   }
 
-  #committedName(): string | undefined {
+  #committedLockKey(): string | undefined {
     if (this.#batch === undefined || this.#index === this.#batch.count) return undefined;
-    return (this.#name ??= lockKeyOf(this.#tree, this.#batch.key(this.#index)));
+    return (this.#lockKey ??= lockKeyOf(this.#tree, this.#batch.key(this.#index)));
   }
 
-  #takeCommitted(name: string): Row {
+  #takeCommitted(lockKey: string): Row {
     const batch = this.#batch!;
     const index = this.#index;
     this.#skipCommitted();
     return {
-      name,
+      lockKey,
       key: batch.key(index),
       value: batch.value(index),
       version: batch.version(index),
@@ -232,7 +232,7 @@ class ScanMerge {
 
   #skipCommitted(): void {
     this.#index++;
-    this.#name = undefined;
+    this.#lockKey = undefined;
   }
 
   #isBefore(a: string, b: string): boolean {
@@ -240,7 +240,7 @@ class ScanMerge {
   }
 }
 
-/** The range as names, from its first key to before its end. */
+/** The range as lock keys, from its first key to before its end. */
 function boundsOf({ gt, gte, lt, lte }: TransactionScan, tree: number): LockKeyRange {
   const lows = [
     gte === undefined ? "" : lockKeyOf(tree, gte),
@@ -263,9 +263,9 @@ function startOf(bounds: LockKeyRange, reverse: boolean): OpenRange {
   return { tree, from: to ?? lastNameOf(tree), to, bounds };
 }
 
-/** The first name behind this one. */
-function behind(name: string): string {
-  return `${name}\0`;
+/** The first lock key behind this one. */
+function behind(lockKey: string): string {
+  return `${lockKey}\0`;
 }
 
 function lastNameOf(tree: number): string {

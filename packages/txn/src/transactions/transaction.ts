@@ -183,10 +183,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   ): Found | Promise<Found> {
     this.#use();
     if (this.#reads !== undefined || this.#writes.size > 0) {
-      const name = lockKeyOf(tree, key);
-      const own = this.#writes.get(name, mark);
+      const lockKey = lockKeyOf(tree, key);
+      const own = this.#writes.get(lockKey, mark);
       if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };
-      (query?.reads ?? this.#reads)?.addPoint(name);
+      (query?.reads ?? this.#reads)?.addPoint(lockKey);
     }
     return this.#readCommitted(key, tree, this.#takeSnapshot() ?? snapshot);
   }
@@ -282,11 +282,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   ): Promise<void> | undefined {
     this.#useToWrite();
     checkSizes(key.length, value?.length ?? 0);
-    const name = lockKeyOf(tree, key);
-    const waiting = this.options.mode === "pessimistic" ? this.#lock(name) : undefined;
+    const lockKey = lockKeyOf(tree, key);
+    const waiting = this.options.mode === "pessimistic" ? this.#lock(lockKey) : undefined;
     if (waiting !== undefined)
-      return this.#writeLater(waiting, name, value && new Uint8Array(value));
-    this.#note(name, value);
+      return this.#writeLater(waiting, lockKey, value && new Uint8Array(value));
+    this.#note(lockKey, value);
     return undefined;
   }
 
@@ -298,13 +298,13 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * @throws {KvsError} as `put`.
    */
   async claim(key: Uint8Array): Promise<void> {
-    const name = lockKeyOf(MAIN_TREE, key);
-    (this.#unchecked ??= new Set()).add(name);
+    const lockKey = lockKeyOf(MAIN_TREE, key);
+    (this.#unchecked ??= new Set()).add(lockKey);
     this.#isUnordered = true;
     await this.lock(key);
     this.checkCatalog();
     for (const catalog of this.#catalogs ?? []) {
-      if (lockKeyOf(MAIN_TREE, catalog.key) === name) this.#catalogs!.delete(catalog);
+      if (lockKeyOf(MAIN_TREE, catalog.key) === lockKey) this.#catalogs!.delete(catalog);
     }
   }
 
@@ -316,12 +316,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    */
   async ensure(key: Uint8Array, value: Uint8Array): Promise<void> {
     this.#useToWrite();
-    const name = lockKeyOf(MAIN_TREE, key);
-    if (this.#writes.has(name)) return;
+    const lockKey = lockKeyOf(MAIN_TREE, key);
+    if (this.#writes.has(lockKey)) return;
     if ((await this.#readCommitted(key, MAIN_TREE, this.#takeSnapshot())) !== undefined) return;
     this.#requireOpen();
-    (this.#unchecked ??= new Set()).add(name);
-    this.#note(name, value);
+    (this.#unchecked ??= new Set()).add(lockKey);
+    this.#note(lockKey, value);
   }
 
   /**
@@ -342,8 +342,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** @throws {KvsError} as `dependOn`, for all that it was given. */
   checkCatalog(): void {
-    const name = outdatedCatalog(this.#catalogs, this.readTimestamp);
-    if (name !== undefined) this.abort(this.#context.conflict(this, { name }));
+    const lockKey = outdatedCatalog(this.#catalogs, this.readTimestamp);
+    if (lockKey !== undefined) this.abort(this.#context.conflict(this, { lockKey }));
     this.#use();
   }
 
@@ -351,7 +351,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   dependencies(): Footprint {
     const queries = this.#queries?.conflicting() ?? [];
     const all = this.#reads === undefined ? [] : [...queries, this.#reads.exactFootprint()];
-    const points = [...all.flatMap((each) => each.points), ...this.#writes.names()];
+    const points = [...all.flatMap((each) => each.points), ...this.#writes.lockKeys()];
     return { points, ranges: all.flatMap((each) => each.ranges) };
   }
 
@@ -471,7 +471,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       await this.#context.pipeline.whenValidated(committing, (batch) => {
         queries?.addTo(reads!);
         const long = batch && { batch, nameSet: writes.lockKeySet };
-        return propose([...writes.names()], (writer) => writes.encode(writer), reads, long);
+        return propose([...writes.lockKeys()], (writer) => writes.encode(writer), reads, long);
       });
     } catch (error) {
       this.endCommit(false);
@@ -548,22 +548,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   async #writeLater(
     waiting: Promise<void>,
-    name: string,
+    lockKey: string,
     value: Uint8Array | undefined,
   ): Promise<void> {
     await waiting;
     this.#requireOpen(); // its commit may have begun since it got the lock
-    this.#note(name, value);
+    this.#note(lockKey, value);
   }
 
-  #note(name: string, value: Uint8Array | undefined): void {
+  #note(lockKey: string, value: Uint8Array | undefined): void {
     const { writeBytesMax } = this.#context;
     const { sizeBytes } = this.#writes;
-    const bytes = sizeBytes + name.length + (value?.length ?? 0);
+    const bytes = sizeBytes + lockKey.length + (value?.length ?? 0);
     if (bytes > writeBytesMax) throw tooLargeError(this.id, sizeBytes, writeBytesMax);
     if (bytes > FREE_BYTES) this.#holdMemory(bytes);
-    if (value === undefined) this.#writes.delete(name);
-    else this.#writes.put(name, value);
+    if (value === undefined) this.#writes.delete(lockKey);
+    else this.#writes.put(lockKey, value);
   }
 
   /** Some more than it needs, so that small writes mostly find it. @throws {KvsError} `TXN_TOO_LARGE`, `TXN_OVERLOADED`. */
@@ -582,14 +582,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#heldBytes = 0;
   }
 
-  #lock(name: string): Promise<void> | undefined {
-    if (name === this.#lockedLast) return undefined;
-    const waiting = this.#context.pipeline.lockFor(this, name);
-    if (waiting !== undefined) return this.#lockLater(name, waiting);
-    return this.#catchUpSoon(name);
+  #lock(lockKey: string): Promise<void> | undefined {
+    if (lockKey === this.#lockedLast) return undefined;
+    const waiting = this.#context.pipeline.lockFor(this, lockKey);
+    if (waiting !== undefined) return this.#lockLater(lockKey, waiting);
+    return this.#catchUpSoon(lockKey);
   }
 
-  async #lockLater(name: string, waiting: Promise<void>): Promise<void> {
+  async #lockLater(lockKey: string, waiting: Promise<void>): Promise<void> {
     try {
       await waiting;
     } catch (error) {
@@ -597,22 +597,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       throw error;
     }
     this.#use();
-    const catchingUp = this.#catchUpSoon(name);
+    const catchingUp = this.#catchUpSoon(lockKey);
     if (catchingUp !== undefined) await catchingUp;
   }
 
   /** As `#catchUpWith`, after the tests that its queries need for that. @returns `undefined` if it is done now. */
-  #catchUpSoon(name: string): Promise<void> | undefined {
-    if (this.#unchecked?.has(name) === true) return undefined;
+  #catchUpSoon(lockKey: string): Promise<void> | undefined {
+    if (this.#unchecked?.has(lockKey) === true) return undefined;
     const queries = this.#queries;
     const timestamp = this.#snapshot?.timestamp ?? Infinity;
-    if (queries !== undefined && this.#context.window.isWrittenAfter(name, timestamp)) {
+    if (queries !== undefined && this.#context.window.isWrittenAfter(lockKey, timestamp)) {
       return queries.testInTurns(true).then(() => {
         this.#use();
-        return this.#catchUpWith(name);
+        return this.#catchUpWith(lockKey);
       });
     }
-    this.#catchUpWith(name);
+    this.#catchUpWith(lockKey);
     return undefined;
   }
 
@@ -620,16 +620,16 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * A key that is locked now may have been written since the snapshot was taken. Where there is none, only by
    * somebody who was told that nobody knows: until that is durable it cannot be read.
    */
-  #catchUpWith(name: string): void {
-    this.#lockedLast = name;
+  #catchUpWith(lockKey: string): void {
+    this.#lockedLast = lockKey;
     const { window, source } = this.#context;
     const snapshot = this.#snapshot;
     if (snapshot === undefined && !this.#context.isInDoubt()) return;
     const timestamp = snapshot?.timestamp ?? this.#context.publishedTs();
-    if (!window.isWrittenAfter(name, timestamp)) return;
+    if (!window.isWrittenAfter(lockKey, timestamp)) return;
     const isUntouched = this.#isUntouchedSince(timestamp);
     if (snapshot === undefined || !isUntouched) {
-      this.abort(this.#context.conflict(this, { name }));
+      this.abort(this.#context.conflict(this, { lockKey }));
       this.#requireOpen();
     }
     this.#snapshot = source.snapshot(); // all that it saw is the same there
@@ -641,9 +641,9 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     const { window } = this.#context;
     if (this.#reads === undefined) return !this.#hasRead;
     if (timestamp < window.floor) return false;
-    const name =
+    const lockKey =
       this.#reads.firstChange(window, timestamp, true) ?? this.#queries?.firstChange(true);
-    return name === undefined;
+    return lockKey === undefined;
   }
 
   #useToWrite(): void {
@@ -674,8 +674,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 }
 
-function without(writes: WriteSet, unchecked: ReadonlySet<string>): Pick<WriteSet, "names"> {
-  return { names: () => [...writes.names()].filter((name) => !unchecked.has(name)).values() };
+function without(writes: WriteSet, unchecked: ReadonlySet<string>): Pick<WriteSet, "lockKeys"> {
+  return {
+    lockKeys: () => [...writes.lockKeys()].filter((lockKey) => !unchecked.has(lockKey)).values(),
+  };
 }
 
 /** A moment of a transaction to go back to. */

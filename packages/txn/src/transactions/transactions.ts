@@ -144,7 +144,7 @@ export class Transactions extends ManyFields {
     this.#epoch = random.nextUint32().toString(36);
     this.#locks = new LockTable({
       clock,
-      describeKey: (name) => this.#describe(name),
+      describeKey: (lockKey) => this.#describe(lockKey),
       beforeAsking: () => this.#pipeline.lockBlindWrites(),
     });
     this.#retries = this.#makeRetries();
@@ -334,7 +334,8 @@ export class Transactions extends ManyFields {
    */
   prioritize(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
     const all = ranges.map((range) => lockKeyRangeOf(range));
-    const covers = (name: string): boolean => all.some((names) => isInRange(name, names));
+    const covers = (lockKey: string): boolean =>
+      all.some((lockKeys) => isInRange(lockKey, lockKeys));
     return this.#guard(transaction, { points: [], covers });
   }
 
@@ -353,7 +354,7 @@ export class Transactions extends ManyFields {
 
   /**
    * Runs work that reads without locks, and writes only if what it has read is unchanged. A transaction would do the
-   * same, but names and notes each key that it writes.
+   * same, but locks and notes each key that it writes.
    *
    * @param body Gets a test of whether a range is certainly as it was at this call: no key of it was written since, is
    *   being written, or is in a prepared transaction. The answer holds for the turn.
@@ -377,9 +378,10 @@ export class Transactions extends ManyFields {
 
   /** A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`. */
   preparedIn(range: KeyRange): string | undefined {
-    const names = lockKeyRangeOf(range);
-    const name = this.#window.writtenInRange(names, Infinity) ?? this.#prepared?.readIn(names);
-    return name && this.#describe(name);
+    const lockKeys = lockKeyRangeOf(range);
+    const lockKey =
+      this.#window.writtenInRange(lockKeys, Infinity) ?? this.#prepared?.readIn(lockKeys);
+    return lockKey && this.#describe(lockKey);
   }
 
   stats(): TransactionStats {
@@ -486,16 +488,16 @@ export class Transactions extends ManyFields {
     };
   }
 
-  #describe(name: string): string {
-    const described = this.#options.describeKey?.(keyOfLockKey(name), treeOfLockKey(name));
-    return described ?? describeLockKey(name);
+  #describe(lockKey: string): string {
+    const described = this.#options.describeKey?.(keyOfLockKey(lockKey), treeOfLockKey(lockKey));
+    return described ?? describeLockKey(lockKey);
   }
 
-  #conflict(transaction: Transaction, { name, isOfRead }: FoundConflict): KvsError {
+  #conflict(transaction: Transaction, { lockKey, isOfRead }: FoundConflict): KvsError {
     this.#conflicts++;
-    this.#retries.noteConflict(transaction, name);
-    if (name === undefined) return tooOldToValidate(transaction.id);
-    return conflictError(transaction.id, this.#describe(name), isOfRead);
+    this.#retries.noteConflict(transaction, lockKey);
+    if (lockKey === undefined) return tooOldToValidate(transaction.id);
+    return conflictError(transaction.id, this.#describe(lockKey), isOfRead);
   }
 
   #noteEnd(transaction: Transaction, isCommitted: boolean): void {

@@ -49,10 +49,10 @@ export class WriteSet {
   #entries: Int32Array | undefined;
   /** Writes, those among them that were written over. */
   #count = 0;
-  #nameBytes = 0;
+  #lockKeyBytes = 0;
   /** Names in order, made when a range is asked for. New ones are appended: sorting again takes linear time then. */
   #sorted: string[] | undefined;
-  #hasNewNames = false;
+  #hasNewKeys = false;
   /** By place. */
   #notes: Map<number, string> | undefined;
 
@@ -68,11 +68,11 @@ export class WriteSet {
 
   /** Bytes that it takes, about. */
   get sizeBytes(): number {
-    return this.#valueBytes + this.#nameBytes + this.#count * WRITE_OVERHEAD_BYTES;
+    return this.#valueBytes + this.#lockKeyBytes + this.#count * WRITE_OVERHEAD_BYTES;
   }
 
   /** Every key written, in no order. */
-  names(): IterableIterator<string> {
+  lockKeys(): IterableIterator<string> {
     return this.#places.keys();
   }
 
@@ -82,7 +82,7 @@ export class WriteSet {
   }
 
   writtenKeys(): WrittenKeys {
-    return { lockKeys: [...this.names()], lockKeySet: this.lockKeySet };
+    return { lockKeys: [...this.lockKeys()], lockKeySet: this.lockKeySet };
   }
 
   /** Its batch, without spare bytes behind it. */
@@ -92,8 +92,8 @@ export class WriteSet {
     return writer.toBytes();
   }
 
-  has(name: string): boolean {
-    return this.#places.has(name);
+  has(lockKey: string): boolean {
+    return this.#places.has(lockKey);
   }
 
   /**
@@ -101,13 +101,13 @@ export class WriteSet {
    *
    * @param mark Writes since `mark` told this do not count.
    */
-  get(name: string, mark: number = Infinity): OwnWrite | undefined {
-    let place = this.#places.get(name) ?? -1;
+  get(lockKey: string, mark: number = Infinity): OwnWrite | undefined {
+    let place = this.#places.get(lockKey) ?? -1;
     while (place >= mark) place = this.#number(place, BEFORE);
     return place < 0 ? undefined : { value: this.#valueAt(place) };
   }
 
-  put(name: string, value: Uint8Array): void {
+  put(lockKey: string, value: Uint8Array): void {
     if (this.#chunks.length === 0) {
       const chunk = this.#take(value.length);
       chunk.set(value); // `slice` of a Buffer does not copy
@@ -115,36 +115,36 @@ export class WriteSet {
     } else {
       this.#chunkFor(value.length).set(value, this.#used);
     }
-    this.#add(name, value.length);
+    this.#add(lockKey, value.length);
     this.#used += value.length;
     this.#valueBytes += value.length;
   }
 
-  delete(name: string): void {
-    this.#add(name, DELETED);
+  delete(lockKey: string): void {
+    this.#add(lockKey, DELETED);
   }
 
   /** Attaches a text to the latest write of a key. It counts towards `sizeBytes`. */
-  annotate(name: string, note: string): void {
-    (this.#notes ??= new Map()).set(this.#places.get(name)!, note);
+  annotate(lockKey: string, note: string): void {
+    (this.#notes ??= new Map()).set(this.#places.get(lockKey)!, note);
     this.#valueBytes += note.length;
   }
 
   /** Every write in its order, also those that were overwritten. Nothing is written or taken back meanwhile. */
   *history(): Generator<PastWrite, void, undefined> {
     const firsts = this.#places.keys(); // a map keeps the order in which its keys were first set
-    const names: string[] = [];
+    const lockKeys: string[] = [];
     for (let place = 0; place < this.#count; place++) {
       const before = this.#number(place, BEFORE);
-      const name = before < 0 ? firsts.next().value! : names[before]!;
-      names.push(name);
+      const lockKey = before < 0 ? firsts.next().value! : lockKeys[before]!;
+      lockKeys.push(lockKey);
       yield {
-        tree: treeOfLockKey(name),
-        key: keyOfLockKey(name),
+        tree: treeOfLockKey(lockKey),
+        key: keyOfLockKey(lockKey),
         value: this.#valueAt(place),
         note: this.#notes?.get(place),
         earlier: before < 0 ? undefined : { value: this.#valueAt(before) },
-        isOverwritten: this.#places.get(name) !== place,
+        isOverwritten: this.#places.get(lockKey) !== place,
       };
     }
   }
@@ -158,11 +158,12 @@ export class WriteSet {
   rollbackTo(mark: number): void {
     assert(mark <= this.#count, "a savepoint lies in the past");
     if (mark === this.#count) return;
-    for (const [name, latest] of this.#places) {
+    for (const [lockKey, latest] of this.#places) {
       let place = latest;
-      for (; place >= mark; place = this.#number(place, BEFORE)) this.#nameBytes -= name.length;
-      if (place < 0) this.#places.delete(name);
-      else if (place !== latest) this.#places.set(name, place);
+      for (; place >= mark; place = this.#number(place, BEFORE))
+        this.#lockKeyBytes -= lockKey.length;
+      if (place < 0) this.#places.delete(lockKey);
+      else if (place !== latest) this.#places.set(lockKey, place);
     }
     while (this.#count > mark) this.#takeBack(--this.#count);
     this.#sorted = undefined;
@@ -170,9 +171,9 @@ export class WriteSet {
 
   /** Names written in a range, in order. */
   namesIn(range: LockKeyRange): string[] {
-    if (this.#sorted === undefined || this.#hasNewNames) {
-      this.#sorted = (this.#sorted ?? [...this.#places.keys()]).toSorted(compareNames);
-      this.#hasNewNames = false;
+    if (this.#sorted === undefined || this.#hasNewKeys) {
+      this.#sorted = (this.#sorted ?? [...this.#places.keys()]).toSorted(compareLockKeys);
+      this.#hasNewKeys = false;
     }
     const sorted = this.#sorted;
     let first = 0;
@@ -190,8 +191,8 @@ export class WriteSet {
   encode(writer: ByteWriter): void {
     writer.reset();
     writer.varint(this.#places.size);
-    for (const [name, place] of this.#places) {
-      writeMutation(writer, treeOfLockKey(name), keyOfLockKey(name), this.#valueAt(place));
+    for (const [lockKey, place] of this.#places) {
+      writeMutation(writer, treeOfLockKey(lockKey), keyOfLockKey(lockKey), this.#valueAt(place));
     }
   }
 
@@ -205,8 +206,12 @@ export class WriteSet {
   }
 
   *#mutations(): Generator<Mutation, void, undefined> {
-    for (const [name, place] of this.#places) {
-      const [tree, key, value] = [treeOfLockKey(name), keyOfLockKey(name), this.#valueAt(place)];
+    for (const [lockKey, place] of this.#places) {
+      const [tree, key, value] = [
+        treeOfLockKey(lockKey),
+        keyOfLockKey(lockKey),
+        this.#valueAt(place),
+      ];
       yield value === undefined ? { type: "delete", tree, key } : { type: "put", tree, key, value };
     }
   }
@@ -235,19 +240,19 @@ export class WriteSet {
     return this.#entries![place * NUMBERS + which]!;
   }
 
-  #add(name: string, length: number): void {
+  #add(lockKey: string, length: number): void {
     const place = this.#count++;
-    const before = this.#places.get(name);
+    const before = this.#places.get(lockKey);
     const entries = this.#entriesFor(place);
     entries[place * NUMBERS + ADDRESS] = (this.#chunks.length - 1) * CHUNK_BYTES + this.#used;
     entries[place * NUMBERS + LENGTH] = length;
     entries[place * NUMBERS + BEFORE] = before ?? -1;
-    this.#nameBytes += name.length;
+    this.#lockKeyBytes += lockKey.length;
     if (before === undefined && this.#sorted !== undefined) {
-      this.#sorted.push(name);
-      this.#hasNewNames = true;
+      this.#sorted.push(lockKey);
+      this.#hasNewKeys = true;
     }
-    this.#places.set(name, place);
+    this.#places.set(lockKey, place);
   }
 
   /** The chunk whose next bytes are free, as many as these. A value lies in one, or has its own. */
@@ -277,7 +282,7 @@ export class WriteSet {
 }
 
 /** Names are text of bytes: their order is that of their code units. */
-function compareNames(a: string, b: string): number {
+function compareLockKeys(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 }

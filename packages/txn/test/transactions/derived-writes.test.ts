@@ -347,8 +347,8 @@ test("a watch vouches for no range once the window has forgotten writes", () =>
 test("a watch vouches for no range while a write may still take effect", () =>
   withTransactions(true, async ({ transactions }) => {
     const lost = new KvsError("TXN_POISONED", "nobody knows", { outcome: "unknown" });
-    const pipe = { propose: () => Promise.reject(lost) };
-    await expect(writeKey(transactions, "a1", pipe)).rejects.toBe(lost);
+    const ownLog = { propose: () => Promise.reject(lost) };
+    await expect(writeKey(transactions, "a1", ownLog)).rejects.toBe(lost);
 
     expect(await transactions.watching(async (isUnwritten) => isUnwritten(RANGE))).toBe(false);
   }));

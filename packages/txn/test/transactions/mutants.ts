@@ -15,7 +15,7 @@ export const mutants = [
     id: "txn.skip-point-validation",
     breaks: "a key that was read may have changed when the transaction commits",
     file: "packages/txn/src/transactions/read-set.ts",
-    find: "for (const name of this.#points) if (window.isWrittenAfter(name, timestamp)) return name;",
+    find: "for (const lockKey of this.#points)\n      if (window.isWrittenAfter(lockKey, timestamp)) return lockKey;",
     replace: "",
     tests: {
       "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
@@ -27,7 +27,7 @@ export const mutants = [
     id: "txn.filter-skips-old-value",
     breaks: "a row may cease to match a query's filter before its transaction commits",
     file: "packages/txn/src/transactions/filtered-reads.ts",
-    find: "if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return name;",
+    find: "if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return lockKey;",
     replace: "",
     tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is judged by the filter" },
   },

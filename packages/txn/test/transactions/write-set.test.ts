@@ -33,7 +33,7 @@ test("whatever is written, deleted and taken back, it holds what a plain map hol
         writes.rollbackTo(savepoint.mark);
         model = new Map(savepoint.model);
       }
-      expect([...writes.names()].toSorted()).toEqual([...model.keys()].toSorted());
+      expect([...writes.lockKeys()].toSorted()).toEqual([...model.keys()].toSorted());
       const inOrder = writes.namesIn({ tree: 1, from: "", to: undefined });
       expect(inOrder).toEqual([...model.keys()].toSorted());
       for (const [each, value] of model) {

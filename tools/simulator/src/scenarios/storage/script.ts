@@ -6,7 +6,7 @@ import { MAIN, ModelledStore, type LifeHooks, type PlannedMutation } from "./mod
 import { type StoreModel } from "./store-model.ts";
 
 /** Longer than the vacuum waits. */
-const JANITOR_MS = 50;
+const VACUUM_MS = 50;
 
 /** One step of a script. */
 export type ScriptStep = (script: Script) => Promise<unknown>;
@@ -107,7 +107,7 @@ export class Script {
 
   /** Lets time pass, so that what nobody needs is cleared away. */
   async rest(): Promise<void> {
-    await sleep(this.#options.environment.clock, JANITOR_MS);
+    await sleep(this.#options.environment.clock, VACUUM_MS);
   }
 
   /** Opens a snapshot, and looks whether the others still see what they saw. */
