@@ -3,6 +3,7 @@ import {
   ByteWriter,
   type AnyDocument,
   type DocumentValue,
+  ListedObject,
   SHORT_LIVED_SLAB_BYTES,
   isDocument,
   memberOf,
@@ -97,6 +98,17 @@ export function follow(start: FieldValue, names: readonly string[], from: number
     at++;
   }
   return { value, at };
+}
+
+export type Member = readonly [string, DocumentValue | undefined];
+
+/** The members of an object, one by one: a list of all members of a long object would not be made within a turn. */
+export function* membersOf(object: AnyDocument): Iterable<Member> {
+  const lists = ListedObject.listsOf(object);
+  if (lists !== undefined)
+    for (const [at, name] of lists.names.entries()) yield [name, lists.values[at]];
+  else if (object instanceof Map) yield* object;
+  else for (const name of Object.keys(object)) yield [name, memberOf(object, name)];
 }
 
 export function isArray(value: FieldValue): value is readonly DocumentValue[] {

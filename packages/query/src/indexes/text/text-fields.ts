@@ -1,13 +1,7 @@
-import {
-  type AnyDocument,
-  type DocumentValue,
-  ListedObject,
-  entriesOf,
-  isDocument,
-  memberOf,
-} from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { type IndexDefinition } from "@kvs/protocol";
 import { indexError } from "../index-error.ts";
+import { type Member, membersOf } from "../index-keys.ts";
 import { showValue } from "../../language/show-value.ts";
 import { WILDCARD } from "./text-definition.ts";
 import { LANGUAGE_NAMES, type Language, languageNamed } from "./words.ts";
@@ -124,17 +118,6 @@ export class TextFields {
   }
 }
 
-type Member = readonly [string, DocumentValue | undefined];
-
 function named(object: AnyDocument, { beneath }: Branch): Member[] {
   return Array.from(beneath.keys(), (name) => [name, memberOf(object, name)]);
-}
-
-/** A list of all members of a long object would not be made within a turn. */
-function* membersOf(object: AnyDocument): Iterable<Member> {
-  const lists = ListedObject.listsOf(object);
-  if (lists !== undefined)
-    for (const [at, name] of lists.names.entries()) yield [name, lists.values[at]];
-  else if (object instanceof Map) yield* object;
-  else for (const name of Object.keys(object)) yield [name, memberOf(object, name)];
 }
