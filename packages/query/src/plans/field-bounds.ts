@@ -13,6 +13,11 @@ export interface BoundedField extends FieldKeys {
 export interface FieldBounds extends Bounds {
   /** If they come from an `$elemMatch` of documents: that test, and the name within the element that they are about. */
   readonly element?: { readonly test: ValueTest; readonly name: string } | undefined;
+  /**
+   * Set by a kind if entries within the bounds may hold a placeholder that stands for many values. The field then gives no
+   * sort, no groups and no distinct values.
+   */
+  readonly hasPlaceholders?: boolean;
 }
 
 /** A path with a name that may be a position in an array. */

@@ -303,6 +303,8 @@ class IndexBounds {
   isPresent = false;
   readonly #values: ValueBounds;
   readonly #used: (FieldBounds | undefined)[] = [];
+  /** By field: whether its entries may hold something other than the one value that a document has there. */
+  readonly #isUnordered: boolean[] = [];
   /** The conditions that the bounds decide. */
   readonly #decided = new Set<FilterNode>();
   /** Of the longest key that the ranges begin or end with. */
@@ -345,9 +347,7 @@ class IndexBounds {
     const { fields, collation } = this.index;
     if (field === fields.length) return Number(path === "_id" && collation === undefined);
     const { order, path: own } = fields[field]!;
-    return own.text !== path || order === "hashed" || this.flags.hasArrays[field] === true
-      ? 0
-      : order;
+    return own.text !== path || order === "hashed" || this.#isUnordered[field]! ? 0 : order;
   }
 
   /** Whether entries have the values at this path themselves, one for each document. An entry that was cut says that it has not. */
@@ -386,6 +386,7 @@ class IndexBounds {
         : findBounds(search, conditions, decided);
     const used =
       found !== undefined && this.#goesWithEarlier(field, found) && this.#place(found.intervals);
+    this.#isUnordered.push(hasArrays || found?.hasPlaceholders === true);
     this.#used.push(used ? found : undefined);
     this.bounds.push(used ? found.intervals : ALL);
     this.rangeFields ||= 1;
