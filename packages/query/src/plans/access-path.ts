@@ -65,8 +65,14 @@ export class PlannedPath implements AccessPath {
     const all = this.#isForced ? [] : (await planner.alternatives()).map(describePlan);
     return {
       plan,
-      rejectedPlans: all.filter((other) => summaryOf(other) !== summaryOf(plan)),
+      rejectedPlans: all.filter((other) => identityOf(other) !== identityOf(plan)),
       isCached: choice.isCached,
     };
   }
+}
+
+/** Tells the plans of one query apart. Plans on different parts of one index differ only in their fields. */
+function identityOf(plan: PlanDescription): string {
+  const fields = new Set(plan.reads.flatMap(({ bounds }) => Object.keys(bounds)));
+  return [summaryOf(plan), ...fields].join();
 }

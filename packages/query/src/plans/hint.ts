@@ -62,9 +62,10 @@ export function hintedIndex(
 
 /** The error for a hint of an index that has no plan for the query. */
 export function unservedHint({ name }: IndexPlanner): Error {
-  return badHint(`the index ${showValue(name)} cannot answer this query; leave the hint out`);
+  const message = `the index ${showValue(name)} cannot answer this query; leave the hint out`;
+  return badHint(message, 291);
 }
 
-function badHint(message: string): Error {
-  return queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
+function badHint(message: string, mongoCode = 2): Error {
+  return queryError("QUERY_BAD_HINT", message, { mongoCode });
 }
