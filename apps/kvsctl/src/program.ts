@@ -330,6 +330,7 @@ function addIndexCommands(program: Command): void {
       count,
     )
     .option("--collation <collation>", 'how texts compare: {"locale":"en","strength":2}')
+    .option("--options <options>", 'further options of createIndex: {"weights":{"title":10}}')
     .action(async (collection: string, fields: string, flags: IndexFlags, command: Command) =>
       (await load.indexes()).createIndex(invocationOf(command), collection, fields, flags),
     );

@@ -33,6 +33,18 @@ test("indexes are created, listed and dropped", async () => {
   expect(await run("index", "drop", "indexed", "old")).toMatchObject({ exitCode: 1 });
 });
 
+test("--options gives an index the options that have no flag", async () => {
+  const create = ["index", "create", "texts", '{"title":"text"}', "--options"];
+
+  await lines(...create, '{"weights":{"title":10},"name":"a"}', "--name", "b");
+
+  expect((await values("index", "list", "texts", "--json"))[1]).toMatchObject({
+    name: "b",
+    weights: { title: 10 },
+  });
+  expect((await run(...create, '{"wieghts":{}}')).stderr).toContain("wieghts");
+});
+
 test("a schema is checked, set, printed and dropped", async () => {
   await lines("insert", "shaped", '{"_id":"a"}');
   const schema = {

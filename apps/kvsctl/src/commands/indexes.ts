@@ -1,5 +1,5 @@
 import { entriesOf, toJson, toPlain } from "@kvs/codec";
-import type { IndexDescription, IndexFields } from "@kvs/protocol";
+import type { IndexDescription, IndexFields, IndexOptions } from "@kvs/protocol";
 import {
   CommandFailure,
   type Invocation,
@@ -17,6 +17,8 @@ export interface IndexFlags {
   /** Seconds. */
   readonly expireAfter?: number;
   readonly collation?: string;
+  /** JSON, for the options that have no flag, such as those of one kind of index. A flag wins. */
+  readonly options?: string;
 }
 
 /** Creates an index, and waits until it is built. @param fields One path, or JSON. */
@@ -30,6 +32,7 @@ export function createIndex(
   const { filter, expireAfter, collation, name, unique, sparse } = flags;
   const key = parseFields(fields);
   const options = {
+    ...(flags.options !== undefined && parseOptions(flags.options)),
     ...(name !== undefined && { name }),
     ...(unique === true && { unique }),
     ...(sparse === true && { sparse }),
@@ -46,6 +49,11 @@ export function createIndex(
     const made = await database.collection(collection).createIndex(key, options);
     await (output.isJson ? output.value({ name: made }) : output.say(`index ${made} is ready`));
   });
+}
+
+function parseOptions(text: string): IndexOptions {
+  const options = parseObject(text, 'options such as {"weights":{"title":10}}');
+  return Object.fromEntries(entriesOf(options));
 }
 
 /** As pairs, which keep the order of names that are integers. */
