@@ -41,6 +41,8 @@ export const CHANGES: Feature = { name: "change feeds", format: 2 };
 export const DATABASE_NAMES: Feature = { name: "wider names of databases", format: 3 };
 /** An older program would list the UUID among the collection's options, and lose it when they change. */
 export const COLLECTION_UUIDS: Feature = { name: "UUIDs of collections", format: 4 };
+/** An older program would take such an index for an ordered one, and write and read the wrong entries. */
+export const WILDCARD_INDEXES: Feature = { name: "wildcard indexes", format: 5 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -53,6 +55,7 @@ const FEATURES: readonly Feature[] = [
   CHANGES,
   DATABASE_NAMES,
   COLLECTION_UUIDS,
+  WILDCARD_INDEXES,
 ];
 
 /** The newest format that this program knows. */

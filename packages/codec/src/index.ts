@@ -21,6 +21,7 @@ export {
   RETRYABLE_WRITES,
   SCHEMAS,
   USERS,
+  WILDCARD_INDEXES,
   newestFormat,
 } from "./data-format.ts";
 export { DATE_MAX_MS, isDate, toDate } from "./date-value.ts";

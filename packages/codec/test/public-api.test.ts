@@ -48,6 +48,7 @@ test("the package exports these names", () => {
       "UnfitValue",
       "VARINT_MAX_BYTES",
       "WIDTH_OF",
+      "WILDCARD_INDEXES",
       "WRITER_MAX_BYTES",
       "adviceAgainst",
       "appendMembers",

@@ -122,10 +122,7 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
 
 function refuseUnsupported(key: readonly [string, DocumentValue][], members: Members): void {
   for (const [path, order] of key) {
-    const kind = KINDS.find(({ hasField }) => hasField(path, order));
-    if (kind !== undefined && kind !== INDEX_SYNTAX.ordered) continue;
-    if (path.endsWith("$**")) throw unsupported("wildcard indexes");
-    if (typeof order === "string" && kind === undefined)
+    if (typeof order === "string" && !KINDS.some(({ hasField }) => hasField(path, order)))
       throw unsupported(`${quote(order)} indexes`);
   }
   members.refuse("prepareUnique");

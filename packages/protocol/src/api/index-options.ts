@@ -8,7 +8,8 @@ export type IndexOrder = 1 | -1 | "hashed" | "text";
 
 /**
  * The fields of an index, the most significant first: `{ country: 1, size: -1 }`, `"email"`, or a list or `Map` of
- * pairs. Use pairs where a name could be an integer, which JavaScript moves to the front of an object.
+ * pairs. Use pairs where a name could be an integer, which JavaScript moves to the front of an object. The path `"$**"`
+ * stands for all paths of a document, and `"attrs.$**"` for `attrs` and all paths within it.
  */
 export type IndexFields =
   | string
@@ -39,6 +40,8 @@ export interface IndexOptions {
   readonly default_language?: string;
   /** Of a text index: the member in which a document names its own language. Default: `language`. */
   readonly language_override?: string;
+  /** Of an index on `"$**"`: the only paths to index, as in `{ attrs: 1 }`, or those to leave out, as in `{ body: 0 }`. */
+  readonly wildcardProjection?: Readonly<Record<string, number | boolean | object>>;
   /** Has no effect: every index is built while writes go on. */
   readonly background?: boolean;
 }
@@ -76,7 +79,7 @@ export interface IndexSyntax {
 }
 
 /** The kinds of indexes, as the client, the MongoDB gateway and the parser of filters know them. `@kvs/query` implements them. */
-export const INDEX_SYNTAX: Readonly<Record<"ordered" | "text", IndexSyntax>> = {
+export const INDEX_SYNTAX: Readonly<Record<"ordered" | "text" | "wildcard", IndexSyntax>> = {
   ordered: {
     hasField: (_path, order) => order === "hashed",
     orders: ["hashed"],
@@ -90,6 +93,12 @@ export const INDEX_SYNTAX: Readonly<Record<"ordered" | "text", IndexSyntax>> = {
     operators: ["$text"],
     // An index that a dump has with an earlier version follows this one too.
     version: { option: "textIndexVersion", number: 3 },
+  },
+  wildcard: {
+    hasField: (path, order) => order !== "text" && (path === "$**" || path.endsWith(".$**")),
+    orders: [],
+    options: { wildcardProjection: "any" },
+    operators: [],
   },
 };
 
@@ -105,6 +114,7 @@ const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex"
   weights: true,
   default_language: true,
   language_override: true,
+  wildcardProjection: true,
   background: true,
 });
 

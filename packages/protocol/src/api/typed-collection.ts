@@ -219,16 +219,21 @@ export type Update<T> = UpdateOperators<Fields<T, UpdateStep>> | readonly object
 type ByPath<T, Value> = { readonly [At in Path<T>]?: Value };
 
 /** The fields of a sort or an index: one path, an object, or pairs. */
-type Ordered<T, Order> =
-  | Path<T>
-  | ByPath<T, Order>
-  | readonly (Path<T> | readonly [Path<T>, Order])[];
+type Ordered<Paths extends string, Order> =
+  | Paths
+  | { readonly [At in Paths]?: Order }
+  | readonly (Paths | readonly [Paths, Order])[];
 
-export type SortOf<T> = Ordered<T, SortDirection> | readonly [Path<T>, SortDirection];
+export type SortOf<T> = Ordered<Path<T>, SortDirection> | readonly [Path<T>, SortDirection];
+
+/** All paths of a document, or those at and below one path. */
+type WildcardPath<T> = "$**" | `${Path<T>}.$**`;
+
+type IndexKey<T> = Ordered<Path<T> | WildcardPath<T>, IndexOrder>;
 
 /** An entry of the option `indexes`. */
 export interface IndexOf<T> extends IndexOptions {
-  readonly key: Ordered<T, IndexOrder>;
+  readonly key: IndexKey<T>;
 }
 
 /** An inferred type may have more members than its constraint, so the unknown ones are ruled out by name. */
@@ -236,7 +241,7 @@ type WithKnownPaths<Indexes, D> = {
   readonly [At in keyof Indexes]: Indexes[At] extends {
     readonly key: infer Key extends Readonly<Record<string, IndexOrder>>;
   }
-    ? { readonly key: { readonly [Name in Exclude<keyof Key, Path<D>>]: never } }
+    ? { readonly key: { readonly [Name in Exclude<keyof Key, Path<D> | WildcardPath<D>>]: never } }
     : unknown;
 };
 
@@ -337,7 +342,11 @@ type Typed<Options, D, Index> = Omit<Options, "sort" | "hint" | "projection" | "
     readonly hint?: Hint<D, Index>;
   };
 
-type Hint<D, Index> = Index | "_id_" | ByPath<D, IndexOrder> | { readonly $natural: 1 | -1 };
+type Hint<D, Index> =
+  | Index
+  | "_id_"
+  | { readonly [At in Path<D> | WildcardPath<D>]?: IndexOrder }
+  | { readonly $natural: 1 | -1 };
 
 interface Projecting<D, Given> {
   readonly projection?: Projection<D, Given>;
@@ -446,7 +455,7 @@ export interface TypedCollection<
     operations: readonly TypedOperation<T, D, Index>[],
     options?: BulkOptions,
   ): Promise<BulkResult<Id>>;
-  createIndex(fields: Ordered<D, IndexOrder>, options?: IndexOptions): Promise<string>;
+  createIndex(fields: IndexKey<D>, options?: IndexOptions): Promise<string>;
 }
 
 /** A `Cursor` whose methods take only the paths and indexes that the collection has. */

@@ -44,6 +44,17 @@ export async function withZod(db: Database, user: User): Promise<void> {
   // @ts-expect-error -- no such path
   db.collection("users", { schema: User, indexes: [{ key: { nmae: 1 } }] });
 
+  db.collection("users", { schema: User, indexes: [{ key: { "$**": 1 } }] }).find({
+    hint: "$**_1",
+  });
+  await users.createIndex({ role: 1, "scores.$**": 1 });
+  await users.createIndex("$**", { wildcardProjection: { name: 0 } });
+  users.find({ hint: { role: 1, "scores.$**": 1 } });
+  // @ts-expect-error -- no such path
+  await users.createIndex({ "socres.$**": 1 });
+  // @ts-expect-error -- a sort has no wildcard
+  users.find({ sort: { "$**": 1 } });
+
   typeOf(await users.insert(user)).is<string>();
   // @ts-expect-error -- members are missing
   await users.insert({ name: "Ada" });

@@ -38,6 +38,36 @@ const LONG = ["1", "2", "3"].flatMap((end) =>
   [400, 766, 800].map((length) => "a".repeat(length) + end),
 );
 const PATHS = ["a", "b", "c", "a", "b", "a.x", "a.y", "a.x.y", "a.0", "_id"];
+/** What a wildcard index has to tell apart: a name that may be a position, and one that looks like a path. */
+const ODD_NAMES = ["x", "y", "0", "x.y"];
+const ODD_PATHS = [
+  "a",
+  "b",
+  "c",
+  "a.x",
+  "a.y",
+  "a.x.y",
+  "b.x",
+  "a.0",
+  "a.1",
+  "a.0.x",
+  "a.0.0",
+  "a.x.0",
+  "_id.n",
+];
+const WILDCARDS: readonly [fields: string[], projection?: Record<string, number>][] = [
+  [["$**"]],
+  [["$**"]],
+  [["a.$**"]],
+  [["a.x.$**"]],
+  [["a.0.$**"]],
+  [["$**"], { _id: 1, "a.x": 0 }],
+  [["$**"], { "_id.n": 1, "a.x": 1, b: 1 }],
+  [["c", "a.$**"]],
+  [["c", "$**"], { c: 0 }],
+  [["a.$**", "c"]],
+  [["c", "a.$**", "_id"]],
+];
 const PATTERNS = [
   /^a/,
   /^ab?/,
@@ -57,10 +87,12 @@ export class Generated {
   /** Without arrays and long keys, indexes serve more. */
   readonly #arrayPaths: readonly string[];
   readonly #hasLong: boolean;
+  readonly #names: readonly string[];
   #paths: readonly string[] = PATHS;
 
-  constructor(random: Random) {
+  constructor(random: Random, hasOddNames = false) {
     this.#random = random;
+    this.#names = hasOddNames ? ODD_NAMES : ["x", "y"];
     this.#arrayPaths = pick(random, [[], [], ["a"], ["a"], ["b"], ["a", "b"]]);
     this.#hasLong = random.chance(0.2);
   }
@@ -106,6 +138,22 @@ export class Generated {
     return { fields, options: isUnique ? { ...options, unique: true } : options };
   }
 
+  /** With its ordinary fields and some of the paths that it may have. */
+  wildcardIndex(): ReturnType<Generated["index"]> & { paths: string[] } {
+    const random = this.#random;
+    const [key, wildcardProjection] = pick(random, WILDCARDS);
+    const partialFilter = { [pick(random, ["a", "c"])]: { $gte: 1 } };
+    const options = pick(random, [{}, {}, {}, { partialFilter }, { collation: IGNORING_CASE }]);
+    return {
+      fields: key.map((path) => [path, pick(random, [1, -1] as const)]),
+      options: { ...options, ...(wildcardProjection && { wildcardProjection }) },
+      paths: [
+        ...key.filter((path) => !path.endsWith("$**")),
+        ...this.#some(3, () => pick(random, ODD_PATHS)),
+      ],
+    };
+  }
+
   /** @param paths Those that it mostly asks about. */
   query(paths: readonly string[]): FindQuery {
     const random = this.#random;
@@ -119,7 +167,9 @@ export class Generated {
       ...(random.chance(0.5) && { sort }),
       ...(random.chance(0.25) && { limit: 1 + random.below(6), skip: random.below(3) }),
       ...(random.chance(0.25) &&
-        kept !== "_id" && { projection: { [kept]: 1, _id: pick(random, [0, 1] as const) } }),
+        !kept.startsWith("_id") && {
+          projection: { [kept]: 1, _id: pick(random, [0, 1] as const) },
+        }),
       ...(random.chance(0.15) && { collation: IGNORING_CASE }),
     };
   }
@@ -176,7 +226,7 @@ export class Generated {
     const inner = (): DocumentValue => this.#value(hasArrays, depth - 1);
     if (hasArrays && random.chance(0.6)) return Array.from({ length: random.below(4) }, inner);
     return Object.fromEntries(
-      ["x", "y"].filter(() => random.chance(0.7)).map((name) => [name, inner()]),
+      this.#names.filter(() => random.chance(0.7)).map((name) => [name, inner()]),
     );
   }
 

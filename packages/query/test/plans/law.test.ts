@@ -35,11 +35,13 @@ class Twins {
     { name: "_id_", paths: ["_id"] },
   ];
   readonly #kinds: Set<string>;
+  readonly #hasWildcards: boolean;
   #made = 0;
 
-  constructor(seed: number, kinds: Set<string>) {
+  constructor(seed: number, kinds: Set<string>, hasWildcards: boolean) {
+    this.#hasWildcards = hasWildcards;
     this.#random = createRandom(seed);
-    this.#generated = new Generated(this.#random);
+    this.#generated = new Generated(this.#random, hasWildcards);
     this.#kinds = kinds;
   }
 
@@ -51,6 +53,18 @@ class Twins {
       // Under a hint, such an index leaves documents out.
       const isWhole = options.sparse !== true && options.partialFilter === undefined;
       this.#indexes.push({ name: isWhole ? name : undefined, paths: fields.map(([path]) => path) });
+    }
+  }
+
+  /** Two wildcard indexes beside an ordered one. Queries ask about other paths of theirs each time. */
+  async addWildcardIndexes(things: Things): Promise<void> {
+    await things.createIndex("b");
+    for (const name of ["first", "second"]) {
+      const { fields, options, paths } = this.#generated.wildcardIndex();
+      const made = await things.createIndex(fields, { ...options, name }).catch(unless(/^INDEX_/u));
+      this.#indexes.push({ name: made, paths });
+      for (let more = 0; more < 4; more++)
+        this.#indexes.push({ name: made, paths: this.#generated.wildcardIndex().paths });
     }
   }
 
@@ -92,6 +106,8 @@ class Twins {
         await this.#compareOne({ things, plain, all }, query, pick(this.#random, paths));
       } catch (cause) {
         if (isKvsError(cause) && cause.code.startsWith("QUERY_SORT_PARALLEL")) continue;
+        // A wildcard index refuses the hint if it cannot answer the query.
+        if (this.#hasWildcards && isKvsError(cause, "QUERY_BAD_HINT") && name !== "_id_") continue;
         const facts = {
           query,
           indexes: await things.indexes(),
@@ -135,6 +151,7 @@ class Twins {
     if (this.#random.chance(0.3)) expect(await values(things)).toEqual(await values(plain));
 
     const { plan } = await things.find(query).explain();
+    if (this.#hasWildcards && !plan.reads.some(({ bounds }) => "$_path" in bounds)) return;
     this.#kinds.add(plan.type);
     if (plan.isCovered) this.#kinds.add("covered");
     if (plan.type === "index" && query.sort !== undefined && !plan.sortsDocuments)
@@ -167,13 +184,15 @@ function sortKey(document: DocumentObject, query: FindQuery): string {
     .join();
 }
 
-test("with any index or hint a query gives what a scan gives, also in transactions that have written", async () => {
+/** @returns The kinds of plans that the queries had. */
+async function compareSeeds(count: number, hasWildcards: boolean): Promise<string[]> {
   const kinds = new Set<string>();
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + count; seed++) {
     await withDatabase(newStorage(), async (database) => {
-      const twins = new Twins(seed, kinds);
+      const twins = new Twins(seed, kinds, hasWildcards);
+      const things = database.collection<DocumentObject>("things");
       await twins.write(database, DOCUMENTS / 2);
-      await twins.addIndexes(database.collection("things"));
+      await (hasWildcards ? twins.addWildcardIndexes(things) : twins.addIndexes(things));
       await twins.write(database, DOCUMENTS / 2);
       await twins.compare(database, `seed ${seed}`);
 
@@ -185,5 +204,17 @@ test("with any index or hint a query gives what a scan gives, also in transactio
       expect((await database.stats()).openCursors).toBe(0);
     });
   }
-  expect([...kinds].toSorted()).toEqual(["covered", "id", "index", "scan", "sorted", "union"]);
+  return [...kinds].toSorted();
+}
+
+test("with any index or hint a query gives what a scan gives, also in transactions that have written", async () => {
+  const kinds = await compareSeeds(SEEDS, false);
+
+  expect(kinds).toEqual(["covered", "id", "index", "scan", "sorted", "union"]);
+}, 0);
+
+test("through wildcard indexes a query gives what a scan gives", async () => {
+  const kinds = await compareSeeds(2 * SEEDS, true);
+
+  expect(kinds).toEqual(["covered", "index", "sorted", "union"]);
 }, 0);

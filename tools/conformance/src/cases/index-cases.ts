@@ -30,7 +30,7 @@ export const INDEX_CASES: readonly ConformanceCase[] = [
       await expectError("INDEX_CONFLICT", () =>
         things.createIndex("email", { ...options, name: "twin" }),
       );
-      for (const fields of [{}, { a: 2 }, { "$**": 1 }, { a: "2d" }]) {
+      for (const fields of [{}, { a: 2 }, { "$**.a": 1 }, { a: "2d" }]) {
         await expectError("INDEX_BAD_DEFINITION", () => things.createIndex(fields as never));
       }
       await expectError("QUERY_BAD_OPERAND", () =>
@@ -158,6 +158,32 @@ export const INDEX_CASES: readonly ConformanceCase[] = [
         await things.createIndex(isolation);
         await expectError("TXN_CONFLICT", () => tx.commit());
       }
+    },
+  },
+  {
+    name: "a wildcard index finds values at any path that it has, and follows the writes",
+    async run(database) {
+      const things: Things = database.collection("things");
+      const options = { wildcardProjection: { body: 0 } };
+      const found = async (filter: object): Promise<unknown[]> =>
+        (await things.find({ filter, hint: "$**_1" }).toArray()).map(({ _id }) => _id);
+      await things.insert({ _id: 1, attrs: { color: "red", sizes: [1, 2] }, body: "a" });
+
+      assert.equal(await things.createIndex({ "$**": 1 }, options), "$**_1");
+      await things.insert({ _id: 2, attrs: { color: "blue" } });
+      await things.updateOne({ _id: 1 }, { $pull: { "attrs.sizes": 1 } });
+
+      assert.deepEqual((await things.indexes())[1], {
+        name: "$**_1",
+        key: { "$**": 1 },
+        ...options,
+        state: "ready",
+      });
+      assert.deepEqual(await found({ "attrs.color": { $gt: "a" } }), [2, 1]);
+      assert.deepEqual(await found({ "attrs.sizes": { $exists: true } }), [1]);
+      assert.deepEqual(await found({ "attrs.sizes": 1 }), []);
+      await expectError("QUERY_BAD_HINT", () => found({ body: "a" }));
+      await expectError("QUERY_BAD_HINT", () => found({ "attrs.sizes": null }));
     },
   },
   {
