@@ -84,6 +84,22 @@ export class QueryDrawer {
     return { method: "createIndex", operand: documentOf(fields), options };
   }
 
+  /** On all paths, on those of a projection, or on those within one field; perhaps beside an ordinary field. */
+  wildcardIndex(): Call {
+    const [data, random] = [this.#data, this.#random];
+    const isOfAll = random.chance(0.6);
+    const fields: Member[] = [[isOfAll ? "$**" : `${data.field()}.$**`, pick(random, [1, -1])]];
+    if (random.chance(0.3)) fields.splice(random.below(2), 0, [data.field(), 1]);
+    const flag = random.below(2);
+    const paths = data.list(1, 2, (): Member => [data.path(), flag]);
+    const options = {
+      ...(isOfAll && random.chance(0.4) && { wildcardProjection: documentOf(paths) }),
+      ...(random.chance(0.1) && { partialFilterExpression: documentOf([this.#partial()]) }),
+      ...(random.chance(0.1) && { collation: this.#collation }),
+    };
+    return { method: "createIndex", operand: documentOf(fields), options };
+  }
+
   #partial(): Member {
     const operator = pick(this.#random, ["$exists", "$type", "$eq", "$in", ...RANGES]);
     this.#at = this.#path();

@@ -74,6 +74,7 @@ function drawIndexedReads(random: Random, calls: number): Scenario {
     documents: data.documents(16),
     calls: [
       ...data.list(3, 6, () => queries.index(0.1)),
+      ...drawWildcardIndexes(random),
       ...data.list(calls, calls, () => queries.read()),
     ],
   };
@@ -94,10 +95,18 @@ function drawWrites(random: Random, calls: number): Scenario {
     documents: [],
     calls: [
       ...data.list(0, 3, () => queries.index(0.4)),
+      ...drawWildcardIndexes(random),
       refill(),
       ...data.list(calls, calls, next),
     ],
   };
+}
+
+/** They come from a stream of their own, so the other calls of a seed do not depend on them. */
+function drawWildcardIndexes(random: Random): Call[] {
+  const data = new DataDrawer(random.split("wildcard"));
+  const queries = new QueryDrawer(data);
+  return data.list(0, 2, () => queries.wildcardIndex());
 }
 
 /** Each update has a document of its own, which a replacement puts in place. */

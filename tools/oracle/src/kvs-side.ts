@@ -43,8 +43,11 @@ export class KvsSide {
     if (documents.length > 0) await this.#collection.insertMany(documents as object[]);
   }
 
-  read(call: Call, hint: DocumentValue | undefined): Promise<Answer> {
-    return this.#valueOf(call, hint).then((value) => ({ value }), failed);
+  /** A wildcard index refuses the hint for a read that it cannot answer. The planner then chooses. */
+  async read(call: Call, hint: DocumentValue | undefined): Promise<Answer> {
+    const answer = await this.#valueOf(call, hint).then((value): Answer => ({ value }), failed);
+    const isOfWildcard = typeof hint === "string" && hint.includes("$**");
+    return isOfWildcard && answer.errors?.[0]?.code === 291 ? this.read(call, undefined) : answer;
   }
 
   async write(call: Call): Promise<Answer> {
