@@ -54,6 +54,9 @@ catalogs:
     commander:
       specifier: 15.1.0
       version: 15.1.0
+    croner:
+      specifier: 11.2.0
+      version: 11.2.0
     decimal.js:
       specifier: 10.6.0
       version: 10.6.0
@@ -194,6 +197,9 @@ importers:
       commander:
         specifier: 15.1.0
         version: 15.1.0
+      croner:
+        specifier: 11.2.0
+        version: 11.2.0
       decimal.js:
         specifier: 10.6.0
         version: 10.6.0
@@ -429,10 +435,25 @@ importers:
 
   packages/archive:
     dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@kvs/txn':
+        specifier: workspace:*
+        version: link:../txn
+      croner:
+        specifier: 'catalog:'
+        version: 11.2.0
     devDependencies:
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../node
+      '@kvs/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
@@ -3729,6 +3750,10 @@ packages:
   cookie@0.7.2:
     resolution: {integrity: sha512-yki5XnKuf750l50uGTllt6kKILY4nQ1eNIQatoXEByZ5dWgnKqbnqmTrBE5B4N7lrMJKQ2ytWMiTO2o0v6Ew/w==}
     engines: {node: '>= 0.6'}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   cross-spawn@7.1.2:
     resolution: {integrity: sha512-8BPK2r+sKWC8sDinRwLwrFMq2lXTBBwzYYEB9LiCznfMurOi4FOvQflq3XOLGG+HPdMSVpe+k/s96+AtDEOgPg==}
@@ -7818,6 +7843,8 @@ snapshots:
   cookie-signature@1.2.2: {}
 
   cookie@0.7.2: {}
+
+  croner@11.2.0: {}
 
   cross-spawn@7.1.2:
     dependencies:

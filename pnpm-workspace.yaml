@@ -47,6 +47,7 @@ catalog:
   bson: 7.4.0
   classic-level: 3.0.0
   commander: 15.1.0
+  croner: 11.2.0
   decimal.js: 10.6.0
   express: 5.3.0
   fast-check: 4.10.2

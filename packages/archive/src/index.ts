@@ -6,3 +6,41 @@ export {
   type TargetErrorCode,
   readObject,
 } from "./object-store.ts";
+export { type ArchiveErrorCode } from "./archive-error.ts";
+export { type Schedule } from "./backup-jobs.ts";
+export {
+  type BackupSource,
+  type CommitsAfter,
+  type ContentHash,
+  type SourceCommit,
+  type SourceContents,
+  type StoreContentsOptions,
+  hashContents,
+  storeContents,
+} from "./backup-source.ts";
+export {
+  type BackupStatus,
+  BackupWriter,
+  type BackupWriterOptions,
+  type ScheduledVerification,
+} from "./backup-writer.ts";
+export { type Deletion, type DeletionNote } from "./layout.ts";
+export { type RestoreProgress, type RestoredStoreOptions } from "./replay.ts";
+export {
+  type ListedDeletion,
+  type ReadOptions,
+  type RestoreMoment,
+  type RestoreOptions,
+  type RestoredBackup,
+  listDeletions,
+  readRestoreWindow,
+  restoreBackup,
+} from "./restore.ts";
+export {
+  type BackupProblem,
+  type FullBackup,
+  type RestoreGap,
+  type RestoreRange,
+  type RestoreWindow,
+} from "./survey.ts";
+export { type BackupProof, type VerifyOptions, verifyBackup } from "./verify.ts";

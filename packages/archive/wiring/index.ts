@@ -6,3 +6,42 @@ export {
   type TargetErrorCode,
   readObject,
 } from "../src/object-store.ts";
+export { type ArchiveErrorCode } from "../src/archive-error.ts";
+export { type Schedule } from "../src/backup-jobs.ts";
+export {
+  type BackupSource,
+  type CommitsAfter,
+  type ContentHash,
+  type SourceCommit,
+  type SourceContents,
+  type StoreContentsOptions,
+  hashContents,
+  storeContents,
+} from "../src/backup-source.ts";
+export {
+  type BackupStatus,
+  BackupWriter,
+  type BackupWriterOptions,
+  type ScheduledVerification,
+} from "../src/backup-writer.ts";
+export { type Deletion, type DeletionNote } from "../src/layout.ts";
+export { type RestoreProgress, type RestoredStoreOptions } from "../src/replay.ts";
+export {
+  type ListedDeletion,
+  type ReadOptions,
+  type RestoreMoment,
+  type RestoreOptions,
+  type RestoredBackup,
+  listDeletions,
+  readRestoreWindow,
+  restoreBackup,
+} from "../src/restore.ts";
+export {
+  type BackupProblem,
+  type FullBackup,
+  type RestoreGap,
+  type RestoreRange,
+  type RestoreWindow,
+} from "../src/survey.ts";
+export { type BackupProof, type VerifyOptions, verifyBackup } from "../src/verify.ts";
+export { parseDuration, parseSchedule } from "./schedule.ts";

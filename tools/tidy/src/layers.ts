@@ -50,7 +50,9 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   wal: pure(["env", "codec"]),
   btree: pure(["env", "codec", "pager"]),
   txn: pure(["env", "codec", "pager", "wal", "btree"]),
-  archive: pure(["env", "codec", "txn"], { areas: [wiring("env", "codec", "txn")] }),
+  archive: pure(["env", "codec", "txn"], {
+    areas: [{ ...wiring("env", "codec", "txn"), externals: ["node:*", "croner"] }],
+  }),
   raft: pure(["env", "codec", "wal"], {
     areas: [{ folder: "src/core/", imports: ["env"], externals: [] }],
   }),

@@ -1,0 +1,393 @@
+import {
+  CancelSource,
+  type Clock,
+  type Environment,
+  type KeyProvider,
+  type KvsError,
+  ManyFields,
+  type Timer,
+  assert,
+  isKvsError,
+  scheduleUpkeep,
+} from "@kvs/env";
+import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { archiveError } from "./archive-error.ts";
+import { BackupJobs, type Schedule } from "./backup-jobs.ts";
+import { type BackupSource } from "./backup-source.ts";
+import { type LogHead, LogShipper } from "./log-shipper.ts";
+import { type ObjectStore } from "./object-store.ts";
+import { type RestoredStoreOptions } from "./replay.ts";
+import { isoOf } from "./survey.ts";
+import { TargetClient } from "./target-client.ts";
+
+const DAY_MS = 86_400_000;
+/** Uploads of the log begin at most this often, which leaves a quarter of a second for the upload within a lag of one. */
+const SHIP_INTERVAL_MS = 750;
+const SEGMENT_BYTES_DEFAULT: number = 4 << 20;
+const PART_BYTES_DEFAULT: number = 8 << 20;
+/** Pauses after a failure double from the first to the longest. Full backups cost more, so they are tried less often. */
+const RETRY_MS = { first: 250, logMax: 5000, jobMax: 300_000 } as const;
+/** Timers take no longer delay. A schedule is also looked at this often, in case the wall clock was set or the machine slept. */
+const SLEEP_MS_MAX = 600_000;
+/** `close` gives scheduled work this long. A program that runs for a moment would otherwise never finish a later full backup. */
+const CLOSING_JOBS_MS = 2000;
+
+export interface BackupWriterOptions {
+  readonly source: BackupSource;
+  /** It stays open when the writer stops. */
+  readonly target: ObjectStore;
+  /** Encrypts all data in the target. It is required if the source is encrypted. */
+  readonly keyProvider?: KeyProvider | undefined;
+  /** When full backups are taken. Default: a day after the last. */
+  readonly fullSchedule?: Schedule | undefined;
+  /** Every moment of this time before now stays restorable. Default: seven days. */
+  readonly retainMs?: number | undefined;
+  /** When and where the newest backup is restored and compared with the source. Default: never. */
+  readonly verify?: ScheduledVerification | undefined;
+  /**
+   * The number of another database's timeline, which this writer ends in order to begin its own. It has no effect once a
+   * later timeline exists, so it may stay in a configuration.
+   */
+  readonly takeOver?: number | undefined;
+  /** Told of each gap, and of each failure that differs from the one before. It must not throw. */
+  readonly onError?: ((error: KvsError) => void) | undefined;
+  /** The content of a log segment, and of a part of a full backup. Defaults: 4 MiB and 8 MiB. */
+  readonly segmentBytes?: number | undefined;
+  readonly partBytes?: number | undefined;
+}
+
+export interface ScheduledVerification {
+  readonly schedule: Schedule;
+  /** As for `verifyBackup`. */
+  readonly scratchPath: string;
+  readonly store?: RestoredStoreOptions | undefined;
+}
+
+/** What a writer knows without asking the target. Times are milliseconds since 1970. */
+export interface BackupStatus {
+  /** `starting`: the timeline has no full backup yet, so the newest commits cannot be restored. `failing`: see `error`. */
+  readonly state: "starting" | "ok" | "failing" | "stopped";
+  readonly timeline: number | undefined;
+  /** The newest commit in the target. */
+  readonly archivedVersion: Timestamp | undefined;
+  /** How long the oldest commit that is not in the target has waited; 0 if there is none. */
+  readonly lagMs: number;
+  /** When the timeline's newest full backup was complete, and when a restore last matched the source. */
+  readonly lastFullBackupMs: number | undefined;
+  readonly lastProofMs: number | undefined;
+  /** When this writer last found that commits were lost to the backup. */
+  readonly lastGapMs: number | undefined;
+  /** A failure that has not ended: of the log, a full backup, retention or a verification, in this order. */
+  readonly error: KvsError | undefined;
+}
+
+interface Waiter {
+  readonly timestamp: Timestamp;
+  readonly resolve: (head: LogHead) => void;
+  readonly reject: (error: unknown) => void;
+  /** A patient waiter outlasts failures of the target. */
+  readonly isPatient: boolean;
+}
+
+/**
+ * Backs a database up continuously. One loop uploads the log; another takes full backups, applies retention and verifies.
+ * Neither makes a write wait. Failures are reported and tried again. An idle database causes no requests beyond its schedules.
+ *
+ * @example
+ * ```ts
+ * const writer = BackupWriter.start(environment, { source, target, retainMs: 30 * 86_400_000 });
+ * await writer.flush(); // every commit so far can be restored
+ * console.log(writer.status().lagMs);
+ * await writer.close(); // before the store closes; a leader that steps down calls stop()
+ * ```
+ */
+export class BackupWriter extends ManyFields {
+  readonly #environment: Environment;
+  readonly #options: BackupWriterOptions;
+  readonly #stopping = new CancelSource();
+  readonly #shipper: LogShipper;
+  readonly #jobs: BackupJobs;
+  readonly #logAlarm: Alarm;
+  readonly #jobAlarm: Alarm;
+  /** Has rung while no scheduled work is under way. */
+  readonly #jobsRest: Alarm;
+  readonly #loops: Promise<unknown>;
+  #waiters: Waiter[] = [];
+  /** Callers of `flush` that wait for the timeline's first full backup. */
+  #flushers: Pick<Waiter, "resolve" | "reject">[] = [];
+  /** On the monotonic clock: the first commit since the stream was last read, and the oldest that was read and not uploaded. */
+  #unreadSinceMs: number | undefined;
+  #unshippedSinceMs: number | undefined;
+  #isLogIdle = false;
+  #logError: KvsError | undefined;
+  #jobError: KvsError | undefined;
+  #lastGap: { readonly atMs: number; readonly lastTs: Timestamp } | undefined;
+
+  private constructor(environment: Environment, options: BackupWriterOptions) {
+    super();
+    const { source, takeOver, segmentBytes = SEGMENT_BYTES_DEFAULT } = options;
+    const { signal } = this.#stopping;
+    this.#environment = environment;
+    this.#options = options;
+    this.#logAlarm = new Alarm(environment.clock);
+    this.#jobAlarm = new Alarm(environment.clock);
+    this.#jobsRest = new Alarm(environment.clock);
+    // The log's requests are not repeated by the client, so that the status shows a failure at once.
+    const target = new TargetClient(environment, { ...options, signal, tries: 1 });
+    const onGap = (lastTs: Timestamp): void => this.#noteGap(lastTs);
+    this.#shipper = new LogShipper({ environment, source, target, segmentBytes, takeOver, onGap });
+    this.#jobs = new BackupJobs({
+      environment,
+      options,
+      signal,
+      fullSchedule: options.fullSchedule ?? DAY_MS,
+      retainMs: options.retainMs ?? 7 * DAY_MS,
+      partBytes: options.partBytes ?? PART_BYTES_DEFAULT,
+      shipper: this.#shipper,
+      renewLogKey: () => target.renewKey(),
+      untilArchived: (timestamp) => this.#untilArchived(timestamp, true),
+      report: (error, before) => this.#report(error, before),
+    });
+    this.#unreadSinceMs = environment.clock.monotonicMs();
+    this.#loops = Promise.all([this.#shipLog(), this.#runJobs()]);
+  }
+
+  /** Starts at once and asks nothing of the target first, so a database opens whatever state its target is in. */
+  static start(environment: Environment, options: BackupWriterOptions): BackupWriter {
+    const isCovered = options.keyProvider !== undefined || !options.source.isEncrypted();
+    assert(isCovered, "the backups of an encrypted store have a key provider");
+    return new BackupWriter(environment, options);
+  }
+
+  status(): BackupStatus {
+    const { head } = this.#shipper;
+    const sinceMs = this.#unshippedSinceMs ?? this.#unreadSinceMs;
+    const error = this.#logError ?? this.#jobError ?? this.#jobs.error;
+    const lastFullBackupMs = this.#jobs.lastFullBackupMs(head);
+    const running =
+      error !== undefined ? "failing" : lastFullBackupMs === undefined ? "starting" : "ok";
+    return {
+      state: this.#isStopped ? "stopped" : running,
+      timeline: head?.timeline,
+      archivedVersion: head?.lastTs,
+      lagMs: sinceMs === undefined ? 0 : this.#environment.clock.monotonicMs() - sinceMs,
+      lastFullBackupMs,
+      lastProofMs: this.#jobs.lastProofMs,
+      lastGapMs: this.#lastGap?.atMs,
+      error,
+    };
+  }
+
+  /**
+   * Waits until every commit so far can be restored from the target. In a new timeline that includes its first full backup.
+   *
+   * @throws {KvsError} The first failure that it meets; the writer goes on trying. `ARCHIVE_STOPPED`.
+   */
+  async flush(): Promise<void> {
+    const head = await this.#untilArchived(this.#options.source.lastTs(), false);
+    if (this.#jobs.isComplete(head)) return;
+    await new Promise((resolve, reject) => {
+      if (this.#isStopped) throw this.#stopping.signal.reason;
+      this.#flushers.push({ resolve, reject });
+      this.#jobAlarm.ring();
+    });
+  }
+
+  /**
+   * Flushes for at most `timeoutMs`, and stops. It does not throw: what could not be uploaded is reported to `onError`, and
+   * the next writer continues with it.
+   *
+   * @returns Whether every commit can be restored.
+   */
+  async close(timeoutMs: number = 10_000): Promise<boolean> {
+    const message = `the backup was not up to date after ${timeoutMs} ms; it continues at the next start`;
+    const timer = this.#environment.clock.schedule(timeoutMs, () => {
+      this.#report(archiveError("ARCHIVE_TOO_SLOW", message, { retryable: true }), undefined);
+      void this.stop();
+    });
+    const isFlushed = await this.flush().then(
+      () => true,
+      () => false,
+    );
+    timer.cancel();
+    if (isFlushed) await this.#jobsRest.wait(Math.min(timeoutMs, CLOSING_JOBS_MS), true);
+    await this.stop();
+    return isFlushed;
+  }
+
+  /** Cancels what is under way. When it resolves, the writer no longer uses the source or the target. */
+  async stop(): Promise<void> {
+    this.#stopping.cancel(archiveError("ARCHIVE_STOPPED", "the backup was stopped"));
+    for (const { reject } of [...this.#waiters.splice(0), ...this.#flushers.splice(0)]) {
+      reject(this.#stopping.signal.reason);
+    }
+    this.#logAlarm.ring();
+    this.#jobAlarm.ring();
+    this.#jobsRest.ring();
+    await this.#loops;
+  }
+
+  get #isStopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  #untilArchived(timestamp: Timestamp, isPatient: boolean): Promise<LogHead> {
+    return new Promise((resolve, reject) => {
+      if (this.#isStopped) throw this.#stopping.signal.reason;
+      this.#waiters.push({ timestamp, resolve, reject, isPatient });
+      this.#logAlarm.ring();
+    });
+  }
+
+  async #shipLog(): Promise<void> {
+    const { clock } = this.#environment;
+    const unsubscribe = this.#options.source.onCommit(() => {
+      this.#unreadSinceMs ??= clock.monotonicMs();
+      if (this.#isLogIdle) this.#logAlarm.ring();
+    });
+    for (let retryMs: number = RETRY_MS.first; !this.#isStopped;) {
+      const startMs = clock.monotonicMs();
+      this.#logAlarm.reset();
+      try {
+        const isFull = await this.#shipOnce(startMs);
+        retryMs = RETRY_MS.first;
+        if (isFull) continue;
+      } catch (error) {
+        if (!this.#isStopped) this.#noteLogFailure(error);
+        await this.#logAlarm.wait(retryMs, false);
+        retryMs = Math.min(2 * retryMs, RETRY_MS.logMax);
+        continue;
+      }
+      // A program that ends without closing its database stays for this pause, and so uploads its last commits.
+      if (await this.#logAlarm.wait(startMs + SHIP_INTERVAL_MS - clock.monotonicMs(), true))
+        continue;
+      this.#isLogIdle = (this.#unreadSinceMs ?? this.#unshippedSinceMs) === undefined;
+      if (this.#isLogIdle) await this.#logAlarm.wait(Infinity, false);
+      this.#isLogIdle = false;
+    }
+    unsubscribe();
+  }
+
+  /** @returns Whether a full segment went, and more is waiting. */
+  async #shipOnce(startMs: number): Promise<boolean> {
+    const before = this.#shipper.head;
+    this.#unshippedSinceMs ??= this.#unreadSinceMs;
+    this.#unreadSinceMs = undefined;
+    // Later waiters get a round of their own, for they may have asked the shipper to reconnect.
+    const waiters = [...this.#waiters];
+    const neededTs = waiters.reduce((most, { timestamp }) => Math.max(most, timestamp), 0);
+    const outcome = await this.#shipper.ship(neededTs);
+    const head = this.#shipper.head!;
+    if (outcome === "moved") {
+      this.#unshippedSinceMs ??= startMs;
+      return false;
+    }
+    if (this.#logError !== undefined) this.#trace("info", "the backup works again");
+    this.#logError = undefined;
+    const ageMs = this.#environment.clock.wallMs() - timestampToMs(head.lastTs);
+    const oldestMs = Math.min(startMs, Math.max(this.#unshippedSinceMs ?? 0, startMs - ageMs));
+    this.#unshippedSinceMs = outcome === "full" ? oldestMs : undefined;
+    if (head.timelineId !== before?.timelineId) this.#jobAlarm.ring();
+    const served = new Set(waiters.filter(({ timestamp }) => timestamp <= head.lastTs));
+    this.#waiters = this.#waiters.filter((waiter) => !served.has(waiter));
+    for (const { resolve } of served) resolve(head);
+    return outcome === "full";
+  }
+
+  #noteLogFailure(cause: unknown): void {
+    const error = this.#report(cause, this.#logError);
+    this.#logError = error;
+    const failed = [
+      ...this.#waiters.filter((each) => !each.isPatient),
+      ...this.#flushers.splice(0),
+    ];
+    this.#waiters = this.#waiters.filter((each) => each.isPatient);
+    for (const { reject } of failed) reject(error);
+  }
+
+  async #runJobs(): Promise<void> {
+    for (let retryMs: number = RETRY_MS.first; !this.#isStopped;) {
+      const { head } = this.#shipper;
+      this.#jobAlarm.reset();
+      this.#jobsRest.reset();
+      let pauseMs = Infinity;
+      try {
+        if (head !== undefined) pauseMs = await this.#jobs.runNext(head);
+        this.#jobError = undefined;
+        if (pauseMs > 0) retryMs = RETRY_MS.first;
+      } catch (cause) {
+        if (this.#isStopped) return;
+        this.#jobError = this.#report(cause, this.#jobError);
+        for (const { reject } of this.#flushers.splice(0)) reject(this.#jobError);
+        pauseMs = retryMs;
+        retryMs = Math.min(2 * retryMs, RETRY_MS.jobMax);
+      }
+      const newest = this.#shipper.head;
+      if (newest !== undefined && this.#jobs.isComplete(newest)) {
+        for (const { resolve } of this.#flushers.splice(0)) resolve(newest);
+      }
+      if (pauseMs <= 0) continue;
+      this.#jobsRest.ring();
+      await this.#jobAlarm.wait(Math.min(pauseMs, SLEEP_MS_MAX), false);
+    }
+  }
+
+  #noteGap(lastTs: Timestamp): void {
+    if (this.#lastGap?.lastTs === lastTs) return;
+    this.#lastGap = { atMs: this.#environment.clock.wallMs(), lastTs };
+    const message =
+      `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because the commits since then are not all kept; ` +
+      "it takes a new full backup, and later moments can be restored again";
+    this.#report(archiveError("ARCHIVE_GAP", message, { details: { version: lastTs } }), undefined);
+  }
+
+  /** Logs a failure and tells the owner, unless it only repeats the one before. A bug is thrown on. */
+  #report(cause: unknown, before: KvsError | undefined): KvsError {
+    if (!isKvsError(cause)) throw cause;
+    if (cause.code === before?.code) return cause;
+    this.#trace("error", "the backup has failed", cause);
+    this.#options.onError?.(cause);
+    return cause;
+  }
+
+  #trace(level: "info" | "error", message: string, error?: KvsError): void {
+    const fields = { target: this.#options.target.url, code: error?.code, error: error?.message };
+    this.#environment.trace.event(level, "archive", message, fields);
+  }
+}
+
+/** Lets one loop sleep until a time, or until somebody needs it. A ring is remembered until `reset`. */
+class Alarm {
+  readonly #clock: Clock;
+  #hasRung = false;
+  #wake: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  ring(): void {
+    this.#hasRung = true;
+    this.#wake?.();
+  }
+
+  reset(): void {
+    this.#hasRung = false;
+  }
+
+  /** @returns Whether it has rung. */
+  async wait(delayMs: number, keepsProcess: boolean): Promise<boolean> {
+    if (this.#hasRung || delayMs <= 0) return this.#hasRung;
+    let timer: Timer | undefined;
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      if (delayMs === Infinity) return;
+      timer = keepsProcess
+        ? this.#clock.schedule(delayMs, resolve)
+        : scheduleUpkeep(this.#clock, delayMs, resolve);
+    });
+    timer?.cancel();
+    this.#wake = undefined;
+    return this.#hasRung;
+  }
+}

@@ -1,0 +1,377 @@
+/**
+ * Appends the commit stream to the newest timeline, and decides whether this database may do so.
+ *
+ * 1. A writer saves its random id in the source before its first upload, and every object carries that id. The target
+ *    belongs to this database if the source knows the writer of the newest segment. A restored store has no such state.
+ * 2. A copy of the source's folder knows the same ids until either side starts a writer. The first to upload a segment then
+ *    owns the target, and the other finds an id that it does not know.
+ * 3. A copy that was taken while a writer ran knows that writer's id for good. It is refused because the newest segment ends
+ *    with a commit that the copy never had. It then forgets the ids, since its stream will not reach back to that time for ever.
+ * 4. After any failure, and after losing a segment to another writer, the writer reads the end of the log again. A lost answer
+ *    and a change of leader are therefore the same case.
+ * 5. If the source no longer has the commits behind the newest segment, the timeline ends and the next one begins.
+ */
+import { type Environment, type KvsError, TurnBudget, isKvsError } from "@kvs/env";
+import { type Timestamp, timestampFromMs } from "@kvs/txn";
+import { archiveError } from "./archive-error.ts";
+import { type BackupSource, type SourceCommit } from "./backup-source.ts";
+import {
+  type Deletion,
+  type LogSegment,
+  type TimelineReason,
+  type TimelineRecord,
+  drawId,
+  encodeSegment,
+  lastTsOf,
+  nameOf,
+  timelineOf,
+} from "./layout.ts";
+import { type ObjectOrigin } from "./object-format.ts";
+import { type TargetClient } from "./target-client.ts";
+
+/** Ids of earlier writers that the source keeps. The id in the newest segment is kept in any case. */
+const WRITERS_MAX = 32;
+/** After a pause this long, a writer checks that its newest object still exists: retention by a new owner frees names. */
+const TRUST_MS = 30_000;
+/** Damaged segments at the end of the log that are passed over to find the last writer. */
+const DAMAGED_SEGMENTS_MAX = 16;
+
+/** The end of the newest timeline. */
+export interface LogHead extends ObjectOrigin {
+  readonly timeline: number;
+  readonly notBeforeTs: Timestamp;
+  /** The number of the newest segment, or -1. */
+  readonly segment: number;
+  readonly lastTs: Timestamp;
+}
+
+export interface LogShipperDependencies {
+  readonly environment: Environment;
+  readonly source: BackupSource;
+  readonly target: TargetClient;
+  readonly segmentBytes: number;
+  readonly takeOver: number | undefined;
+  /** Told that the commits after this one, up to the next full backup, cannot be restored. */
+  readonly onGap: (lastTs: Timestamp) => void;
+}
+
+/** The newest timeline as it was found. */
+interface FoundLog {
+  readonly head: LogHead;
+  /** Why it cannot be continued, if so. */
+  readonly ending: TimelineReason | undefined;
+  readonly hasEndMarker: boolean;
+  /** Those of its newest segment. */
+  readonly deletions: readonly Deletion[];
+}
+
+interface LogTail {
+  /** The writer of the newest object with a right checksum, and the newest segment that could be read. */
+  writerId?: string;
+  content?: LogSegment | undefined;
+  /** Whether the log can go on behind its last object. */
+  isIntact: boolean;
+  hasEndMarker: boolean;
+}
+
+/** Stands in for the record of a timeline that is missing or damaged. */
+const LOST_TIMELINE = {
+  timelineId: "",
+  writerId: "",
+  notBeforeTs: 0,
+  startTs: 0,
+  isEncrypted: false,
+};
+
+interface SavedState {
+  readonly identity: string;
+  readonly writers: readonly string[];
+}
+
+export class LogShipper {
+  readonly #deps: LogShipperDependencies;
+  readonly writerId: string;
+  /** Writers that came before this one. Their unfinished full backups may be removed. */
+  earlierWriters: readonly string[] = [];
+  #head: LogHead | undefined;
+  #isConnected = false;
+  #contactMs = 0;
+
+  constructor(deps: LogShipperDependencies) {
+    this.#deps = deps;
+    this.writerId = drawId(deps.environment.random);
+  }
+
+  /** The end of the log when it was last seen, with this writer's id. All of it is this database's history. */
+  get head(): LogHead | undefined {
+    return this.#head;
+  }
+
+  /**
+   * Uploads at most one segment.
+   *
+   * @param neededTs Commits up to this one are uploaded even if they are only bookkeeping.
+   * @returns `full` if more is waiting, and `moved` if the end of the log has to be read again.
+   * @throws {KvsError} `ARCHIVE_TARGET_IN_USE`; errors of the target and of the source.
+   */
+  async ship(neededTs: Timestamp): Promise<"done" | "full" | "moved"> {
+    const { source, segmentBytes } = this.#deps;
+    try {
+      if (!this.#isConnected) await this.#connect();
+      const head = this.#head!;
+      const found = await source.after(head.lastTs, segmentBytes);
+      if (found.type !== "commits") return this.reconnect();
+      const visibleTs = source.lastTs();
+      const commits = found.commits.filter(({ timestamp }) => timestamp <= visibleTs);
+      const isWanted = neededTs > head.lastTs || commits.some((each) => !each.isBookkeeping);
+      const isFull = commits.reduce((sum, { batch }) => sum + batch.length, 0) >= segmentBytes;
+      if (commits.length === 0 || !(isWanted || isFull)) return "done";
+      if (!(await this.#append(head, commits))) return this.reconnect();
+      return isFull ? "full" : "done";
+    } catch (error) {
+      this.#isConnected = false;
+      throw error;
+    }
+  }
+
+  /** Makes the next `ship` read the end of the log again. */
+  reconnect(): "moved" {
+    this.#isConnected = false;
+    return "moved";
+  }
+
+  /** @returns False if the log is not where it was left. */
+  async #append(head: LogHead, commits: readonly SourceCommit[]): Promise<boolean> {
+    const { environment, source, target } = this.#deps;
+    if (environment.clock.monotonicMs() - this.#contactMs > TRUST_MS) {
+      const { timeline, segment } = head;
+      const name = segment < 0 ? nameOf("timelines", timeline) : nameOf("log", timeline, segment);
+      if (!(await target.has(name))) return false;
+    }
+    const deletions = await this.#describe(head.lastTs, commits);
+    const content = { previousTs: head.lastTs, format: source.format(), deletions, commits };
+    const next = { ...head, segment: head.segment + 1, lastTs: lastTsOf(content) };
+    const name = nameOf("log", next.timeline, next.segment);
+    const isOurs = await target.create(name, head, encodeSegment(content));
+    if (!isOurs) return false;
+    this.#advance(next);
+    await this.#listDeletions(next, deletions);
+    return true;
+  }
+
+  #advance(head: LogHead): void {
+    this.#head = { ...head, writerId: this.writerId };
+    this.#contactMs = this.#deps.environment.clock.monotonicMs();
+    this.#isConnected = true;
+    this.#deps.source.release(head.lastTs);
+  }
+
+  /** The deletions of a segment, with one entry for each kind and name. */
+  async #describe(previousTs: Timestamp, commits: readonly SourceCommit[]): Promise<Deletion[]> {
+    const { source, environment } = this.#deps;
+    const turns = TurnBudget.of(environment.clock);
+    const found = new Map<string, Deletion>();
+    for (let at = 0; at < commits.length && source.describe !== undefined; at++) {
+      if (at % 1024 === 0) await turns.wait();
+      const { batch, timestamp: version } = commits[at]!;
+      const describing = source.describe(batch);
+      if (describing === undefined) continue;
+      const versionBefore = commits[at - 1]?.timestamp ?? previousTs;
+      for (const note of await describing) {
+        const key = `${note.kind} ${note.kind === "drop" ? version : ""} ${note.name}`;
+        const first = found.get(key) ?? { ...note, count: 0, version, versionBefore };
+        found.set(key, { ...first, count: first.count + note.count, lastVersion: version });
+      }
+    }
+    return [...found.values()];
+  }
+
+  /** A crash may come between a segment and this copy of its list, so whoever continues after a segment repeats it. */
+  async #listDeletions(head: LogHead, deletions: readonly Deletion[]): Promise<void> {
+    if (deletions.length === 0) return;
+    const name = nameOf("deletions", head.timeline, head.segment);
+    await this.#deps.target.createRecord(name, { ...head, writerId: this.writerId }, { deletions });
+  }
+
+  async #connect(): Promise<void> {
+    const { target, takeOver, onGap } = this.#deps;
+    const timeline = await this.#newestTimeline();
+    if (timeline === undefined) {
+      await this.#register(undefined);
+      return this.#beginTimeline(undefined, "first");
+    }
+    const found = await this.#findLog(timeline);
+    const { head } = found;
+    const stream = await this.#streamAfter(head);
+    if (stream === "foreign") {
+      if (takeOver === timeline) return this.#replaceTimeline(found, "takeover");
+      throw targetInUse(timeline);
+    }
+    if (found.ending === "encryption" && !target.isEncrypting && takeOver !== timeline) {
+      throw keyMissing(timeline);
+    }
+    if (found.ending === undefined) await this.#listDeletions(head, found.deletions);
+    const ending = found.ending ?? (stream === "gone" ? "gap" : undefined);
+    if (ending !== undefined) {
+      if (ending === "gap") onGap(head.lastTs);
+      return this.#replaceTimeline(found, ending);
+    }
+    await this.#register(head.writerId);
+    this.#advance(head);
+  }
+
+  /** Whether the log is this database's own, and if so whether the source still has the commits behind it. */
+  async #streamAfter(head: LogHead): Promise<"foreign" | "gone" | "commits"> {
+    const { source, target } = this.#deps;
+    const writers = this.#writersIn(await target.unlessCanceled(source.readState()));
+    const isKnown = writers.includes(head.writerId);
+    if (!isKnown || head.lastTs > source.lastTs()) return "foreign";
+    const { type } = await source.after(head.lastTs, 1);
+    if (type !== "diverged") return type;
+    await this.#saveWriters(() => []);
+    return "foreign";
+  }
+
+  async #newestTimeline(): Promise<number | undefined> {
+    let newest: number | undefined;
+    // The manifests count too, so that a timeline whose record is missing is not begun a second time.
+    for (const prefix of ["timelines/", "manifests/"]) {
+      for await (const name of this.#deps.target.list(prefix)) {
+        newest = Math.max(newest ?? 0, timelineOf(name));
+      }
+    }
+    return newest;
+  }
+
+  /** Reads the end of a timeline. Without any intact object its writer is unknown, and only a takeover helps. */
+  async #findLog(timeline: number): Promise<FoundLog> {
+    const { target } = this.#deps;
+    const first = await target.readTimeline(timeline).catch(unlessDamaged);
+    const segment = await target.lastSegment(timeline);
+    const { timelineId, writerId, notBeforeTs, startTs, isEncrypted } = first ?? LOST_TIMELINE;
+    const tail = await this.#readTail(timeline, segment);
+    const lastTs = tail.content === undefined ? startTs : lastTsOf(tail.content);
+    const head = {
+      timeline,
+      timelineId,
+      notBeforeTs,
+      segment,
+      lastTs,
+      writerId: tail.writerId ?? writerId,
+    };
+    const found = {
+      head,
+      hasEndMarker: tail.hasEndMarker,
+      deletions: tail.content?.deletions ?? [],
+    };
+    if (first === undefined) return { ...found, ending: "gap" };
+    if (isEncrypted !== target.isEncrypting) return { ...found, ending: "encryption" };
+    return { ...found, ending: tail.isIntact ? undefined : "gap" };
+  }
+
+  /** Goes back from the last segment, past an end marker and damaged segments. */
+  async #readTail(timeline: number, last: number): Promise<LogTail> {
+    const { target } = this.#deps;
+    const tail: LogTail = { isIntact: true, hasEndMarker: false };
+    for (let at = last; at >= Math.max(0, last - DAMAGED_SEGMENTS_MAX); at--) {
+      const object = await target.fetchObject(nameOf("log", timeline, at)).catch(unlessDamaged);
+      tail.isIntact &&= object !== undefined;
+      if (object === undefined) continue;
+      tail.writerId ??= object.writerId;
+      // Without the key only the writer can be checked, and the timeline ends anyway.
+      const content = await target.openSegment(object).catch(unlessUnreadable);
+      if (content !== "end")
+        return { ...tail, content, isIntact: tail.isIntact && content !== undefined };
+      tail.isIntact = false;
+      tail.hasEndMarker ||= at === last;
+    }
+    return tail;
+  }
+
+  async #replaceTimeline({ head, hasEndMarker }: FoundLog, reason: TimelineReason): Promise<void> {
+    // The old owner's id must not be saved by a takeover, or its segments would pass for ours.
+    await this.#register(reason === "takeover" ? undefined : head.writerId);
+    const name = nameOf("log", head.timeline, head.segment + 1);
+    const origin = { timelineId: head.timelineId, writerId: this.writerId };
+    if (!hasEndMarker && !(await this.#deps.target.createEndMarker(name, origin))) {
+      throw overtaken();
+    }
+    await this.#beginTimeline(head, reason);
+  }
+
+  async #beginTimeline(before: LogHead | undefined, reason: TimelineReason): Promise<void> {
+    const { environment, source, target } = this.#deps;
+    const timeline = (before?.timeline ?? 0) + 1;
+    const startTs = source.lastTs();
+    // After a crash behind its end marker, a takeover looks like a gap. So each new timeline leaves the past to the old ones.
+    const nowTs = timestampFromMs(environment.clock.wallMs());
+    const notBeforeTs = before === undefined ? 0 : nowTs;
+    const record: TimelineRecord = {
+      reason,
+      isEncrypted: target.isEncrypting,
+      startTs,
+      notBeforeTs,
+    };
+    const origin = { timelineId: drawId(environment.random), writerId: this.writerId };
+    source.release(startTs);
+    if (!(await target.createTimeline(timeline, origin, record))) throw overtaken();
+    environment.trace.event("info", "archive", "a timeline begins", { timeline, reason });
+    this.#advance({ ...origin, timeline, notBeforeTs, segment: -1, lastTs: startTs });
+  }
+
+  /** Saves this writer's id in the source, unless it is there. */
+  async #register(lastWriterId: string | undefined): Promise<void> {
+    const { source, target } = this.#deps;
+    const known = this.#writersIn(await target.unlessCanceled(source.readState()));
+    if (known.includes(this.writerId)) return;
+    this.earlierWriters = known;
+    await this.#saveWriters((writers) => [
+      ...writers.filter((id, at) => id === lastWriterId || at >= writers.length - WRITERS_MAX),
+      this.writerId,
+    ]);
+  }
+
+  #saveWriters(change: (writers: readonly string[]) => string[]): Promise<void> {
+    const { source, target } = this.#deps;
+    const saving = source.updateState((text) => {
+      const state: SavedState = {
+        identity: source.identity,
+        writers: change(this.#writersIn(text)),
+      };
+      return JSON.stringify(state);
+    });
+    return target.unlessCanceled(saving);
+  }
+
+  #writersIn(text: string | undefined): readonly string[] {
+    const state = text === undefined ? undefined : (JSON.parse(text) as SavedState);
+    return state?.identity === this.#deps.source.identity ? state.writers : [];
+  }
+}
+
+function unlessDamaged(error: unknown): undefined {
+  if (!isKvsError(error, "ARCHIVE_DAMAGED")) throw error;
+}
+
+function unlessUnreadable(error: unknown): undefined {
+  if (!isKvsError(error, "ARCHIVE_KEY_MISMATCH", "KEY_UNKNOWN_MASTER")) unlessDamaged(error);
+}
+
+function targetInUse(timeline: number): KvsError {
+  const message =
+    "the target holds the backups of another database, or of the original from which this one was copied or restored; " +
+    `choose another target, or, if that database is gone for good, take over its timeline ${timeline}`;
+  return archiveError("ARCHIVE_TARGET_IN_USE", message, { details: { timeline } });
+}
+
+function keyMissing(timeline: number): KvsError {
+  const message =
+    "the backups in the target are encrypted, and this database has no key for them; " +
+    `supply the key, or take over timeline ${timeline} to go on without encryption`;
+  return archiveError("ARCHIVE_KEY_MISMATCH", message, { details: { timeline } });
+}
+
+function overtaken(): KvsError {
+  const message = "another writer changed the target at the same moment; the backup tries again";
+  return archiveError("ARCHIVE_TARGET_IN_USE", message, { retryable: true });
+}

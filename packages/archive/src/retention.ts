@@ -1,0 +1,89 @@
+import { type Environment } from "@kvs/env";
+import { type Folder, numberOf, timelineOf } from "./layout.ts";
+import { type FoundBackup, Survey } from "./survey.ts";
+import { type TargetClient } from "./target-client.ts";
+
+/** Deletions under way at a time. */
+const DELETES_MAX = 16;
+
+export interface RetentionRule {
+  /** Every moment of this time before now stays restorable. */
+  readonly retainMs: number;
+  /** Writers that upload no full backup at present. The parts that they left without a manifest are removed. */
+  readonly idleWriters: readonly string[];
+}
+
+/**
+ * Removes what no moment within the retention time needs.
+ *
+ * 1. The newest complete full backup from before that time stays, with everything after it. Nothing older is removed until
+ *    there is such a backup, so the last one stays however old it is.
+ * 2. Manifests go first. After a crash, what they named is garbage, and the next run removes it.
+ * 3. Segments go in ascending order, and the one before the oldest needed segment stays. A writer therefore always finds the
+ *    end of the log, and a stale writer finds its own newest segment gone before the next name is free.
+ */
+export async function applyRetention(
+  environment: Environment,
+  target: TargetClient,
+  { retainMs, idleWriters }: RetentionRule,
+): Promise<void> {
+  const survey = await Survey.of(target);
+  const cutMs = environment.clock.wallMs() - retainMs;
+  const oldest = (await survey.usable()).findLast(({ completedMs }) => completedMs <= cutMs);
+  const kept = oldest === undefined ? survey.backups : backupsFrom(survey.backups, oldest);
+  const manifests = new Set<string>();
+  await remove(target, "manifests", (name) => {
+    const id = name.split("/")[2]!;
+    const isReadable = survey.backups.some((backup) => backup.id === id);
+    const isOld = isReadable ? !kept.some((backup) => backup.id === id) : isBefore(name, oldest);
+    if (!isOld) manifests.add(id);
+    return isOld;
+  });
+  await remove(target, "parts", (name) => {
+    const id = name.split("/")[2]!;
+    if (manifests.has(id)) return false;
+    return isBefore(name, oldest) || idleWriters.some((writerId) => id.endsWith(writerId));
+  });
+  if (oldest === undefined) return;
+  const { timeline, version } = oldest;
+  const inTimeline = kept.filter((backup) => backup.timeline === timeline);
+  const firstSegment = Math.min(...inTimeline.map((backup) => backup.firstSegment));
+  const below = (limit: number) => (name: string) =>
+    timelineOf(name) < timeline || (timelineOf(name) === timeline && numberOf(name) < limit);
+  await remove(target, "hashes", below(version));
+  await remove(target, "deletions", below(firstSegment));
+  await remove(target, "log", below(firstSegment - 1));
+  await remove(
+    target,
+    "proofs",
+    (name) => numberOf(name) < Math.min(cutMs, survey.lastProofMs ?? 0),
+  );
+  await remove(target, "timelines", (name) => timelineOf(name) < timeline);
+}
+
+function backupsFrom(backups: readonly FoundBackup[], oldest: FoundBackup): readonly FoundBackup[] {
+  return backups.slice(backups.findIndex(({ id }) => id === oldest.id));
+}
+
+/** Whether a manifest or a part belongs to a full backup that began before this one. */
+function isBefore(name: string, backup: FoundBackup | undefined): boolean {
+  if (backup === undefined) return false;
+  if (timelineOf(name) !== backup.timeline) return timelineOf(name) < backup.timeline;
+  return name.split("/")[2]! < backup.id;
+}
+
+async function remove(
+  target: TargetClient,
+  folder: Folder,
+  isGarbage: (name: string) => boolean,
+): Promise<void> {
+  let names: string[] = [];
+  const removeNames = async (): Promise<void> => {
+    await Promise.all(names.map((name) => target.delete(name)));
+    names = [];
+  };
+  for await (const name of target.list(`${folder}/`)) {
+    if (isGarbage(name) && names.push(name) >= DELETES_MAX) await removeNames();
+  }
+  await removeNames();
+}

@@ -1,0 +1,303 @@
+import { toDate } from "@kvs/codec";
+import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { archiveError, damagedObject } from "./archive-error.ts";
+import { type Manifest, lastTsOf, nameOf, numberOf, timelineOf } from "./layout.ts";
+import { type TargetClient } from "./target-client.ts";
+
+/** What can be restored from a target. Times are milliseconds since 1970. */
+export interface RestoreWindow {
+  /** Every moment within a range can be restored. The oldest range is first. */
+  readonly ranges: readonly RestoreRange[];
+  /** The times between the ranges, and after the last range if the newest commits cannot be restored. */
+  readonly gaps: readonly RestoreGap[];
+  readonly fullBackups: readonly FullBackup[];
+  /** Objects that are missing or unreadable. A listing finds missing ones; `verifyBackup` finds all damaged ones. */
+  readonly problems: readonly BackupProblem[];
+  /** When a restore last matched the source's hash. */
+  readonly lastProofMs: number | undefined;
+}
+
+export interface RestoreRange {
+  readonly timeline: number;
+  readonly fromVersion: Timestamp;
+  readonly toVersion: Timestamp;
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** True if the range ends with the newest commit that the target has received. */
+  readonly isNewest: boolean;
+}
+
+export interface RestoreGap {
+  readonly fromMs: number;
+  /** `undefined` if no range follows. */
+  readonly toMs: number | undefined;
+}
+
+export interface FullBackup {
+  readonly timeline: number;
+  readonly version: Timestamp;
+  readonly completedMs: number;
+  /** Its length before compression, and in the target. */
+  readonly bytes: number;
+  readonly storedBytes: number;
+}
+
+export interface BackupProblem {
+  /** Its name within the target. */
+  readonly object: string;
+  readonly code: string;
+  readonly message: string;
+}
+
+/** A full backup whose manifest could be read. */
+export interface FoundBackup extends Manifest {
+  /** The manifest's name, and its last part. */
+  readonly name: string;
+  readonly id: string;
+  readonly timeline: number;
+  readonly timelineId: string;
+}
+
+/** A full backup with all its parts, and the unbroken log behind it. */
+export interface UsableBackup extends FoundBackup {
+  readonly toSegment: number;
+  readonly toVersion: Timestamp;
+  /** Whether that is the end of its timeline, and whether it is also the newest commit in the target. */
+  readonly isLast: boolean;
+  readonly isNewest: boolean;
+}
+
+interface TimelineLog {
+  /** The highest number of a segment that is known to have existed, or -1. An end marker does not count once it was read. */
+  lastSegment: number;
+  isEnded: boolean;
+  /** Segments that are missing or damaged. */
+  readonly holes: { readonly from: number; readonly to: number }[];
+}
+
+/** Problems that one survey reports. A target that has lost a day's log would otherwise give a list of any length. */
+const PROBLEMS_MAX = 100;
+
+/**
+ * What the listings and manifests of a target say, and what readers have found damaged since.
+ *
+ * Cost: lists all objects; reads each manifest, and the last segment of each range. Memory does not grow with the log.
+ */
+export class Survey {
+  readonly #target: TargetClient;
+  readonly #logs = new Map<number, TimelineLog>();
+  readonly #errors = new Map<string, KvsError>();
+  readonly #segmentEnds = new Map<string, Timestamp>();
+  /** The ids of full backups with a missing or damaged part. */
+  readonly #broken = new Set<string>();
+  readonly backups: FoundBackup[] = [];
+  /** The names of the hashes, oldest first. */
+  readonly hashes: string[] = [];
+  newestTimeline = 0;
+  lastProofMs: number | undefined;
+
+  private constructor(target: TargetClient) {
+    this.#target = target;
+  }
+
+  /** Objects are listed before those that they depend on, so that a writer at work makes nothing look missing. */
+  static async of(target: TargetClient): Promise<Survey> {
+    const survey = new Survey(target);
+    for await (const name of target.list("hashes/")) survey.hashes.push(name);
+    for await (const name of target.list("manifests/")) await survey.#readManifest(name);
+    survey.backups.sort(
+      (one, other) => one.timeline - other.timeline || one.version - other.version,
+    );
+    for (const backup of survey.backups) await survey.#countParts(backup);
+    await survey.#listLog();
+    for await (const name of target.list("timelines/")) survey.#logOf(timelineOf(name));
+    for await (const name of target.list("proofs/")) {
+      survey.lastProofMs = Math.max(survey.lastProofMs ?? 0, numberOf(name));
+    }
+    return survey;
+  }
+
+  /**
+   * Notes that an object is missing or cannot be read, so that `usable` and `window` do without it.
+   *
+   * @throws The error itself, unless it is about one object.
+   */
+  noteProblem(error: unknown, name?: string): void {
+    const codes = ["ARCHIVE_DAMAGED", "ARCHIVE_KEY_MISMATCH", "KEY_UNKNOWN_MASTER", "KEY_REFUSED"];
+    if (!isKvsError(error, ...codes)) throw error;
+    const object = name ?? error.details["object"];
+    if (typeof object !== "string") throw error;
+    if (this.#errors.size < PROBLEMS_MAX) this.#errors.set(object, error);
+    const [folder, , id] = object.split("/");
+    if (folder === "parts" || folder === "manifests") this.#broken.add(id!);
+    if (folder !== "log") return;
+    this.#logOf(timelineOf(object)).holes.push({ from: numberOf(object), to: numberOf(object) });
+  }
+
+  /** The full backups from which a restore can begin, oldest first. */
+  async usable(): Promise<UsableBackup[]> {
+    const usable: UsableBackup[] = [];
+    for (const backup of this.backups) {
+      const reach = this.#broken.has(backup.id) ? undefined : await this.#reachOf(backup);
+      if (reach !== undefined) usable.push({ ...backup, ...reach });
+    }
+    return usable;
+  }
+
+  async window(): Promise<RestoreWindow> {
+    const usable = await this.usable();
+    const ranges = rangesOf(usable);
+    const gaps = ranges.flatMap(({ toMs, isNewest }, at) => {
+      const next = ranges[at + 1];
+      const isClosed = isNewest || (next !== undefined && next.fromMs <= toMs);
+      return isClosed ? [] : [{ fromMs: toMs, toMs: next?.fromMs }];
+    });
+    const fullBackups = usable.map(({ timeline, version, completedMs, bytes, storedBytes }) => {
+      return { timeline, version, completedMs, bytes, storedBytes };
+    });
+    const problems = [...this.#errors].map(([object, error]) => {
+      return { object, code: error.code, message: withoutCode(error) };
+    });
+    return { ranges, gaps, fullBackups, problems, lastProofMs: this.lastProofMs };
+  }
+
+  /** @throws {KvsError} of the key, if it opens no manifest at all: that is a wrong key and not a damaged target. */
+  requireKey(): void {
+    if (this.backups.length > 0) return;
+    const refusal = [...this.#errors.values()].findLast(({ code }) => code !== "ARCHIVE_DAMAGED");
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** The error for a moment that cannot be restored. Its message names the cause and the window that remains. */
+  async refusal(what: string): Promise<KvsError> {
+    const { ranges, problems } = await this.window();
+    const remaining = ranges.map(
+      ({ fromMs, toMs, fromVersion, toVersion }) =>
+        `${isoOf(fromMs)} to ${isoOf(toMs)} (versions ${fromVersion} to ${toVersion})`,
+    );
+    const advice =
+      ranges.length === 0
+        ? "the target has no complete full backup"
+        : `choose a moment from ${remaining.slice(-RANGES_NAMED_MAX).join(", or from ")}`;
+    const problem = problems.at(-1);
+    const details = {
+      ...(problem === undefined ? {} : { object: problem.object }),
+      ...(ranges.length === 0 ? {} : { newestVersion: ranges.at(-1)!.toVersion }),
+    };
+    const code = problem === undefined ? "ARCHIVE_OUTSIDE_WINDOW" : "ARCHIVE_DAMAGED";
+    const cause = problem === undefined ? "" : `${problem.message}; `;
+    return archiveError(code, `${what} cannot be restored: ${cause}${advice}`, { details });
+  }
+
+  async #readManifest(name: string): Promise<void> {
+    const timeline = timelineOf(name);
+    this.#logOf(timeline);
+    try {
+      const found = await this.#target.readRecord<Manifest>(name);
+      // Retention may have removed it since it was listed.
+      if (found !== undefined)
+        this.backups.push({ ...found, name, timeline, id: name.split("/")[2]! });
+    } catch (error) {
+      this.noteProblem(error, name);
+    }
+  }
+
+  async #countParts({ timeline, id, parts }: FoundBackup): Promise<void> {
+    const present = await this.#target.countParts(timeline, id);
+    if (present >= parts) return;
+    this.noteProblem(damagedObject(nameOf("parts", timeline, id, present), "is missing"));
+  }
+
+  async #listLog(): Promise<void> {
+    for await (const name of this.#target.list("log/")) {
+      this.#noteMissing(timelineOf(name), numberOf(name) - 1);
+      this.#logOf(timelineOf(name)).lastSegment = numberOf(name);
+    }
+    for (const { timeline, lastSegment } of this.backups) this.#noteMissing(timeline, lastSegment);
+  }
+
+  /** The segments behind the last known one, up to `to`, are missing. Those before the oldest full backup are not needed. */
+  #noteMissing(timeline: number, to: number): void {
+    const log = this.#logOf(timeline);
+    if (to <= log.lastSegment) return;
+    const firsts = this.backups.filter((each) => each.timeline === timeline);
+    const neededFrom = Math.min(...firsts.map(({ firstSegment }) => firstSegment));
+    const from = Math.max(log.lastSegment + 1, neededFrom);
+    log.lastSegment = to;
+    if (from > to) return;
+    const what =
+      from === to ? "is missing" : `is missing, and so are the ${to - from} segments after it`;
+    this.noteProblem(damagedObject(nameOf("log", timeline, from), what));
+    log.holes.push({ from, to });
+  }
+
+  async #reachOf(backup: FoundBackup): Promise<Omit<UsableBackup, keyof FoundBackup> | undefined> {
+    const { timeline, firstSegment } = backup;
+    const log = this.#logOf(timeline);
+    for (;;) {
+      let toSegment = log.lastSegment;
+      for (const { from, to } of log.holes) {
+        if (to >= firstSegment) toSegment = Math.min(toSegment, Math.max(from, firstSegment) - 1);
+      }
+      if (toSegment < backup.lastSegment) return undefined;
+      const toVersion =
+        toSegment < firstSegment ? backup.version : await this.#endOf(backup, toSegment);
+      if (toVersion === undefined) continue;
+      const isLast = toSegment === log.lastSegment;
+      // A hash is written after the log has reached its version. So it shows that segments are missing at the very end.
+      const hash = this.hashes.findLast((name) => timelineOf(name) === timeline);
+      if (isLast && hash !== undefined && numberOf(hash) > toVersion) {
+        this.#noteMissing(timeline, toSegment + 1);
+        return { toSegment, toVersion, isLast: false, isNewest: false };
+      }
+      const isNewest = isLast && !log.isEnded && timeline === this.newestTimeline;
+      return { toSegment, toVersion, isLast, isNewest };
+    }
+  }
+
+  /** The last timestamp of a segment, or `undefined` after noting that it is no segment. */
+  async #endOf(backup: FoundBackup, segment: number): Promise<Timestamp | undefined> {
+    const name = nameOf("log", backup.timeline, segment);
+    const log = this.#logOf(backup.timeline);
+    if (this.#segmentEnds.has(name)) return this.#segmentEnds.get(name);
+    try {
+      const object = await this.#target.requireObject(name, backup.timelineId);
+      const content = await this.#target.openSegment(object);
+      if (content !== "end") this.#segmentEnds.set(name, lastTsOf(content));
+      else if (segment < log.lastSegment) throw damagedObject(name, "ends a timeline that goes on");
+      else Object.assign(log, { lastSegment: segment - 1, isEnded: true });
+    } catch (error) {
+      this.noteProblem(error, name);
+    }
+    return this.#segmentEnds.get(name);
+  }
+
+  #logOf(timeline: number): TimelineLog {
+    this.newestTimeline = Math.max(this.newestTimeline, timeline);
+    const log = this.#logs.get(timeline) ?? { lastSegment: -1, isEnded: false, holes: [] };
+    this.#logs.set(timeline, log);
+    return log;
+  }
+}
+
+/** The newest ranges that an error's message names. */
+const RANGES_NAMED_MAX = 4;
+
+/** Backups that reach the same segment form one range, which begins with the oldest of them. */
+function rangesOf(usable: readonly UsableBackup[]): RestoreRange[] {
+  const firsts = usable.filter((backup, at) => {
+    const before = usable[at - 1];
+    return before?.timeline !== backup.timeline || before.toSegment !== backup.toSegment;
+  });
+  return firsts.map(({ timeline, version, notBeforeTs, toVersion, isNewest }) => {
+    const fromMs = timestampToMs(Math.max(version, notBeforeTs));
+    // Before a gap, the millisecond of the last commit may have had further ones.
+    const toMs = Math.max(fromMs, timestampToMs(toVersion) - (isNewest ? 0 : 1));
+    return { timeline, fromVersion: version, toVersion, fromMs, toMs, isNewest };
+  });
+}
+
+export function isoOf(ms: number): string {
+  return toDate(ms).toISOString();
+}

@@ -1,0 +1,252 @@
+import { concatBytes, compareBytes } from "@kvs/codec";
+import {
+  type CancelSignal,
+  type Environment,
+  type KeyProvider,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env";
+import { damagedObject } from "./archive-error.ts";
+import {
+  END_MARKER,
+  type LogSegment,
+  type TimelineRecord,
+  decodeRecord,
+  decodeSegment,
+  encodeRecord,
+  isOwnName,
+  nameOf,
+  numberOf,
+} from "./layout.ts";
+import {
+  OBJECT_BYTES_MAX,
+  type ObjectOrigin,
+  ObjectPacker,
+  type StoredObject,
+  parseObject,
+} from "./object-format.ts";
+import { type ObjectStore } from "./object-store.ts";
+
+/** A request is made this often while the target does not answer. The pauses double, and add up to six seconds. */
+const TRIES_DEFAULT = 6;
+const FIRST_PAUSE_MS = 200;
+/** An object with a wrong checksum is read this often, because the damage may have happened on the way. */
+const READS_MAX = 3;
+/** Names that are read at a time in the search for the newest segment. Services send 1,000 in one answer. */
+const SEARCH_NAMES = 500;
+
+export interface TargetClientOptions {
+  readonly target: ObjectStore;
+  readonly keyProvider?: KeyProvider | undefined;
+  readonly signal?: CancelSignal | undefined;
+  readonly tries?: number;
+}
+
+/** Reads and writes the objects of a target in their envelopes, and repeats requests that get no answer. */
+export class TargetClient {
+  readonly signal: CancelSignal | undefined;
+  readonly #environment: Environment;
+  readonly #store: ObjectStore;
+  readonly #tries: number;
+  readonly #packer: ObjectPacker;
+  /** For the two objects that decide about ownership. They hold no data. */
+  readonly #plainPacker: ObjectPacker;
+
+  constructor(environment: Environment, options: TargetClientOptions) {
+    this.signal = options.signal;
+    this.#environment = environment;
+    this.#store = options.target;
+    this.#tries = options.tries ?? TRIES_DEFAULT;
+    this.#packer = new ObjectPacker(environment, options.keyProvider);
+    this.#plainPacker = new ObjectPacker(environment, undefined);
+  }
+
+  get isEncrypting(): boolean {
+    return this.#packer.isEncrypting;
+  }
+
+  renewKey(): void {
+    this.#packer.renewKey();
+  }
+
+  /** @returns False if the name is taken, perhaps by an earlier try of this call. */
+  async create(name: string, origin: ObjectOrigin, content: Uint8Array): Promise<boolean> {
+    return this.upload(name, await this.pack(name, origin, content));
+  }
+
+  createRecord(name: string, origin: ObjectOrigin, record: object): Promise<boolean> {
+    return this.create(name, origin, encodeRecord(record));
+  }
+
+  async createTimeline(
+    timeline: number,
+    origin: ObjectOrigin,
+    record: TimelineRecord,
+  ): Promise<boolean> {
+    const name = nameOf("timelines", timeline);
+    return this.upload(name, await this.#plainPacker.pack(name, origin, encodeRecord(record)));
+  }
+
+  async createEndMarker(name: string, origin: ObjectOrigin): Promise<boolean> {
+    return this.upload(name, await this.#plainPacker.pack(name, origin, END_MARKER));
+  }
+
+  pack(name: string, origin: ObjectOrigin, content: Uint8Array): Promise<Uint8Array> {
+    return this.unlessCanceled(this.#packer.pack(name, origin, content));
+  }
+
+  /** As `create`, with what `pack` has made. */
+  async upload(name: string, bytes: Uint8Array): Promise<boolean> {
+    try {
+      await this.#repeat(() => this.#store.create(name, bytes, { signal: this.signal }));
+      return true;
+    } catch (error) {
+      if (isKvsError(error, "TARGET_OBJECT_EXISTS")) return false;
+      throw error;
+    }
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#repeat(() => this.#store.delete(name, { signal: this.signal }));
+  }
+
+  async has(name: string): Promise<boolean> {
+    return (await this.#repeat(() => this.#download(name))) !== undefined;
+  }
+
+  /** @returns `undefined` if there is no such object. @throws {KvsError} as `parseObject`. */
+  async fetchObject(name: string): Promise<StoredObject | undefined> {
+    for (let reads = 1; ; reads++) {
+      const bytes = await this.#repeat(() => this.#download(name));
+      try {
+        return bytes && parseObject(name, bytes);
+      } catch (error) {
+        if (reads === READS_MAX || !isKvsError(error, "ARCHIVE_DAMAGED")) throw error;
+      }
+    }
+  }
+
+  /** @throws {KvsError} `ARCHIVE_DAMAGED` also if the object is missing, or comes from another timeline or target. */
+  async requireObject(name: string, timelineId: string): Promise<StoredObject> {
+    const object = await this.fetchObject(name);
+    if (object === undefined) throw damagedObject(name, "is missing");
+    if (object.timelineId !== timelineId) throw damagedObject(name, "belongs to another database");
+    return object;
+  }
+
+  /** The content of an object. @throws {KvsError} as `ObjectPacker.unpack`. */
+  open(object: StoredObject): Promise<Uint8Array> {
+    return this.unlessCanceled(this.#packer.unpack(object));
+  }
+
+  async openSegment(object: StoredObject): Promise<LogSegment | "end"> {
+    if (object.wrappedKey === undefined && object.contentBytes === END_MARKER.length) {
+      if (compareBytes(await this.#plainPacker.unpack(object), END_MARKER) === 0) return "end";
+    }
+    return decodeSegment(object.name, await this.open(object));
+  }
+
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the folder in the name decides the type
+  async readRecord<T extends object>(name: string): Promise<(T & ObjectOrigin) | undefined> {
+    const object = await this.fetchObject(name);
+    return object && (recordOf(object, await this.open(object)) as T & ObjectOrigin);
+  }
+
+  async readTimeline(timeline: number): Promise<(TimelineRecord & ObjectOrigin) | undefined> {
+    const object = await this.fetchObject(nameOf("timelines", timeline));
+    if (object === undefined) return undefined;
+    return recordOf(object, await this.#plainPacker.unpack(object)) as TimelineRecord &
+      ObjectOrigin;
+  }
+
+  /** The names of this package's objects with a prefix, in ascending order. A listing that breaks off continues. */
+  async *list(prefix: string, from?: string): AsyncGenerator<string, void, undefined> {
+    let after = from;
+    for (let tries = 1; ; tries++) {
+      try {
+        for await (const { name } of this.#store.list(prefix, { after, signal: this.signal })) {
+          [after, tries] = [name, 1];
+          if (isOwnName(name)) yield name;
+        }
+        return;
+      } catch (error) {
+        await this.#pauseOrThrow(error, tries);
+      }
+    }
+  }
+
+  /** The number of the first part that a full backup lacks. */
+  async countParts(timeline: number, backupId: string): Promise<number> {
+    let count = 0;
+    for await (const name of this.list(nameOf("parts", timeline, backupId, ""))) {
+      if (numberOf(name) !== count) break;
+      count++;
+    }
+    return count;
+  }
+
+  /** The highest number of a segment, or -1. A week's log has 800,000 of them, so the search leaps ahead. */
+  async lastSegment(timeline: number): Promise<number> {
+    let [last, leap] = [-1, 0];
+    for (;;) {
+      const after = last < 0 ? undefined : nameOf("log", timeline, last + leap);
+      let count = 0;
+      for await (const name of this.list(nameOf("log", timeline, ""), after)) {
+        last = numberOf(name);
+        if (++count === SEARCH_NAMES) break;
+      }
+      if (count === SEARCH_NAMES) leap = 2 * leap + SEARCH_NAMES;
+      else if (count > 0 || leap === 0) return last;
+      else leap = leap > SEARCH_NAMES ? Math.floor(leap / 4) : 0;
+    }
+  }
+
+  /** Stops waiting for something that takes no signal, such as a key service, when the signal is canceled. */
+  unlessCanceled<T>(promise: Promise<T>): Promise<T> {
+    const { signal } = this;
+    if (signal === undefined) return promise;
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => reject(signal.reason);
+      promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
+      throwIfCanceled(signal);
+      signal.addEventListener("abort", onAbort);
+    });
+  }
+
+  async #download(name: string): Promise<Uint8Array | undefined> {
+    const chunks: Uint8Array[] = [];
+    let length = 0;
+    try {
+      for await (const chunk of this.#store.read(name, { signal: this.signal })) {
+        chunks.push(chunk);
+        length += chunk.length;
+        if (length > OBJECT_BYTES_MAX) throw damagedObject(name, "is too long");
+      }
+    } catch (error) {
+      if (isKvsError(error, "TARGET_OBJECT_MISSING")) return undefined;
+      throw error;
+    }
+    return chunks.length === 1 ? chunks[0]! : concatBytes(chunks);
+  }
+
+  async #repeat<T>(request: () => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        throwIfCanceled(this.signal);
+        return await request();
+      } catch (error) {
+        await this.#pauseOrThrow(error, tries);
+      }
+    }
+  }
+
+  async #pauseOrThrow(error: unknown, tries: number): Promise<void> {
+    if (tries >= this.#tries || !isKvsError(error, "TARGET_UNREACHABLE")) throw error;
+    await sleep(this.#environment.clock, FIRST_PAUSE_MS * 2 ** (tries - 1), this.signal);
+  }
+}
+
+function recordOf({ name, timelineId, writerId }: StoredObject, content: Uint8Array): ObjectOrigin {
+  return { ...(decodeRecord(name, content) as object), timelineId, writerId };
+}

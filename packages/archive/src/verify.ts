@@ -1,0 +1,168 @@
+import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
+import { type Timestamp, makeDirectory, timestampToMs } from "@kvs/txn";
+import { archiveError, damagedObject } from "./archive-error.ts";
+import { hashContents } from "./backup-source.ts";
+import { type HashRecord, drawId, nameOf, numberOf, timelineOf } from "./layout.ts";
+import { Replay, removeTree } from "./replay.ts";
+import { type ReadOptions, type RestoreOptions, replayOptionsOf, surveyOf } from "./restore.ts";
+import { type RestoreWindow, type Survey, type UsableBackup } from "./survey.ts";
+import { TargetClient } from "./target-client.ts";
+
+export interface VerifyOptions extends ReadOptions, Pick<RestoreOptions, "store" | "onProgress"> {
+  /** A folder with room for the store. The restore is made in its subfolder `verify.partial`, which is removed afterwards. */
+  readonly scratchPath: string;
+  /** Whether to read and check every object of the older backups too. Default: true. */
+  readonly checksAll?: boolean | undefined;
+}
+
+export interface BackupProof {
+  /** The version at which the restored store equals the source, its time, and the hash of both. */
+  readonly version: Timestamp;
+  readonly timeMs: number;
+  readonly hash: string;
+  /** The log was replayed on from there, to this commit. */
+  readonly replayedToVersion: Timestamp;
+  /** If `window.problems` is not empty, objects outside this restore are missing or damaged: report that as a failure. */
+  readonly window: RestoreWindow;
+}
+
+const WORK_FOLDER = "verify.partial";
+/** A verification needs this many times the full backup's length to be free, so that it never fills a database's disk. */
+const FREE_FACTOR = 2;
+/** The page cache of the scratch store. It may live beside a database in a small server. */
+const MEMORY_BYTES: number = 32 << 20;
+
+/**
+ * Proves the newest backup from the target alone: restores it to the version of the newest hash that the source has
+ * recorded, compares the hashes, and replays the rest of the log. It notes the proof in the target, if it may write there.
+ *
+ * @throws {KvsError} `ARCHIVE_PROOF_FAILED`; `ARCHIVE_DAMAGED` or `ARCHIVE_OUTSIDE_WINDOW`, whose message has the window that
+ *   can be restored; `DISK_FULL`; `ARCHIVE_KEY_MISMATCH`; errors of the target and the keys.
+ *
+ * @example
+ * ```ts
+ * const { timeMs, window } = await verifyBackup(environment, { target, scratchPath: tmpdir() });
+ * if (window.problems.length > 0) process.exitCode = 1;
+ * ```
+ */
+export async function verifyBackup(
+  environment: Environment,
+  options: VerifyOptions,
+): Promise<BackupProof> {
+  const { disk, clock, random } = environment;
+  const target = new TargetClient(environment, options);
+  const survey = await surveyOf(target);
+  const hashName = survey.hashes.findLast((name) => timelineOf(name) === survey.newestTimeline);
+  const version = hashName === undefined ? -1 : numberOf(hashName);
+  const backup = (await survey.usable()).findLast(
+    (each) => each.isNewest && each.version <= version,
+  );
+  if (backup === undefined)
+    throw await survey.refusal("a version whose hash the source has recorded");
+  const path = `${options.scratchPath}/${WORK_FOLDER}`;
+  await makeDirectory(environment, path);
+  const lock = await disk.lock(`${path}/lock`);
+  let proof: Omit<BackupProof, "window">;
+  try {
+    proof = await prove(
+      { environment, target, options, path: `${path}/replay` },
+      backup,
+      hashName!,
+    );
+  } catch (error) {
+    survey.noteProblem(error);
+    throw await survey.refusal("the newest commit");
+  } finally {
+    await removeTree(disk, `${path}/replay`).finally(() => lock.release());
+    await removeTree(disk, path);
+  }
+  if (options.checksAll !== false) await checkAll(target, survey);
+  survey.lastProofMs = Math.max(0, clock.wallMs());
+  const origin = { timelineId: backup.timelineId, writerId: drawId(random) };
+  await target
+    .createRecord(nameOf("proofs", backup.timeline, survey.lastProofMs), origin, { version })
+    .catch((error: unknown) => {
+      if (!isKvsError(error) || !/^(?:TARGET|KEY)_/.test(error.code)) throw error;
+    });
+  return { ...proof, window: await survey.window() };
+}
+
+interface Proving {
+  readonly environment: Environment;
+  readonly target: TargetClient;
+  readonly options: VerifyOptions;
+  readonly path: string;
+}
+
+async function prove(
+  { environment, target, options, path }: Proving,
+  backup: UsableBackup,
+  hashName: string,
+): Promise<Omit<BackupProof, "window">> {
+  const version = numberOf(hashName);
+  const recorded = await target.readRecord<HashRecord>(hashName);
+  if (recorded === undefined) throw damagedObject(hashName, "is missing");
+  await removeTree(environment.disk, path);
+  await requireSpace(environment, options.scratchPath, backup);
+  const { store, onProgress } = replayOptionsOf(options);
+  const deps = { environment, target, path, onProgress, keepsParts: false };
+  const replay = await Replay.open(
+    { ...deps, store: { memoryBytes: MEMORY_BYTES, ...store } },
+    backup,
+    version,
+  );
+  try {
+    await replay.applyUpTo(version);
+    const found = await hashContents(environment, replay.store, target.signal);
+    if (found.version !== version || found.hash !== recorded.hash) {
+      const message =
+        `the restore of ${backup.name} to version ${version} differs from the source at that version; ` +
+        "do not rely on this backup: take a new full backup, and check the source's store";
+      throw archiveError("ARCHIVE_PROOF_FAILED", message, { details: { version } });
+    }
+    await replay.applyUpTo(backup.toVersion);
+    return {
+      ...found,
+      timeMs: timestampToMs(version),
+      replayedToVersion: replay.store.publishedTs,
+    };
+  } finally {
+    await replay.store.close().catch(() => undefined); // it is removed anyway
+  }
+}
+
+async function requireSpace(
+  { disk }: Environment,
+  path: string,
+  { bytes }: UsableBackup,
+): Promise<void> {
+  if ((await disk.space(path)).freeBytes >= FREE_FACTOR * bytes) return;
+  const message = `verifying the backup needs ${FREE_FACTOR * bytes} free bytes in ${quote(path)}; free some, or choose another folder`;
+  throw new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details: { path } });
+}
+
+/** Reads every object that a restore or a listing may need, and notes those that are damaged. */
+async function checkAll(target: TargetClient, survey: Survey): Promise<void> {
+  const checks: Promise<void>[] = [];
+  const check = async (name: string): Promise<void> => {
+    if (name.startsWith("timelines/")) return void (await target.readTimeline(timelineOf(name)));
+    const object = await target.fetchObject(name);
+    if (object === undefined) return; // retention has removed it
+    const backup = survey.backups.find(({ timeline }) => timeline === timelineOf(name));
+    const isEnd = name.startsWith("log/") && (await target.openSegment(object)) === "end";
+    if (!name.startsWith("log/")) await target.open(object);
+    if (isEnd || backup === undefined || backup.timelineId === object.timelineId) return;
+    throw damagedObject(name, "belongs to another database");
+  };
+  for (const prefix of ["timelines/", "parts/", "log/", "deletions/", "hashes/"]) {
+    for await (const name of target.list(prefix)) {
+      const checking = check(name).catch((error: unknown) => survey.noteProblem(error, name));
+      checking.catch(() => undefined); // it is reported when its turn comes
+      if (checks.push(checking) >= CHECKS_MAX) await checks.shift();
+    }
+  }
+  await Promise.all(checks);
+}
+
+/** Objects that are checked at a time. */
+const CHECKS_MAX = 4;

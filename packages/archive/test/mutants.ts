@@ -1,0 +1,54 @@
+const WRITER = "packages/archive/test/backup-writer.test.ts";
+const RESTORE = "packages/archive/test/restore.test.ts";
+
+/** Deliberate bugs of continuous backups, and the tests that notice them. */
+export const mutants = [
+  {
+    id: "archive.ignores-lost-race",
+    breaks: "a writer takes another writer's segment for its own",
+    file: "packages/archive/src/log-shipper.ts",
+    find: "if (!isOurs) return false;",
+    replace: "",
+    tests: { [WRITER]: "only one ever writes commits" },
+  },
+  {
+    id: "archive.trusts-any-writer",
+    breaks: "a copy continues the log of its original",
+    file: "packages/archive/src/log-shipper.ts",
+    find: "writers.includes(head.writerId);",
+    replace: "true;",
+    tests: { [WRITER]: "a copy of a stopped database is refused" },
+  },
+  {
+    id: "archive.forgets-divergence",
+    breaks: "a copy of a running database gets the target once its stream has a gap",
+    file: "packages/archive/src/log-shipper.ts",
+    find: "await this.#saveWriters(() => []);",
+    replace: "",
+    tests: { [WRITER]: "a copy of a running database is refused" },
+  },
+  {
+    id: "archive.retention-trusts-manifests",
+    breaks: "retention removes a full backup although the newer one lacks a part",
+    file: "packages/archive/src/retention.ts",
+    find: "(await survey.usable())",
+    replace: "survey.backups",
+    tests: { [WRITER]: "retention keeps an old full backup" },
+  },
+  {
+    id: "archive.resumes-too-late",
+    breaks: "a resumed restore keeps commits from after its moment",
+    file: "packages/archive/src/replay.ts",
+    find: "if (store.publishedTs <= version)",
+    replace: "if (true)",
+    tests: { [RESTORE]: "begins anew for an earlier moment" },
+  },
+  {
+    id: "archive.skips-chain-check",
+    breaks: "a restore applies a segment that does not follow the one before",
+    file: "packages/archive/src/replay.ts",
+    find: "if (!follows)",
+    replace: "if (false)",
+    tests: { [RESTORE]: "does not continue its predecessor" },
+  },
+];
