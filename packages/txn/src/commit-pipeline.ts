@@ -132,10 +132,9 @@ export class CommitPipeline {
     call: WriteCall | undefined,
   ): Promise<Timestamp | undefined> {
     const queue = call === UNORDERED ? undefined : this.#deps.queue;
-    const isCounted = this.inFlight.begin();
     const isOrdered = queue !== undefined;
-    const request = { keys, route, call, isCounted, isOrdered };
-    const write = new AutocommitWrite(this.#deps, request);
+    const write = new AutocommitWrite(this.#deps, { keys, route, call, isOrdered });
+    write.isCounted = this.inFlight.begin(); // after the constructor, which throws for a bad key
     if (!isOrdered || (call === undefined && queue.isEmpty))
       return this.#writeAtOnce(write, evaluate, queue);
     write.position = call?.place ?? queue.come();

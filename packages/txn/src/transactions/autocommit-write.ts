@@ -35,7 +35,6 @@ interface AutocommitRequest {
   readonly keys: readonly TreeKey[];
   readonly route: Route;
   readonly call: WriteCall | undefined;
-  readonly isCounted: boolean;
   /** Whether it may have to wait in `WriteOrder`. */
   readonly isOrdered: boolean;
 }
@@ -52,7 +51,7 @@ export class AutocommitWrite
   readonly age: number;
   readonly route: Route;
   /** See `InFlightWrites.begin`. */
-  readonly isCounted: boolean;
+  isCounted = false;
   /** Whether others may follow it while a cluster can still refuse it. Not if its rows are read without locks, as names are. */
   readonly mayLead: boolean;
   /** The keys that it reads and writes, each once. */
@@ -90,7 +89,6 @@ export class AutocommitWrite
     this.#deps = deps;
     this.age = deps.nextAge();
     this.route = request.route;
-    this.isCounted = request.isCounted;
     this.mayLead = call !== UNORDERED;
     this.lockKeys = distinct === undefined ? [lockKeyIn(keys[0]!)] : [...distinct];
     this.lockKeySet = this.lockKeys.length > SEPARATE_LOCKS_MAX ? distinct : undefined;
