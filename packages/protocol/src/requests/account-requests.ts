@@ -45,7 +45,7 @@ const ACCOUNTS = [
   { scope: "server", when: needsGrant, checkedBy: ["roles"] },
 ] as const;
 
-export const ACCOUNT_ROWS: RequestRows<AccountRequest["type"]> = {
+export const ACCOUNT_ROWS: RequestRows<{ accounts: 70; changeAccounts: 71 }> = {
   accounts: {
     code: 70,
     access: "admin",

@@ -131,7 +131,7 @@ const READS: TargetRow<PipelineFields> = {
   collections: ({ collection, reads }) => [collection, ...reads],
 };
 
-export const AGGREGATE_ROWS: RequestRows<keyof AggregateAnswers> = {
+export const AGGREGATE_ROWS: RequestRows<{ aggregate: 67; aggregateInto: 68 }> = {
   aggregate: {
     code: 67,
     access: "read",

@@ -200,7 +200,15 @@ function listFormat<T>(): AnswerFormat<readonly T[]> {
 /** An audit rule for writes also asks for the administration that removes documents. */
 const AUDITED_AS_WRITE = { scope: "collection", access: "write", checkedBy: ["audit"] } as const;
 
-export const CATALOG_ROWS: RequestRows<CatalogRequest["type"]> = {
+export const CATALOG_ROWS: RequestRows<{
+  createCollection: 80;
+  collections: 81;
+  renameCollection: 82;
+  changeCollection: 83;
+  drop: 27;
+  dropDatabase: 84;
+  databases: 85;
+}> = {
   createCollection: {
     code: 80,
     isWrite: true,

@@ -214,7 +214,13 @@ const BEYOND_ONE_COLLECTION = {
   checkedBy: ["authorize"],
 } as const;
 
-export const CHANGE_ROWS: RequestRows<ChangeRequest["type"]> = {
+export const CHANGE_ROWS: RequestRows<{
+  watch: 90;
+  watchAll: 91;
+  startChanges: 92;
+  changeRetention: 93;
+  setChangeRetention: 94;
+}> = {
   watch: {
     code: 90,
     access: "read",

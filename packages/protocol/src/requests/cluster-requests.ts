@@ -36,7 +36,13 @@ export interface ClusterAnswers {
   readonly leaveCluster: undefined;
 }
 
-export const CLUSTER_ROWS: RequestRows<ClusterRequest["type"]> = {
+export const CLUSTER_ROWS: RequestRows<{
+  clusterStatus: 40;
+  transferLeadership: 41;
+  addNode: 42;
+  joinCluster: 43;
+  leaveCluster: 44;
+}> = {
   clusterStatus: {
     code: 40,
     access: "read",

@@ -47,7 +47,13 @@ export interface DocumentAnswers {
   readonly remove: boolean;
 }
 
-export const DOCUMENT_ROWS: RequestRows<DocumentRequest["type"]> = {
+export const DOCUMENT_ROWS: RequestRows<{
+  insert: 20;
+  fetch: 21;
+  fetchEnvelope: 22;
+  update: 23;
+  remove: 24;
+}> = {
   insert: {
     code: 20,
     isWrite: true,

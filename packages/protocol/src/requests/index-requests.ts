@@ -22,7 +22,12 @@ export interface IndexAnswers {
   readonly indexes: readonly IndexDescription[];
 }
 
-export const INDEX_ROWS: RequestRows<IndexRequest["type"]> = {
+export const INDEX_ROWS: RequestRows<{
+  createIndex: 61;
+  awaitIndex: 62;
+  dropIndex: 63;
+  indexes: 64;
+}> = {
   createIndex: {
     code: 61,
     isWrite: true,

@@ -67,7 +67,7 @@ export interface KeyAnswers {
 
 const REPEAT_WITH_VERSION: RepeatRow<number> = { isProof: () => true, answer: "version" };
 
-export const KEY_ROWS: RequestRows<KeyRequest["type"]> = {
+export const KEY_ROWS: RequestRows<{ get: 10; put: 11; delete: 12; batch: 13; scan: 14 }> = {
   get: {
     code: 10,
     access: "read",

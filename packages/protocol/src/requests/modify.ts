@@ -117,7 +117,7 @@ const MODIFIED: AnswerFormat<ModifyAnswer> = {
   read: (reader) => decodeModifyAnswer(reader.bytes()),
 };
 
-export const MODIFY_ROWS: RequestRows<keyof ModifyAnswers> = {
+export const MODIFY_ROWS: RequestRows<{ modify: 60 }> = {
   modify: {
     code: 60,
     isWrite: true,

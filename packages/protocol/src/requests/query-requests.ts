@@ -27,7 +27,7 @@ export interface QueryAnswers {
   readonly distinct: Batches<FoundDocument>;
 }
 
-export const QUERY_ROWS: RequestRows<QueryRequest["type"]> = {
+export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinct: 28 }> = {
   find: {
     code: 25,
     access: "read",

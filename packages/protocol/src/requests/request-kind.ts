@@ -8,10 +8,11 @@
  *
  * A new request may also take a code from 100 to 127.
  */
+import type { RequestCode } from "./requests.ts";
 
 /** What is known of one kind of request. */
 export interface RequestKind {
-  readonly code: number;
+  readonly code: RequestCode;
   /** Its name in metrics and messages. */
   readonly name: string;
   /** Whether it changes data: then its outcome matters, and it is repeated only if it is `none`. */
@@ -20,18 +21,19 @@ export interface RequestKind {
   readonly isBound: boolean;
 }
 
-/** The names of `CONNECTION_KINDS` in `RequestCode`. */
-export type ConnectionCodeName =
-  | "HELLO"
-  | "PING"
-  | "CURSOR_NEXT"
-  | "CURSOR_CLOSE"
-  | "BEGIN"
-  | "WITHIN"
-  | "OPEN_SESSION"
-  | "ONCE"
-  | "OUTCOME"
-  | "RELAXED";
+/** The members of `RequestCode` for `CONNECTION_KINDS`. */
+export interface ConnectionCodes {
+  readonly HELLO: 0;
+  readonly PING: 1;
+  readonly CURSOR_NEXT: 16;
+  readonly CURSOR_CLOSE: 17;
+  readonly BEGIN: 30;
+  readonly WITHIN: 31;
+  readonly OPEN_SESSION: 50;
+  readonly ONCE: 51;
+  readonly OUTCOME: 52;
+  readonly RELAXED: 53;
+}
 
 /** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
 export const CONNECTION_KINDS: readonly RequestKind[] = [
@@ -47,6 +49,6 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(53, "relaxed"),
 ];
 
-function kind(code: number, name: string, trait?: "write" | "bound"): RequestKind {
+function kind(code: RequestCode, name: string, trait?: "write" | "bound"): RequestKind {
   return { code, name, isWrite: trait === "write", isBound: trait === "bound" };
 }

@@ -22,7 +22,10 @@ import type { ReadSteps } from "./request-fields.ts";
 import type { Answers, RequestOf, RequestType } from "./requests.ts";
 import type { Access, TargetRow } from "./targets.ts";
 
-export type RequestRows<Types extends RequestType> = { readonly [T in Types]: RequestRow<T> };
+/** The rows of one subject. `Codes` repeats the code of each, so that its type in `RequestCode` is that very number. */
+export type RequestRows<Codes> = {
+  readonly [T in keyof Codes & RequestType]: RequestRow<T> & { readonly code: Codes[T] };
+};
 
 export interface RequestRow<T extends RequestType = RequestType> {
   /** Its number on the wire, from the ranges in request-kind.ts. A number never changes its meaning. */

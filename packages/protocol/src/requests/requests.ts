@@ -29,8 +29,8 @@ import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-reques
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
 import { MODIFY_ROWS, type ModifyAnswers, type ModifyRequest } from "./modify.ts";
 import { QUERY_ROWS, type QueryAnswers, type QueryRequest } from "./query-requests.ts";
-import { CONNECTION_KINDS, type ConnectionCodeName, type RequestKind } from "./request-kind.ts";
-import type { AuditRow, RequestRow, RequestRows } from "./request-row.ts";
+import { CONNECTION_KINDS, type ConnectionCodes, type RequestKind } from "./request-kind.ts";
+import type { AuditRow, RequestRow } from "./request-row.ts";
 import { SCHEMA_ROWS, type SchemaAnswers, type SchemaRequest } from "./schema-requests.ts";
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
 import { type Target, completeTarget } from "./targets.ts";
@@ -77,7 +77,21 @@ export interface Answers
     ClusterAnswers,
     AccountAnswers {}
 
-const ROWS: RequestRows<RequestType> = {
+type Rows = typeof KEY_ROWS &
+  typeof DOCUMENT_ROWS &
+  typeof QUERY_ROWS &
+  typeof MODIFY_ROWS &
+  typeof AGGREGATE_ROWS &
+  typeof INDEX_ROWS &
+  typeof SCHEMA_ROWS &
+  typeof CATALOG_ROWS &
+  typeof CHANGE_ROWS &
+  typeof TRANSACTION_ROWS &
+  typeof STORE_ROWS &
+  typeof CLUSTER_ROWS &
+  typeof ACCOUNT_ROWS;
+
+const ROWS: Rows = {
   ...KEY_ROWS,
   ...DOCUMENT_ROWS,
   ...QUERY_ROWS,
@@ -176,16 +190,17 @@ export function requestFormat(code: number): RequestFormat | undefined {
 }
 
 /** The code of each kind under its name in capitals, such as `RequestCode.CREATE_INDEX`. */
-export const RequestCode: Readonly<Record<CodeName, number>> = Object.fromEntries(
+export const RequestCode: Codes = Object.fromEntries(
   REQUEST_KINDS.map(({ name, code }) => [name.toUpperCase().replaceAll("-", "_"), code]),
-) as Record<CodeName, number>;
+) as unknown as Codes;
 
-export type RequestCode = number;
+export type RequestCode = Codes[keyof Codes];
 
-type CodeName =
-  | ConnectionCodeName
-  | ClusterCodeNames[keyof ClusterCodeNames]
-  | Capitals<Exclude<RequestType, keyof ClusterCodeNames>>;
+type Codes = ConnectionCodes & { readonly [T in RequestType as CodeName<T>]: Rows[T]["code"] };
+
+type CodeName<T extends RequestType> = T extends keyof ClusterCodeNames
+  ? ClusterCodeNames[T]
+  : Capitals<T>;
 
 /** `createIndex` becomes `CREATE_INDEX`. */
 type Capitals<Name extends string> = Name extends `${infer First}${infer Rest}`

@@ -27,7 +27,7 @@ export interface SchemaAnswers {
   readonly checkSchema: SchemaCheck;
 }
 
-export const SCHEMA_ROWS: RequestRows<SchemaRequest["type"]> = {
+export const SCHEMA_ROWS: RequestRows<{ setSchema: 65; schema: 66; checkSchema: 69 }> = {
   setSchema: {
     code: 65,
     isWrite: true,

@@ -51,7 +51,7 @@ const COMPACTED: ItemFormat<CompactionResult> = {
   },
 };
 
-export const STORE_ROWS: RequestRows<StoreRequest["type"]> = {
+export const STORE_ROWS: RequestRows<{ stats: 2; checkpoint: 3; copy: 4; compact: 5 }> = {
   stats: {
     code: 2,
     access: "read",

@@ -37,7 +37,16 @@ const PREPARED_LIST = [
   { scope: "database", checkedBy: ["audit"] },
 ] as const;
 
-export const TRANSACTION_ROWS: RequestRows<TransactionRequest["type"]> = {
+export const TRANSACTION_ROWS: RequestRows<{
+  getForUpdate: 32;
+  savepoint: 33;
+  rollbackTo: 34;
+  prepare: 37;
+  commit: 35;
+  rollback: 36;
+  inDoubt: 39;
+  decidePrepared: 38;
+}> = {
   getForUpdate: {
     code: 32,
     access: "write", // it takes a lock
