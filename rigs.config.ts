@@ -25,11 +25,13 @@ interface Program {
 const PROGRAMS = {
   debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
   "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
+  minio: { variable: "MINIO_PROGRAM", conda: ["minio-server"] },
   mongod: { variable: "MONGOD_PROGRAM", conda: ["mongodb"] },
   mongodump: { variable: "MONGODUMP_PROGRAM", conda: ["mongo-tools"] },
   mongorestore: { variable: "MONGORESTORE_PROGRAM", conda: ["mongo-tools"] },
   moto_server: { variable: "MOTO_PROGRAM", conda: ["moto", "flask", "flask-cors"] },
   vault: { variable: "VAULT_PROGRAM", conda: ["vault"] },
+  weed: { variable: "WEED_PROGRAM", conda: ["seaweedfs"] },
 } as const satisfies Readonly<Record<string, Program>>;
 
 /** Where programs and libraries are installed. */

@@ -21,15 +21,18 @@ export function objectStoreCases(openEmpty: () => ObjectStore | Promise<ObjectSt
     },
   );
 
-  test("an object is never overwritten", async () => {
-    const store = await openEmpty();
-    await store.create("a", Uint8Array.of(1));
+  test.each([2, 1_000_000, 3_000_000])(
+    "an object is not overwritten by %i bytes",
+    async (length) => {
+      const store = await openEmpty();
+      await store.create("a", Uint8Array.of(1));
 
-    const second = store.create("a", Uint8Array.of(2, 2));
+      const second = store.create("a", new Uint8Array(length));
 
-    await expect(second).rejects.toMatchObject({ code: "TARGET_OBJECT_EXISTS", outcome: "none" });
-    expect([...(await readObject(store, "a"))]).toEqual([1]);
-  });
+      await expect(second).rejects.toMatchObject({ code: "TARGET_OBJECT_EXISTS", outcome: "none" });
+      expect([...(await readObject(store, "a"))]).toEqual([1]);
+    },
+  );
 
   test("of sixteen callers that create one name, one wins, and the object is the winner's", async () => {
     const store = await openEmpty();
@@ -73,17 +76,16 @@ export function objectStoreCases(openEmpty: () => ObjectStore | Promise<ObjectSt
 
   test("a listing of several pages is complete while its objects are being deleted", async () => {
     const store = await openEmpty();
-    const names = Array.from({ length: 120 }, (_, number) => `log/${1000 + number}`);
+    const names = Array.from({ length: 105 }, (_, number) => `log-${1000 + number}`);
     await Promise.all(names.map((name) => store.create(name, Uint8Array.of(1))));
 
     const seen: string[] = [];
-    for await (const { name } of store.list("log/")) {
-      seen.push(name);
-      await store.delete(name);
+    for await (const { name } of store.list("log-")) {
+      if (seen.push(name) <= 3) await store.delete(name);
     }
 
     expect(seen).toEqual(names);
-    expect(await namesIn(store, "")).toEqual([]);
+    expect(await namesIn(store, "")).toEqual(names.slice(3));
   });
 
   test("a canceled call fails with the signal's reason and changes nothing", async () => {

@@ -45,3 +45,4 @@ export {
 } from "../src/survey.ts";
 export { type BackupProof, type VerifyOptions, verifyBackup } from "../src/verify.ts";
 export { parseDuration, parseSchedule } from "./schedule.ts";
+export { type TargetOptions, openTarget } from "./open-target.ts";

@@ -1,0 +1,79 @@
+/** How the SDKs are found and set up, with stand-ins for them. `cloud-targets.rig.ts` uses the real ones. */
+import { mkdir, writeFile } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { beforeEach, expect, test, vi } from "vitest";
+import { openTarget } from "../wiring/index.ts";
+import { isolateCredentials } from "./test-credentials.ts";
+import { tempFolder } from "./temp-folder.ts";
+
+const STAND_INS = {
+  "@azure/identity":
+    'exports.DefaultAzureCredential = function () { return { kind: "identity" }; };',
+  "@azure/storage-blob": `
+    exports.StorageSharedKeyCredential = function (account) { return { kind: "key of " + account }; };
+    exports.BlobServiceClient = function (url, credential) {
+      return { url, getContainerClient() { exports.used = [url, credential?.kind]; } };
+    };
+    exports.BlobServiceClient.fromConnectionString = (accountName) =>
+      ({ accountName, ...new exports.BlobServiceClient("https://" + accountName + "/", { kind: "string" }) });`,
+  "@aws-sdk/client-s3": `
+    exports.PutObjectCommand = function () { return { middlewareStack: { add() {} } }; };
+    exports.S3Client = function () {
+      const error = Object.assign(new Error("token HIDDEN"), { name: "CredentialsProviderError" });
+      return { send: () => Promise.reject(error) };
+    };`,
+};
+
+async function installed(...names: (keyof typeof STAND_INS)[]): Promise<string> {
+  const folder = await tempFolder();
+  for (const name of names) {
+    await mkdir(join(folder, "node_modules", name), { recursive: true });
+    await writeFile(join(folder, "node_modules", name, "index.js"), STAND_INS[name]);
+  }
+  return folder;
+}
+
+beforeEach(isolateCredentials);
+
+test("a missing SDK is reported at once, with the command that installs it", async () => {
+  const [none, blobs] = [await installed(), await installed("@azure/storage-blob")];
+
+  expect(() => openTarget(`s3://shop?sdk_dir=${none}`)).toThrow(/npm install @aws-sdk\/client-s3$/);
+  expect(() => openTarget(`azblob://shop?sdk_dir=${none}`)).toThrow(
+    /npm install @azure\/storage-blob$/,
+  );
+  expect(() => openTarget(`azblob://shop?account=one&sdk_dir=${blobs}`)).toThrow(
+    /npm install @azure\/identity$/,
+  );
+  expect(() => openTarget(`azblob://shop?sdk_dir=${blobs}`)).toThrow(/add \?account=NAME/);
+});
+
+test("missing credentials of AWS are named as the cause, without the SDK's words", async () => {
+  const store = openTarget(`s3://shop?sdk_dir=${await installed("@aws-sdk/client-s3")}`);
+
+  const error: unknown = await store
+    .create("a", Uint8Array.of(1))
+    .catch((thrown: unknown) => thrown);
+
+  expect(error).toMatchObject({ code: "TARGET_DENIED", outcome: "none" });
+  expect(String(error)).toMatch(/^(?!.*HIDDEN).*the SDK finds none/);
+});
+
+const ONE = "https://one.blob.core.windows.net";
+
+test.each([
+  ["account=one", {}, [ONE, "identity"]],
+  ["", { ACCOUNT: "one", KEY: "" }, [ONE, "identity"]],
+  ["account=one", { ACCOUNT: "two", KEY: "k" }, [ONE, "key of one"]],
+  ["account=one", { SAS_TOKEN: "?sig=s" }, [`${ONE}?sig=s`, undefined]],
+  ["", { CONNECTION_STRING: "two", KEY: "k" }, ["https://two/", "string"]],
+  ["account=one", { CONNECTION_STRING: "two" }, [ONE, "identity"]],
+])("Azure with %j and %j uses %j", async (query, variables, used) => {
+  const folder = await installed("@azure/storage-blob", "@azure/identity");
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(`AZURE_STORAGE_${name}`, value);
+
+  openTarget(`azblob://shop?sdk_dir=${folder}&${query}`);
+
+  expect(createRequire(join(folder, "package.json"))("@azure/storage-blob").used).toEqual(used);
+});
