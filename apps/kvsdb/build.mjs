@@ -6,6 +6,7 @@
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
  *     dist/*-worker.js                    the threads that it may start, for its sockets and for compression
+ *     dist/worker.js, worker.cjs          the thread of a `MongoMemoryServer`, which runs the same script
  *     dist/types/                         declarations of what the entries name, and of nothing else
  *     dist/THIRD-PARTY-LICENSES.txt       of the libraries that are in the files
  *
@@ -87,10 +88,9 @@ async function bundle() {
   for (const { fileName } of output) {
     const file = join(dist, fileName);
     const code = readFileSync(file, "utf8").replace(/^#!.*\n/, "");
-    writeFileSync(
-      file,
-      fileName === "main.js" ? withRequire(code) : withLateNames(withBundlableRequire(code)),
-    );
+    if (fileName === "main.js") writeFileSync(file, withRequire(code));
+    else if (fileName === "index.js") writeFileSync(file, withBuiltins(code));
+    else writeFileSync(file, withLateNames(withBundlableRequire(code)));
   }
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
 }
@@ -99,15 +99,21 @@ async function bundleLibrary() {
   const text = ENTRIES.map(
     (name) => `export * as ${name} from ${JSON.stringify(join(here, "src", `${name}.ts`))};`,
   ).join("\n");
-  const input = "\0library";
+  const { input, plugins } = entryOf(text);
+  plugins.push({ name: "static", transform: withStaticImports });
+  const { code } = await bundleOne({ input, plugins });
+  writeFileSync(join(dist, "library.cjs"), code);
+}
+
+/** The bundler's options for an entry that is no file. */
+function entryOf(text) {
+  const input = "\0entry";
   const entry = {
-    name: "library",
+    name: "entry",
     resolveId: (specifier) => (specifier === input ? input : null),
     load: (id) => (id === input ? text : null),
-    transform: withStaticImports,
   };
-  const { code } = await bundleOne({ input, plugins: [entry, ...bundleOptions.plugins] });
-  writeFileSync(join(dist, "library.cjs"), code);
+  return { input, plugins: [entry, ...bundleOptions.plugins] };
 }
 
 /**
@@ -115,12 +121,15 @@ async function bundleLibrary() {
  * load only what is used. That `require` is made at run time, so that a bundler does not take both files.
  */
 function commonJsEntry(name) {
+  const library = `require("./library.cjs").${name}`;
+  // Babel and TypeScript find a default export only in a module with this mark.
+  const hasDefault = name === "index";
   return `"use strict";
 require("./check-node.cjs");
 module.exports =
   typeof module._compile === "function" && process.features.require_module
     ? process.getBuiltinModule("node:module").createRequire(__filename)("./${name}.js")
-    : require("./library.cjs").${name};
+    : ${hasDefault ? `Object.defineProperty(${library}, "__esModule", { value: true })` : library};
 `;
 }
 
@@ -139,8 +148,11 @@ function withBundlableRequire(code) {
 
 /** @returns the files that went into the script. */
 async function bundleServer() {
-  const input = join(root, "apps/server/src/serve.ts");
-  const server = await bundleScript({ input, external: ["re2js"] }, "load-serve.cjs");
+  // The test server needs little that the server has not: a script of its own would make the package 3 MB larger.
+  const text = ["apps/server/src/serve.ts", "apps/memory-server/src/answer-calls.ts"]
+    .map((file) => `export * from ${JSON.stringify(join(root, file))};`)
+    .join("\n");
+  const server = await bundleScript({ ...entryOf(text), external: ["re2js"] }, "load-serve.cjs");
   const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
   for (const name of WORKERS) {
     const source = join(root, `packages/node/src/${name}.ts`);
@@ -149,6 +161,9 @@ async function bundleServer() {
   }
   writeFileSync(join(dist, "server.cjs"), server.code);
   writeFileSync(join(dist, "serve.cjs"), server.loaderCode);
+  // The test server's `Host` looks for the worker with the extension of its own file.
+  writeFileSync(join(dist, "worker.cjs"), 'require("./serve.cjs").answerCalls();\n');
+  writeFileSync(join(dist, "worker.js"), 'import "./worker.cjs";\n');
   writeFileSync(join(dist, "re2js.cjs"), re2js.code);
   return server.moduleIds;
 }
@@ -164,10 +179,17 @@ function withLateNames(code) {
   });
 }
 
-/** An import of a module of Node.js also loads all that the module has put off, and one of CommonJS loads a parser. */
+/** An import of a module of Node.js also loads all that the module has put off: 7 ms for `node:fs`. */
+function withBuiltins(code) {
+  const imports = /^import (\{ [^}]* \}) from ("node:[^"]+");$/gm;
+  return code.replaceAll(imports, "const $1 = process.getBuiltinModule($2);");
+}
+
+/** As `withBuiltins`, and without the import of CommonJS, which loads a parser. */
 function withRequire(code) {
-  const required = code
-    .replaceAll(/^import (\{ [^}]* \}) from ("node:[^"]+");$/gm, "const $1 = require($2);")
-    .replace('await import("./serve.cjs")', 'require("./serve.cjs")');
+  const required = withBuiltins(code).replace(
+    'await import("./serve.cjs")',
+    'require("./serve.cjs")',
+  );
   return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);\n${required}`;
 }

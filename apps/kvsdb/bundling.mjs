@@ -52,13 +52,16 @@ export async function bundleScript(input, loader) {
     mangle: false,
     codegen: { asciiOnly: true, removeWhitespace: false },
   };
-  const plugins = [...bundleOptions.plugins, { name: "static", transform: withStaticImports }];
+  const plugins = [
+    ...(input.plugins ?? bundleOptions.plugins),
+    { name: "static", transform: withStaticImports },
+  ];
   const { code, moduleIds } = await bundleOne({ ...input, plugins }, { minify });
   if (Buffer.byteLength(code) !== code.length) throw new Error("the server is not all ASCII");
   const loaderText = readFileSync(join(import.meta.dirname, loader), "utf8");
   return {
     code: `(function (require, exports, __filename, __dirname) {${code}\n})\n`,
-    loaderCode: loaderText.replace("HASH", hash("sha256", code).slice(0, 16)),
+    loaderCode: loaderText.replaceAll("HASH", hash("sha256", code).slice(0, 16)),
     moduleIds,
   };
 }

@@ -32,7 +32,8 @@ export function writeDeclarations({ root, sources, entries, into }) {
     mkdirSync(dirname(output), { recursive: true });
     // Programs for ES2022 do not know `AsyncDisposable`, and need not write `await using`.
     const head = entries.includes(file) ? '/// <reference lib="esnext.disposable" />\n' : "";
-    writeFileSync(output, head + text);
+    // A program without Node's own types can still use all that does not name them.
+    writeFileSync(output, head + text.replaceAll(/^import .* from "node:/gm, "// @ts-ignore\n$&"));
   }
 }
 

@@ -17,11 +17,16 @@ const USES = [
   ["node", "--input-type=module", "-e", 'import "kvsdb/level"; import "kvsdb/keyv";'],
   ["node", "node_modules/.bin/kvsctl", "--version"],
   ["node", "node_modules/.bin/kvs-server", "--version"],
+  [
+    "node",
+    "-e",
+    'require("mongodb-memory-server").MongoMemoryServer.create().then((server) => server.stop())',
+  ],
 ];
 const NEEDED = /KVS needs Node\.js 22\.18 or newer; this is Node\.js \d/;
 
 /**
- * Installs the package with each npm, and uses it with each Node.js; the registry provides them. It comes from the git
+ * Installs the package with each npm, also as the test server, and uses it with each Node.js; the registry provides them. It comes from the git
  * repository `root`, or, where the bundler does not run, from the file `packed`. Takes minutes.
  *
  * @returns what went wrong.
@@ -40,8 +45,11 @@ export function tryVersions(root: string, packed: string, folder: string): strin
     mkdirSync(user, { recursive: true });
     writeFileSync(join(user, "package.json"), '{ "name": "user", "version": "1.0.0" }');
     const source = isServed ? `git+${pathToFileURL(root).href}` : packed;
-    const installed = run(["npm", "install", "--allow-git=root", source]);
-    if (installed.status !== 0) findings.push(`${title}: npm install: ${installed.stderr}`);
+    for (const wanted of [source, `mongodb-memory-server@${source}`]) {
+      const installed = run(["npm", "install", "--allow-git=root", wanted]);
+      if (installed.status !== 0)
+        findings.push(`${title}: npm install ${wanted}: ${installed.stderr}`);
+    }
     for (const use of USES) {
       const { status, stderr } = run(use);
       const isRight = isServed ? status === 0 : status !== 0 && NEEDED.test(stderr);

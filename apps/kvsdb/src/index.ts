@@ -16,6 +16,7 @@ import {
   UUID,
 } from "@kvs/codec";
 import { type KeyProvider, type KvsError, isKvsError as isKvsErrorOf } from "@kvs/env";
+import { MongoMemoryReplSet, MongoMemoryServer } from "@kvs/memory-server-app";
 import { type Database } from "@kvs/protocol";
 import type * as Query from "@kvs/query";
 import { type KeySource, type OpenOptions } from "@kvs/query";
@@ -126,6 +127,18 @@ export {
   Timestamp,
   UUID,
 };
+
+// Installed under the name `mongodb-memory-server`, this package has to export what that one does. That one is CommonJS, so
+// a default import gives the class under TypeScript or Babel, and the whole module under Node.js: this class serves as both.
+Object.assign(MongoMemoryServer, {
+  MongoMemoryReplSet,
+  MongoMemoryServer,
+  default: MongoMemoryServer,
+});
+// oxlint-disable-next-line import/no-default-export
+export { MongoMemoryReplSet, MongoMemoryServer, MongoMemoryServer as default };
+export type { MongoMemoryReplSetOpts, MongoMemoryServerOpts } from "@kvs/memory-server-app";
+
 export { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 export { type KvsErrorCode };
 export { type KeyContext, type KeyProvider, type WrappedKey } from "@kvs/env";

@@ -1,9 +1,8 @@
 import { KvsError } from "@kvs/env";
 import { type EventEmitter, once } from "node:events";
 import { extname, join } from "node:path";
-import { Worker } from "node:worker_threads";
 import { warn } from "./settings.ts";
-import type { Answer, Call, Warning } from "./worker.ts";
+import type { Answer, Call, Warning } from "./answer-calls.ts";
 
 /**
  * The thread or process in which a server and its forks run. In the caller's own thread, fake timers and `execSync` would
@@ -79,7 +78,9 @@ interface Channel {
 const NO_FLAGS = { execArgv: [] };
 
 function startThread(file: string): Channel {
-  const worker = new Worker(file, NO_FLAGS);
+  // Not imported: `kvsdb` exports these classes too, and bundlers of applications would search for the worker's file.
+  const threads = process.getBuiltinModule("node:worker_threads");
+  const worker = new threads.Worker(file, NO_FLAGS);
   return {
     events: worker,
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- A worker has no origin.

@@ -9,7 +9,7 @@ import { rmSync } from "node:fs";
 import { Host } from "./host.ts";
 import type { AutomaticAuth, Cleanup, InstanceOpts, MongoMemoryServerOpts } from "./options.ts";
 import { requireState, settingsOf } from "./settings.ts";
-import type { Origin } from "./worker.ts";
+import type { Origin } from "./answer-calls.ts";
 
 export type ServerState = "new" | "starting" | "running" | "stopped";
 
