@@ -2,6 +2,7 @@ packages:
   - "packages/*"
   - "apps/*"
   - "tools/*"
+  - "examples"
 
 # So that `kvsctl`, `kvs-server` and programs beside this file find the packages.
 publicHoistPattern:
@@ -49,7 +50,6 @@ catalog:
   commander: 15.1.0
   croner: 11.2.0
   decimal.js: 10.6.0
-  express: 5.3.0
   fast-check: 4.10.2
   ioredis: 6.0.0
   ipaddr.js: 2.5.0
@@ -94,6 +94,12 @@ catalog:
   react: 19.3.1
   react-dom: 19.3.1
   vite: 8.3.8
+  # For examples/.
+  "@hono/node-server": 2.2.0
+  "@hono/zod-validator": 0.9.1
+  hono: 5.0.6
+  # For tools/site. Version 1 needs Vite 5; this one shares the Vite above.
+  vitepress: 2.0.0-alpha.21
 
 # The suite's own tests need these; what it exports does not.
 overrides:

@@ -54,7 +54,9 @@ function hashManifests(root) {
 }
 
 function workspaceManifests(root) {
-  const manifests = [];
+  const manifests = [join("examples", "package.json")].filter((file) =>
+    existsSync(join(root, file)),
+  );
   for (const folder of WORKSPACE_FOLDERS) {
     if (!existsSync(join(root, folder))) continue;
     for (const name of readdirSync(join(root, folder)).toSorted()) {

@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdir, mkdtemp, readFile, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { ServerProcess } from "@kvs/server-app/testing";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -171,40 +171,121 @@ test("pnpm, which gives a package only what it names, installs it", async () => 
   expect([stdout, version.stdout]).toEqual(["function\n", "0.1.0\n"]);
 });
 
-let installed: Promise<string> | undefined;
+const EXAMPLES = join(root, "examples");
+/** A user's shell has nothing of the test runner that runs this file. */
+const USER_VARIABLES = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV$|TEST$)/.test(name)),
+);
 
-/** The application of `shop` in a folder of its own, with our tarball under the name of the package that it replaces. */
-async function installShop(): Promise<string> {
-  const own = join(folder, "shop");
-  await cp(join(import.meta.dirname, "shop"), own, { recursive: true });
-  const packages = [
-    "mongodb-memory-server@file:../release/kvsdb-memory-server-0.1.0.tgz",
-    join(root, "apps/kvsdb/node_modules/express"),
-    join(root, "apps/kvsdb/node_modules/mongoose"),
-    join(root, "apps/memory-server/node_modules/mongodb"),
-  ];
-  await run("npm", ["install", "--offline", "--ignore-scripts", ...packages], { cwd: own });
+/**
+ * Copies an example out of the repository and installs it, with the libraries that its manifest names taken from this checkout.
+ *
+ * @param packages What its README installs besides.
+ */
+async function installExample(name: string, packages: readonly string[]): Promise<string> {
+  const own = await mkdtemp(join(folder, `${name}-`));
+  await cp(join(folder, "clone", "examples", name), own, { recursive: true });
+  const { dependencies, devDependencies } = JSON.parse(
+    await readFile(join(own, "package.json"), "utf8"),
+  );
+  const libraries = Object.keys({ ...dependencies, ...devDependencies }).map((library) =>
+    join(EXAMPLES, "node_modules", library),
+  );
+  await run("npm", ["install", "--offline", "--ignore-scripts", ...packages, ...libraries], {
+    cwd: own,
+  });
   return own;
 }
 
-test("an application of Express and mongoose passes its tests unchanged", async () => {
-  const cwd = await (installed ??= installShop());
+/** Checks the types of an installed example, runs its tests, and returns what they print. */
+async function testExample(cwd: string, ...flags: string[]): Promise<string> {
+  const options = { cwd, env: { ...USER_VARIABLES, NO_COLOR: "1" } };
+  try {
+    await run("npm", ["run", "types"], options);
+    return (await run("npm", ["test", "--", ...flags], options)).stdout;
+  } catch (error) {
+    throw new Error((error as { stdout: string }).stdout, { cause: error });
+  }
+}
 
-  const { stdout } = await run("node", ["--test-reporter=tap", "shop.test.js"], { cwd });
+/** npm installs this file's content from the repository's git URL, too. `pnpm release --versions` tries that. */
+const KVSDB = "../release/kvsdb-0.1.0.tgz";
 
-  expect(stdout).toContain("# pass 7\n# fail 0\n");
+test("the example of an HTTP API passes its tests, starts, and stops at a signal", async () => {
+  const cwd = await installExample("hono-api", [KVSDB]);
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 4\n# fail 0\n");
+  const server = spawn("node", ["main.ts"], { cwd, env: { ...USER_VARIABLES, PORT: "0" } });
+  onTestFinished(() => void server.kill("SIGKILL"));
+
+  const [url] = /http:\S+/.exec(String(await once(server.stdout, "data")))!;
+  const { status } = await fetch(`${url}/accounts/nobody`);
+  server.kill("SIGTERM");
+
+  expect([status, await once(server, "exit")]).toEqual([404, [0, null]]);
 });
 
-test("kvsdb-memory-server serves the official driver under the name of the package it replaces", async () => {
-  const own = await (installed ??= installShop());
-  const readme = await readFile(join(own, "node_modules/mongodb-memory-server/README.md"), "utf8");
-  const [, example] = /^```js\n(.*?)^```$/ms.exec(readme)!;
-  const end = `console.log(await client.db("shop").collection("people").distinct("name", { name: /^(?:a|d)+$/i }));
+test("the example of a job queue passes its tests", async () => {
+  const cwd = await installExample("job-queue", [KVSDB]);
+
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 3\n# fail 0\n");
+});
+
+test("the example of a replicated counter passes its test, without the database", async () => {
+  const layers = ["env", "codec", "node", "wal", "raft"];
+  const cwd = await installExample("replicated-counter", [
+    ...layers.map((layer) => `../release/kvs-${layer}-0.1.0.tgz`),
+    join(root, "packages/node/node_modules/ws"),
+  ]);
+
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 1\n# fail 0\n");
+});
+
+describe.for(["kvsdb", "kvsdb-memory-server"])(
+  "%s under the name mongodb-memory-server",
+  (name) => {
+    let own = "";
+
+    beforeAll(async () => {
+      own = await installExample("mongoose-vitest", [
+        `mongodb-memory-server@file:../release/${name}-0.1.0.tgz`,
+        join(root, "apps/memory-server/node_modules/mongodb"),
+      ]);
+    });
+
+    test("an application of mongoose passes its tests unchanged", async () => {
+      // Vitest's own limits of 5 and 10 s are too short for a busy machine.
+      const printed = await testExample(own, "--testTimeout=300000", "--hookTimeout=300000");
+
+      expect(printed).toContain("7 passed (7)");
+    });
+
+    test("a default import gives the classes under Node.js, and the server's class under Babel or TypeScript", async () => {
+      const imported = `import all from "mongodb-memory-server";
+    console.log(typeof all.MongoMemoryServer.create, typeof all.MongoMemoryReplSet.create, typeof all.default.create);`;
+      const compiled = `const all = require("mongodb-memory-server");
+    console.log(all.__esModule, all.default === all.MongoMemoryServer);`;
+      const print = async (...words: string[]): Promise<string> =>
+        (await run("node", words, { cwd: own })).stdout;
+
+      expect(await print("--input-type=module", "-e", imported)).toBe(
+        "function function function\n",
+      );
+      expect(await print("-e", compiled)).toBe("true true\n");
+      expect(await print("--no-experimental-require-module", "-e", compiled)).toBe("true true\n");
+    });
+
+    test("it serves the official driver", async () => {
+      const readme = await readFile(
+        join(user, "node_modules/kvsdb-memory-server/README.md"),
+        "utf8",
+      );
+      const [, example] = /^```js\n(.*?)^```$/ms.exec(readme)!;
+      const end = `console.log(await client.db("shop").collection("people").distinct("name", { name: /^(?:a|d)+$/i }));
     await client.close();
     await server.stop();`;
-  await writeFile(join(own, "example.mjs"), example + end);
-  // Jest loads neither ES modules nor `import()` by default.
-  const required = `const { MongoMemoryReplSet } = require("mongodb-memory-server");
+      await writeFile(join(own, "example.mjs"), example + end);
+      // Jest loads neither ES modules nor `import()` by default.
+      const required = `const { MongoMemoryReplSet } = require("mongodb-memory-server");
     MongoMemoryReplSet.create({ ownProcess: true, replSet: { auth: { enable: true } } }).then(async (set) => {
       const auth = { username: "mongodb-memory-server-root", password: "rootuser" };
       const client = await require("mongodb").MongoClient.connect(set.getUri(), { auth });
@@ -213,14 +294,18 @@ test("kvsdb-memory-server serves the official driver under the name of the packa
       await set.stop({ doCleanup: false });
     });`;
 
-  const imported = await run("node", ["example.mjs"], { cwd: own });
-  const flags = ["--no-experimental-require-module", "-e", required];
-  const { stdout } = await run("node", flags, { cwd: own });
+      const imported = await run("node", ["example.mjs"], { cwd: own });
+      const flags = ["--no-experimental-require-module", "-e", required];
+      const { stdout } = await run("node", flags, { cwd: own });
 
-  const files = await readdir(join(own, "node_modules/mongodb-memory-server"));
-  expect(files.filter((file) => file.endsWith(".cache"))).toHaveLength(1);
-  expect([imported.stdout, imported.stderr, stdout]).toEqual(["[ 'Ada' ]\n", "", "testset\n"]);
-});
+      const files = await readdir(join(own, "node_modules/mongodb-memory-server"), {
+        recursive: true,
+      });
+      expect(files.filter((file) => file.endsWith(".cache"))).toHaveLength(1);
+      expect([imported.stdout, imported.stderr, stdout]).toEqual(["[ 'Ada' ]\n", "", "testset\n"]);
+    });
+  },
+);
 
 test("the second start of its server takes the bytecode that the first has saved", async () => {
   const dist = join(user, "node_modules", "kvsdb", "dist");

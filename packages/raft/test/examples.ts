@@ -25,13 +25,13 @@ export async function examplesOf(document: string, info: string): Promise<string
 /** A folder beside the tests, from where the examples find what they import. */
 export async function withExample<T>(
   source: string,
-  body: (file: string, folder: string) => Promise<T>,
+  body: (file: string) => Promise<T>,
 ): Promise<T> {
   const folder = await mkdtemp(join(here, "example-"));
   try {
     const file = join(folder, "example.ts");
     await writeFile(file, source);
-    return await body(file, folder);
+    return await body(file);
   } finally {
     await rm(folder, { recursive: true });
   }

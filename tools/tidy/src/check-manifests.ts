@@ -195,7 +195,7 @@ function listBundled(projects: readonly Project[]): string[] {
 }
 
 /** The versions that `catalog:` stands for. */
-function readCatalog(tree: SourceTree): Map<string, string> {
+export function readCatalog(tree: SourceTree): Map<string, string> {
   const text = tree.has(WORKSPACE_FILE) ? tree.read(WORKSPACE_FILE) : "";
   const [, catalog = ""] = text.split(/^catalog:$/m);
   const lines = catalog.matchAll(/^ {2}"?([^":]+)"?: (\S+)$/gm);
@@ -239,7 +239,7 @@ function expectations(tree: SourceTree, project: Project): Expectations {
 }
 
 /** The line of a key, or of its last part that is there; 1 if it is not. */
-function lineOfKey(text: string, key: string): number {
+export function lineOfKey(text: string, key: string): number {
   const lines = text.split("\n");
   for (const name of [key, ...key.split(".").toReversed()]) {
     const index = lines.findIndex((line) => line.trimStart().startsWith(`"${name}":`));

@@ -1,4 +1,5 @@
 import { checkDocuments } from "./check-documents.ts";
+import { checkExamples } from "./check-examples.ts";
 import { checkFaults } from "./check-faults.ts";
 import { checkFields } from "./check-fields.ts";
 import { checkInputs } from "./check-inputs.ts";
@@ -30,6 +31,7 @@ export const CHECKS: readonly NamedCheck[] = [
   { name: "layers", check: ({ tree }) => checkLayers(tree) },
   { name: "fence", check: ({ tree, root, stop }) => checkFence(tree, root, stop) },
   { name: "manifests", check: ({ tree }) => checkManifests(tree) },
+  { name: "examples", check: ({ tree }) => checkExamples(tree) },
   { name: "lengths", check: ({ tree }) => checkLengths(tree) },
   { name: "fields", check: ({ tree }) => checkFields(tree) },
   { name: "words", check: ({ tree }) => checkWords(tree) },

@@ -140,6 +140,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
   "tools/released": ["msgpackr", "node:*"],
   "tools/simulator": ["commander", "node:*"],
+  "tools/site": ["node:*", "vite", "vitepress"],
   "tools/specifications": ["commander", "mongodb", "node:*"],
   "tools/tidy": ["node:*"],
 };
