@@ -56,6 +56,7 @@ export class SegmentSet {
   readonly #isReadOnly: boolean;
   /** How long a `segment.new` may be that a failed attempt has left. */
   #leftoverBytes = 0;
+  #isClosed = false;
 
   private constructor(
     environment: Environment,
@@ -222,7 +223,9 @@ export class SegmentSet {
    * @throws {KvsError} `DISK_FULL`, `DISK_TOO_MANY_FILES`: nothing changed. Others are final.
    */
   async prepareTo(end: number): Promise<void> {
-    while (this.preparedEnd < end) await this.#changes.run(() => this.#prepareNext(end));
+    // Nobody may be waiting for this any more. After `close` the directory is no longer ours to change.
+    while (this.preparedEnd < end && !this.#isClosed)
+      await this.#changes.run(() => this.#prepareNext(end));
   }
 
   /**
@@ -262,6 +265,7 @@ export class SegmentSet {
 
   /** Closes every file. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#changes.run(async () => {
       for (const { file } of this.#segments) await file?.close();
     });
