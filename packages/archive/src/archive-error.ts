@@ -13,6 +13,7 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * - `ARCHIVE_KEY_MISMATCH`: the backups are encrypted and no key was given, or the other way round.
  * - `ARCHIVE_UNKNOWN_VERSION`: a newer program wrote the backups; use that program.
  * - `ARCHIVE_PROOF_FAILED`: a restored store differs from its source; take a new full backup, check the source's store, and report it.
+ * - `ARCHIVE_FAILED` (retryable): a key provider, target or source of your own has thrown an error; the message has it.
  * - `ARCHIVE_STOPPED`: the backup was stopped before it had done what was asked.
  */
 export type ArchiveErrorCode =
@@ -24,6 +25,7 @@ export type ArchiveErrorCode =
   | "ARCHIVE_KEY_MISMATCH"
   | "ARCHIVE_UNKNOWN_VERSION"
   | "ARCHIVE_PROOF_FAILED"
+  | "ARCHIVE_FAILED"
   | "ARCHIVE_STOPPED";
 
 export function archiveError(

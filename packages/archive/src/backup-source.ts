@@ -41,7 +41,7 @@ export interface BackupSource extends SourceContents {
    * The commits that follow the one with this timestamp.
    *
    * @param timestamp A value that `lastTs` or a commit has had here, or in another database that claims the same target.
-   * @param bytes Stop once the batches have about this length. Fewer mean that there are no more.
+   * @param bytes Stop once the batches have about this length. Give at least one, if there is any.
    */
   after(timestamp: Timestamp, bytes: number): Promise<CommitsAfter>;
   /** The commits up to this one are not needed any more. It is called for each log segment, so save it lazily. */

@@ -1,4 +1,5 @@
 import {
+  AssertionFailure,
   CancelSource,
   type Clock,
   type Environment,
@@ -343,11 +344,17 @@ export class BackupWriter extends ManyFields {
 
   /** Logs a failure and tells the owner, unless it only repeats the one before. A bug is thrown on. */
   #report(cause: unknown, before: KvsError | undefined): KvsError {
-    if (!isKvsError(cause)) throw cause;
-    if (cause.code === before?.code) return cause;
-    this.#trace("error", "the backup has failed", cause);
-    this.#options.onError?.(cause);
-    return cause;
+    if (cause instanceof AssertionFailure) throw cause;
+    const error = isKvsError(cause)
+      ? cause
+      : archiveError("ARCHIVE_FAILED", `the backup has failed: ${String(cause)}`, {
+          retryable: true,
+          cause,
+        });
+    if (error.code === before?.code) return error;
+    this.#trace("error", "the backup has failed", error);
+    this.#options.onError?.(error);
+    return error;
   }
 
   #trace(level: "info" | "error", message: string, error?: KvsError): void {

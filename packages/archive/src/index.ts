@@ -36,6 +36,7 @@ export {
   readRestoreWindow,
   restoreBackup,
 } from "./restore.ts";
+export { type StoreSourceOptions, openStoreSource } from "./store-source.ts";
 export {
   type BackupProblem,
   type FullBackup,

@@ -119,13 +119,16 @@ export class LogShipper {
     try {
       if (!this.#isConnected) await this.#connect();
       const head = this.#head!;
+      const newestTs = source.lastTs();
       const found = await source.after(head.lastTs, segmentBytes);
       if (found.type !== "commits") return this.reconnect();
       const visibleTs = source.lastTs();
       const commits = found.commits.filter(({ timestamp }) => timestamp <= visibleTs);
       const isWanted = neededTs > head.lastTs || commits.some((each) => !each.isBookkeeping);
-      const isFull = commits.reduce((sum, { batch }) => sum + batch.length, 0) >= segmentBytes;
-      if (commits.length === 0 || !(isWanted || isFull)) return "done";
+      if (commits.length === 0) return "done";
+      // The source has stopped at the limit in bytes, or before a gap.
+      const isFull = commits.at(-1)!.timestamp < newestTs;
+      if (!isWanted && !isFull) return "done";
       if (!(await this.#append(head, commits))) return this.reconnect();
       return isFull ? "full" : "done";
     } catch (error) {
@@ -344,8 +347,12 @@ export class LogShipper {
   }
 
   #writersIn(text: string | undefined): readonly string[] {
-    const state = text === undefined ? undefined : (JSON.parse(text) as SavedState);
-    return state?.identity === this.#deps.source.identity ? state.writers : [];
+    try {
+      const state = JSON.parse(text ?? "null") as SavedState | null;
+      return state?.identity === this.#deps.source.identity ? state.writers : [];
+    } catch {
+      return []; // a damaged state proves nothing
+    }
   }
 }
 

@@ -279,7 +279,7 @@ function writeNote({ environment, path }: ReplayDependencies, note: ProgressNote
   return replaceFile(environment, path, `${path}/progress`, encodeRecord(note));
 }
 
-async function readFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+export async function readFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
   const stat = await disk.stat(path);
   if (stat === undefined) return undefined;
   const file = await disk.open(path, { readOnly: true });

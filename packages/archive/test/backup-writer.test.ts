@@ -533,6 +533,15 @@ describe("encryption", () => {
       await expect(scene.start().flush()).rejects.toEqual(codeIs("ARCHIVE_KEY_MISMATCH"));
     }));
 
+  test("a key provider that throws is reported, and ends nothing", () =>
+    withScene(async (scene) => {
+      const keyProvider = { ...testProvider(), wrap: () => Promise.reject(new Error("no vault")) };
+
+      await expect(scene.start({ keyProvider }).flush()).rejects.toThrow(
+        /^ARCHIVE_FAILED: .*no vault/,
+      );
+    }));
+
   test("an old master key is not needed once retention has removed its objects", () =>
     withScene(async (scene) => {
       await scene.work(3);

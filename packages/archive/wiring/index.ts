@@ -36,6 +36,7 @@ export {
   readRestoreWindow,
   restoreBackup,
 } from "../src/restore.ts";
+export { type StoreSourceOptions, openStoreSource } from "../src/store-source.ts";
 export {
   type BackupProblem,
   type FullBackup,

@@ -43,6 +43,11 @@ export const DATABASE_NAMES: Feature = { name: "wider names of databases", forma
 export const COLLECTION_UUIDS: Feature = { name: "UUIDs of collections", format: 4 };
 /** An older program would take such an index for an ordered one, and write and read the wrong entries. */
 export const WILDCARD_INDEXES: Feature = { name: "wildcard indexes", format: 5 };
+/** An older program cannot recover a log that has the records of an embedded store's commit stream. */
+export const COMMIT_STREAM: Feature = {
+  name: "continuous backups of embedded databases",
+  format: 6,
+};
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -56,6 +61,7 @@ const FEATURES: readonly Feature[] = [
   DATABASE_NAMES,
   COLLECTION_UUIDS,
   WILDCARD_INDEXES,
+  COMMIT_STREAM,
 ];
 
 /** The newest format that this program knows. */

@@ -11,6 +11,7 @@ test("the package exports these names", () => {
       "CHANGES",
       "COLLECTIONS",
       "COLLECTION_UUIDS",
+      "COMMIT_STREAM",
       "DATABASE_NAMES",
       "DATE_MAX_MS",
       "DOCUMENT_DEPTH_MAX",

@@ -27,6 +27,7 @@ test("its engine exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
       "DatabaseEngine",
+      "DeletionNames",
       "DocumentSorter",
       "FILTER_DEPTH_MAX",
       "FILTER_TESTS_MAX",

@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
@@ -14,6 +14,7 @@ import {
 import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
+import { type CommitStream } from "./commit-stream.ts";
 import { type ActiveBatch, NO_START, RECORD_COMMIT } from "./engine-record.ts";
 import { type Forest, type TreeHandle } from "./forest.ts";
 import { type MiniTransaction } from "./mini-transaction.ts";
@@ -41,6 +42,8 @@ export interface ApplicationDependencies {
   readonly horizon: () => Timestamp;
   /** What compresses long values; `undefined` if they are kept as they are. */
   readonly packing?: ValuePacking | undefined;
+  /** Logs each batch as it is; `undefined` if the store has none. */
+  readonly stream?: CommitStream | undefined;
   /** For simulations, whose trees and batches are too small for it to pay. */
   readonly alwaysLooksAhead: boolean;
 }
@@ -52,7 +55,7 @@ export interface ApplicationDependencies {
  * `run` may be left by a page miss at any point between two mini-transactions, and goes on there
  * when called again.
  */
-export class BatchApplication {
+export class BatchApplication extends ManyFields {
   readonly #deps: ApplicationDependencies;
   readonly #overflow: OverflowWriter;
   readonly #descriptor = new ByteWriter();
@@ -73,8 +76,11 @@ export class BatchApplication {
   #tree: TreeHandle | undefined = undefined;
   #phase: "next" | "value" | "row" = "next";
   #hasCommitted = false;
+  /** Whether the commit stream has yet to log the batch under way. */
+  #isUnrecorded = false;
 
   constructor(deps: ApplicationDependencies) {
+    super();
     this.#deps = deps;
     this.#lookahead = new LeafLookahead(deps.pager);
     this.#overflow = new OverflowWriter(deps.mini, deps.packing);
@@ -89,6 +95,7 @@ export class BatchApplication {
     this.#timestamp = timestamp;
     this.#phase = "next";
     this.#hasCommitted = false;
+    this.#isUnrecorded = this.#deps.stream !== undefined;
     mini.beginBatch(timestamp);
     mini.owner.joinsRows = this.#batch.remaining > 1;
   }
@@ -122,12 +129,18 @@ export class BatchApplication {
     const { mini, guard } = this.#deps;
     return guard.run(() => {
       guard.requireSound();
+      if (this.#isUnrecorded) this.#recordBatch();
       try {
         return this.#runSlice();
       } finally {
         mini.closeRows(); // what stopped between two rows leaves those before whole
       }
     });
+  }
+
+  #recordBatch(): void {
+    this.#deps.stream!.record(this.#batch.bytes, this.#timestamp);
+    this.#isUnrecorded = false;
   }
 
   #runSlice(): ApplicationState {

@@ -65,6 +65,8 @@ export class Checkpointer {
   #count = 0;
   /** The next header has it at least. */
   #nextFormat = 0;
+  /** Called when `neededFrom` has moved, before the log is cut: whoever retains it may let go. */
+  beforeTruncation: (() => void) | undefined;
 
   constructor(deps: CheckpointerDependencies) {
     this.#deps = deps;
@@ -180,6 +182,7 @@ export class Checkpointer {
     const { holds } = this.#deps;
     const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
     if (wal.stats().segmentBytes < this.#deps.options.segmentBytes) await this.#preferSegments();
+    this.beforeTruncation?.();
     await wal.truncateBefore(Math.min(keepFrom, holds.lowest), spares);
     this.#count++;
     // Whoever reads an older part of the log may come to pages that were in use then.

@@ -14,6 +14,7 @@ import { txnError } from "./txn-error.ts";
  *   COMPENSATION       as MINI; previousStart is where undo goes on
  *   END_OF_UNDO        timestamp (8)
  *   PADDING            bytes that mean nothing, to go on in the next segment
+ *   BATCH              timestamp (8) previous (8) batch: see commit-stream.ts
  *
  *   flags: bit 0 belongs to a batch (timestamp and previousStart follow), bit 1 ends and commits it
  *   undo:  0 none, 1 row, 2 pages, 3 rows
@@ -34,6 +35,7 @@ export const RECORD_END_CHECKPOINT = 4;
 export const RECORD_COMPENSATION = 5;
 export const RECORD_END_OF_UNDO = 6;
 export const RECORD_PADDING = 7;
+export const RECORD_BATCH = 8;
 
 const KIND_NAMES = [
   "MINI",
@@ -43,6 +45,7 @@ const KIND_NAMES = [
   "COMPENSATION",
   "END_OF_UNDO",
   "PADDING",
+  "BATCH",
 ];
 
 /** What a kind of record is called, for people who look into a log. */
@@ -164,7 +167,7 @@ export function readBeginCheckpoint(payload: Uint8Array): ActiveBatch[] {
   });
 }
 
-/** The timestamp that COMMIT and END_OF_UNDO begin with. @throws {KvsError} `TXN_DAMAGED_LOG`. */
+/** The timestamp that COMMIT, END_OF_UNDO and BATCH begin with. @throws {KvsError} `TXN_DAMAGED_LOG`. */
 export function readTimestamp(payload: Uint8Array): Timestamp {
   return guarded(() => new ByteReader(payload).u64());
 }

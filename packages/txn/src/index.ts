@@ -26,6 +26,11 @@ export {
   appendAndWait,
   simpleCommitLog,
 } from "./commit-log.ts";
+export {
+  type CommitStream,
+  type CommitStreamOptions,
+  type StreamedCommits,
+} from "./commit-stream.ts";
 export { type CompactionReport } from "./compactor.ts";
 export {
   type BatchLink,

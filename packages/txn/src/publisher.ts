@@ -57,6 +57,11 @@ export class Publisher {
     return this.#durableTs;
   }
 
+  /** The newest batch that has committed, durable or not. */
+  get appliedTs(): Timestamp {
+    return this.pendingCount > 0 ? this.#timestamps.at(-1)! : this.#publishedTs;
+  }
+
   /** Batches that are applied and not yet durable. */
   get pendingCount(): number {
     return this.#lsns.length - this.#head;

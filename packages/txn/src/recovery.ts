@@ -6,6 +6,7 @@ import {
   MINI_COMMITS,
   MINI_IN_BATCH,
   MiniHeadReader,
+  RECORD_BATCH,
   RECORD_BEGIN_CHECKPOINT,
   RECORD_COMMIT,
   RECORD_COMPENSATION,
@@ -117,6 +118,10 @@ class Analyzer {
         return NO_OPS;
       case RECORD_BEGIN_CHECKPOINT:
         if (Number(start) === Number(this.#header.redoLsn)) this.#noteActive(payload);
+        return NO_OPS;
+      case RECORD_BATCH:
+        // Its batch may have left nothing else. A later commit with the same timestamp would be taken for it.
+        this.#newestTs = Math.max(this.#newestTs, readTimestamp(payload));
         return NO_OPS;
       case RECORD_END_CHECKPOINT:
       case RECORD_PADDING:

@@ -35,6 +35,8 @@ export interface SpaceReservationDependencies {
   /** The store's directory. */
   readonly path: string;
   readonly isReplicated: boolean;
+  /** Whether the commit stream logs each batch once more, before its first slice. */
+  readonly logsBatches: boolean;
   /** The length that segments of the log grow to. */
   readonly segmentBytes: number;
   readonly pager: Pager;
@@ -72,7 +74,7 @@ export class SpaceReservation {
   isAvailable(batchBytes: number, rows: number, splits: number = rows): boolean {
     const { pager, wal, isReplicated } = this.#deps;
     if (pager.space.freePages < pagesFor(batchBytes, splits) + PAGES_URGENT) return false;
-    const logBytes = logBytesFor(batchBytes, rows);
+    const logBytes = logBytesFor(batchBytes, rows) + this.#recordBytes(batchBytes);
     const mustAsk = this.#overwritingTakesSpace && !isReplicated;
     if (mustAsk && !this.#isOverwritable(logBytes)) return false;
     const space = wal.ensureSpace(logBytes);
@@ -100,7 +102,7 @@ export class SpaceReservation {
     const { batchBytes, rows, isUrgent } = demand;
     // What comes to a replicated store is decided: whoever decided it has asked.
     if (this.#overwritingTakesSpace && !isReplicated) await this.#requireOverwritable(demand);
-    await this.reserveSlice(demand);
+    await this.reserveSlice(demand, this.#recordBytes(batchBytes));
     const wanted = pagesFor(batchBytes, rows) + (isUrgent ? 0 : PAGES_URGENT);
     const missing = wanted - pager.space.freePages;
     if (missing <= 0) return;
@@ -119,7 +121,8 @@ export class SpaceReservation {
    */
   async #requireOverwritable(demand: Demand): Promise<void> {
     const { environment, path, wal, onLogFull } = this.#deps;
-    const ownBytes = logBytesFor(demand.batchBytes, demand.rows);
+    const { batchBytes, rows } = demand;
+    const ownBytes = logBytesFor(batchBytes, rows) + this.#recordBytes(batchBytes);
     if (this.#isOverwritable(ownBytes)) return;
     const { segmentBytes } = wal.stats();
     // Half way through a segment the log makes the next one, and asks nobody.
@@ -133,6 +136,10 @@ export class SpaceReservation {
     if (demand.isUrgent) return;
     this.#overwritableTo = wal.endLsn + ownBytes + Math.min(leftBytes, segmentBytes) / 4;
     this.#overwritableUntilMs = environment.clock.monotonicMs() + LOOK_MS;
+  }
+
+  #recordBytes(batchBytes: number): number {
+    return this.#deps.logsBatches ? batchBytes : 0;
   }
 
   #isOverwritable(logBytes: number): boolean {
@@ -151,11 +158,11 @@ export class SpaceReservation {
   }
 
   /** Space in the log for the next slice of a batch. @throws {KvsError} as `reserve`. */
-  async reserveSlice({ batchBytes, rows, isUrgent }: Demand): Promise<void> {
+  async reserveSlice({ batchBytes, rows, isUrgent }: Demand, furtherBytes = 0): Promise<void> {
     const { wal, onLogFull } = this.#deps;
     try {
       await wal.room();
-      const wanted = logBytesFor(batchBytes, rows);
+      const wanted = logBytesFor(batchBytes, rows) + furtherBytes;
       await (isUrgent ? ensureUrgentLog(wal, wanted) : wal.ensureSpace(wanted));
     } catch (error) {
       if (isKvsError(error, "WAL_DISK_FULL")) onLogFull();

@@ -7,6 +7,7 @@ import { BatchRun } from "./batch-run.ts";
 import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpaceReservation } from "./space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
+import { CommitStream } from "./commit-stream.ts";
 import { Compactor } from "./compactor.ts";
 import { Vacuum } from "./vacuum.ts";
 import { KeyRotation, PageRewriter } from "./key-ring-rotation.ts";
@@ -36,6 +37,7 @@ export interface StoreDependencies {
   readonly liveUndo: LiveUndo;
   readonly queue: BatchQueue;
   readonly replicated: ReplicatedWrites;
+  readonly stream: CommitStream | undefined;
   readonly vacuum: Vacuum;
   readonly compactor: Compactor;
   readonly reclaimer: SpaceReclaimer;
@@ -109,7 +111,14 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
 
 interface WritingDependencies extends Pick<
   StoreDependencies,
-  "checkpointer" | "schedule" | "vacuum" | "liveUndo" | "logSync" | "queue" | "replicated"
+  | "checkpointer"
+  | "schedule"
+  | "vacuum"
+  | "liveUndo"
+  | "logSync"
+  | "queue"
+  | "replicated"
+  | "stream"
 > {
   readonly space: SpaceReservation;
 }
@@ -128,16 +137,21 @@ function assembleWriting(
   const checkpointer = new Checkpointer({ ...checkpointing, options });
   const { checkpointLogBytes: logBytes, checkpointIntervalMs: intervalMs } = options;
   const schedule = new CheckpointSchedule({ environment, checkpointer, logBytes, intervalMs });
-  const onLogFull = (): void => schedule.noteFullLog();
-  const space = new SpaceReservation({
+  const streaming = { environment, path, wal, publisher, checkpointer, requireOpen };
+  const stream =
+    options.commitStream && new CommitStream({ ...streaming, ...options.commitStream });
+  const onLogFull = (): void => {
+    stream?.noteFullLog();
+    schedule.noteFullLog();
+  };
+  const reserving = {
     environment,
     path,
     isReplicated,
     segmentBytes,
-    pager,
-    wal,
-    onLogFull,
-  });
+    logsBatches: stream !== undefined,
+  };
+  const space = new SpaceReservation({ ...reserving, pager, wal, onLogFull });
 
   // Taking back a batch may leave empty leaves to the vacuum, which works in turns of the queue.
   const vacuum = new Vacuum({ environment, forest, pager, wal, mini, guard, publisher, horizon });
@@ -153,7 +167,7 @@ function assembleWriting(
     wal,
     guard,
     publisher,
-    application: new BatchApplication({ ...applying, alwaysLooksAhead }),
+    application: new BatchApplication({ ...applying, alwaysLooksAhead, stream }),
     run: new BatchRun({ ...applying, publisher }),
     space,
     logSync,
@@ -165,7 +179,7 @@ function assembleWriting(
   reads.watchWaste((tree, span) => vacuum.noteWaste(tree, span));
   const following = { queue, space, publisher, vacuum, schedule, isReplicated, requireOpen };
   const replicated = new ReplicatedWrites(following);
-  return { checkpointer, schedule, space, vacuum, liveUndo, logSync, queue, replicated };
+  return { checkpointer, schedule, space, vacuum, liveUndo, logSync, queue, replicated, stream };
 }
 
 /** What works among the batches. */

@@ -1,5 +1,6 @@
 import { type KeyProvider, assert } from "@kvs/env";
 import { type WalArchive } from "@kvs/wal";
+import type { CommitStreamOptions } from "./commit-stream.ts";
 import { type RecoveryProgress } from "./recovery.ts";
 
 /** Page cache unless told: half of what a node of 512 MB has for pages. */
@@ -31,6 +32,8 @@ export interface StoreOptions {
    * watch `stats().wal.archiveError`. Closing waits for a segment that is being taken. Default: none.
    */
   readonly archive?: WalArchive;
+  /** Keeps the commits for a reader, such as a continuous backup: see `CommitStream`. Not with `isReplicated`. Default: none. */
+  readonly commitStream?: CommitStreamOptions;
   /** What is compressed. It can be changed at any open. Default: nothing. */
   readonly compression?: CompressionOptions;
   /**
@@ -69,7 +72,7 @@ export interface CompressionOptions {
   readonly log?: boolean;
 }
 
-type Switches = "encryption" | "compression" | "archive";
+type Switches = "encryption" | "compression" | "archive" | "commitStream";
 
 export type ResolvedStoreOptions = Required<Omit<StoreOptions, Switches>> &
   Pick<StoreOptions, Switches>;
@@ -91,5 +94,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     ...options,
   };
   assert(resolved.memoryBytes >= 4 * 4096, "a page cache holds at least four pages");
+  const hasOwnLog = !resolved.isReplicated || options.commitStream === undefined;
+  assert(hasOwnLog, "the commit stream of a replicated store is the log that it follows");
   return resolved;
 }

@@ -7,6 +7,7 @@ import { storePaths } from "./store-files.ts";
 import { BatchMemory, MAIN_TREE, type Mutation, checkBatch } from "./batch-format.ts";
 import { type StoreFinding, checkStore } from "./check.ts";
 import { type Commit, type LocalCommitLog } from "./commit-log.ts";
+import { type CommitStream } from "./commit-stream.ts";
 import { type CompactionReport } from "./compactor.ts";
 import type { BatchWriter, CommitPipe } from "./deprecated.ts";
 import { type Entry, type EntryBatch } from "./scan.ts";
@@ -154,6 +155,11 @@ export class Store implements CommitPipe, AsyncDisposable {
    */
   nowMs(): number {
     return this.#deps.time.nowMs();
+  }
+
+  /** The commits of a store that was opened with the option `commitStream`. */
+  get commitStream(): CommitStream | undefined {
+    return this.#deps.stream;
   }
 
   /** The way in for batches of the log that a store with `isReplicated` follows. */

@@ -1,0 +1,112 @@
+import { decodeKey, readUnsigned } from "@kvs/codec";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
+import { MOVED_NOW, readListed } from "../indexes/space-list.ts";
+import { type RowSource } from "../rows/row-store.ts";
+import { FIRST_SPACE, SPACE_BYTES, SPACE_LIST, keyOfRow, rowRange } from "../rows/rows.ts";
+
+/** A commit that deletes fewer documents or keys than this from one collection is everyday work. */
+const DELETED_MIN = 10;
+
+/** As `DeletionNote` of `@kvs/archive`. The name is `database.collection`, or `database (keys)`. */
+export interface NamedDeletion {
+  readonly kind: "delete" | "drop";
+  readonly name: string;
+  readonly count: number;
+}
+
+interface ListRow {
+  readonly name: string;
+  readonly space: number | undefined;
+  /** Whether the batch that writes the row drops the collection or renames it; and whether it gives it another's documents. */
+  readonly isGone: boolean;
+  readonly hasArrived: boolean;
+}
+
+/** The rows that a batch writes into the list of spaces, and how many it deletes from each space. */
+interface Findings {
+  readonly listed: ListRow[];
+  readonly deleted: Map<number, number>;
+}
+
+/**
+ * Names the drops and large deletions in the batches of a commit stream, for the log of a continuous backup.
+ *
+ * @example
+ * ```ts
+ * const names = new DeletionNames(store);
+ * const source = { ...rest, describe: (batch) => names.describe(batch) };
+ * ```
+ */
+export class DeletionNames {
+  readonly #rows: Pick<RowSource, "scan">;
+  readonly #reader = new BatchReader();
+  /** An index has no name. Nor has the space of a dropped collection, whose rows are deleted afterwards. */
+  readonly #names = new Map<number, string>();
+  readonly #spaces = new Map<string, number | undefined>();
+  #isLoaded = false;
+
+  constructor(rows: Pick<RowSource, "scan">) {
+    this.#rows = rows;
+  }
+
+  /** Call it for the batches in their order. It answers `undefined` at once for nearly all of them. */
+  describe(batch: Uint8Array): Promise<NamedDeletion[]> | undefined {
+    const reader = this.#reader.reset(batch);
+    const mayBeLarge = reader.remaining >= DELETED_MIN;
+    let found: Findings | undefined;
+    while (reader.next()) {
+      const space =
+        reader.tree === MAIN_TREE ? readUnsigned(batch, reader.keyFrom, SPACE_BYTES) : -1;
+      const isDelete = reader.type === MUTATION_DELETE;
+      const matters = isDelete ? mayBeLarge && space >= FIRST_SPACE : space === SPACE_LIST;
+      if (!matters) continue;
+      found ??= { listed: [], deleted: new Map() };
+      if (isDelete) found.deleted.set(space, (found.deleted.get(space) ?? 0) + 1);
+      else {
+        const key = batch.subarray(reader.keyFrom, reader.keyTo);
+        found.listed.push(...readListRow(key, batch.subarray(reader.valueFrom, reader.valueTo)));
+      }
+    }
+    reader.release();
+    return found && this.#name(found);
+  }
+
+  async #name({ listed, deleted }: Findings): Promise<NamedDeletion[]> {
+    if (!this.#isLoaded) {
+      for await (const { key, value } of this.#rows.scan(
+        rowRange(SPACE_LIST, undefined, undefined),
+      )) {
+        this.#follow(readListRow(key, value));
+      }
+      this.#isLoaded = true;
+    }
+    this.#follow(listed);
+    const found: NamedDeletion[] = [];
+    for (const [space, count] of deleted) {
+      const name = this.#names.get(space);
+      if (name !== undefined && count >= DELETED_MIN) found.push({ kind: "delete", name, count });
+    }
+    if (listed.some(({ hasArrived }) => hasArrived)) return found; // a rename
+    for (const { name, isGone } of listed) if (isGone) found.push({ kind: "drop", name, count: 0 });
+    return found;
+  }
+
+  #follow(rows: readonly ListRow[]): void {
+    for (const { name } of rows) this.#names.delete(this.#spaces.get(name) ?? -1);
+    for (const { name, space } of rows) {
+      this.#spaces.set(name, space);
+      if (space !== undefined) this.#names.set(space, name);
+    }
+  }
+}
+
+/** Nothing for the row of the counter. */
+function readListRow(key: Uint8Array, value: Uint8Array): ListRow[] {
+  const parts = decodeKey(keyOfRow(key)) as [string, string, string] | null;
+  if (parts === null) return [];
+  const [database, kind, collection] = parts;
+  const name = kind === "kv" ? `${database} (keys)` : `${database}.${collection}`;
+  const { space, isDropped = false, movedAt } = readListed({ value, version: MOVED_NOW });
+  const hasArrived = space !== undefined && movedAt === MOVED_NOW;
+  return [{ name, space, isGone: space === undefined || isDropped, hasArrived }];
+}
