@@ -71,8 +71,8 @@ import {
 import {
   type CatalogDependency,
   type DependentWrite,
-  type Evaluate,
-  type Evaluated,
+  type Evaluator,
+  type Evaluation,
   type TreeKey,
   evaluationResult,
   outdatedCatalog,
@@ -127,7 +127,7 @@ export class CommitPipeline {
   /** Commits an autocommit write: see `Transactions.write`. */
   write(
     keys: readonly TreeKey[],
-    evaluate: Evaluate,
+    evaluate: Evaluator,
     route: Route,
     call: WriteCall | undefined,
   ): Promise<Timestamp | undefined> {
@@ -141,7 +141,7 @@ export class CommitPipeline {
     return this.#writeInOrder(write, evaluate);
   }
 
-  async #writeInOrder(write: AutocommitWrite, evaluate: Evaluate): Promise<Timestamp | undefined> {
+  async #writeInOrder(write: AutocommitWrite, evaluate: Evaluator): Promise<Timestamp | undefined> {
     const mayLock = this.#order(write.position!);
     if (mayLock !== undefined) await mayLock;
     return this.#finishWrite(write, evaluate, this.#lock(write));
@@ -154,9 +154,9 @@ export class CommitPipeline {
    */
   async #finishWrite(
     write: AutocommitWrite,
-    evaluate: Evaluate,
+    evaluate: Evaluator,
     locking: Promise<void> | undefined,
-    evaluating?: Evaluated | Promise<Evaluated>,
+    evaluating?: Evaluation | Promise<Evaluation>,
   ): Promise<Timestamp | undefined> {
     let encoded: EncodedWrite | undefined;
     try {
@@ -262,11 +262,11 @@ export class CommitPipeline {
   /** Fast path A. The write has nobody before it, and joins the plain path at the first stage that makes it wait. */
   #writeAtOnce(
     write: AutocommitWrite,
-    evaluate: Evaluate,
+    evaluate: Evaluator,
     queue: WriteOrder | undefined,
   ): Promise<Timestamp | undefined> {
     const locking = this.#lock(write);
-    let evaluating: Evaluated | Promise<Evaluated> | undefined;
+    let evaluating: Evaluation | Promise<Evaluation> | undefined;
     if (locking === undefined && write.lockKeys.length <= TURN_KEYS_MAX) {
       try {
         evaluating = evaluate();
@@ -418,7 +418,7 @@ export class CommitPipeline {
    */
   async #evaluate(
     write: AutocommitWrite,
-    evaluating: Evaluated | Promise<Evaluated>,
+    evaluating: Evaluation | Promise<Evaluation>,
   ): Promise<EncodedWrite | undefined> {
     const result = evaluationResult(evaluating instanceof Promise ? await evaluating : evaluating);
     const mutations =
@@ -435,7 +435,7 @@ export class CommitPipeline {
   }
 
   /** All mutations of an evaluation. `undefined` if secondary writes are missing, or its catalog has changed. */
-  #mutationsOf(write: AutocommitWrite, evaluated: Evaluated): readonly Mutation[] | undefined {
+  #mutationsOf(write: AutocommitWrite, evaluated: Evaluation): readonly Mutation[] | undefined {
     const result = evaluationResult(evaluated);
     write.history = undefined;
     if (!("catalog" in result)) return result;

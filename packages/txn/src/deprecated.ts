@@ -1,5 +1,6 @@
 /** What earlier releases exported, and how it is turned into what the package uses. */
 import type { Clock } from "@kvs/env";
+import type { Mutation } from "./batch-format.ts";
 import {
   type Commit,
   type CommitDependency,
@@ -10,7 +11,11 @@ import {
   simpleCommitLog,
 } from "./commit-log.ts";
 import type { Timestamp } from "./timestamp.ts";
-import type { CatalogDependency, SecondaryWrites } from "./transactions/evaluation.ts";
+import type {
+  CatalogDependency,
+  DerivedWrite,
+  SecondaryWrites,
+} from "./transactions/evaluation.ts";
 import type { TransactionsConfig } from "./transactions/transactions.ts";
 import type { TwoPhaseCommitDependencies } from "./transactions/two-phase-commit.ts";
 
@@ -54,6 +59,12 @@ export interface BlindWriter {
   onPublished(version: Timestamp): void;
   onFailed(error: unknown): void;
 }
+
+/** @deprecated Use `Evaluator`. */
+export type Evaluate = () => Evaluated | Promise<Evaluated>;
+
+/** @deprecated Use `Evaluation`, which may also be a `DependentWrite`. */
+export type Evaluated = readonly Mutation[] | DerivedWrite;
 
 /** @deprecated Use `CatalogDependency`. */
 export type WriteBasis = CatalogDependency;

@@ -7,7 +7,9 @@ import {
   type BlindWriter,
   type CommitPipe,
   type DerivedWrite,
+  type Evaluate,
   type FurtherRows,
+  type Mutation,
   Transactions,
   type TransactionsOptions,
   TwoPhaseCommit,
@@ -147,6 +149,19 @@ test("a derived write commits its further rows, and is evaluated again when its 
     transactions.endCall(call);
 
     expect(text((await store.get(bytes("i")))!)).toBe("2");
+  }));
+
+test("what an Evaluate returns is a list of mutations unless it has a basis", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const transactions = new Transactions(environment, { source: store, pipe: store });
+    const evaluate: Evaluate = () => [put("k", "1")];
+
+    await transactions.write(KEYS, async (): Promise<readonly Mutation[]> => {
+      const evaluated = await evaluate();
+      return "basis" in evaluated ? evaluated.mutations : evaluated;
+    });
+
+    expect(text((await store.get(KEY))!)).toBe("1");
   }));
 
 test("relyOn, checkBases, favour, giveUp and prepareWith do what they did", () =>

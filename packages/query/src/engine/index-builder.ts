@@ -2,7 +2,7 @@ import { ByteWriter, DATE_MAX_MS, toDate } from "@kvs/codec";
 import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
 import {
   type Entry,
-  type Evaluated,
+  type Evaluation,
   type KeyInterval,
   type Mutation,
   type ScanRange,
@@ -193,7 +193,7 @@ export class IndexBuilder {
           return catalog.isCurrent && isUnwritten(read);
         },
       };
-      const evaluate = (): Evaluated =>
+      const evaluate = (): Evaluation =>
         maintains(catalog, index) && dependency.isCurrent ? { catalog: dependency, mutations } : [];
       return (await rows.write([], evaluate, undefined, UNORDERED)) === undefined
         ? undefined
@@ -210,7 +210,7 @@ export class IndexBuilder {
     const slice = await this.#slice(rest, limit);
     if (slice.length === 0) return slice;
     const keys = slice.map(({ key }) => key);
-    await rows.write(keys, async (): Promise<Evaluated> => {
+    await rows.write(keys, async (): Promise<Evaluation> => {
       const current = await this.#catalogs.current(this.#space);
       if (!maintains(current, index)) return [];
       const documents: DocumentChange[] = [];
@@ -266,7 +266,7 @@ export class IndexBuilder {
     const entries = await this.#slice(datesUpTo(index, latestMs), count);
     if (entries.length === 0) return false;
     const keys = entries.map((entry) => rowKeyOfEntry(this.#space, entry));
-    await rows.write(keys, async (): Promise<Evaluated> => {
+    await rows.write(keys, async (): Promise<Evaluation> => {
       const { maintained } = await this.#catalogs.current(this.#space);
       const now = maintained.find(({ space }) => space === index.space);
       if (now?.definition.expireAfterSeconds !== index.definition.expireAfterSeconds) return [];

@@ -24,7 +24,7 @@ import {
   checkCollectionName,
   protocolError,
 } from "@kvs/protocol";
-import { type Evaluated, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
+import { type Evaluation, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
 import { type Catalogs, describeIndexes, newCatalogsOf } from "../indexes/catalog.ts";
 import { showValue } from "../language/show-value.ts";
 import { limitedSpace } from "../language/sort/external-sorter.ts";
@@ -399,21 +399,21 @@ export class DocumentRows {
   }
 
   /** Changes one document. @returns Whether there was something to change. */
-  #writeOne(target: WriteTarget, evaluate: Evaluation): Promise<boolean> {
+  #writeOne(target: WriteTarget, evaluate: RowEvaluator): Promise<boolean> {
     return whileMoved((isFirst) =>
       this.#writeOnce(isFirst ? target : { ...target, call: undefined }, evaluate),
     );
   }
 
-  #writeOnce(target: WriteTarget, evaluate: Evaluation): Promise<boolean> {
+  #writeOnce(target: WriteTarget, evaluate: RowEvaluator): Promise<boolean> {
     const { collection, idKey, makes, number } = target;
     const { rows } = this;
     const write = async (space: number | undefined, call = target.call): Promise<boolean> => {
       if (space === undefined) return evaluate(idKey, undefined).length > 0;
       const key = rowKey(space, idKey);
-      const evaluateFound = (found: VersionedValue | undefined): Evaluated | Promise<Evaluated> =>
+      const evaluateFound = (found: VersionedValue | undefined): Evaluation | Promise<Evaluation> =>
         mutationsFor(this.target(collection, space, true), evaluate(key, found?.value));
-      const evaluateRow = (): Evaluated | Promise<Evaluated> => {
+      const evaluateRow = (): Evaluation | Promise<Evaluation> => {
         const reading = rows.readForWrite(key);
         if (target.isLong === true) return this.#afterPause(reading).then(evaluateFound);
         return reading instanceof Promise ? reading.then(evaluateFound) : evaluateFound(reading);
@@ -472,7 +472,7 @@ export class DocumentRows {
       if (existing !== undefined) throw duplicateId(collection, ids[at]!);
       changes.push(new InsertedRow(keys[at]!, rows[at]!));
     };
-    const addRest = async (): Promise<Evaluated> => {
+    const addRest = async (): Promise<Evaluation> => {
       while (changes.length < keys.length) {
         const hasTime = budget.wait();
         if (hasTime !== undefined) await hasTime;
@@ -481,7 +481,7 @@ export class DocumentRows {
       }
       return mutationsFor(target, changes);
     };
-    const evaluate = (): Evaluated | Promise<Evaluated> => {
+    const evaluate = (): Evaluation | Promise<Evaluation> => {
       changes.length = 0; // it may be evaluated again
       while (changes.length < keys.length && !budget.isSpent()) {
         const reading = this.rows.readForWrite(keys[changes.length]!);
@@ -535,14 +535,14 @@ interface WriteTarget {
 }
 
 /** @param before The row of the document; `undefined` if it is absent. */
-type Evaluation = (key: Uint8Array, before: Uint8Array | undefined) => readonly DocumentChange[];
+type RowEvaluator = (key: Uint8Array, before: Uint8Array | undefined) => readonly DocumentChange[];
 
 /** @throws {KvsError} `QUERY_BAD_ID` if the replacement has another `_id`. */
 function replacing(
   { id, ifVersion, upsert = false }: UpdateRequest,
   { id: given, rest }: SplitDocument,
   memory: ByteSlabs,
-): Evaluation {
+): RowEvaluator {
   if (given !== undefined && compareValues(given, id) !== 0) {
     throw protocolError(
       "QUERY_BAD_ID",

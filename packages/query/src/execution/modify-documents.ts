@@ -15,7 +15,7 @@ import {
   encodeModifyAnswer,
   hasModified,
 } from "@kvs/protocol";
-import { BATCH_BYTES_MAX, type Evaluated, type Mutation, type WriteCall } from "@kvs/txn";
+import { BATCH_BYTES_MAX, type Evaluation, type Mutation, type WriteCall } from "@kvs/txn";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type CompiledUpdate, type UpdateContext } from "../language/update/compile-update.ts";
 import { type Steps, awaited, finish } from "../language/update/effort.ts";
@@ -437,14 +437,14 @@ export class ModifyDocuments {
     const isCounted = isWithin && batch.operation.given.isMany === true;
     let answer: ModifyAnswer = {};
     let changedBytes = 0;
-    const withAnswer = (evaluated: Evaluated): Evaluated => {
+    const withAnswer = (evaluated: Evaluation): Evaluation => {
       if (isCounted)
         changedBytes = bytesOf("mutations" in evaluated ? evaluated.mutations : evaluated);
       const stored = isWithin ? [] : this.#stored(answer);
       if (stored.length === 0 || !("mutations" in evaluated)) return evaluated;
       return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
     };
-    const evaluate = (): Evaluated | Promise<Evaluated> => {
+    const evaluate = (): Evaluation | Promise<Evaluation> => {
       this.#giveGrown();
       const changes: DocumentChange[] = [];
       return andThen(finish(this.#evaluate(batch, changes)), (found) => {

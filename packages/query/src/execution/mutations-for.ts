@@ -1,5 +1,5 @@
 import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
-import { type Evaluated, type Mutation } from "@kvs/txn";
+import { type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
 import { IndexChanges } from "../indexes/index-changes.ts";
@@ -38,7 +38,7 @@ const AT_ONCE_MAX = 1024;
 export function mutationsFor(
   target: CollectionRows,
   changes: readonly DocumentChange[],
-): Evaluated | Promise<Evaluated> {
+): Evaluation | Promise<Evaluation> {
   if (changes.length === 0) {
     target.requireNamed?.();
     return changes;
@@ -51,12 +51,12 @@ export function mutationsFor(
 function withCatalog(
   target: CollectionRows,
   changes: readonly DocumentChange[],
-): Evaluated | Promise<Evaluated> {
+): Evaluation | Promise<Evaluation> {
   const catalog =
     newCatalogsOf(target.rows)?.catalogOf(target.space) ?? target.catalogs.current(target.space);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
-  const derive = (): Evaluated | Promise<Evaluated> =>
+  const derive = (): Evaluation | Promise<Evaluation> =>
     catalog.maintained.length === 0
       ? withoutIndexes(target, catalog, changes)
       : withIndexes(target, catalog, changes);
@@ -76,7 +76,7 @@ function withoutIndexes(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
-): Evaluated {
+): Evaluation {
   if (target.part !== undefined) for (const change of changes) target.part.addDocument(change);
   return { catalog, mutations: marked(target, changes) };
 }
@@ -85,7 +85,7 @@ async function withIndexes(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
-): Promise<Evaluated> {
+): Promise<Evaluation> {
   const secondary = new IndexChanges(target.rows, catalog.maintained, catalog.members);
   await secondary.find(changes, target.part);
   return {

@@ -11,7 +11,7 @@ import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/p
 import {
   type Entry,
   type EntryBatch,
-  type Evaluate,
+  type Evaluator,
   type FilteredRead,
   type KeyInterval,
   type RowFilter,
@@ -77,7 +77,7 @@ export interface RowAccess {
    */
   write(
     keys: readonly Uint8Array[],
-    evaluate: Evaluate,
+    evaluate: Evaluator,
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined>;

@@ -14,7 +14,7 @@ import {
   type ChangeStage,
   type CommitLog,
   type Entry,
-  type Evaluate,
+  type Evaluator,
   type EntryBatch,
   type KeyInterval,
   type ScanOptions,
@@ -191,7 +191,7 @@ export class RowStore extends ManyFields implements RowAccess {
 
   write(
     keys: readonly Uint8Array[],
-    evaluate: Evaluate,
+    evaluate: Evaluator,
     number?: NumberedWrite,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {

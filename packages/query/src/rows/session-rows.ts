@@ -28,8 +28,8 @@ import {
   hasModified,
 } from "@kvs/protocol";
 import {
-  type Evaluate,
-  type Evaluated,
+  type Evaluator,
+  type Evaluation,
   type Mutation,
   type Timestamp,
   UNORDERED,
@@ -166,12 +166,12 @@ export class SessionRow {
   }
 
   /** Adds the row to the batch of an autocommit write, which has to lock `key`. @param answer Asked after `evaluate`. */
-  around(evaluate: Evaluate, answer: () => ModifyAnswer): Evaluate {
-    const withRow = (evaluated: Evaluated): Evaluated =>
+  around(evaluate: Evaluator, answer: () => ModifyAnswer): Evaluator {
+    const withRow = (evaluated: Evaluation): Evaluation =>
       "mutations" in evaluated
         ? { ...evaluated, mutations: [...evaluated.mutations, ...this.mutations(answer())] }
         : evaluated; // it changes nothing
-    const evaluateIfNew = (row: VersionedValue | undefined): ReturnType<Evaluate> => {
+    const evaluateIfNew = (row: VersionedValue | undefined): ReturnType<Evaluator> => {
       this.#requireNew(row);
       const evaluated = evaluate();
       return evaluated instanceof Promise ? evaluated.then(withRow) : withRow(evaluated);

@@ -4,7 +4,7 @@ import { type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
   type DependentWrite,
   type Entry,
-  type Evaluate,
+  type Evaluator,
   MAIN_TREE,
   type Mutation,
   type ScanOptions,
@@ -132,7 +132,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
   }
 
   /** A long write takes several turns. The caller keeps other calls of the transaction waiting meanwhile. */
-  async write(keys: readonly Uint8Array[], evaluate: Evaluate): Promise<Timestamp | undefined> {
+  async write(keys: readonly Uint8Array[], evaluate: Evaluator): Promise<Timestamp | undefined> {
     const transaction = this.#transaction;
     const locking = this.#lockAll(keys, 0);
     if (locking !== undefined) await locking;

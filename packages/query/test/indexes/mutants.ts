@@ -42,8 +42,8 @@ export const mutants = [
     id: "indexes.build-without-locks",
     breaks: "a build writes the entries of documents that others change meanwhile",
     file: "packages/query/src/engine/index-builder.ts",
-    find: "await rows.write(keys, async (): Promise<Evaluated> => {\n      const current",
-    replace: "await rows.write([], async (): Promise<Evaluated> => {\n      const current",
+    find: "await rows.write(keys, async (): Promise<Evaluation> => {\n      const current",
+    replace: "await rows.write([], async (): Promise<Evaluation> => {\n      const current",
     tests: {
       [BUILDER]: "a build waits for a transaction that has changed a document of its slice",
     },

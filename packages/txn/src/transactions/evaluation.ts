@@ -10,9 +10,9 @@ export interface TreeKey {
 }
 
 /** Reads what a write needs, and returns its mutations. It is called while the write's keys are locked. */
-export type Evaluate = () => Evaluated | Promise<Evaluated>;
+export type Evaluator = () => Evaluation | Promise<Evaluation>;
 
-export type Evaluated = readonly Mutation[] | DependentWrite | DerivedWrite;
+export type Evaluation = readonly Mutation[] | DependentWrite | DerivedWrite;
 
 /** A write that depends on a catalog. If the catalog changes before the write is proposed, the write is evaluated again. */
 export interface DependentWrite {
@@ -62,7 +62,7 @@ export interface DerivedWrite {
 }
 
 /** What an evaluation has returned, with a `DerivedWrite` turned into a `DependentWrite`. */
-export function evaluationResult(evaluated: Evaluated): readonly Mutation[] | DependentWrite {
+export function evaluationResult(evaluated: Evaluation): readonly Mutation[] | DependentWrite {
   if (!("basis" in evaluated)) return evaluated;
   return { catalog: evaluated.basis, mutations: evaluated.mutations, secondary: evaluated.further };
 }

@@ -19,7 +19,7 @@ import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type InFlightWrites, type WriteCall } from "./autocommit-write.ts";
 import { ConflictWindow, type FoundConflict } from "./conflict-window.ts";
-import { type Evaluate, type TreeKey } from "./evaluation.ts";
+import { type Evaluator, type TreeKey } from "./evaluation.ts";
 import {
   isInRange,
   keyOfLockKey,
@@ -257,7 +257,7 @@ export class Transactions extends ManyFields {
    */
   write(
     keys: readonly TreeKey[],
-    evaluate: Evaluate,
+    evaluate: Evaluator,
     via?: Via,
     call?: WriteCall,
   ): Promise<Timestamp | undefined> {

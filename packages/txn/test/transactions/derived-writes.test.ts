@@ -1,7 +1,7 @@
 import { type Environment, KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import {
-  type Evaluated,
+  type Evaluation,
   type Store,
   type CatalogDependency,
   simpleCommitLog,
@@ -59,7 +59,7 @@ function claim(
   before?: () => Promise<void>,
 ): Promise<number | undefined> {
   const key = bytes("unique");
-  return transactions.write([{ key: bytes(name) }], async (): Promise<Evaluated> => {
+  return transactions.write([{ key: bytes(name) }], async (): Promise<Evaluation> => {
     await before?.();
     const mutations = async () => {
       if ((await store.getEntry(key, { isNewest: true })) !== undefined) throw new Error("taken");
