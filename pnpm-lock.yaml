@@ -741,6 +741,9 @@ importers:
 
   packages/query:
     dependencies:
+      '@kvs/archive':
+        specifier: workspace:*
+        version: link:../archive
       '@kvs/codec':
         specifier: workspace:*
         version: link:../codec

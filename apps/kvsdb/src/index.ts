@@ -17,9 +17,8 @@ import {
 } from "@kvs/codec";
 import { type KeyProvider, type KvsError, isKvsError as isKvsErrorOf } from "@kvs/env";
 import { MongoMemoryReplSet, MongoMemoryServer } from "@kvs/memory-server-app";
-import { type Database } from "@kvs/protocol";
 import type * as Query from "@kvs/query";
-import { type KeySource, type OpenOptions } from "@kvs/query";
+import { type EmbeddedDatabase, type KeySource, type OpenOptions } from "@kvs/query";
 import { recogniseAcrossCopies } from "./across-copies.ts";
 import { type KvsErrorCode } from "./error-code.ts";
 
@@ -54,7 +53,7 @@ recogniseAcrossCopies({
 export async function open(
   path: string | { readonly href: string },
   options?: OpenOptions,
-): Promise<Database> {
+): Promise<EmbeddedDatabase> {
   const query = await import("@kvs/query");
   return query.open(path, options);
 }
@@ -151,7 +150,14 @@ export {
   type ConnectedDatabase,
   type CredentialOptions,
 } from "@kvs/client";
-export { type KeySource, type OpenOptions } from "@kvs/query";
+export {
+  type BackupOptions,
+  type BackupStatus,
+  type ContinuousBackup,
+  type EmbeddedDatabase,
+  type KeySource,
+  type OpenOptions,
+} from "@kvs/query";
 export {
   type ApiKeyChange,
   type ApiKeyDescription,

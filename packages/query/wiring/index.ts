@@ -11,6 +11,12 @@ export {
   UUID,
 } from "@kvs/codec";
 export { type KeySource, fileKeyProvider, keyProvider } from "@kvs/node";
+export type { BackupStatus } from "@kvs/archive/core";
+export {
+  type BackupOptions,
+  type ContinuousBackup,
+  type EmbeddedDatabase,
+} from "../src/engine/backup-options.ts";
 export { open } from "./open.ts";
 export { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
 export { type QueryErrorCode } from "../src/language/query-error.ts";

@@ -2,7 +2,8 @@ import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { groupMemoryBytes } from "@kvs/node/control-group";
-import { type Database, checkDatabaseName, rejectWithCallerStack } from "@kvs/protocol";
+import { checkDatabaseName, rejectWithCallerStack } from "@kvs/protocol";
+import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
 import {
   type OpenOptions,
   chooseCacheBytes,
@@ -31,7 +32,10 @@ const IN_MEMORY = ":memory:";
  * await db.close();
  * ```
  */
-export async function open(path: string | FileUrl, options?: OpenOptions): Promise<Database> {
+export async function open(
+  path: string | FileUrl,
+  options?: OpenOptions,
+): Promise<EmbeddedDatabase> {
   const environment: Environment = {
     ...createNodeEnvironment(),
     sortMemory: SORT_MEMORY,

@@ -9,8 +9,9 @@
  */
 import { statSync } from "node:fs";
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
-import { DEFAULT_DATABASE, type Database, ExecutorDatabase, badArgument } from "@kvs/protocol";
+import { DEFAULT_DATABASE, ExecutorDatabase, badArgument } from "@kvs/protocol";
 import { dataKeysOf, storePaths } from "@kvs/txn";
+import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
 import { HandleExecutor } from "../src/engine/handle-executor.ts";
 import { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
 import { canonicalPath } from "./folder-path.ts";
@@ -32,7 +33,7 @@ interface JoinableStore {
   readonly owner: string;
   /** False once the folder was removed or replaced, as tests do without closing. */
   isInFolder(): boolean;
-  join(options: OpenOptions): Promise<Database>;
+  join(options: OpenOptions): Promise<EmbeddedDatabase>;
 }
 
 /**
@@ -46,7 +47,7 @@ export function openShared(
   path: string,
   options: OpenOptions,
   defaults: OpenOptions,
-): Promise<Database> {
+): Promise<EmbeddedDatabase> {
   const key = canonicalPath(path);
   return inTurn(key, async (folder) => {
     if (folder.store?.isInFolder() !== true) {
@@ -106,16 +107,25 @@ class SharedStore implements JoinableStore {
   }
 
   /** Opens the store, and gives its first handle. */
-  async open(): Promise<Database> {
-    const { database: _database, ...options } = this.#options;
-    const { path } = this.#place;
+  async open(): Promise<EmbeddedDatabase> {
+    const { database: _database, backupTo, backup: _backup, ...options } = this.#options;
+    const { key, path } = this.#place;
+    const plan =
+      backupTo === undefined
+        ? undefined
+        : (await import("./start-backup.ts")).planBackup(
+            this.#environment,
+            key,
+            backupTo,
+            this.#options,
+          );
     const onFailure = (error: unknown): void => {
       this.#failure = { error };
       const listeners = this.#opened === undefined ? [options.onFailure] : this.#handles.values();
       for (const listener of new Set(listeners)) listener?.(error);
     };
     try {
-      this.#opened = await openEngine(this.#environment, { ...options, path, onFailure });
+      this.#opened = await openEngine(this.#environment, { ...options, path, onFailure }, plan);
     } catch (error) {
       throw isKvsError(error, "DISK_LOCKED") ? lockedError(path, error) : error;
     }
@@ -127,7 +137,7 @@ class SharedStore implements JoinableStore {
     return this.#identifyLockFile() === this.#lockFile;
   }
 
-  async join(options: OpenOptions): Promise<Database> {
+  async join(options: OpenOptions): Promise<EmbeddedDatabase> {
     this.#checkSettings(options);
     await this.#checkKeys(options);
     if (this.#failure !== undefined) options.onFailure?.(this.#failure.error);
@@ -172,13 +182,17 @@ class SharedStore implements JoinableStore {
     return badArgument(name, message);
   }
 
-  #handle({ database = DEFAULT_DATABASE, onFailure }: OpenOptions): Database {
+  #handle({ database = DEFAULT_DATABASE, onFailure }: OpenOptions): EmbeddedDatabase {
     const { clock, random } = this.#environment;
     const executor = new HandleExecutor(this.#opened!.engine.database(database).executor);
     this.#handles.set(executor, onFailure);
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= this.#close(executor));
-    return new ExecutorDatabase(database, { clock, random, executor, close });
+    const { backup } = this.#opened!;
+    const handle = new ExecutorDatabase(database, { clock, random, executor, close });
+    if (backup === undefined) return handle;
+    const continuousBackup = { status: () => backup.status(), flush: () => backup.flush() };
+    return Object.assign(handle, { continuousBackup });
   }
 
   async #close(handle: HandleExecutor): Promise<void> {
@@ -201,7 +215,7 @@ class SharedStore implements JoinableStore {
 /** The options that belong to the store for as long as it is open, as values that `===` compares. */
 function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
   const { memoryBytes, segmentBytes, checkpointLogBytes, checkpointIntervalMs } = options;
-  const { mayBlock, archive, isReplicated, compression } = options;
+  const { mayBlock, archive, isReplicated, compression, backupTo, backup = {} } = options;
   return {
     memoryBytes,
     segmentBytes,
@@ -210,6 +224,11 @@ function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
     mayBlock,
     archive,
     isReplicated,
+    backupTo,
+    ...backup,
+    // A module that is evaluated again makes new functions and providers, so those of the first open stay.
+    onError: undefined,
+    keyProvider: backup.keyProvider && true,
     compression: compression && `${compression.values === true} ${compression.log === true}`,
   };
 }

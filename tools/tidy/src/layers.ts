@@ -58,7 +58,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
-  query: pure(["env", "codec", "txn", "protocol"], {
+  query: pure(["env", "codec", "txn", "archive", "protocol"], {
     externals: [
       "zod",
       "decimal.js",
@@ -67,7 +67,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       "@noble/hashes/legacy.js",
       "@noble/hashes/sha2.js",
     ],
-    areas: [wiring("env", "codec", "txn", "protocol")],
+    areas: [wiring("env", "codec", "txn", "archive", "protocol")],
     folders: [["language"], ["rows"], ["indexes", "plans"], ["execution"], ["engine"]],
   }),
   server: pure(["env", "codec", "txn", "raft", "query", "protocol"], {

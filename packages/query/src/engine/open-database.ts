@@ -16,6 +16,11 @@ import {
   storePaths,
   simpleCommitLog,
 } from "@kvs/txn";
+import {
+  type OpenBackupOptions,
+  type RunningBackup,
+  checkBackupOptions,
+} from "./backup-options.ts";
 import { storeCompaction } from "./compaction.ts";
 import { DatabaseEngine, type EngineDependencies } from "./database-engine.ts";
 import { isServerFolder, takeOverFolder } from "./server-folder.ts";
@@ -24,7 +29,8 @@ import { isServerFolder, takeOverFolder } from "./server-folder.ts";
 const PREPARED_TREE = "prepared-transactions";
 
 /** How to open a database in this process. */
-export interface OpenOptions extends Omit<StoreOptions, "path"> {
+export interface OpenOptions
+  extends Omit<StoreOptions, "path" | "commitStream">, OpenBackupOptions {
   /** Which database of the store. Default: `default`. */
   readonly database?: string;
 }
@@ -36,6 +42,8 @@ const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
   checkpointLogBytes: true,
   checkpointIntervalMs: true,
   encryption: true,
+  backupTo: true,
+  backup: true,
   archive: true,
   compression: true,
   isReplicated: true,
@@ -77,6 +85,10 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   checkListener("onProgress", read.onProgress);
   checkListener("onFailure", read.onFailure);
   COMPRESSION.read(read.compression);
+  checkBackupOptions(read);
+  if (read.backupTo !== undefined && read.isReplicated === true) {
+    throw badArgument("backupTo", "backupTo cannot be combined with isReplicated");
+  }
   if (encryption !== undefined && typeof encryption?.provider?.wrap !== "function") {
     // What was given may be a password, and has no place in a message.
     const example = '{provider: fileKeyProvider("master.keys")}';
@@ -129,7 +141,14 @@ export function checkFolder(path: unknown): asserts path is string {
 export interface OpenedStore {
   readonly store: Store;
   readonly engine: DatabaseEngine;
+  readonly backup?: RunningBackup | undefined;
   close(): Promise<void>;
+}
+
+/** A continuous backup whose settings are checked. */
+export interface BackupPlan {
+  readonly holdBytes: number;
+  start(store: Store): Promise<RunningBackup>;
 }
 
 /**
@@ -143,6 +162,7 @@ export interface OpenedStore {
 export async function openEngine(
   environment: Environment,
   options: StoreOptions,
+  plan?: BackupPlan,
 ): Promise<OpenedStore> {
   const { path } = options;
   const { disk } = environment;
@@ -151,17 +171,23 @@ export async function openEngine(
     const advice = "start the server, and write connect in place of open";
     throw badArgument("path", `${quote(path)} belongs to a server; ${advice}`);
   }
-  const store = await Store.open(environment, options);
-  const opening = openOn(environment, store, path);
+  const streaming = plan && { commitStream: { holdBytes: plan.holdBytes } };
+  const store = await Store.open(environment, { ...options, ...streaming });
+  let backup: RunningBackup | undefined;
+  const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
+  const opening = openOn(environment, store, path, startBackup);
   const engine = await opening.catch(async (error: unknown) => {
+    await backup?.close();
     await store.close().catch(() => undefined); // why it cannot be opened says more
     throw error;
   });
   return {
     store,
     engine,
+    backup,
     async close() {
       await engine.close();
+      await backup?.close();
       await store.close();
     },
   };
@@ -180,6 +206,12 @@ export async function openDatabase(
   checkFolder(path);
   const { database = DEFAULT_DATABASE, ...storeOptions } = readOpenOptions(options);
   checkDatabaseName(database);
+  if (storeOptions.backupTo !== undefined) {
+    throw badArgument(
+      "backupTo",
+      'backupTo needs a database that open has in a folder, and not ":memory:"',
+    );
+  }
   const opened = await openEngine(environment, { ...storeOptions, path });
   return opened.engine.database(database, () => opened.close());
 }
@@ -188,9 +220,18 @@ async function openOn(
   environment: Environment,
   store: Store,
   path: string,
+  startBackup: (() => Promise<void>) | undefined,
 ): Promise<DatabaseEngine> {
   if (await takeOverFolder(environment, path)) {
-    return DatabaseEngine.open(environment, await engineDependenciesOf(environment, store, path));
+    const deps = await engineDependenciesOf(environment, store, path);
+    await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
+    return DatabaseEngine.open(environment, deps);
+  }
+  if (startBackup !== undefined) {
+    throw badArgument(
+      "backupTo",
+      `${quote(path)} belongs to a server; start that with --backup-to`,
+    );
   }
   const refuse = (): Promise<never> => {
     const message =

@@ -1,0 +1,176 @@
+import { randomBytes } from "node:crypto";
+import { cp, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import {
+  type RestoreOptions,
+  listDeletions,
+  openTarget,
+  readRestoreWindow,
+  restoreBackup,
+  verifyBackup,
+} from "@kvs/archive";
+import { type KvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
+
+const environment = createNodeEnvironment();
+let folder: string;
+let errors: KvsError[];
+let backedUp: OpenOptions;
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), "kvs-backup-to-"));
+  errors = [];
+  const backup = { onError: (error: KvsError) => void errors.push(error) };
+  backedUp = { backupTo: pathToFileURL(at("target")).href, backup };
+});
+afterEach(() => rm(folder, { recursive: true }));
+
+function at(name: string): string {
+  return join(folder, name);
+}
+
+function restore(name: string, options: Partial<RestoreOptions> = {}): Promise<unknown> {
+  return restoreBackup(environment, {
+    target: openTarget(at("target")),
+    path: at(name),
+    ...options,
+  });
+}
+
+async function put(name: string, key: string, options?: OpenOptions): Promise<void> {
+  await using db = await open(at(name), options);
+  await db.kv.put(key, "secret value");
+}
+
+test("a deleted collection comes back from the version that the list of deletions names", async () => {
+  const target = openTarget(at("target"));
+  await using db = await open(at("data"), backedUp);
+  await db.continuousBackup!.flush();
+  const orders = db.collection("orders");
+  await orders.createIndex({ n: 1 });
+  await orders.insertMany(Array.from({ length: 50 }, (_, n) => ({ n })));
+  await orders.deleteMany({});
+  await db.continuousBackup!.flush();
+
+  const { value: deletion } = await listDeletions(environment, { target }).next();
+  await restore("restored", { at: { version: deletion!.versionBefore } });
+
+  expect(deletion).toMatchObject({ kind: "delete", name: "default.orders", count: 50 });
+  await using restored = await open(at("restored"));
+  expect(await restored.collection("orders").count({ n: { $gte: 10 } })).toBe(40);
+  expect(restored.continuousBackup).toBeUndefined();
+  expect(db.continuousBackup!.status()).toMatchObject({ state: "ok", lagMs: 0, timeline: 1 });
+  await verifyBackup(environment, { target, scratchPath: folder });
+  expect(errors).toEqual([]);
+});
+
+test("close uploads what is left, and only writes without backupTo are a gap", async () => {
+  await put("data", "first", backedUp);
+  await (await open(at("data"))).close();
+  await put("data", "second", backedUp);
+  expect(errors).toEqual([]);
+
+  await put("data", "unseen");
+  await put("data", "last", backedUp);
+
+  expect(errors).toMatchObject([{ code: "ARCHIVE_GAP" }]);
+  const { ranges } = await readRestoreWindow(environment, { target: openTarget(at("target")) });
+  expect(ranges.map(({ timeline }) => timeline)).toEqual([1, 2]);
+  await restore("restored");
+  await using restored = await open(at("restored"));
+  expect(await restored.kv.get("unseen")).toBe("secret value");
+});
+
+test("a copied folder and a restored one are refused, unless they take the target over", async () => {
+  await put("data", "first", backedUp);
+  await cp(at("data"), at("copy"), { recursive: true });
+  await restore("restored");
+
+  await put("copy", "of the copy", backedUp);
+  await put("restored", "refused", backedUp);
+  await put("data", "second", backedUp);
+  expect(errors).toMatchObject([
+    { code: "ARCHIVE_TARGET_IN_USE" },
+    { code: "ARCHIVE_TARGET_IN_USE" },
+  ]);
+  await put("restored", "accepted", { ...backedUp, backup: { ...backedUp.backup, takeOver: 1 } });
+  await put("data", "too late", backedUp);
+
+  expect(errors).toHaveLength(3);
+  await restore("newest");
+  await using newest = await open(at("newest"));
+  expect([await newest.kv.get("accepted"), await newest.kv.get("second")]).toEqual([
+    "secret value",
+    undefined,
+  ]);
+});
+
+test("a target that fails stops no write and gives a warning, and a later open catches up", async () => {
+  await writeFile(at("target"), "a file in the place of the folder");
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+
+  await put("data", "first", { backupTo: at("target/below") });
+
+  expect(warn.mock.calls).toEqual([
+    [expect.stringMatching(/^TARGET_/), { type: "KvsBackupWarning" }],
+  ]);
+  warn.mockRestore();
+  await rm(at("target"));
+  await (await open(at("data"), backedUp)).close();
+  await restore("restored");
+  await using restored = await open(at("restored"));
+  expect(await restored.kv.get("first")).toBe("secret value");
+});
+
+test("the backups of an encrypted database are encrypted, and a scheduled verification proves them", async () => {
+  await writeFile(at("keys"), `first ${randomBytes(32).toString("base64")}\n`, { mode: 0o600 });
+  const keyProvider = fileKeyProvider(at("keys"));
+  const encryption = { provider: keyProvider };
+  const backup = { ...backedUp.backup, verifySchedule: "@daily", schedule: "6h", keepFor: "2d" };
+  await using db = await open(at("data"), { ...backedUp, backup, encryption });
+  await expect
+    .poll(() => db.continuousBackup!.status().lastProofMs, { timeout: 60_000 })
+    .toBeDefined();
+  await db.kv.put("key", "secret value");
+  await db.close();
+
+  await expect(restore("restored")).rejects.toThrow("ARCHIVE_KEY_MISMATCH");
+  await restore("restored", { keyProvider });
+
+  const files = (await readdir(at("target"), { recursive: true, withFileTypes: true })).filter(
+    (each) => each.isFile(),
+  );
+  const texts = await Promise.all(
+    files.map(({ parentPath, name }) => readFile(join(parentPath, name), "latin1")),
+  );
+  expect(texts.join("")).not.toContain("secret");
+  await using restored = await open(at("restored"), { encryption });
+  expect(await restored.kv.get("key")).toBe("secret value");
+  expect(errors).toEqual([]);
+});
+
+test("wrong settings are refused before a folder is made, and opens of one folder share its backup", async () => {
+  for (const [options, message] of [
+    [{ backupTo: "" }, "backupTo is a text"],
+    [{ backupTo: "ftp://backups/shop" }, "TARGET_INVALID"],
+    [{ ...backedUp, backup: { schedule: "often" } }, "schedule is an interval"],
+    [{ ...backedUp, backup: { keepFor: 30 } }, "keepFor is a text"],
+    [{ ...backedUp, backup: { keepfor: "1d" } }, "keepFor"],
+  ] as const) {
+    await expect(open(at("data"), options as OpenOptions)).rejects.toThrow(message);
+  }
+  await expect(open(":memory:", backedUp)).rejects.toThrow("backupTo needs");
+  expect(await readdir(folder)).toEqual([]);
+
+  await using first = await open(at("data"), backedUp);
+  await using second = await open(at("data"));
+  await first.close();
+  await second.continuousBackup!.flush();
+  await expect(open(at("data"), { backupTo: at("other") })).rejects.toThrow(
+    "another setting of backupTo",
+  );
+});

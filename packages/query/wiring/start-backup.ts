@@ -1,0 +1,69 @@
+/** Loaded only by an `open` with `backupTo`, and `@kvs/archive` with it. */
+import {
+  BackupWriter,
+  openStoreSource,
+  openTarget,
+  parseDuration,
+  parseSchedule,
+} from "@kvs/archive";
+import { type Environment, type KvsError } from "@kvs/env";
+import { type Store } from "@kvs/txn";
+import { type RunningBackup } from "../src/engine/backup-options.ts";
+import { DeletionNames } from "../src/engine/deletion-names.ts";
+import { type BackupPlan, type OpenOptions } from "../src/engine/open-database.ts";
+
+const HOLD_BYTES_DEFAULT: number = 1 << 30;
+
+/**
+ * Checks the settings of a backup before its store is opened. The target gets no request until `start`.
+ *
+ * @param path The canonical path of the folder. It is the backup's identity, so a copy elsewhere cannot use the target.
+ * @throws {KvsError} `BAD_OPTION`, `TARGET_INVALID`.
+ */
+export function planBackup(
+  environment: Environment,
+  path: string,
+  url: string,
+  options: OpenOptions,
+): BackupPlan {
+  const { backup = {}, encryption } = options;
+  const { schedule, keepFor, verifySchedule, scratchDir: scratchPath = path, takeOver } = backup;
+  const {
+    holdBytes = HOLD_BYTES_DEFAULT,
+    keyProvider = encryption?.provider,
+    onError = warn,
+  } = backup;
+  const store = encryption && { encryption };
+  const settings = {
+    keyProvider,
+    takeOver,
+    onError,
+    fullSchedule: schedule === undefined ? undefined : parseSchedule("schedule", schedule),
+    retainMs: keepFor === undefined ? undefined : parseDuration("keepFor", keepFor),
+    verify:
+      verifySchedule === undefined
+        ? undefined
+        : { schedule: parseSchedule("verifySchedule", verifySchedule), scratchPath, store },
+  };
+  const target = openTarget(url);
+  const start = async (opened: Store): Promise<RunningBackup> => {
+    const names = new DeletionNames(opened);
+    const source = await openStoreSource(environment, opened, {
+      path,
+      identity: path,
+      describe: (batch) => names.describe(batch),
+    });
+    const writer = BackupWriter.start(environment, { ...settings, source, target });
+    return {
+      status: () => writer.status(),
+      flush: () => writer.flush(),
+      close: () => writer.close().then(() => target.close()),
+    };
+  };
+  return { holdBytes, start };
+}
+
+/** A program that has not asked for the errors must still learn that its backup does not work. */
+function warn(error: KvsError): void {
+  process.emitWarning(error.message, { type: "KvsBackupWarning" });
+}
