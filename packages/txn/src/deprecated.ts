@@ -88,13 +88,6 @@ export interface TwoPhaseCommitParts extends Omit<TwoPhaseCommitDependencies, "l
  */
 export type Via = WriteNumber | CommitPipe | object;
 
-/** @deprecated Give the number of a write to `Transactions.write` or `Transaction.commit`. */
-export function pipeVia(pipe: CommitPipe, via: Via | undefined): CommitPipe {
-  if (via === undefined) return pipe;
-  if ("propose" in via) return via;
-  return { propose: (batch, _origin, writer) => pipe.propose(batch, via, writer) };
-}
-
 /** Makes a commit log of a `CommitPipe`. The clock and the store give the time if the pipe has none. */
 export function commitLogOf(
   pipe: CommitPipe,

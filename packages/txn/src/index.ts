@@ -44,7 +44,6 @@ export {
   type TwoPhaseCommitParts,
   type WriteBasis,
   commitLogOf,
-  pipeVia,
 } from "./deprecated.ts";
 export { recordKindName } from "./engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";

@@ -31,7 +31,6 @@ test("exported names change only on purpose", () => {
       "listKeys",
       "makeDirectory",
       "onePut",
-      "pipeVia",
       "preferredSegmentBytes",
       "recordKindName",
       "replaceFile",
