@@ -47,6 +47,7 @@ const SHAPES: readonly Shape[] = [
     options: { partialFilter: { b: SOME } },
     filter: { b: SOME },
   },
+  { collection: THINGS, fields: { "$**": 1 }, filter: { a: { $gte: 1, $lte: 2 } } },
   { collection: TALLIES, fields: { group: 1, name: 1 }, filter: { group: SOME } },
   { collection: TALLIES, fields: { group: -1, n: 1 }, filter: { n: SOME } },
   { collection: TALLIES, fields: { marks: 1 }, filter: { marks: SOME } },
@@ -116,20 +117,20 @@ function nameOf(shape: Shape): string {
 async function compare({ database, knobs }: ClusterClient, shape: Shape): Promise<string[]> {
   const { filter, fields, options } = shape;
   const name = nameOf(shape);
+  const paths = Object.keys(Object.hasOwn(fields as object, "$**") ? filter : fields);
   const [hinted, scanned] = await database.transaction(
     async (tx) => {
       const collection = collectionOf(tx, shape.collection);
       const index = (await collection.indexes()).find((each) => each.name === name);
       if (index?.state !== "ready") return [[], []];
       // With these fields alone, an index that covers them answers without the documents.
-      const projection = Object.fromEntries(Object.keys(fields).map((path) => [path, 1] as const));
+      const projection = Object.fromEntries(paths.map((path) => [path, 1] as const));
       const find = (hint: string | { $natural: 1 }) =>
         collection.find({ filter, projection, hint }).toArray();
       return [await find(name), await find({ $natural: 1 })];
     },
     { readOnly: true, deadlineMs: knobs.timeoutMs },
   );
-  const paths = Object.keys(fields);
   const [found, wanted] = [hinted, scanned].map((documents) =>
     documents.map((each) => JSON.stringify(each, ["_id", ...paths])).toSorted(),
   );
