@@ -314,6 +314,7 @@ function testValuesBesideFirstRelease(): void {
       () => database.kv.batch([{ type: "put", key: "new", value }]),
       () => database.transaction((tx) => tx.put("new", value)),
       () => database.users().create("root", { password: "secret", roles: ["admin"] }),
+      () => database.collection("things").createIndex("$**"),
     ];
 
     await lead(first.running, nodes);
