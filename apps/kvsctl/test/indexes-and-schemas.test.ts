@@ -45,6 +45,15 @@ test("--options gives an index the options that have no flag", async () => {
   expect((await run(...create, '{"wieghts":{}}')).stderr).toContain("wieghts");
 });
 
+test("a wildcard index is created with its projection", async () => {
+  await lines("index", "create", "open", "$**", "--options", '{"wildcardProjection":{"body":0}}');
+
+  expect((await values("index", "list", "open", "--json"))[1]).toMatchObject({
+    name: "$**_1",
+    wildcardProjection: { body: 0 },
+  });
+});
+
 test("a schema is checked, set, printed and dropped", async () => {
   await lines("insert", "shaped", '{"_id":"a"}');
   const schema = {
