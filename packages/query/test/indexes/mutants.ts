@@ -16,7 +16,7 @@ export const mutants = [
     id: "indexes.skip-flag",
     breaks: "an index does not note that a field has held an array",
     file: "packages/query/src/indexes/index-changes.ts",
-    find: 'this.#note({ type: "put", key, value: NOTHING });',
+    find: "await this.#noteFlags(flags);",
     replace: ";",
     tests: WHILE_WRITING,
     seeds: { documents: 1 },
