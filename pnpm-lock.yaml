@@ -395,6 +395,9 @@ importers:
 
   apps/server:
     dependencies:
+      '@kvs/archive':
+        specifier: workspace:*
+        version: link:../../packages/archive
       '@kvs/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -818,6 +821,9 @@ importers:
 
   packages/server:
     dependencies:
+      '@kvs/archive':
+        specifier: workspace:*
+        version: link:../archive
       '@kvs/codec':
         specifier: workspace:*
         version: link:../codec

@@ -1,6 +1,7 @@
 import { isKvsError, withoutCode } from "@kvs/env";
 import { parseAddress } from "@kvs/server";
 import { idleAuditSettings } from "./audit-settings.ts";
+import { idleBackupSettings } from "./backup-settings.ts";
 import { checkLogin } from "./login-settings.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 import { checkTls } from "./tls-settings.ts";
@@ -19,6 +20,7 @@ export function contradictions(config: ServerConfig): string[] {
   checkLogin(config, refuse);
   const idle = idleAuditSettings(config);
   if (idle.length > 0) refuse(idle, `there is no audit log without ${SETTINGS.auditDir.path}`);
+  checkBackup(config, refuse);
   checkMode(config, refuse);
   checkAddress(config, refuse);
   checkMongodb(config, refuse);
@@ -33,6 +35,17 @@ function checkKeys(config: ServerConfig, refuse: Refuse): void {
   if (given.length > 1) refuse(given, "the master keys are in one place, name that alone");
   if (given.length === 0 && isGiven("otherKeySource")) {
     refuse(["otherKeySource"], `it wraps no keys; name ${SETTINGS.keySource.path}, too`);
+  }
+}
+
+function checkBackup(config: ServerConfig, refuse: Refuse): void {
+  const idle = idleBackupSettings(config);
+  if (idle.length > 0) refuse(idle, `there is no backup without ${SETTINGS.backupTo.path}`);
+  if (config.backupKeyFile && config.backupKeySource) {
+    refuse(
+      ["backupKeyFile", "backupKeySource"],
+      "the master keys are in one place, name that alone",
+    );
   }
 }
 

@@ -286,7 +286,7 @@ function suggest(name: string, known: readonly string[]): string {
   return closest === undefined ? "" : `; did you mean ${closest}?`;
 }
 
-function invalid(mistakes: readonly string[]): KvsError<ConfigErrorCode> {
+export function invalid(mistakes: readonly string[]): KvsError<ConfigErrorCode> {
   const count = mistakes.length === 1 ? "a mistake" : `${mistakes.length} mistakes`;
   const message = `the configuration has ${count}:\n  ${mistakes.join("\n  ")}`;
   return new KvsError("CONFIG_INVALID", message, { outcome: "none" });

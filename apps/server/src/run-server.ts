@@ -16,6 +16,7 @@ import { type CheckStatus, type ReplicatedNode, Server, addressOf, warmUp } from
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
 import { limitOptions } from "./limit-settings.ts";
+import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
 import { splitMemory } from "./request-memory.ts";
@@ -58,9 +59,10 @@ export async function runServer(
   given: ServerConfig,
 ): Promise<RunningServer> {
   const config = { ...given, memory: splitMemory(given).cacheBytes };
+  const backup = await loadBackup(config);
   const secure = await openTls(environment, config);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
-  const node = await openData({ ...environment, slowQueryMs }, config, secure?.tls);
+  const node = await openData({ ...environment, slowQueryMs }, config, secure?.tls, backup?.start);
   let started: Server | undefined;
   try {
     const startGateway = await loadGateway(environment, config);
@@ -85,12 +87,10 @@ export async function runServer(
       },
     });
     started = server;
-    const { nodeAddress, clusterNodes, host } = config;
-    if (nodeAddress !== "") node.listensAt(nodeAddress);
-    else if (clusterNodes === "" && !isEverywhere(host))
-      node.listensAt(addressOf(host, server.port));
+    announceAddress(node, config, server.port);
     const mongodbPort = await startGateway?.(server.gatewayHost);
     if (secure !== undefined) followFiles(secure);
+    if (backup === undefined) warnOfMissingTarget(environment, node);
     let closing: Promise<void> | undefined;
     const isIdle = (): boolean => closing === undefined && server.connectionCount === 0;
     scheduleUpkeep(environment.clock, WARM_UP_DELAY_MS, () => {
@@ -100,13 +100,25 @@ export async function runServer(
       port: server.port,
       mongodbPort,
       reload: async () => secure?.files.reload(),
-      close: () => (closing ??= closeAll(server, node).finally(() => secure?.files.close())),
+      close: () =>
+        (closing ??= closeAll(server, node).finally(() => {
+          secure?.files.close();
+          backup?.close();
+        })),
     };
   } catch (error) {
     await started?.close().catch(() => undefined);
     await node.close().catch(() => undefined);
+    backup?.close();
     throw error;
   }
+}
+
+/** Tells the node where others reach it, unless the list of founders says so. */
+function announceAddress(node: ReplicatedNode, config: ServerConfig, port: number): void {
+  const { nodeAddress, clusterNodes, host } = config;
+  if (nodeAddress !== "") node.listensAt(nodeAddress);
+  else if (clusterNodes === "" && !isEverywhere(host)) node.listensAt(addressOf(host, port));
 }
 
 /**

@@ -100,6 +100,7 @@ async function start(environment: Environment, config: ServerConfig): Promise<Ru
   try {
     return await runServer(environment, config);
   } catch (error) {
+    if (isKvsError(error, "CONFIG_INVALID")) return leave(EXIT_USAGE, withoutCode(error));
     environment.trace.event("error", "server", "cannot start", { error: String(error) });
     return leave(EXIT_FAILED, explainStart(error, config));
   }

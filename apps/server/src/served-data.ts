@@ -7,6 +7,7 @@ import {
   type NetworkTls,
   ReplicatedNode,
   type ReplicatedNodeOptions,
+  type StartBackup,
   addressOf,
   amongNodes,
   parseClusterNodes,
@@ -32,12 +33,14 @@ export async function openData(
   environment: Environment,
   config: ServerConfig,
   tls?: NetworkTls,
+  backup?: StartBackup,
 ): Promise<ReplicatedNode> {
   return ReplicatedNode.open(environment, {
     cluster: clusterOf(config),
     join: await joinOf(environment, config, tls),
     foundsWithNewestFormat: true,
     tls,
+    backup,
     compression: compressionOf(config),
     store: {
       path: config.dataDir,

@@ -1,6 +1,7 @@
 import { type TraceLevel } from "@kvs/env";
 import type * as z from "zod/mini";
 import { AUDIT_SETTINGS, type AuditConfig } from "./audit-settings.ts";
+import { BACKUP_SETTINGS, type BackupConfig } from "./backup-settings.ts";
 import { keySource } from "./key-settings.ts";
 import { LIMIT_SETTINGS, type LimitConfig } from "./limit-settings.ts";
 import {
@@ -38,7 +39,7 @@ export interface Setting<Value = unknown> {
 
 /** What the server runs with. */
 export interface ServerConfig
-  extends AuditConfig, LimitConfig, LoginConfig, MongodbConfig, TlsConfig {
+  extends AuditConfig, BackupConfig, LimitConfig, LoginConfig, MongodbConfig, TlsConfig {
   readonly host: string;
   readonly port: number;
   readonly insecure: boolean;
@@ -401,6 +402,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: duration(0, 30 * 24 * 3_600_000),
     fallback: 0,
   },
+  ...BACKUP_SETTINGS,
   ...AUDIT_SETTINGS,
   logLevel: {
     path: "log.level",

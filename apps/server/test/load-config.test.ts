@@ -84,6 +84,15 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   slowSenderTimeout: ["5s", 5000, "1ms"],
   slowReaderTimeout: ["5s", 5000, "1ms"],
   transactionTimeout: ["5s", 5000, "1ms"],
+  backupTo: ["s3://backups/shop", "s3://backups/shop", "{}"],
+  backupSchedule: ["6h", "6h", "{}"],
+  backupKeepFor: ["2d", 172_800_000, "30"],
+  backupVerifySchedule: ["7d", "7d", "{}"],
+  backupScratchDir: ["scratch", "scratch", "{}"],
+  backupKeyFile: ["backup.keys", "backup.keys", "{}"],
+  backupKeySource: ["command pass show kvs", "command pass show kvs", "vault"],
+  backupHoldSize: ["2GB", 2 ** 31, "5"],
+  backupTakeOver: ["3", 3, "yes"],
   auditDir: ["audit", "audit", "{}"],
   auditRules: ["read", "read", "everything"],
   auditData: ["keys", "keys", "all"],
@@ -104,6 +113,7 @@ const TLS = {
 };
 
 const JWT = { jwtIssuer: "i", jwtAudience: "a", jwtKeysFile: "k" };
+const BACKUP = { backupTo: "target" };
 const AUDIT = { auditDir: "audit" };
 
 /** Settings without which another one is a mistake. */
@@ -123,6 +133,14 @@ const NEEDS: { readonly [Name in SettingName]?: ConfigSources["flags"] } = {
   jwtAudience: { ...JWT, jwtAudience: undefined },
   jwtKeysFile: { ...JWT, jwtKeysFile: undefined },
   jwtKeysUrl: { ...JWT, jwtKeysFile: undefined },
+  backupSchedule: BACKUP,
+  backupKeepFor: BACKUP,
+  backupVerifySchedule: BACKUP,
+  backupScratchDir: BACKUP,
+  backupKeyFile: BACKUP,
+  backupKeySource: BACKUP,
+  backupHoldSize: BACKUP,
+  backupTakeOver: BACKUP,
   auditRules: AUDIT,
   auditData: AUDIT,
   auditSync: AUDIT,

@@ -48,6 +48,8 @@ export const COMMIT_STREAM: Feature = {
   name: "continuous backups of embedded databases",
   format: 6,
 };
+/** An older program would truncate the log that a new leader needs to continue the backup. */
+export const CLUSTER_BACKUPS: Feature = { name: "continuous backups of clusters", format: 7 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -62,6 +64,7 @@ const FEATURES: readonly Feature[] = [
   COLLECTION_UUIDS,
   WILDCARD_INDEXES,
   COMMIT_STREAM,
+  CLUSTER_BACKUPS,
 ];
 
 /** The newest format that this program knows. */

@@ -11,6 +11,7 @@ export { concatBytes } from "./concat-bytes.ts";
 export { crc32, crc32Range } from "./crc32.ts";
 export {
   CHANGES,
+  CLUSTER_BACKUPS,
   COLLECTIONS,
   COLLECTION_UUIDS,
   COMMIT_STREAM,

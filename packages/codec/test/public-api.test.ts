@@ -9,6 +9,7 @@ test("the package exports these names", () => {
       "ByteSlabs",
       "ByteWriter",
       "CHANGES",
+      "CLUSTER_BACKUPS",
       "COLLECTIONS",
       "COLLECTION_UUIDS",
       "COMMIT_STREAM",

@@ -8,6 +8,7 @@ import {
   type JoinToken,
   protocolError,
 } from "@kvs/protocol";
+import type { NodeBackupStatus } from "./backup/node-backup.ts";
 
 /** Options for a join token. */
 export interface AddNodeOptions {
@@ -25,6 +26,8 @@ export interface ClusterControl {
   readonly membersVersion?: number;
   /** Whether this node takes writes. Absent: whenever its role is `leader`. */
   readonly isLeading?: boolean;
+  /** For health and metrics; absent or `undefined` without a continuous backup. */
+  backupStatus?(): NodeBackupStatus | undefined;
   /** Calls `listener` soon after `isLeading` has changed, until the returned function is called. */
   onLeadership?(listener: () => void): () => void;
   /**

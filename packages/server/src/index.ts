@@ -15,6 +15,7 @@ export {
   type VerifyAuditOptions,
   verifyAudit,
 } from "./audit/verify-audit.ts";
+export { type NodeBackupStatus, type StartBackup } from "./backup/node-backup.ts";
 export { type AddNodeOptions, type ClusterControl } from "./cluster-control.ts";
 export {
   JWT_ALGORITHMS,

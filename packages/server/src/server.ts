@@ -15,6 +15,7 @@ import {
   addClusterMetrics,
   addTransactionMetrics,
 } from "./observe/server-metrics.ts";
+import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
 import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
@@ -198,7 +199,13 @@ export class Server extends ManyFields implements AsyncDisposable {
   #addMetrics({ databases }: ServerOptions): void {
     this.#addGauges();
     this.#logins.log.addMetrics(this.#metrics.registry);
-    addClusterMetrics(this.#metrics.registry, this.#host.cluster);
+    const { cluster } = this.#host;
+    addClusterMetrics(this.#metrics.registry, cluster);
+    if (cluster.backupStatus?.() !== undefined) {
+      addBackupMetrics(this.#metrics.registry, this.#environment.clock, () =>
+        cluster.backupStatus!()!,
+      );
+    }
     if (databases.transactionFigures !== undefined) {
       addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
     }
@@ -253,8 +260,10 @@ export class Server extends ManyFields implements AsyncDisposable {
     const cluster = this.#host.cluster.status();
     const isClosing = this.#closing !== undefined;
     const security = { certificate: this.#tlsListener?.status, insecure: this.#openParts() };
+    const backupStatus = this.#host.cluster.backupStatus?.();
+    const backup = backupStatus && reportBackup(backupStatus, this.#environment.clock.wallMs());
     return reportHealth(
-      { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit },
+      { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit, backup },
       probes,
     );
   }

@@ -70,7 +70,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     areas: [wiring("env", "codec", "txn", "archive", "protocol")],
     folders: [["language"], ["rows"], ["indexes", "plans"], ["execution"], ["engine"]],
   }),
-  server: pure(["env", "codec", "txn", "raft", "query", "protocol"], {
+  server: pure(["env", "codec", "txn", "archive", "raft", "query", "protocol"], {
     externals: ["zod/mini", "ipaddr.js", "jose"],
   }),
   client: pure(["env", "codec", "protocol"], {

@@ -6,7 +6,7 @@
  *   ──┴─────────────┴────────────────┴─▶ index
  *        persistedIndex somewhere between base and "handed to Ready"
  *
- * 1. Terms of all entries in (base, last] are in memory; payloads from `#cacheFirst` on.
+ * 1. Terms of all entries in (base, last] are in memory; payloads from `firstCachedIndex` on.
  * 2. What was not handed to a Ready, or is not persisted, or not applied, is never evicted.
  * 3. `persistedIndex` never exceeds what is durable, even if entries were cut off and replaced
  *    while a write was under way.
@@ -164,8 +164,7 @@ export class RaftLog {
     if (from > end) return [];
     const position = this.#find(from);
     if (position === -1) {
-      const cacheFirst = this.#cache[this.#head]?.firstIndex ?? this.lastIndex + 1;
-      return this.#reader.read(from, Math.min(end, cacheFirst - 1), maxBytes);
+      return this.#reader.read(from, Math.min(end, this.firstCachedIndex - 1), maxBytes);
     }
     return this.#collect(position, from, { end, maxBytes });
   }
@@ -229,6 +228,11 @@ export class RaftLog {
     this.#cache = this.#cache.slice(this.#head);
     this.#head = 0;
     this.#spans.pack();
+  }
+
+  /** The payloads from this entry on are in memory. */
+  get firstCachedIndex(): LogIndex {
+    return this.#cache[this.#head]?.firstIndex ?? this.lastIndex + 1;
   }
 
   get cacheBytes(): number {

@@ -1,6 +1,6 @@
 import { crc32 } from "@kvs/codec";
 
-import { type GroupId, type NodeId } from "../core/ids.ts";
+import { type GroupId, type LogIndex, type NodeId } from "../core/ids.ts";
 import { type LoadedLog, type LogPoint } from "../core/log.ts";
 import { RaftCore } from "../core/raft-core.ts";
 import { completeSettings, DEFAULT_SETTINGS, type RaftSettings } from "../core/raft-options.ts";
@@ -24,6 +24,8 @@ export interface GroupOptions<Result = unknown> {
   readonly snapshotEntries?: number;
   /** Entries that stay in the log then. Default 10,000. */
   readonly keptEntries?: number;
+  /** Asked whenever the log is cut: the entries after this one stay, for somebody who reads them later. Default: no limit. */
+  readonly truncationLimit?: () => LogIndex;
   /** How long a proposal may wait to be decided. Default 1,000. */
   readonly proposalTimeoutTicks?: number;
   /** Whether a learner that has caught up becomes a voter now. Default: never. */

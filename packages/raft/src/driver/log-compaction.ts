@@ -71,12 +71,12 @@ export class LogCompaction {
   }
 
   #compact(limit: LogIndex = this.#keptFrom): void {
-    const { core } = this.#owner;
+    const { core, options } = this.#owner;
     const { durableIndex, floor } = this.#snapshots ?? {
       durableIndex: core.appliedIndex,
       floor: Infinity,
     };
-    const until = Math.min(durableIndex, floor, limit);
+    const until = Math.min(durableIndex, floor, limit, options.truncationLimit?.() ?? Infinity);
     if (until > 0) core.compact(until);
     this.#owner.wake();
   }

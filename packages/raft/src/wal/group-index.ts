@@ -191,6 +191,11 @@ export class GroupIndex {
     return this.#placements[lastStartAt(this.#placements, index)];
   }
 
+  /** How many batches there are from the one with this entry on. */
+  countFrom(index: LogIndex): number {
+    return this.#placements.length - lastStartAt(this.#placements, index);
+  }
+
   /** The batch after the one with this entry. */
   after(placement: Placement): Placement | undefined {
     return placement.lastIndex < this.#lastIndex ? this.find(placement.lastIndex + 1) : undefined;

@@ -97,6 +97,32 @@ export class WalGroupLog implements GroupLog {
     return found;
   }
 
+  /**
+   * As `read`, for a reader other than the core: it waits for the disk, and a failure goes to the caller alone.
+   *
+   * @returns No entries if the first is damaged, or has been dropped.
+   * @throws {KvsError} as `Wal.readAll`.
+   */
+  async fetch(from: LogIndex, to: LogIndex, maxBytes: number): Promise<readonly EntryBatch[]> {
+    for (;;) {
+      if (from <= this.baseIndex || from > this.lastIndex) return [];
+      const first = this.#index.find(from)!;
+      const wanted = this.#soundFrom(first, to, maxBytes);
+      if (wanted.length === 0) return [];
+      if (this.#batchOf(first) !== undefined) {
+        return this.read(from, Math.min(to, wanted.at(-1)!.lastIndex), maxBytes)!;
+      }
+      await this.#shared.load(wanted.filter((each) => this.#isOnDiskOnly(each)));
+    }
+  }
+
+  /** Where the entries after this one begin in the shared log, if there are any, and how many records they take. */
+  placeAfter(index: LogIndex): { readonly position?: number; readonly records: number } {
+    const first = index < this.lastIndex ? this.#index.find(index + 1) : undefined;
+    if (first === undefined) return { records: 0 };
+    return { position: first.position, records: this.#index.countFrom(index + 1) };
+  }
+
   /** The entries of a whole record, of which the placement is a part; `undefined` if not in memory. */
   #batchOf(placement: Placement): EntryBatch | undefined {
     assert(!placement.isDamaged, "a damaged entry is not read");
@@ -111,6 +137,16 @@ export class WalGroupLog implements GroupLog {
   #load(first: Placement, to: LogIndex, maxBytes: number): void {
     if (this.#isLoading) return;
     this.#isLoading = true;
+    const wanted = this.#soundFrom(first, to, maxBytes);
+    void this.#loadAll(wanted.filter((each) => this.#isOnDiskOnly(each)));
+  }
+
+  #isOnDiskOnly(placement: Placement): boolean {
+    return placement.inline === undefined && this.#shared.cached(placement) === undefined;
+  }
+
+  /** The batches that are loaded at one time: those from `first` on, up to the first damaged one. */
+  #soundFrom(first: Placement, to: LogIndex, maxBytes: number): Placement[] {
     const wanted: Placement[] = [];
     let leftBytes = Math.min(maxBytes, READ_AHEAD_BYTES);
     for (
@@ -118,10 +154,10 @@ export class WalGroupLog implements GroupLog {
       at !== undefined && at.firstIndex <= to && !at.isDamaged && leftBytes > 0;
       at = this.#index.after(at)
     ) {
-      if (at.inline === undefined && this.#shared.cached(at) === undefined) wanted.push(at);
+      wanted.push(at);
       leftBytes -= at.payloadsBytes;
     }
-    void this.#loadAll(wanted);
+    return wanted;
   }
 
   async #loadAll(wanted: readonly Placement[]): Promise<void> {

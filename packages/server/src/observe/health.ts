@@ -1,4 +1,5 @@
 import { type ClusterStatus } from "@kvs/protocol";
+import type { BackupHealth, BackupReport } from "./backup-health.ts";
 
 /** The state of one resource that the server needs. */
 export type CheckStatus = "ok" | "warn" | "fail" | "unknown";
@@ -36,7 +37,10 @@ export interface HealthReport {
     readonly certificate?: CheckStatus;
     /** Only with an audit log: whether it can be written, and has lost nothing lately. */
     readonly audit?: CheckStatus;
+    /** Only with a continuous backup: it warns on the leader while the backup fails, lags or has a gap. */
+    readonly backup?: CheckStatus;
   };
+  readonly backup?: BackupHealth;
   /** Only with an audit log: the records that it has lost since the start. */
   readonly audit_lost_records?: number;
   /** What is open to other machines; absent if nothing is. */
@@ -58,6 +62,8 @@ export interface HealthFacts {
   readonly insecure?: readonly string[];
   /** Absent without an audit log. */
   readonly audit?: { readonly status: CheckStatus; readonly lostCount: number } | undefined;
+  /** Absent without a continuous backup. */
+  readonly backup?: BackupReport | undefined;
 }
 
 /** Runs all checks. */
@@ -71,7 +77,7 @@ export async function reportHealth(
     probe(probes.diskSpace),
   ]);
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
-  const { certificate, audit, insecure = [] } = facts;
+  const { certificate, audit, backup, insecure = [] } = facts;
   const checks = {
     storage,
     memory,
@@ -79,6 +85,7 @@ export async function reportHealth(
     network,
     ...(certificate && { certificate }),
     ...(audit && { audit: audit.status }),
+    ...(backup && { backup: backup.check }),
   };
   return {
     status: overall(Object.values(checks)),
@@ -88,6 +95,7 @@ export async function reportHealth(
     replication_status: replicationOf(facts.cluster),
     checks,
     ...(audit && { audit_lost_records: audit.lostCount }),
+    ...(backup && { backup: backup.health }),
     ...(insecure.length > 0 && { insecure }),
   };
 }

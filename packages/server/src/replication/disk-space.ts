@@ -87,6 +87,11 @@ export class DiskSpace extends ManyFields {
     return this.#waiting.isHeld;
   }
 
+  /** Whether the logs are being truncated because the disk is full. */
+  get isClearingUp(): boolean {
+    return this.#clearing !== undefined;
+  }
+
   /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
   tryTake(batch: Uint8Array): boolean {
     if (!this.canTake(batch)) return false;

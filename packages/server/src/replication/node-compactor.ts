@@ -11,6 +11,7 @@ import { type CompactionResult } from "@kvs/protocol";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
+import type { NodeBackup } from "../backup/node-backup.ts";
 import { type MembershipStore } from "./membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./roster.ts";
@@ -35,6 +36,7 @@ export interface NodeCompactorDependencies {
   readonly roster: Roster;
   readonly book: MembershipStore;
   readonly logBytesMax: number | undefined;
+  readonly backup: NodeBackup | undefined;
 }
 
 /** When the entry at `index` was applied, the log ended at `position`. */
@@ -145,14 +147,15 @@ export class NodeCompactor {
   }
 
   async #shrinkIdleLog(): Promise<void> {
-    const { log, state, node, groupLog } = this.#deps;
+    const { log, state, node, groupLog, backup } = this.#deps;
+    if (backup?.holdsLongLog() === true) return;
     const { dataBytes } = state.store.stats();
     if (!this.#idleLog.isDue({ endLsn: log.extent.end, fileBytes: log.fileBytes, dataBytes }))
       return;
-    const { appliedIndex } = node;
+    const lastIndex = Math.min(node.appliedIndex, backup?.truncationLimit() ?? Infinity);
     await this.#shrinkLog();
     // Otherwise a follower lacks entries, and a later try may find that it has them.
-    if (groupLog.baseIndex >= appliedIndex) this.#idleLog.noteShortened(log.fileBytes);
+    if (groupLog.baseIndex >= lastIndex) this.#idleLog.noteShortened(log.fileBytes);
   }
 
   async #shrinkLog(): Promise<void> {

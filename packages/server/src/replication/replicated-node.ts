@@ -41,6 +41,8 @@ import {
 } from "@kvs/txn";
 import { type Accounts } from "../access/account-view.ts";
 import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
+import { readPosition } from "../backup/backup-rows.ts";
+import type { NodeBackup, NodeBackupStatus, StartBackup } from "../backup/node-backup.ts";
 import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
@@ -105,6 +107,8 @@ export interface ReplicatedNodeOptions {
       "electionTicksMin" | "electionTicksMax" | "heartbeatTicks" | "lease" | "uncommittedMaxBytes"
     >
   >;
+  /** Backs the cluster up continuously while this node leads: see `clusterBackup` of `@kvs/server/backup`. Default: it does not. */
+  readonly backup?: StartBackup | undefined;
   /** The replica stopped for good: its disk failed, or a bug. The process should end. */
   readonly onFailure?: (error: unknown) => void;
 }
@@ -127,6 +131,7 @@ interface NodeDependencies {
   readonly founding: Founding;
   readonly accounts: Accounts;
   readonly isWitness: boolean;
+  readonly backup: NodeBackup | undefined;
 }
 
 /**
@@ -195,6 +200,23 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /** The replica in its group. */
   get raft(): RaftNode {
     return this.#deps.node;
+  }
+
+  /** What this node knows of the continuous backup; `undefined` if it takes no part in one. */
+  backupStatus(): NodeBackupStatus | undefined {
+    return this.#deps.backup?.status();
+  }
+
+  /** Whether a leader of this cluster has ever begun a continuous backup. False if the data cannot be read at the moment. */
+  async wasBackedUp(): Promise<boolean> {
+    const { replica, roster } = this.#deps;
+    try {
+      const database = replica.engine.database(CLUSTER_DATABASE);
+      return (await readPosition(database, roster.clusterId)) !== undefined;
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return false;
+    }
   }
 
   /** Whether a connection at this path is that of another node. */
@@ -294,8 +316,9 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
    * Call it before shutting down: transfers leadership if another node can take it, and sends waiting reads elsewhere.
    */
   async handOver(): Promise<void> {
-    const { replica, members } = this.#deps;
+    const { replica, members, backup } = this.#deps;
     if (replica.leadership.engine !== undefined && members.quorum.successor() !== undefined) {
+      if (backup !== undefined) await backup.catchUp(); // the successor may be shutting down too
       await this.transferLeadership(undefined).catch(() => undefined); // shutdown goes on without a successor
     }
     replica.retire();
@@ -313,6 +336,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   async #close(): Promise<void> {
     const { replica, machine, raft, node, log, groupLog, state, members, founding } = this.#deps;
+    const { backup } = this.#deps;
+    if (backup !== undefined) await backup.close();
     machine.stop();
     this.#deps.diskSpace.close();
     this.#deps.compactor.close();
@@ -326,7 +351,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     if (node.failure === undefined) {
       await noteCommitted(groupLog, node.core.commitIndex);
       const { isSoleVoter, membership } = node.core.state;
-      if (isSoleVoter && membership.current.learners.length === 0) await dropApplied(this.#deps);
+      const isAlone = isSoleVoter && membership.current.learners.length === 0;
+      if (isAlone && backup === undefined) await dropApplied(this.#deps);
     }
     await log.close();
     await state.close();
@@ -413,8 +439,9 @@ async function openParts(
   const entries = entryMemory(environment.memory);
   const raft = new MultiRaft(environment, { self, transport: gate, onRole, hasRoom, ...entries });
   opened.push(raft);
+  let backup: NodeBackup | undefined;
   node = await raft.open({
-    ...groupOptions(options),
+    ...groupOptions(options, () => backup),
     log: groupLog,
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
@@ -426,12 +453,13 @@ async function openParts(
   replica.leadership.look();
   if (node.core.state.isSoleVoter) await replica.leadership.untilReady();
   members = openMembers({ ...deps, replica, file, options, transport });
-  const { logBytesMax } = options;
-  const compactor = new NodeCompactor({ ...deps, log, groupLog, book: members.book, logBytesMax });
+  const logs = { ...deps, log, groupLog, logBytesMax: options.logBytesMax };
+  backup = options.backup?.({ ...logs, path, clusterId: roster.clusterId, replica, diskSpace });
+  const compactor = new NodeCompactor({ ...logs, book: members.book, backup });
   const ends = { founded: () => gate.open(), failed: onFailure };
   const founding = new Founding({ environment, file, roster, path, ...ends });
-  const base = { environment, roster, state, log, groupLog, machine, diskSpace, raft, transport };
-  return { ...base, file, compactor, node, replica, members, founding, accounts, isWitness };
+  const base = { ...logs, diskSpace, raft, transport, backup };
+  return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
 }
 
 /**
@@ -522,12 +550,10 @@ function entryMemory(memory: MemoryBudget | undefined): { readonly memoryMaxByte
 }
 
 /** What a node's options say about its group. */
-function groupOptions({
-  timing,
-  raft,
-  onFailure,
-  store,
-}: ReplicatedNodeOptions): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
+function groupOptions(
+  { timing, raft, onFailure, store, backup: startBackup }: ReplicatedNodeOptions,
+  backup: () => NodeBackup | undefined,
+): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
   return {
     group: DATA_GROUP,
     settings: {
@@ -541,6 +567,8 @@ function groupOptions({
       onFailure: (error) =>
         onFailure(isKvsError(error, "RAFT_LOG_DIFFERS") ? dataDiffer(store.path, error) : error),
     }),
+    // The node applies entries, and could truncate them, before its backup has started.
+    ...(startBackup !== undefined && { truncationLimit: () => backup()?.truncationLimit() ?? 0 }),
     ...raft,
   };
 }

@@ -33,6 +33,10 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly newer?: ReadonlySet<string>;
   /** Hosts with empty disks, on which nothing runs until a node joins there. Default: none. */
   readonly spares?: readonly string[];
+  /** Asked at each start of a host. Default: nothing is backed up. */
+  readonly backup?: (host: string, environment: Environment) => ReplicatedNodeOptions["backup"];
+  /** Hosts whose program lacks so many of the newest formats of data; as of their next start. */
+  readonly older?: ReadonlyMap<string, number>;
   /** Asked at each start of a host. Default: nothing is encrypted. */
   readonly tls?: (host: string, environment: Environment) => NetworkTls | undefined;
 }
@@ -99,6 +103,8 @@ export async function withNodes(
     foundsWithNewestFormat,
     onDiskCall = () => undefined,
     newer,
+    older,
+    backup,
     tls: tlsOf,
     ...simulationOptions
   } = options;
@@ -112,7 +118,7 @@ export async function withNodes(
     host: string,
     who: Pick<ReplicatedNodeOptions, "cluster" | "join" | "tls">,
   ): Promise<void> => {
-    const environment = programOf(host, world, newer);
+    const environment = programOf(world, Number(newer?.has(host) ?? 0) - (older?.get(host) ?? 0));
     const node = await ReplicatedNode.open(environment, {
       ...who,
       store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20, ...store },
@@ -120,6 +126,7 @@ export async function withNodes(
       ...(logBytesMax !== undefined && { logBytesMax }),
       timing,
       membership,
+      backup: backup?.(host, environment),
       foundsWithNewestFormat: foundsWithNewestFormat === true,
       onFailure: (error) => {
         environment.clock.defer(() => {
@@ -174,17 +181,17 @@ export async function withNodes(
   return simulation;
 }
 
-/** The world of a program that may know one format of data more than it has a use for. */
-function programOf(host: string, world: Environment, newer?: ReadonlySet<string>): Environment {
+/** The world of a program that knows so many more formats of data than this one. */
+function programOf(world: Environment, furtherFormats: number): Environment {
   const { hooks } = world;
-  if (newer?.has(host) !== true) return world;
+  if (furtherFormats === 0) return world;
   return {
     ...world,
     hooks: {
       buggify: (site) => hooks.buggify(site),
       probe: (state) => hooks.probe(state),
       hasMutant: (mutant) => hooks.hasMutant(mutant),
-      furtherFormats: 1,
+      furtherFormats,
     },
   };
 }

@@ -1,0 +1,115 @@
+import { keySource } from "./key-settings.ts";
+import { duration, place, size, text, whole } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+
+/** The settings of the continuous backup. Absent from a configuration that a program wrote before they existed. */
+export interface BackupConfig {
+  /** The target's URL; "" for no backup. */
+  readonly backupTo?: string;
+  /** An interval or a cron expression. */
+  readonly backupSchedule?: string;
+  /** In milliseconds. */
+  readonly backupKeepFor?: number;
+  /** As `backupSchedule`, or "off". */
+  readonly backupVerifySchedule?: string;
+  /** "" for the data directory. */
+  readonly backupScratchDir?: string;
+  /** With neither, the backup uses the master keys of the data, if there are any. */
+  readonly backupKeyFile?: string;
+  readonly backupKeySource?: string;
+  readonly backupHoldSize?: number;
+  /** 0: none. */
+  readonly backupTakeOver?: number;
+}
+
+const DAY_MS = 86_400_000;
+
+type BackupSettings = {
+  readonly [Name in keyof BackupConfig]-?: Setting<Exclude<BackupConfig[Name], undefined>>;
+};
+
+export const BACKUP_SETTINGS: BackupSettings = {
+  backupTo: {
+    path: "backup.to",
+    variable: "KVS_BACKUP_TO",
+    flag: "--backup-to <url>",
+    description:
+      "back up continuously to a folder, s3://bucket/prefix or azblob://container/prefix",
+    schema: text(0, 4096),
+    fallback: "",
+  },
+  backupSchedule: {
+    path: "backup.schedule",
+    variable: "KVS_BACKUP_SCHEDULE",
+    flag: "--backup-schedule <when>",
+    description: 'of full backups: an interval such as 6h, or cron in UTC such as "30 2 * * *"',
+    schema: text(1, 255),
+    fallback: "1d",
+  },
+  backupKeepFor: {
+    path: "backup.keep_for",
+    variable: "KVS_BACKUP_KEEP_FOR",
+    flag: "--backup-keep-for <time>",
+    description: "every moment of this time before now can be restored",
+    // A number without its unit, such as 30 for days, would remove nearly the whole restore window.
+    schema: duration(3_600_000, 36_600 * DAY_MS),
+    fallback: 7 * DAY_MS,
+  },
+  backupVerifySchedule: {
+    path: "backup.verify_schedule",
+    variable: "KVS_BACKUP_VERIFY_SCHEDULE",
+    flag: "--backup-verify-schedule <when>",
+    description: "of test restores that are compared with the data: an interval, cron, or off",
+    schema: text(1, 255),
+    fallback: "off",
+  },
+  backupScratchDir: {
+    path: "backup.scratch_dir",
+    variable: "KVS_BACKUP_SCRATCH_DIR",
+    flag: "--backup-scratch-dir <folder>",
+    description: "folder for test restores, if not the data directory",
+    schema: place(0),
+    fallback: "",
+  },
+  backupKeyFile: {
+    path: "backup.key_file",
+    variable: "KVS_BACKUP_KEY_FILE",
+    flag: "--backup-key-file <file>",
+    description: "file with master keys that encrypt the backups, if not those of the data",
+    schema: place(0),
+    fallback: "",
+  },
+  backupKeySource: {
+    path: "backup.key_source",
+    variable: "KVS_BACKUP_KEY_SOURCE",
+    flag: "--backup-key-source <source>",
+    description: "the same from a command or service, as --encryption-key-source",
+    schema: keySource(),
+    fallback: "",
+  },
+  backupHoldSize: {
+    path: "backup.hold_size",
+    variable: "KVS_BACKUP_HOLD_SIZE",
+    flag: "--backup-hold-size <size>",
+    description: "the most log that is kept while the target is down; more makes a gap",
+    schema: size(1 << 20, 2 ** 40),
+    fallback: 1 << 30,
+  },
+  backupTakeOver: {
+    path: "backup.take_over",
+    variable: "KVS_BACKUP_TAKE_OVER",
+    flag: "--backup-take-over <timeline>",
+    description: "end this timeline of a database that is gone, and use its target; 0: none",
+    schema: whole(0, 2 ** 31),
+    fallback: 0,
+  },
+};
+
+/** Settings that would have no effect, because there is no target. */
+export function idleBackupSettings(config: BackupConfig): (keyof BackupConfig)[] {
+  if ((config.backupTo ?? "") !== "") return [];
+  const names = Object.keys(BACKUP_SETTINGS) as (keyof BackupConfig)[];
+  return names.filter(
+    (name) => ![undefined, BACKUP_SETTINGS[name].fallback].includes(config[name]),
+  );
+}

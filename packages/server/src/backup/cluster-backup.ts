@@ -1,0 +1,222 @@
+/**
+ * The continuous backup of a cluster.
+ *
+ *   leader:      the cluster's log ──▶ RaftCommitStream ──▶ BackupWriter ──▶ target
+ *                        ▲                                       │ archived
+ *                        └───────────── position row ◀───────────┘
+ *   every node:  position row ──▶ LogHold ──▶ the log is not truncated beyond it
+ *
+ * 1. Each term of a leader has its own writer, which stops with the term. A leader that does not know yet that it is deposed
+ *    can upload only committed entries, which are the same on all nodes.
+ * 2. The position row is written after the log has grown by some bytes, never after some time. Its own commit is too short
+ *    to cause the next one, so an idle cluster comes to rest.
+ * 3. The cluster's id is the owner's identity. A restored or recovered cluster has a new one, and is refused by the old target.
+ */
+import {
+  type BackupSource,
+  BackupWriter,
+  type BackupWriterOptions,
+  storeContents,
+} from "@kvs/archive/core";
+import { CLUSTER_BACKUPS } from "@kvs/codec";
+import { type Timer, isKvsError } from "@kvs/env";
+import { type HostedDatabase } from "@kvs/protocol";
+import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
+import { type LogIndex } from "@kvs/raft";
+import { type Timestamp } from "@kvs/txn";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import {
+  type StreamPosition,
+  readPosition,
+  readWriters,
+  updateWriters,
+  writePosition,
+} from "./backup-rows.ts";
+import { LogHold } from "./log-hold.ts";
+import {
+  type NodeBackup,
+  type NodeBackupDependencies,
+  type NodeBackupStatus,
+  type StartBackup,
+} from "./node-backup.ts";
+import { RaftCommitStream } from "./raft-commit-stream.ts";
+
+const HOLD_BYTES_DEFAULT: number = 1 << 30;
+/** The position is saved when the archived log before it has this length, or this share of the hold's limit if that is less. */
+const SAVE = { bytesMax: 1 << 20, share: 1 / 16, bytesMin: 4096 } as const;
+/** How long a leader uploads before it hands over, and before it closes. Docker kills a container after ten seconds. */
+const CATCH_UP_MS = 2000;
+const CLOSE_MS = 5000;
+
+export interface ClusterBackupOptions extends Omit<BackupWriterOptions, "source"> {
+  /** The most log that a node keeps for a target that is behind. Default: 1 GiB. */
+  readonly holdBytes?: number | undefined;
+}
+
+/**
+ * Makes the option `backup` of a `ReplicatedNode`. Give it to every node of the cluster, with the same target. The target stays
+ * open when the node closes.
+ *
+ * @example
+ * ```ts
+ * const backup = clusterBackup({ target: openTarget("s3://backups/shop") });
+ * const node = await ReplicatedNode.open(environment, { cluster, store, backup });
+ * ```
+ */
+export function clusterBackup(options: ClusterBackupOptions): StartBackup {
+  return (deps) => new ClusterBackup(deps, options);
+}
+
+class ClusterBackup implements NodeBackup {
+  readonly #deps: NodeBackupDependencies;
+  readonly #options: ClusterBackupOptions;
+  readonly #limits: Limits;
+  readonly #hold: LogHold;
+  readonly #unsubscribe: () => void;
+  #leading: { readonly engine: DatabaseEngine; readonly writer: BackupWriter } | undefined;
+  /** Resolves when the writers of earlier terms have stopped. */
+  #stopped: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(deps: NodeBackupDependencies, options: ClusterBackupOptions) {
+    const { holdBytes = HOLD_BYTES_DEFAULT } = options;
+    const saveBytes = Math.max(SAVE.bytesMin, Math.min(SAVE.bytesMax, holdBytes * SAVE.share));
+    this.#deps = deps;
+    this.#options = options;
+    this.#limits = { holdBytes, saveBytes };
+    this.#hold = new LogHold(deps, holdBytes);
+    this.#unsubscribe = deps.replica.leadership.onChange(() => this.#followLeadership());
+    this.#followLeadership();
+  }
+
+  truncationLimit(): LogIndex {
+    return this.#hold.truncationLimit();
+  }
+
+  holdsLongLog(): boolean {
+    return this.#hold.heldBytes > 2 * this.#limits.saveBytes && this.truncationLimit() < Infinity;
+  }
+
+  status(): NodeBackupStatus {
+    const { heldBytes } = this.#hold;
+    const status = this.#leading?.writer.status();
+    if (status === undefined || status.state === "stopped")
+      return { state: "following", heldBytes };
+    return { ...status, state: status.state, heldBytes };
+  }
+
+  async catchUp(): Promise<void> {
+    const writer = this.#leading?.writer;
+    if (writer === undefined) return;
+    let timer: Timer | undefined;
+    await new Promise<void>((resolve) => {
+      timer = this.#deps.environment.clock.schedule(CATCH_UP_MS, resolve);
+      writer.flush().then(resolve, () => resolve()); // the writer has reported the failure
+    });
+    timer?.cancel();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#leading?.writer.close(CLOSE_MS);
+    this.#unsubscribe();
+    this.#hold.close();
+    await this.#stopped;
+  }
+
+  #followLeadership(): void {
+    const { environment, replica } = this.#deps;
+    const { engine } = replica.leadership;
+    if (engine === this.#leading?.engine) return;
+    this.#stopped = Promise.all([this.#stopped, this.#leading?.writer.stop()]).then(
+      () => undefined,
+    );
+    this.#leading = undefined;
+    if (engine === undefined || this.#isClosed) return;
+    const source = new TermSource(this.#deps, engine, this.#hold, this.#limits).source();
+    this.#leading = {
+      engine,
+      writer: BackupWriter.start(environment, { ...this.#options, source }),
+    };
+  }
+}
+
+interface Limits {
+  readonly holdBytes: number;
+  readonly saveBytes: number;
+}
+
+/** The cluster as the source of one term's writer. It writes through that term's engine, so it writes nothing afterwards. */
+class TermSource {
+  readonly #deps: NodeBackupDependencies;
+  readonly #engine: DatabaseEngine;
+  readonly #database: HostedDatabase;
+  readonly #hold: LogHold;
+  readonly #limits: Limits;
+  readonly #stream: RaftCommitStream;
+  /** The position row. It is known once the writer has read its state, which is the first thing that it asks for. */
+  #saved: StreamPosition | undefined;
+  #isSaving = false;
+
+  constructor(deps: NodeBackupDependencies, engine: DatabaseEngine, hold: LogHold, limits: Limits) {
+    this.#deps = deps;
+    this.#engine = engine;
+    this.#database = engine.database(CLUSTER_DATABASE);
+    this.#hold = hold;
+    this.#limits = limits;
+    this.#stream = new RaftCommitStream(deps, deps.state.store);
+    if (hold.earliest !== undefined) this.#stream.remember(hold.earliest);
+  }
+
+  source(): BackupSource {
+    const { environment, state, clusterId } = this.#deps;
+    const { store, path } = state;
+    const names = new DeletionNames(store);
+    return {
+      ...storeContents(environment, () => store, { path, holdBytes: this.#limits.holdBytes }),
+      identity: `cluster ${clusterId}`,
+      after: (timestamp, bytes) => this.#stream.after(timestamp, bytes),
+      release: (timestamp) => void this.#release(timestamp),
+      describe: (batch) => names.describe(batch),
+      readState: () => this.#readState(),
+      updateState: (change) => this.#updateState(change),
+    };
+  }
+
+  /** A deposed leader would miss its successor's id in an old state, and report that another database owns the target. */
+  async #readState(): Promise<string | undefined> {
+    const { replica, clusterId } = this.#deps;
+    await replica.confirm();
+    this.#saved = await readPosition(this.#database, clusterId);
+    if (this.#saved !== undefined) this.#stream.remember(this.#saved);
+    return readWriters(this.#database);
+  }
+
+  async #updateState(change: (state: string | undefined) => string): Promise<void> {
+    await this.#engine.enable(CLUSTER_BACKUPS);
+    if (this.#saved === undefined) await this.#save(this.#stream.newest);
+    await updateWriters(this.#database, change);
+  }
+
+  async #release(timestamp: Timestamp): Promise<void> {
+    const position = this.#stream.positionOf(timestamp);
+    const saved = this.#saved;
+    if (position === undefined || saved === undefined || this.#isSaving) return;
+    const freedBytes = this.#hold.bytesAfter(saved.index) - this.#hold.bytesAfter(position.index);
+    if (freedBytes < this.#limits.saveBytes) return;
+    this.#isSaving = true;
+    this.#hold.advance(position.index);
+    try {
+      await this.#save(position);
+    } catch (error) {
+      if (!isKvsError(error)) throw error; // the next segment, or the next leader, saves a later one
+    } finally {
+      this.#isSaving = false;
+    }
+  }
+
+  async #save(position: StreamPosition): Promise<void> {
+    await writePosition(this.#database, this.#deps.clusterId, position);
+    this.#saved = position;
+  }
+}

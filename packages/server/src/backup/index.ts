@@ -1,0 +1,1 @@
+export { type ClusterBackupOptions, clusterBackup } from "./cluster-backup.ts";

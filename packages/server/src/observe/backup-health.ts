@@ -1,0 +1,90 @@
+import { type Clock } from "@kvs/env";
+import type { NodeBackupStatus } from "../backup/node-backup.ts";
+import type { CheckStatus } from "./health.ts";
+import { type Metrics } from "./metrics.ts";
+
+/** Commits that wait longer than this mean that the target hangs or is too slow, even if no request has failed yet. */
+const LAG_WARN_MS = 10_000;
+
+/** The continuous backup in `GET /health`. Only the leader has more than `state` and `held_bytes`. */
+export interface BackupHealth {
+  readonly state: NodeBackupStatus["state"];
+  readonly held_bytes: number;
+  readonly timeline?: number | undefined;
+  /** How long the oldest commit that is not in the target has waited. */
+  readonly lag_seconds?: number | undefined;
+  /** Absent while there is none. */
+  readonly full_backup_age_seconds?: number | undefined;
+  readonly proof_age_seconds?: number | undefined;
+  /** The code of the failure. Its message names the target, so it is only in the log. */
+  readonly error?: string | undefined;
+}
+
+export interface BackupReport {
+  /** Never `fail`: a node whose backup fails still serves its clients. */
+  readonly check: CheckStatus;
+  readonly health: BackupHealth;
+}
+
+export function reportBackup(status: NodeBackupStatus, nowMs: number): BackupReport {
+  const { state, lagMs, lastGapMs } = status;
+  const ageOf = (atMs: number | undefined): number | undefined =>
+    atMs === undefined ? undefined : secondsOf(Math.max(0, nowMs - atMs));
+  const isInGap = state === "starting" && lastGapMs !== undefined;
+  return {
+    check: state === "failing" || isInGap || (lagMs ?? 0) > LAG_WARN_MS ? "warn" : "ok",
+    health: {
+      state,
+      held_bytes: status.heldBytes,
+      timeline: status.timeline,
+      lag_seconds: lagMs === undefined ? undefined : secondsOf(lagMs),
+      full_backup_age_seconds: ageOf(status.lastFullBackupMs),
+      proof_age_seconds: ageOf(status.lastProofMs),
+      error: status.error?.code,
+    },
+  };
+}
+
+export function addBackupMetrics(
+  registry: Metrics,
+  clock: Clock,
+  status: () => NodeBackupStatus,
+): void {
+  const gauge = (
+    name: string,
+    help: string,
+    read: (report: BackupReport) => number | undefined,
+  ): void =>
+    registry.gauge(
+      `kvs_backup_${name}`,
+      help,
+      () => read(reportBackup(status(), clock.wallMs())) ?? NaN,
+    );
+  gauge("failing", "Whether the backup fails, lags or has a gap: 1 or 0.", ({ check }) =>
+    Number(check !== "ok"),
+  );
+  gauge(
+    "held_bytes",
+    "Log that this node keeps for the target.",
+    ({ health }) => health.held_bytes,
+  );
+  gauge(
+    "lag_seconds",
+    "Age of the oldest commit that is not in the target; NaN unless this node leads.",
+    ({ health }) => health.lag_seconds,
+  );
+  gauge(
+    "full_age_seconds",
+    "Age of the newest full backup; NaN without one, or unless this node leads.",
+    ({ health }) => health.full_backup_age_seconds,
+  );
+  gauge(
+    "proof_age_seconds",
+    "Time since a restore last matched the source; NaN if none has, or unless this node leads.",
+    ({ health }) => health.proof_age_seconds,
+  );
+}
+
+function secondsOf(ms: number): number {
+  return Math.round(ms) / 1000;
+}

@@ -1,0 +1,293 @@
+import { listDeletions, restoreBackup } from "@kvs/archive/core";
+import { MemoryObjectStore } from "@kvs/archive/testing";
+import { CLUSTER_BACKUPS, newestFormat } from "@kvs/codec";
+import { noTestHooks } from "@kvs/env";
+import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
+import { reportBackup } from "../../src/observe/backup-health.ts";
+import { CommandEncoder } from "../../src/replication/command.ts";
+import { type ClusterWorld } from "../replication/cluster-world.ts";
+import { grow } from "../replication/growth.ts";
+import { withBackups } from "./backup-world.ts";
+
+const NAMES = ["n1", "n2", "n3"];
+const ALONE = { names: ["n1"] };
+
+function baseOf({ node }: ClusterWorld, name: string): number {
+  return node(name).raft.core.state.log.baseIndex;
+}
+
+test.each(seeds(3))(
+  "drawn moments equal the model through crashes, changes of leader and a faulty target (seed %i)",
+  async (seed) => {
+    await withBackups({ seed }, async (backups, world) => {
+      const { environment, leader, node, crash, kill, restart, sleep } = world;
+      const { random } = environment;
+      await backups.untilArchived();
+      backups.faults = { delayMs: 100, lostRequests: 0.1, lostAnswers: 0.1, lateRequests: 0.05 };
+
+      for (let round = 0; round < 6; round++) {
+        await backups.write(5 + random.below(30));
+        const old = await leader();
+        backups.beginWrites(4, old);
+        await sleep(random.below(5));
+        if (random.chance(0.3)) await node(old).transferLeadership(undefined);
+        else {
+          const victims = random.chance(0.25) ? NAMES : [old];
+          for (const name of victims) (random.chance(0.5) ? crash : kill)(name);
+          for (const name of victims) await restart(name);
+        }
+        await sleep(500);
+      }
+      backups.faults = {};
+      await backups.untilArchived();
+
+      expect(await backups.checkedRanges()).toMatchObject([{ timeline: 1, isNewest: true }]);
+      expect(baseOf(world, await leader())).toBeGreaterThan(0);
+    });
+  },
+);
+
+test("every node keeps its log while the target is down, and a new leader continues after a restart", async () => {
+  await withBackups({}, async (backups, world) => {
+    await backups.untilArchived();
+    const old = await world.leader();
+    const { appliedIndex } = world.node(old).raft;
+
+    backups.faults = { isDown: true };
+    await backups.write(150);
+    const failing = await backups.status();
+    const bases = NAMES.map((name) => baseOf(world, name));
+    for (const name of NAMES) world.crash(name);
+    for (const name of NAMES) if (name !== old) await world.restart(name);
+    await backups.write(30);
+    backups.faults = {};
+    await backups.untilArchived();
+    const ranges = await backups.checkedRanges();
+    await backups.write(100);
+
+    expect(reportBackup(failing, 0)).toMatchObject({
+      check: "warn",
+      health: { error: "TARGET_UNREACHABLE" },
+    });
+    expect(Math.max(...bases)).toBeLessThanOrEqual(appliedIndex);
+    expect(ranges).toMatchObject([{ timeline: 1, isNewest: true }]);
+    for (const name of NAMES)
+      if (name !== old) expect(baseOf(world, name)).toBeGreaterThan(appliedIndex + 150);
+  });
+});
+
+test("a target that is down for longer than the hold stops no write, and gets a new timeline after the gap", async () => {
+  await withBackups({ writer: { holdBytes: 50_000 } }, async (backups, world) => {
+    await backups.write(20);
+    await backups.untilArchived();
+
+    backups.faults = { isDown: true };
+    await backups.write(200, { bytes: 2000, pauseMs: 50 });
+    const held = NAMES.map((name) => world.node(name).backupStatus()!.heldBytes);
+    backups.faults = {};
+    await backups.untilArchived();
+    await backups.write(20);
+    await backups.untilArchived();
+
+    expect(Math.max(...held)).toBeLessThan(150_000);
+    expect((await backups.status()).lastGapMs).toBeDefined();
+    expect(await backups.checkedRanges()).toMatchObject([
+      { timeline: 1 },
+      { timeline: 2, isNewest: true },
+    ]);
+  });
+});
+
+test("a node that got a snapshot continues the timeline", async () => {
+  await withBackups({ ...ALONE, spares: ["n2"] }, async (backups, world) => {
+    await backups.write(150);
+    await backups.untilArchived();
+
+    await grow(world, "n2");
+    await backups.untilArchived();
+    await world.node("n1").transferLeadership("n2");
+    await backups.write(10);
+    await backups.untilArchived();
+
+    expect(world.node("n2").statePath).toContain("state-");
+    expect(await backups.checkedRanges()).toMatchObject([{ timeline: 1, isNewest: true }]);
+  });
+});
+
+test("a leader whose snapshot has commits that the target lacks reports the gap", async () => {
+  await withBackups({ ...ALONE, spares: ["n2"] }, async (backups, world) => {
+    await backups.write(150);
+    await backups.untilArchived();
+    backups.faults = { isDown: true };
+    await backups.write(10);
+
+    await grow(world, "n2");
+    await world.node("n1").transferLeadership("n2");
+    await backups.write(10);
+    backups.faults = {};
+    await backups.untilArchived();
+
+    expect((await backups.status()).lastGapMs).toBeDefined();
+    expect(await backups.checkedRanges()).toMatchObject([
+      { timeline: 1 },
+      { timeline: 2, isNewest: true },
+    ]);
+  });
+});
+
+test("a command that is refused for its term is not in the backup", async () => {
+  await withBackups({}, async (backups, { node, leader }) => {
+    await backups.untilArchived();
+    const { raft, store } = node(await leader());
+    const head = { term: raft.core.term - 1, timestamp: store.publishedTs + 1 };
+
+    await raft.propose(new CommandEncoder().encode(head, Uint8Array.of(1, 1, 2, 1, 0x7e, 1, 0x31)));
+    await backups.write(3);
+    await backups.untilArchived();
+
+    expect(await backups.checkedRanges()).toHaveLength(1);
+  });
+});
+
+test("the log names a dropped collection", async () => {
+  const objects = new Map<string, Uint8Array>();
+  await withBackups({ ...ALONE, objects }, async (backups, { app, leader, environment }) => {
+    const database = await app(await leader());
+    await database.collection("orders").insertOne({ _id: "a" });
+    await backups.untilArchived();
+
+    await database.collection("orders").drop();
+    await backups.untilArchived();
+
+    const found: unknown[] = [];
+    const target = new MemoryObjectStore(environment, objects);
+    for await (const deletion of listDeletions(environment, { target })) found.push(deletion);
+    expect(found).toMatchObject([{ kind: "drop", name: "app.orders" }]);
+  });
+});
+
+test("an idle cluster makes no requests and no commits, and a deposed leader makes none while others write", async () => {
+  await withBackups({}, async (backups, { node, leader, sleep }) => {
+    const old = await leader();
+    await backups.write(60);
+    await sleep(5000);
+    const counts = (): number[] => [
+      node(old).raft.core.lastIndex,
+      ...NAMES.map((name) => backups.requestsOf(name)),
+    ];
+    const before = counts();
+
+    await sleep(20_000);
+    const after = counts();
+    await node(old).transferLeadership(undefined);
+    await backups.write(20, { on: await leader(old) });
+    await backups.untilArchived();
+
+    expect(after).toEqual(before);
+    expect(backups.requestsOf(old)).toBe(before[1 + NAMES.indexOf(old)]);
+    expect(node(old).backupStatus()).toMatchObject({ state: "following" });
+  });
+});
+
+test("a cluster with an older node names it, and begins when that node is upgraded", async () => {
+  const older = new Map([["n3", newestFormat(noTestHooks) - CLUSTER_BACKUPS.format + 1]]);
+  await withBackups({ older }, async (backups, { node, leader, kill, restart, until }) => {
+    if ((await leader()) === "n3") await node("n3").transferLeadership("n1");
+    await until(async () => (await backups.status()).state === "failing");
+    const { error } = await backups.status();
+    await backups.write(5);
+
+    older.clear();
+    kill("n3");
+    await restart("n3");
+    await backups.untilArchived();
+
+    expect(error?.message).toContain("n3 is too old for continuous backups");
+    expect(await backups.checkedRanges()).toHaveLength(1);
+  });
+});
+
+test("a second cluster with the same names is refused by the target of the first", async () => {
+  const objects = new Map<string, Uint8Array>();
+  await withBackups({ objects }, (backups) => backups.untilArchived());
+  const before = new Map(objects);
+
+  await withBackups({ objects, seed: 2 }, async (backups) => {
+    await backups.write(50);
+
+    expect((await backups.status()).error).toMatchObject({ code: "ARCHIVE_TARGET_IN_USE" });
+  });
+
+  expect(objects).toEqual(before);
+});
+
+test("a recovered cluster is refused by its old target", async () => {
+  await withBackups({}, async (backups, { crash, recover, restart }) => {
+    await backups.untilArchived();
+    for (const name of NAMES) crash(name);
+
+    await recover("n1", false);
+    await restart("n1");
+    await backups.write(50);
+
+    expect((await backups.status()).error).toMatchObject({ code: "ARCHIVE_TARGET_IN_USE" });
+  });
+});
+
+test("a restored folder starts as a cluster of one, and gets the target only by a takeover", async () => {
+  const objects = new Map<string, Uint8Array>();
+  await withBackups({ objects }, async (backups) => {
+    await backups.write(60);
+    await backups.untilArchived();
+  });
+  const writer: { takeOver?: number } = {};
+
+  await withBackups({ ...ALONE, objects, writer, seed: 2 }, async (backups, world) => {
+    const { simulation, node, loseDisk, kill, restart, until } = world;
+    loseDisk("n1");
+    let isRestored = false;
+    simulation.host("n1").restart(async (environment) => {
+      await restoreBackup(environment, {
+        target: new MemoryObjectStore(environment, objects),
+        path: "data",
+      });
+      isRestored = true;
+    });
+    await until(() => isRestored);
+    kill("n1");
+    await restart("n1");
+    await world.sleep(2000);
+    const refused = await backups.status();
+    const wasBackedUp = await node("n1").wasBackedUp();
+    writer.takeOver = 1;
+    kill("n1");
+    await restart("n1");
+    await backups.untilArchived();
+
+    expect(refused.error).toMatchObject({ code: "ARCHIVE_TARGET_IN_USE" });
+    expect([wasBackedUp, await node("n1").wasBackedUp()]).toEqual([false, true]);
+    expect(node("n1").status().members).toHaveLength(1);
+    expect(await (await world.app("n1")).kv.get("key 59 ~")).toBeDefined();
+    expect((await backups.status()).timeline).toBe(2);
+  });
+});
+
+test("a node that closes uploads its last commits, and gives up on a target that hangs", async () => {
+  await withBackups(ALONE, async (backups, { node, kill, restart, environment }) => {
+    await backups.untilArchived();
+    await backups.write(5, { pauseMs: 0 });
+    const { publishedTs } = node("n1").store;
+
+    await node("n1").close();
+    kill("n1");
+    backups.faults = { delayMs: 1e9 };
+    await restart("n1");
+    await backups.write(5);
+    const startMs = environment.clock.monotonicMs();
+    await node("n1").close();
+
+    expect(await backups.newestVersion()).toBe(publishedTs);
+    expect(environment.clock.monotonicMs() - startMs).toBeLessThan(6000);
+  });
+});
