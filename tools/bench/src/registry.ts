@@ -1,5 +1,6 @@
 import { type Suite } from "./suite.ts";
 import { clusterSuite } from "./suites/cluster.ts";
+import { disasterSuite } from "./suites/disaster.ts";
 import { documentsSuite } from "./suites/documents.ts";
 import { embeddedSuite } from "./suites/embedded.ts";
 import { failoverSuite } from "./suites/failover.ts";
@@ -24,4 +25,5 @@ export const suites: readonly Suite[] = [
   mongodbSuite,
   clusterSuite,
   failoverSuite,
+  disasterSuite,
 ];

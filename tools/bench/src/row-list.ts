@@ -177,4 +177,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "time until a new write is acknowledged after the leader ",
   ),
   "failover.false-elections": "elections under load while no node fails",
+  "disaster.put": "durable writes with a continuous backup into a folder on the same disk",
+  "disaster.lag-p99-ms":
+    "99th percentile of the time until a write is in that folder, with 64 callers",
 };

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
 import { mainThreadMicrosOf } from "../cpu.ts";
@@ -109,6 +110,38 @@ export const openAuditedKvs: OpenKeyValues = (context) => {
   const audit = ["--audit-dir", `${folder}-log`, "--audit-rules", "login,admin,denied,write"];
   return openAsWriter(context, folder, audit);
 };
+
+/** One server with a continuous backup. */
+export interface BackedUpKvs extends KvsKeyValues {
+  /** The member `backup` of its `/health`. */
+  backup(): Promise<{
+    readonly state: string;
+    readonly lag_seconds: number;
+    readonly error?: string;
+  }>;
+}
+
+/** One server that backs up into a folder, and has its first full backup. */
+export async function openBackedUpKvs(context: RunContext): Promise<BackedUpKvs> {
+  const folder = join(context.folder, "kvs-backed-up");
+  const isLoaded = existsSync(folder);
+  const server = await KvsServer.start(folder, "--backup-to", `${folder}-target`);
+  const database = await connect(server.url("app"));
+  if (!isLoaded) await loadKvs(database, keyCountOf(context));
+  const backup: BackedUpKvs["backup"] = async () => {
+    const answer = await fetch(`http://127.0.0.1:${server.port}/health`);
+    const { backup: found } = (await answer.json()) as {
+      backup: Awaited<ReturnType<typeof backup>>;
+    };
+    if (found.error !== undefined) throw new Error(`the backup fails with ${found.error}`);
+    return found;
+  };
+  while ((await backup()).state !== "ok") await sleep(20);
+  return {
+    ...kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop()),
+    backup,
+  };
+}
 
 /** One server whose client has logged in as a user with a role. */
 export const openKvsWithRoles: OpenKeyValues = (context) =>
