@@ -168,9 +168,11 @@ export class CommitStream {
     }
   }
 
-  /** For the store: the log could not get its next segment. */
-  noteFullLog(): void {
-    if (this.#keepsOldLog) this.#giveUp("full disk");
+  /** For the store: the log or the page file could not grow. @returns Whether it has let go of log that a checkpoint can drop. */
+  noteFullDisk(): boolean {
+    if (!this.#keepsOldLog) return false;
+    this.#giveUp("full disk");
+    return true;
   }
 
   get #heldBytes(): number {

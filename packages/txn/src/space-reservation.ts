@@ -43,6 +43,8 @@ export interface SpaceReservationDependencies {
   readonly wal: Wal;
   /** Told when the log could not get its next segment: a checkpoint may set old ones free. */
   readonly onLogFull: () => void;
+  /** Told when the page file could not grow. */
+  readonly onPagesFull: () => void;
 }
 
 /**
@@ -109,7 +111,9 @@ export class SpaceReservation {
     try {
       await pager.grow(missing);
     } catch (error) {
-      if (!isUrgent || !isKvsError(error, "DISK_FULL")) throw error; // it tries with what there is
+      if (!isKvsError(error, "DISK_FULL")) throw error;
+      this.#deps.onPagesFull();
+      if (!isUrgent) throw error; // otherwise it tries with what there is
     }
   }
 

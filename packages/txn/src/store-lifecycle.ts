@@ -141,8 +141,11 @@ function assembleWriting(
   const stream =
     options.commitStream && new CommitStream({ ...streaming, ...options.commitStream });
   const onLogFull = (): void => {
-    stream?.noteFullLog();
+    stream?.noteFullDisk();
     schedule.noteFullLog();
+  };
+  const onPagesFull = (): void => {
+    if (stream?.noteFullDisk() === true) schedule.noteFullLog();
   };
   const reserving = {
     environment,
@@ -151,7 +154,7 @@ function assembleWriting(
     segmentBytes,
     logsBatches: stream !== undefined,
   };
-  const space = new SpaceReservation({ ...reserving, pager, wal, onLogFull });
+  const space = new SpaceReservation({ ...reserving, pager, wal, onLogFull, onPagesFull });
 
   // Taking back a batch may leave empty leaves to the vacuum, which works in turns of the queue.
   const vacuum = new Vacuum({ environment, forest, pager, wal, mini, guard, publisher, horizon });

@@ -1,5 +1,5 @@
 import { COMMIT_STREAM } from "@kvs/codec";
-import { createRandom, sleep } from "@kvs/env";
+import { createRandom, sleep, writeFullyAt } from "@kvs/env";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { BatchReader, type Store, type StoreOptions, type Timestamp } from "../src/index.ts";
@@ -217,3 +217,25 @@ test.each([
     { commitStream: { holdBytes }, checkpointLogBytes: 60_000 },
   ),
 );
+
+test("the hold also ends when the page file cannot grow", () =>
+  withStore(
+    new SimStorage({ random: createRandom(1), totalBytes: 16 << 20 }),
+    async (store, { clock, disk }) => {
+      await store.commitStream!.start();
+      for (let at = 0; store.stats().wal.endLsn < 2_200_000; at++)
+        await store.batch([put(`old ${at}`, "v".repeat(10_000))]);
+      await store.checkpoint();
+      // The log has room for the next batches, and another program takes the rest of the disk.
+      const other = await disk.open("other", { create: true });
+      await writeFullyAt(other, new Uint8Array((await disk.space(".")).freeBytes - 20_000), 0);
+      await other.close();
+      const value = "v".repeat(4096 * store.stats().freePages);
+
+      await expect(store.batch([put("new", value)])).rejects.toMatchObject({ code: "DISK_FULL" });
+      await sleep(clock, 1000);
+
+      await expect(store.batch([put("new", value)])).resolves.toBeDefined();
+    },
+    { store: { ...STREAMING, segmentBytes: 1 << 20 } },
+  ));
