@@ -135,7 +135,7 @@ export class BackupWriter extends ManyFields {
     this.#jobsRest = new Alarm(environment.clock);
     // The log's requests are not repeated by the client, so that the status shows a failure at once.
     const target = new TargetClient(environment, { ...options, signal, tries: 1 });
-    const onGap = (lastTs: Timestamp): void => this.#noteGap(lastTs);
+    const onGap = (lastTs: Timestamp, isEmptied = false): void => this.#noteGap(lastTs, isEmptied);
     this.#shipper = new LogShipper({ environment, source, target, segmentBytes, takeOver, onGap });
     this.#jobs = new BackupJobs({
       environment,
@@ -333,12 +333,13 @@ export class BackupWriter extends ManyFields {
     }
   }
 
-  #noteGap(lastTs: Timestamp): void {
+  #noteGap(lastTs: Timestamp, isEmptied: boolean): void {
     if (this.#lastGap?.lastTs === lastTs) return;
     this.#lastGap = { atMs: this.#environment.clock.wallMs(), lastTs };
-    const message =
-      `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because the commits since then are not all kept; ` +
-      "it takes a new full backup, and later moments can be restored again";
+    const cause = isEmptied
+      ? "the backup has lost all earlier moments, because its target was emptied"
+      : `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because the commits since then are not all kept`;
+    const message = `${cause}; it takes a new full backup, and later moments can be restored again`;
     this.#report(archiveError("ARCHIVE_GAP", message, { details: { version: lastTs } }), undefined);
   }
 

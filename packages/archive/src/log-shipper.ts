@@ -10,6 +10,8 @@
  * 4. After any failure, and after losing a segment to another writer, the writer reads the end of the log again. A lost answer
  *    and a change of leader are therefore the same case.
  * 5. If the source no longer has the commits behind the newest segment, the timeline ends and the next one begins.
+ * 6. An upload also succeeds in a target that was emptied, and that another database may have got since. So a writer reads its
+ *    timeline's record again now and then, and segments with another timeline's id prove no ownership.
  */
 import { type Environment, type KvsError, TurnBudget, isKvsError } from "@kvs/env";
 import { type Timestamp, timestampFromMs } from "@kvs/txn";
@@ -31,7 +33,7 @@ import { type TargetClient } from "./target-client.ts";
 
 /** Ids of earlier writers that the source keeps. The id in the newest segment is kept in any case. */
 const WRITERS_MAX = 32;
-/** After a pause this long, a writer checks that its newest object still exists: retention by a new owner frees names. */
+/** Before an upload, a writer checks this often that its timeline and its newest segment still exist. */
 const TRUST_MS = 30_000;
 /** Damaged segments at the end of the log that are passed over to find the last writer. */
 const DAMAGED_SEGMENTS_MAX = 16;
@@ -51,8 +53,8 @@ export interface LogShipperDependencies {
   readonly target: TargetClient;
   readonly segmentBytes: number;
   readonly takeOver: number | undefined;
-  /** Told that the commits after this one, up to the next full backup, cannot be restored. */
-  readonly onGap: (lastTs: Timestamp) => void;
+  /** Told that the commits after this one, up to the next full backup, cannot be restored; in an emptied target, no earlier ones. */
+  readonly onGap: (lastTs: Timestamp, isEmptied?: boolean) => void;
 }
 
 /** The newest timeline as it was found. */
@@ -95,7 +97,7 @@ export class LogShipper {
   earlierWriters: readonly string[] = [];
   #head: LogHead | undefined;
   #isConnected = false;
-  #contactMs = 0;
+  #checkedMs = 0;
 
   constructor(deps: LogShipperDependencies) {
     this.#deps = deps;
@@ -115,9 +117,12 @@ export class LogShipper {
    * @throws {KvsError} `ARCHIVE_TARGET_IN_USE`; errors of the target and of the source.
    */
   async ship(neededTs: Timestamp): Promise<"done" | "full" | "moved"> {
-    const { source, segmentBytes } = this.#deps;
+    const { environment, source, segmentBytes } = this.#deps;
     try {
-      if (!this.#isConnected) await this.#connect();
+      if (!this.#isConnected) {
+        await this.#connect();
+        this.#checkedMs = environment.clock.monotonicMs();
+      }
       const head = this.#head!;
       const newestTs = source.lastTs();
       const found = await source.after(head.lastTs, segmentBytes);
@@ -146,10 +151,9 @@ export class LogShipper {
   /** @returns False if the log is not where it was left. */
   async #append(head: LogHead, commits: readonly SourceCommit[]): Promise<boolean> {
     const { environment, source, target } = this.#deps;
-    if (environment.clock.monotonicMs() - this.#contactMs > TRUST_MS) {
-      const { timeline, segment } = head;
-      const name = segment < 0 ? nameOf("timelines", timeline) : nameOf("log", timeline, segment);
-      if (!(await target.has(name))) return false;
+    if (environment.clock.monotonicMs() - this.#checkedMs > TRUST_MS) {
+      if (!(await this.#isInTarget(head))) return false;
+      this.#checkedMs = environment.clock.monotonicMs();
     }
     const deletions = await this.#describe(head.lastTs, commits);
     const content = { previousTs: head.lastTs, format: source.format(), deletions, commits };
@@ -162,9 +166,18 @@ export class LogShipper {
     return true;
   }
 
+  /** Rule 6. Retention by a new owner also frees the names of segments. */
+  async #isInTarget({ timeline, timelineId, segment }: LogHead): Promise<boolean> {
+    const { target } = this.#deps;
+    const [record, hasSegment] = await Promise.all([
+      target.readTimeline(timeline).catch(unlessDamaged),
+      segment < 0 || target.has(nameOf("log", timeline, segment)),
+    ]);
+    return hasSegment && record?.timelineId === timelineId;
+  }
+
   #advance(head: LogHead): void {
     this.#head = { ...head, writerId: this.writerId };
-    this.#contactMs = this.#deps.environment.clock.monotonicMs();
     this.#isConnected = true;
     this.#deps.source.release(head.lastTs);
   }
@@ -199,10 +212,7 @@ export class LogShipper {
   async #connect(): Promise<void> {
     const { target, takeOver, onGap } = this.#deps;
     const timeline = await this.#newestTimeline();
-    if (timeline === undefined) {
-      await this.#register(undefined);
-      return this.#beginTimeline(undefined, "first");
-    }
+    if (timeline === undefined) return this.#beginInEmptyTarget();
     const found = await this.#findLog(timeline);
     const { head } = found;
     const stream = await this.#streamAfter(head);
@@ -221,6 +231,13 @@ export class LogShipper {
     }
     await this.#register(head.writerId);
     this.#advance(head);
+  }
+
+  async #beginInEmptyTarget(): Promise<void> {
+    const lost = this.#head;
+    if (lost !== undefined) this.#deps.onGap(lost.lastTs, true);
+    await this.#register(undefined);
+    await this.#beginTimeline(lost, lost === undefined ? "first" : "gap");
   }
 
   /** Whether the log is this database's own, and if so whether the source still has the commits behind it. */
@@ -250,9 +267,9 @@ export class LogShipper {
   async #findLog(timeline: number): Promise<FoundLog> {
     const { target } = this.#deps;
     const first = await target.readTimeline(timeline).catch(unlessDamaged);
-    const segment = await target.lastSegment(timeline);
     const { timelineId, writerId, notBeforeTs, startTs, isEncrypted } = first ?? LOST_TIMELINE;
-    const tail = await this.#readTail(timeline, segment);
+    const segment = await target.lastSegment(timeline, this.#knownSegment(timelineId));
+    const tail = await this.#readTail(timeline, segment, first?.timelineId);
     const lastTs = tail.content === undefined ? startTs : lastTsOf(tail.content);
     const head = {
       timeline,
@@ -272,14 +289,24 @@ export class LogShipper {
     return { ...found, ending: tail.isIntact ? undefined : "gap" };
   }
 
-  /** Goes back from the last segment, past an end marker and damaged segments. */
-  async #readTail(timeline: number, last: number): Promise<LogTail> {
+  #knownSegment(timelineId: string): number {
+    return this.#head?.timelineId === timelineId ? this.#head.segment : -1;
+  }
+
+  /** Goes back from the last segment, past an end marker, damaged segments and those of another timeline. */
+  async #readTail(
+    timeline: number,
+    last: number,
+    timelineId: string | undefined,
+  ): Promise<LogTail> {
     const { target } = this.#deps;
     const tail: LogTail = { isIntact: true, hasEndMarker: false };
     for (let at = last; at >= Math.max(0, last - DAMAGED_SEGMENTS_MAX); at--) {
       const object = await target.fetchObject(nameOf("log", timeline, at)).catch(unlessDamaged);
-      tail.isIntact &&= object !== undefined;
-      if (object === undefined) continue;
+      if (object === undefined || object.timelineId !== (timelineId ?? object.timelineId)) {
+        tail.isIntact = false;
+        continue;
+      }
       tail.writerId ??= object.writerId;
       // Without the key only the writer can be checked, and the timeline ends anyway.
       const content = await target.openSegment(object).catch(unlessUnreadable);

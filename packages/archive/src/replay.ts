@@ -55,6 +55,8 @@ export interface ReplayDependencies {
   /** Whether downloaded parts stay on the disk until the full backup is restored, for a restore that resumes. */
   readonly keepsParts: boolean;
   readonly onProgress: ((progress: RestoreProgress) => void) | undefined;
+  /** Called before each log segment. It throws to end the replay. */
+  readonly beforeSegment?: (store: Store) => Promise<void>;
 }
 
 /** The file `progress`: the store is a complete restore of this full backup, with all segments before `segment`. */
@@ -123,12 +125,13 @@ export class Replay {
    * @throws {KvsError} as `open`; `ARCHIVE_UNKNOWN_VERSION`.
    */
   async applyUpTo(version: Timestamp): Promise<void> {
-    const { target, onProgress } = this.#deps;
+    const { target, onProgress, beforeSegment } = this.#deps;
     const { timeline, timelineId, firstSegment, toSegment } = this.#backup;
     if (this.store.publishedTs >= version) return;
     const fetch = (at: number): Promise<StoredObject> =>
       target.requireObject(nameOf("log", timeline, at), timelineId);
     for await (const object of readAhead(fetch, this.#segment, toSegment, SEGMENTS_AHEAD)) {
+      await beforeSegment?.(this.store);
       const segment = await target.openSegment(object);
       if (segment === "end") throw damagedObject(object.name, "ends a timeline that goes on");
       if (!(await this.#apply(object.name, segment, version))) return;

@@ -186,19 +186,25 @@ export class TargetClient {
     return count;
   }
 
-  /** The highest number of a segment, or -1. A week's log has 800,000 of them, so the search leaps ahead. */
-  async lastSegment(timeline: number): Promise<number> {
-    let [last, leap] = [-1, 0];
-    for (;;) {
-      const after = last < 0 ? undefined : nameOf("log", timeline, last + leap);
+  /**
+   * The highest number of a segment, or -1. A week's log has 800,000 of them, and a listing of a folder or of Azure costs as much
+   * as all names before its beginning. So the search leaps ahead by reading single segments, and lists only at both ends.
+   *
+   * @param known The segment that was the last one when the caller saw it.
+   */
+  async lastSegment(timeline: number, known: number = -1): Promise<number> {
+    const exists = (segment: number): Promise<boolean> =>
+      this.has(nameOf("log", timeline, segment));
+    if (known >= 0 && (await exists(known)) && !(await exists(known + 1))) return known;
+    for (let last = -1; ;) {
+      const after = last < 0 ? undefined : nameOf("log", timeline, last);
       let count = 0;
       for await (const name of this.list(nameOf("log", timeline, ""), after)) {
         last = numberOf(name);
         if (++count === SEARCH_NAMES) break;
       }
-      if (count === SEARCH_NAMES) leap = 2 * leap + SEARCH_NAMES;
-      else if (count > 0 || leap === 0) return last;
-      else leap = leap > SEARCH_NAMES ? Math.floor(leap / 4) : 0;
+      if (count < SEARCH_NAMES) return last;
+      last = await leapFrom(last, exists);
     }
   }
 
@@ -245,6 +251,17 @@ export class TargetClient {
     if (tries >= this.#tries || !isKvsError(error, "TARGET_UNREACHABLE")) throw error;
     await sleep(this.#environment.clock, FIRST_PAUSE_MS * 2 ** (tries - 1), this.signal);
   }
+}
+
+/** A segment that exists, at or after `from`. Unless segments are missing, fewer than `SEARCH_NAMES` follow it. */
+async function leapFrom(
+  from: number,
+  exists: (segment: number) => Promise<boolean>,
+): Promise<number> {
+  let [last, leap] = [from, SEARCH_NAMES];
+  for (; await exists(last + leap); leap *= 2) last += leap;
+  for (leap /= 2; leap >= SEARCH_NAMES; leap /= 2) if (await exists(last + leap)) last += leap;
+  return last;
 }
 
 function recordOf({ name, timelineId, writerId }: StoredObject, content: Uint8Array): ObjectOrigin {

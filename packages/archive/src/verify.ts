@@ -1,5 +1,5 @@
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
-import { type Timestamp, makeDirectory, timestampToMs } from "@kvs/txn";
+import { type Store, type Timestamp, makeDirectory, timestampToMs } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { hashContents } from "./backup-source.ts";
 import { type HashRecord, drawId, nameOf, numberOf, timelineOf } from "./layout.ts";
@@ -27,7 +27,10 @@ export interface BackupProof {
 }
 
 const WORK_FOLDER = "verify.partial";
-/** A verification needs this many times the full backup's length to be free, so that it never fills a database's disk. */
+/**
+ * A verification begins only if this many times the full backup's length is free, so that it never fills a database's disk.
+ * The log may make the scratch store much longer than that, so the replay ends once the store is longer than the free space.
+ */
 const FREE_FACTOR = 2;
 /** The page cache of the scratch store. It may live beside a database in a small server. */
 const MEMORY_BYTES: number = 32 << 20;
@@ -103,9 +106,11 @@ async function prove(
   const recorded = await target.readRecord<HashRecord>(hashName);
   if (recorded === undefined) throw damagedObject(hashName, "is missing");
   await removeTree(environment.disk, path);
-  await requireSpace(environment, options.scratchPath, backup);
+  await requireSpace(environment, options.scratchPath, FREE_FACTOR * backup.bytes);
+  const beforeSegment = (scratch: Store): Promise<void> =>
+    requireSpace(environment, options.scratchPath, scratch.stats().dataBytes);
   const { store, onProgress } = replayOptionsOf(options);
-  const deps = { environment, target, path, onProgress, keepsParts: false };
+  const deps = { environment, target, path, onProgress, beforeSegment, keepsParts: false };
   const replay = await Replay.open(
     { ...deps, store: { memoryBytes: MEMORY_BYTES, ...store } },
     backup,
@@ -131,13 +136,9 @@ async function prove(
   }
 }
 
-async function requireSpace(
-  { disk }: Environment,
-  path: string,
-  { bytes }: UsableBackup,
-): Promise<void> {
-  if ((await disk.space(path)).freeBytes >= FREE_FACTOR * bytes) return;
-  const message = `verifying the backup needs ${FREE_FACTOR * bytes} free bytes in ${quote(path)}; free some, or choose another folder`;
+async function requireSpace({ disk }: Environment, path: string, bytes: number): Promise<void> {
+  if ((await disk.space(path)).freeBytes >= bytes) return;
+  const message = `verifying the backup needs ${bytes} free bytes in ${quote(path)}; free some, or choose another folder`;
   throw new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details: { path } });
 }
 
