@@ -205,9 +205,9 @@ class TermSource {
     const freedBytes = this.#hold.bytesAfter(saved.index) - this.#hold.bytesAfter(position.index);
     if (freedBytes < this.#limits.saveBytes) return;
     this.#isSaving = true;
-    this.#hold.advance(position.index);
     try {
       await this.#save(position);
+      this.#hold.advance(position.index);
     } catch (error) {
       if (!isKvsError(error)) throw error; // the next segment, or the next leader, saves a later one
     } finally {

@@ -50,7 +50,7 @@ export class LogHold {
     return Infinity;
   }
 
-  /** Lets the entries up to this one go. The leader calls it for the position that it saves, ahead of the next look. */
+  /** Lets the entries up to this one go. The leader calls it for the position that it has saved, ahead of the next look. */
   advance(index: LogIndex): void {
     this.#index = Math.max(this.#index, index);
   }

@@ -48,6 +48,37 @@ test.each(seeds(3))(
   },
 );
 
+test.each(seeds(2))(
+  "drawn moments equal the model when leaders are cut off, and come back by a snapshot (seed %i)",
+  async (seed) => {
+    await withBackups({ seed }, async (backups, world) => {
+      const { simulation, leader, node, until, environment } = world;
+      await backups.untilArchived();
+      backups.faults = { delayMs: 100, lostAnswers: 0.1, lateRequests: 0.1 };
+
+      for (let round = 0; round < 2; round++) {
+        const old = await leader();
+        await backups.write(1 + environment.random.below(10), { on: old });
+        simulation.network.partition([[old], NAMES.filter((name) => name !== old)]);
+        backups.beginWrites(4, old);
+        const { statePath } = node(old);
+        const on = await leader(old);
+        while (baseOf(world, on) <= node(old).raft.core.lastIndex) {
+          await backups.write(10, { on, bytes: 2000, pauseMs: 50 });
+        }
+        simulation.network.heal();
+        await until(() => node(old).statePath !== statePath);
+        await backups.untilArchived();
+        await node(await leader()).transferLeadership(old);
+      }
+      await backups.write(5);
+      await backups.untilArchived();
+
+      expect(await backups.checkedRanges()).toMatchObject([{ timeline: 1, isNewest: true }]);
+    });
+  },
+);
+
 test("every node keeps its log while the target is down, and a new leader continues after a restart", async () => {
   await withBackups({}, async (backups, world) => {
     await backups.untilArchived();
@@ -96,6 +127,26 @@ test("a target that is down for longer than the hold stops no write, and gets a 
       { timeline: 1 },
       { timeline: 2, isNewest: true },
     ]);
+  });
+});
+
+test("the log that waits for the target does not fill a small disk", async () => {
+  const knobs = { storage: { totalBytes: 12 << 20 } };
+  const options = { ...ALONE, knobs, writer: { holdBytes: 1 << 30 } };
+  await withBackups(options, async (backups, { app, sleep }) => {
+    await backups.write(1);
+    await backups.untilArchived();
+    const { kv } = await app("n1");
+
+    backups.faults = { isDown: true };
+    for (let count = 0; count < 300; count++) {
+      await kv.put("large", `${count}`.padEnd(50_000));
+      await sleep(30);
+    }
+    backups.faults = {};
+    await backups.untilArchived();
+
+    expect(await backups.status()).toMatchObject({ timeline: 2 });
   });
 });
 
