@@ -120,6 +120,8 @@ export class BackupWriter extends ManyFields {
   #unreadSinceMs: number | undefined;
   #unshippedSinceMs: number | undefined;
   #isLogIdle = false;
+  /** The timeline for which the scheduled work was last woken. A round that fails may have found or begun another. */
+  #announcedTimelineId: string | undefined;
   #logError: KvsError | undefined;
   #jobError: KvsError | undefined;
   #lastGap: { readonly atMs: number; readonly lastTs: Timestamp } | undefined;
@@ -271,7 +273,6 @@ export class BackupWriter extends ManyFields {
 
   /** @returns Whether a full segment went, and more is waiting. */
   async #shipOnce(startMs: number): Promise<boolean> {
-    const before = this.#shipper.head;
     this.#unshippedSinceMs ??= this.#unreadSinceMs;
     this.#unreadSinceMs = undefined;
     // Later waiters get a round of their own, for they may have asked the shipper to reconnect.
@@ -288,7 +289,8 @@ export class BackupWriter extends ManyFields {
     const ageMs = this.#environment.clock.wallMs() - timestampToMs(head.lastTs);
     const oldestMs = Math.min(startMs, Math.max(this.#unshippedSinceMs ?? 0, startMs - ageMs));
     this.#unshippedSinceMs = outcome === "full" ? oldestMs : undefined;
-    if (head.timelineId !== before?.timelineId) this.#jobAlarm.ring();
+    if (head.timelineId !== this.#announcedTimelineId) this.#jobAlarm.ring();
+    this.#announcedTimelineId = head.timelineId;
     const served = new Set(waiters.filter(({ timestamp }) => timestamp <= head.lastTs));
     this.#waiters = this.#waiters.filter((waiter) => !served.has(waiter));
     for (const { resolve } of served) resolve(head);
