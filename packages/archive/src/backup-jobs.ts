@@ -23,6 +23,8 @@ export type Schedule = number | ((lastMs: number) => number);
 
 /** Retention or a verification that has failed is tried again after this time, unless its schedule comes first. */
 const RETRY_MS = 600_000;
+/** The clocks of two leaders may differ by this much. */
+const CLOCK_SKEW_MS_MAX = 3_600_000;
 
 export interface BackupJobsDependencies extends Pick<
   FullBackupDependencies,
@@ -108,10 +110,8 @@ export class BackupJobs {
     const state = this.#timeline;
     if (state?.timelineId !== head.timelineId) return this.#readState(head).then(() => 0);
     const fullMs =
-      state.full === undefined || this.#needsFull
-        ? 0
-        : nextMs(fullSchedule, state.full.completedMs);
-    const verifyMs = this.#verifyMs();
+      state.full === undefined || this.#needsFull ? 0 : dueMs(fullSchedule, state.full.completedMs, nowMs);
+    const verifyMs = this.#verifyMs(nowMs);
     if (state.full !== undefined && !state.hasHash) {
       await recordHash(this.#uploading, head);
       [state.hasHash, state.isComplete] = [true, true];
@@ -124,11 +124,11 @@ export class BackupJobs {
     return 0;
   }
 
-  #verifyMs(): number {
+  #verifyMs(nowMs: number): number {
     const { verify } = this.#deps.options;
     if (verify === undefined) return Infinity;
     if (this.#verification !== undefined) return this.#verification.dueMs;
-    return this.lastProofMs === undefined ? 0 : nextMs(verify.schedule, this.lastProofMs);
+    return this.lastProofMs === undefined ? 0 : dueMs(verify.schedule, this.lastProofMs, nowMs);
   }
 
   async #readState({ timeline, timelineId }: LogHead): Promise<void> {
@@ -229,7 +229,7 @@ export class BackupJobs {
       const error = report(cause, before);
       const nowMs = environment.clock.wallMs();
       const isRepeated = before?.code === error.code && !error.retryable;
-      const scheduledMs = nextMs(verify.schedule, nowMs);
+      const scheduledMs = dueMs(verify.schedule, nowMs, nowMs);
       this.#verification = {
         error,
         dueMs: isRepeated ? scheduledMs : Math.min(scheduledMs, nowMs + RETRY_MS),
@@ -244,7 +244,9 @@ export class BackupJobs {
   }
 }
 
-function nextMs(schedule: Schedule, lastMs: number): number {
+/** A last run that lies far in the future was timed by a wrong clock, and would put off the next for just as long. */
+function dueMs(schedule: Schedule, lastMs: number, nowMs: number): number {
+  if (lastMs > nowMs + CLOCK_SKEW_MS_MAX) return 0;
   return typeof schedule === "number" ? lastMs + schedule : schedule(lastMs);
 }
 

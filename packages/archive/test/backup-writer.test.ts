@@ -2,7 +2,7 @@ import { decodeUtf8 } from "@kvs/codec";
 import { type KvsError } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { timestampToMs } from "@kvs/txn";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import {
   type BackupWriter,
   type ObjectStore,
@@ -390,6 +390,20 @@ describe("ownership", () => {
       expect(await scene.restore()).toEqual(scene.database.contentAt());
     }));
 
+  test("a copy that loses the next segment to its original is refused at once", () =>
+    withScene(async (scene) => {
+      await scene.start().close();
+      const copy = await scene.database.copy("copy");
+      const [original, copied] = [scene.start(), scene.start({ source: copy.source() })];
+      await scene.pause(1000);
+
+      await scene.work(1);
+      await original.flush();
+      await scene.work(1, 0, copy);
+
+      await expect(copied.flush()).rejects.toEqual(codeIs("ARCHIVE_TARGET_IN_USE"));
+    }));
+
   test("a takeover stops the old owner, and earlier moments stay with the old timeline", () =>
     withScene(async (scene) => {
       const old = scene.start();
@@ -455,6 +469,18 @@ describe("schedules and retention", () => {
 
       expect(scene.names("manifests/")).toEqual([first, second, expect.any(String)]);
       await writer.stop();
+    }));
+
+  test("a full backup from a clock that was far ahead does not put off the next", () =>
+    withScene(async (scene) => {
+      const { clock } = scene.environment;
+      const wallMs = vi.spyOn(clock, "wallMs").mockReturnValue(clock.wallMs() + 1000 * HOUR_MS);
+      await scene.start().close();
+      wallMs.mockRestore();
+
+      await scene.start().close();
+
+      expect(scene.names("manifests/")).toHaveLength(2);
     }));
 
   test("a restart keeps the schedules, and a scheduled verification is recorded", () =>

@@ -9,7 +9,7 @@ export const mutants = [
     file: "packages/archive/src/log-shipper.ts",
     find: "if (!isOurs) return false;",
     replace: "",
-    tests: { [WRITER]: "only one ever writes commits" },
+    tests: { [WRITER]: "a copy that loses the next segment" },
   },
   {
     id: "archive.trusts-any-writer",
@@ -50,5 +50,21 @@ export const mutants = [
     find: "if (!follows)",
     replace: "if (false)",
     tests: { [RESTORE]: "does not continue its predecessor" },
+  },
+  {
+    id: "archive.stream-keeps-failed-batches",
+    breaks: "the commit stream gives out a batch that never committed",
+    file: "packages/txn/src/commit-stream.ts",
+    find: "if (this.#candidate?.timestamp === previousTs)",
+    replace: "if (this.#candidate !== undefined)",
+    tests: { "packages/txn/test/commit-stream.test.ts": "a batch that fails half way" },
+  },
+  {
+    id: "archive.stream-hides-gaps",
+    breaks: "the commit stream goes on behind commits that it has not recorded",
+    file: "packages/txn/src/commit-stream.ts",
+    find: "const isNext = !this.isOver && previousTs === this.#lastTs;",
+    replace: "this.isOver = false;\n    const isNext = previousTs >= this.#lastTs;",
+    tests: { "packages/txn/test/commit-stream.test.ts": "are gaps" },
   },
 ];
