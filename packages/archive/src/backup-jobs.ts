@@ -110,7 +110,9 @@ export class BackupJobs {
     const state = this.#timeline;
     if (state?.timelineId !== head.timelineId) return this.#readState(head).then(() => 0);
     const fullMs =
-      state.full === undefined || this.#needsFull ? 0 : dueMs(fullSchedule, state.full.completedMs, nowMs);
+      state.full === undefined || this.#needsFull
+        ? 0
+        : dueMs(fullSchedule, state.full.completedMs, nowMs);
     const verifyMs = this.#verifyMs(nowMs);
     if (state.full !== undefined && !state.hasHash) {
       await recordHash(this.#uploading, head);
