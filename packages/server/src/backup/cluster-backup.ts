@@ -47,6 +47,8 @@ const SAVE = { bytesMax: 1 << 20, share: 1 / 16, bytesMin: 4096 } as const;
 /** How long a leader uploads before it hands over, and before it closes. Docker kills a container after ten seconds. */
 const CATCH_UP_MS = 2000;
 const CLOSE_MS = 5000;
+/** A target keeps up while no commit has waited for it longer than this. */
+const LAG_MS_MAX = 2000;
 
 export interface ClusterBackupOptions extends Omit<BackupWriterOptions, "source"> {
   /** The most log that a node keeps for a target that is behind. Default: 1 GiB. */
@@ -67,13 +69,19 @@ export function clusterBackup(options: ClusterBackupOptions): StartBackup {
   return (deps) => new ClusterBackup(deps, options);
 }
 
+interface Leading {
+  readonly engine: DatabaseEngine;
+  readonly source: TermSource;
+  readonly writer: BackupWriter;
+}
+
 class ClusterBackup implements NodeBackup {
   readonly #deps: NodeBackupDependencies;
   readonly #options: ClusterBackupOptions;
   readonly #limits: Limits;
   readonly #hold: LogHold;
   readonly #unsubscribe: () => void;
-  #leading: { readonly engine: DatabaseEngine; readonly writer: BackupWriter } | undefined;
+  #leading: Leading | undefined;
   /** Resolves when the writers of earlier terms have stopped. */
   #stopped: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -90,7 +98,9 @@ class ClusterBackup implements NodeBackup {
   }
 
   truncationLimit(): LogIndex {
-    return this.#hold.truncationLimit();
+    const leading = this.#leading;
+    const keepsUp = leading !== undefined && leading.writer.status().lagMs <= LAG_MS_MAX;
+    return this.#hold.truncationLimit(keepsUp ? leading.source.releasedIndex : undefined);
   }
 
   holdsLongLog(): boolean {
@@ -133,10 +143,11 @@ class ClusterBackup implements NodeBackup {
     );
     this.#leading = undefined;
     if (engine === undefined || this.#isClosed) return;
-    const source = new TermSource(this.#deps, engine, this.#hold, this.#limits).source();
+    const source = new TermSource(this.#deps, engine, this.#hold, this.#limits);
     this.#leading = {
       engine,
-      writer: BackupWriter.start(environment, { ...this.#options, source }),
+      source,
+      writer: BackupWriter.start(environment, { ...this.#options, source: source.source() }),
     };
   }
 }
@@ -157,6 +168,8 @@ class TermSource {
   /** The position row. It is known once the writer has read its state, which is the first thing that it asks for. */
   #saved: StreamPosition | undefined;
   #isSaving = false;
+  /** The target needs no entry up to this one. It is ahead of the position row, which is saved lazily. */
+  releasedIndex: LogIndex | undefined;
 
   constructor(deps: NodeBackupDependencies, engine: DatabaseEngine, hold: LogHold, limits: Limits) {
     this.#deps = deps;
@@ -201,6 +214,7 @@ class TermSource {
   async #release(timestamp: Timestamp): Promise<void> {
     const position = this.#stream.positionOf(timestamp);
     const saved = this.#saved;
+    this.releasedIndex = position?.index;
     if (position === undefined || saved === undefined || this.#isSaving) return;
     const freedBytes = this.#hold.bytesAfter(saved.index) - this.#hold.bytesAfter(position.index);
     if (freedBytes < this.#limits.saveBytes) return;

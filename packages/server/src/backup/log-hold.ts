@@ -6,6 +6,8 @@
  *    the first position, so that is enough.
  * 3. The hold gives way while it is longer than its limit or than the free space, and when the disk is full. The log is
  *    then truncated as if there were no backup, and the leader reports the gap when it reaches the target again.
+ * 4. A leader whose target keeps up gives way only as far as the target has the log. Its last second would free little
+ *    space, and cost a gap and a full backup.
  */
 import { type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { type LogIndex } from "@kvs/raft";
@@ -41,11 +43,12 @@ export class LogHold {
     return this.#sizeAfter(this.#index).bytes;
   }
 
-  /** The log may be truncated up to this entry. */
-  truncationLimit(): LogIndex {
+  /** The log may be truncated up to this entry. @param archivedIndex As in rule 4; `undefined` if that does not apply. */
+  truncationLimit(archivedIndex: LogIndex | undefined): LogIndex {
     const { bytes, records } = this.#sizeAfter(this.#index);
     const fits = bytes <= Math.min(this.#limitBytes, this.#freeBytes) && records <= RECORDS_MAX;
     if (fits && !this.#deps.diskSpace.isClearingUp) return this.#index;
+    if (archivedIndex !== undefined) return archivedIndex;
     this.#yieldedIndex = this.#index;
     return Infinity;
   }

@@ -342,3 +342,31 @@ test("a node that closes uploads its last commits, and gives up on a target that
     expect(environment.clock.monotonicMs() - startMs).toBeLessThan(6000);
   });
 });
+
+test("a leader that makes room on its full disk keeps the commits that are on their way to the target", async () => {
+  const knobs = { storage: { totalBytes: 6 << 20 } };
+  const options = {
+    ...ALONE,
+    knobs,
+    raft: {},
+    writer: { holdBytes: 1 << 30, segmentBytes: 1 << 20 },
+  };
+  await withBackups(options, async (backups, { app, node, sleep }) => {
+    await backups.untilArchived();
+    const { kv } = await app("n1");
+
+    // The rows stay few, so truncating the log is all that the node needs.
+    while (node("n1").raft.core.state.log.baseIndex === 0) {
+      await kv.put("key", "x".repeat(20_000)).catch(() => sleep(100));
+      await sleep(10);
+    }
+    await sleep(10_000);
+
+    expect(await backups.status()).toMatchObject({
+      state: "ok",
+      timeline: 1,
+      lastGapMs: undefined,
+    });
+    expect(await backups.newestVersion()).toBe(node("n1").store.publishedTs);
+  });
+});
