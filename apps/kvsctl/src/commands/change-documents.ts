@@ -208,21 +208,25 @@ export function empty(
   });
 }
 
-/** Deletes all documents of a collection, and the collection. */
+/** Drops a collection, in one commit where the server can: a backup then has it whole at the version before. */
 export function drop(
   invocation: Invocation,
   collection: string,
   flags: DeleteFlags,
 ): Promise<void> {
   return withDatabase(invocation, async (database) => {
-    // Many documents take longer than one request may: what is left to the server is quick.
-    const isEmpty = await deleteFound(
-      invocation,
-      database,
-      { collection, filter: undefined },
-      flags,
-    );
-    if (!isEmpty) return;
+    const found = { collection, filter: undefined };
+    if (!(await isConfirmed(database, found, flags))) return;
+    const count = await database.collection(collection).count();
+    try {
+      await database.collection(collection).drop();
+      await sayDeleted(invocation, count);
+      return await invocation.output.say(`dropped ${collection}`);
+    } catch (error) {
+      // With a node of the first release, the documents must go first, which may take longer than one request may.
+      if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE", "DEADLINE_EXCEEDED")) throw error;
+    }
+    if (!(await deleteConfirmed(invocation, database, found))) return;
     try {
       await database.collection(collection).drop();
     } catch (error) {
@@ -240,16 +244,31 @@ interface Found {
   readonly filter: object | undefined;
 }
 
-/** Returns whether all of it was deleted. */
 async function deleteFound(
   invocation: Invocation,
+  database: Database,
+  found: Found,
+  flags: DeleteFlags,
+): Promise<void> {
+  if (await isConfirmed(database, found, flags)) await deleteConfirmed(invocation, database, found);
+}
+
+async function isConfirmed(
   database: Database,
   found: Found,
   { yes = false }: DeleteFlags,
 ): Promise<boolean> {
   const problem = await missingCollection(database, found.collection);
   if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was deleted`);
-  if (!yes && !(await isWanted(database, found))) return false;
+  return yes || (await isWanted(database, found));
+}
+
+/** Returns whether all of it was deleted. */
+async function deleteConfirmed(
+  invocation: Invocation,
+  database: Database,
+  found: Found,
+): Promise<boolean> {
   const deletion = new Deletion(database, found);
   const stop = (): void => deletion.stop();
   process.on("SIGINT", stop);
@@ -352,7 +371,15 @@ class Deletion {
   async #delete(ids: readonly DocumentValue[]): Promise<void> {
     const { collection, filter } = this.#found;
     if (filter === undefined) {
-      this.count += await deleteAll(documentsOf(this.#database, collection), ids);
+      // One commit for the batch, because the log of a backup does not list deletions of single documents.
+      this.count += await this.#database
+        .transaction((tx) => deleteAll(documentsOf(tx, collection), ids), {
+          isolation: "read-committed",
+        })
+        .catch((error: unknown) => {
+          if (!isKvsError(error, "TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE")) throw error;
+          return deleteAll(documentsOf(this.#database, collection), ids);
+        });
       return;
     }
     this.count += await this.#database.transaction(async (tx) => {

@@ -302,7 +302,8 @@ export class CollectionService {
       rows += await this.#rows.estimate(rowRange(space, undefined, undefined));
       if (version > 0) rows = Infinity;
     }
-    if (rows <= IN_PLACE_ROWS_MAX) return false;
+    // A restore to the commit before a drop must find the documents, which a drop in place has removed by then.
+    if (rows <= IN_PLACE_ROWS_MAX && !this.#rows.mayBeBackedUp) return false;
     try {
       await this.#rows.enable(COLLECTIONS);
       return true;

@@ -1,4 +1,4 @@
-import { ByteSlabs, FIRST_FORMAT, type Feature } from "@kvs/codec";
+import { ByteSlabs, COMMIT_STREAM, FIRST_FORMAT, type Feature } from "@kvs/codec";
 import {
   type Clock,
   ManyFields,
@@ -32,7 +32,7 @@ import { type RowAccess, type RowView, type SlowQueryLog, type WriteScope } from
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
-  Partial<Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished">>;
+  Partial<Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished" | "format">>;
 
 export interface RowStoreDependencies {
   readonly clock: Clock;
@@ -102,6 +102,11 @@ export class RowStore extends ManyFields implements RowAccess {
   /** Walks that have begun and not ended. */
   get openWalks(): number {
     return this.#openWalks;
+  }
+
+  /** Continuous backups raise the store's format. Other features can too, so a backup is not certain. */
+  get mayBeBackedUp(): boolean {
+    return (this.#rows.format ?? FIRST_FORMAT) >= COMMIT_STREAM.format;
   }
 
   get isLogging(): boolean {
