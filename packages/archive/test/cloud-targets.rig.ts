@@ -16,6 +16,7 @@ import {
 } from "vitest";
 import { type ObjectStore, openTarget, readObject } from "../wiring/index.ts";
 import {
+  CREDENTIALS,
   type CloudService,
   SERVICES,
   azureUrl,
@@ -23,9 +24,9 @@ import {
   requireSdk,
   s3Url,
   startService,
-} from "./cloud-services.ts";
+  useTestCredentials,
+} from "../../../rigs.services.ts";
 import { namesIn, objectStoreCases } from "./object-store-cases.ts";
-import { CREDENTIALS, useTestCredentials } from "./test-credentials.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);
 

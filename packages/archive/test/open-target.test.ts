@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { beforeEach, expect, test, vi } from "vitest";
 import { openTarget } from "../wiring/index.ts";
-import { isolateCredentials } from "./test-credentials.ts";
+import { isolateCredentials } from "../../../rigs.services.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const STAND_INS = {

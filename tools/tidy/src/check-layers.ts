@@ -82,7 +82,7 @@ function judgeImport({ specifier }: Import, place: Place): string | undefined {
 function judgeRelative(specifier: string, { file, project }: Place): string | undefined {
   const target = posix.join(posix.dirname(file), specifier);
   // The root's configurations of tests are shared by all.
-  const isShared = target === "vitest.config.ts" || target === "rigs.config.ts";
+  const isShared = ["vitest.config.ts", "rigs.config.ts", "rigs.services.ts"].includes(target);
   if (!target.startsWith(`${project.folder}/`) && !isShared) {
     return `imports "${specifier}" of another project: import its public entry`;
   }

@@ -1,16 +1,47 @@
-/** MinIO, SeaweedFS and Azurite for rigs. They listen on loopback, and accept only made-up credentials. */
+/** MinIO, SeaweedFS and Azurite for the rigs of several projects. They listen on loopback, and accept only made-up credentials. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
+import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { findLibrary, findProgram } from "../../../rigs.config.ts";
-import { CREDENTIALS, ISOLATION } from "./test-credentials.ts";
+import { vi } from "vitest";
+import { findLibrary, findProgram } from "./rigs.config.ts";
 
 export const SERVICES = ["MinIO", "SeaweedFS", "Azurite"] as const;
+
+/** Every secret has the word "hidden", so that tests can look for it. */
+export const CREDENTIALS = {
+  AWS_ACCESS_KEY_ID: "testkey",
+  AWS_SECRET_ACCESS_KEY: "hidden-secret",
+  AZURE_STORAGE_ACCOUNT: "test",
+  AZURE_STORAGE_KEY: "hiddenAA",
+};
+
+/** With these, no SDK reads the files of the person who runs the tests, or asks a metadata service. */
+export const ISOLATION = {
+  AWS_EC2_METADATA_DISABLED: "true",
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull,
+  NO_PROXY: "127.0.0.1",
+};
+
+/** Removes the variables of both clouds from this process. Returns the function that brings them back. */
+export function isolateCredentials(): () => void {
+  for (const name of Object.keys(process.env)) {
+    if (/^(?:AWS|AZURE)_|_PROXY$/i.test(name)) vi.stubEnv(name, undefined);
+  }
+  for (const [name, value] of Object.entries(ISOLATION)) vi.stubEnv(name, value);
+  return () => void vi.unstubAllEnvs();
+}
+
+export function useTestCredentials(): () => void {
+  const undo = isolateCredentials();
+  for (const [name, value] of Object.entries(CREDENTIALS)) vi.stubEnv(name, value);
+  return undo;
+}
 
 export interface CloudService {
   readonly endpoint: string;
@@ -35,9 +66,9 @@ export function requireSdk(name: "@aws-sdk/client-s3" | "@azure/storage-blob") {
 /** The process must be under `useTestCredentials`. */
 export async function startService(name: (typeof SERVICES)[number]): Promise<CloudService> {
   const folder = await mkdtemp(join(tmpdir(), "kvs-service-"));
-  const [port, ...more] = await freePorts(8);
+  const [port = 0, ...more] = await freePorts(8);
   const endpoint = `http://127.0.0.1:${port}`;
-  const [program, ...flags] = commandOf(name, folder, port!, more);
+  const [program = "", ...flags] = commandOf(name, folder, port, more);
   const env = {
     ...ISOLATION,
     ...CREDENTIALS,
@@ -48,7 +79,7 @@ export async function startService(name: (typeof SERVICES)[number]): Promise<Clo
     MINIO_BROWSER: "off",
     AZURITE_ACCOUNTS: `test:${CREDENTIALS.AZURE_STORAGE_KEY}`,
   };
-  const child = spawn(program!, flags, { cwd: folder, env, stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn(program, flags, { cwd: folder, env, stdio: ["ignore", "ignore", "pipe"] });
   let log = "";
   child.stderr.on("data", (chunk: Buffer) => (log = (log + chunk.toString()).slice(-2000)));
   const ended = once(child, "close");
