@@ -248,6 +248,9 @@ importers:
 
   apps/kvsctl:
     dependencies:
+      '@kvs/archive':
+        specifier: workspace:*
+        version: link:../../packages/archive
       '@kvs/btree':
         specifier: workspace:*
         version: link:../../packages/btree

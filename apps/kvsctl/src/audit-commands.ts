@@ -1,14 +1,9 @@
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import type { ShowFlags, VerifyFlags } from "./commands/audit.ts";
 import type { Invocation } from "./invocation.ts";
+import { time } from "./time-argument.ts";
 
 const CATEGORIES = ["login", "admin", "write", "read", "server"];
-const UNITS_MS: Readonly<Record<string, number>> = {
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 
 /** `kvsctl audit …` */
 export function addAuditCommands(
@@ -48,19 +43,4 @@ export function addAuditCommands(
     .action(async (folder: string, flags: ShowFlags, command: Command) =>
       (await import("./commands/audit.ts")).show(invocationOf(command), folder, flags),
     );
-}
-
-/** The log is in UTC, so a time without a zone is, too. */
-function time(text: string): number {
-  const [, amount, unit] = /^(\d+)([smhd])$/.exec(text) ?? [];
-  if (unit !== undefined) return Date.now() - Number(amount) * UNITS_MS[unit]!;
-  const [, day, clock = "00:00", zone = "Z"] =
-    /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ??
-    [];
-  const ms = Date.parse(`${day}T${clock}${zone}`);
-  // Date.parse takes February 30 for a day in March.
-  if (!Number.isNaN(ms) && new Date(day!).toISOString().startsWith(day!)) return ms;
-  throw new InvalidArgumentError(
-    "It is a time such as 2026-03-01, 2026-03-01T12:00Z, or 2h for two hours ago.",
-  );
 }

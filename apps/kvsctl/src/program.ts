@@ -1,6 +1,7 @@
 import { Command, InvalidArgumentError, Option } from "commander";
 import { addAccountCommands } from "./account-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
+import { addBackupCommands } from "./backup-commands.ts";
 import type { DeleteFlags, ReplaceFlags } from "./commands/change-documents.ts";
 import type { AddFlags } from "./commands/cluster.ts";
 import type { FindFlags } from "./commands/documents.ts";
@@ -23,7 +24,6 @@ import type { JsonFlags } from "./output.ts";
 
 /** What a command needs is loaded when it is called: most of them need a quarter of all modules. */
 const load = {
-  backup: () => import("./commands/backup.ts"),
   changeDocuments: () => import("./commands/change-documents.ts"),
   cluster: () => import("./commands/cluster.ts"),
   compact: () => import("./commands/compact.ts"),
@@ -73,18 +73,14 @@ export function createProgram(version: string): Command {
   addIndexCommands(program);
   addSchemaCommands(program);
   program.commandsGroup("Servers:");
-  program
-    .command("backup <file>")
-    .description("copy all databases of a running server into a file; - is standard output")
-    .action(async (file: string, _flags, command: Command) =>
-      (await load.backup()).backup(invocationOf(command), file),
-    );
   addDemoCommand(program);
   addClusterCommands(program);
   addCertificateCommands(program, invocationOf);
   addLoginCommands(program, invocationOf);
   addAccountCommands(program, invocationOf);
   addAuditCommands(program, invocationOf, count);
+  program.commandsGroup("Backups:");
+  addBackupCommands(program, { invocationOf, keyOptions, count, defaultDataDir: DEFAULT_DATA_DIR });
   program.commandsGroup("Data directory of a stopped server:");
   addOfflineCommands(program);
   program.commandsGroup("More:");
@@ -466,7 +462,7 @@ function addOfflineCommands(program: Command): void {
     .action(async (page: number, flags: OfflineFlags, command: Command) =>
       (await load.offline()).pageDump(invocationOf(command), flags, page),
     );
-  addCopyCommands(program);
+  addCopyCommand(program);
   addKeysCommands(program);
 }
 
@@ -503,18 +499,11 @@ function addTransactionCommands(program: Command): void {
     );
 }
 
-function addCopyCommands(program: Command): void {
+function addCopyCommand(program: Command): void {
   offline(program.command("copy <file>"))
     .description("write a backup of it to a file")
     .action(async (file: string, flags: OfflineFlags, command: Command) =>
       (await load.copy()).copy(invocationOf(command), file, flags),
-    );
-  program
-    .command("restore <file>")
-    .description("create one from a backup; - is standard input")
-    .option("--data-dir <folder>", "where the data will be", DEFAULT_DATA_DIR)
-    .action(async (file: string, flags: { dataDir: string }, command: Command) =>
-      (await load.copy()).restore(invocationOf(command), file, flags.dataDir),
     );
 }
 

@@ -12,6 +12,8 @@ export interface RunOptions {
   /** Standard input: at once, or as it comes. */
   readonly input?: string | AsyncIterable<string>;
   readonly variables?: Readonly<Record<string, string>>;
+  /** The process is killed when this resolves. */
+  readonly killWhen?: Promise<void>;
   /** Called with standard output so far, and a way to send a signal. */
   readonly onStdout?: (text: string, kill: (signal: NodeJS.Signals) => void) => void;
   /** Called with standard error so far, and a way to send a signal. */
@@ -36,6 +38,7 @@ export async function runKvsctl(words: readonly string[], options: RunOptions): 
       listen?.(written[name], (signal) => child.kill(signal));
     });
   }
+  void options.killWhen?.then(() => child.kill("SIGKILL"));
   child.stdin.on("error", () => undefined); // it may end before it has read everything
   Readable.from(options.input ?? "").pipe(child.stdin);
   const [exitCode] = (await once(child, "close")) as [number | null];

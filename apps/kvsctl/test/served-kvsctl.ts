@@ -5,15 +5,16 @@ import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect } from "vitest";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
-/** A server and a folder for the tests of one file, and commands against them. */
-export function servedKvsctl() {
+/** A server and a folder for the tests of one file, and commands against them. A backup goes to `live` in the folder. */
+export function servedKvsctl({ isBackedUp = false } = {}) {
   const folder = mkdtempSync(join(tmpdir(), "kvsctl-"));
   let server: ServerProcess;
   let kvsctl: WarmKvsctl;
 
   beforeAll(async () => {
     kvsctl = new WarmKvsctl();
-    server = await ServerProcess.start({ dataDir: join(folder, "data") });
+    const variables = isBackedUp ? { KVS_BACKUP_TO: join(folder, "live") } : {};
+    server = await ServerProcess.start({ dataDir: join(folder, "data"), variables });
   });
 
   afterAll(async () => {
@@ -35,5 +36,5 @@ export function servedKvsctl() {
     writeFileSync(join(folder, name), text);
     return name;
   };
-  return { folder, run, lines, values, write };
+  return { folder, run, lines, values, write, url: (): string => server.url };
 }

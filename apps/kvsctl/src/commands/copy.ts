@@ -33,7 +33,8 @@ export async function restore(
     source.once("readable", resolve).once("end", resolve).once("error", reject);
   });
   await opened.catch((error: unknown) => {
-    throw unreadable(file, error);
+    if ((error as NodeJS.ErrnoException).code !== "EISDIR") throw unreadable(file, error);
+    throw new CommandFailure(`${file} is a folder; a backup target is named with --from`);
   });
   const report = await restoreCopy(environment, source, callersPath(dataDir));
   if (invocation.output.isJson) return invocation.output.value(report);

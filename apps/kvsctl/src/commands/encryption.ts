@@ -21,7 +21,7 @@ export interface OfflineFlags {
 export const KEY_FLAGS = "--key-source, --key-file or --key-variable";
 
 /** Where the flags say that the master keys are; `undefined` if they say nothing. */
-export function providerOf(flags: OfflineFlags): KeyProvider | undefined {
+export function providerOf(flags: Omit<OfflineFlags, "dataDir">): KeyProvider | undefined {
   const { keyFile, keyVariable, keySource, otherKeySource } = flags;
   const sources: KeySource[] = [];
   if (keyFile !== undefined) sources.push({ type: "file", path: callersPath(keyFile) });

@@ -1,0 +1,122 @@
+import { type Command, Option } from "commander";
+import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
+import type { RestoreFlags } from "./commands/restore.ts";
+import type { Invocation } from "./invocation.ts";
+import { moment } from "./time-argument.ts";
+
+const FROM = "the backup target: a folder, s3://bucket/prefix or azblob://container/prefix";
+
+/** What the commands share with the rest of the program. */
+interface Shared {
+  readonly invocationOf: (command: Command) => Invocation;
+  readonly keyOptions: (command: Command) => Command;
+  readonly count: (text: string) => number;
+  readonly defaultDataDir: string;
+}
+
+/** `kvsctl backup`, `kvsctl backups …` and `kvsctl restore`. */
+export function addBackupCommands(program: Command, shared: Shared): void {
+  const { invocationOf, keyOptions } = shared;
+  program
+    .command("backup <file>")
+    .description("copy all databases of a running server into a file; - is standard output")
+    .action(async (file: string, _flags, command: Command) =>
+      (await import("./commands/backup.ts")).backup(invocationOf(command), file),
+    );
+  const backups = program.command("backups").description("the continuous backups in a target");
+  const reading = (name: string): Command =>
+    keyOptions(backups.command(name).requiredOption("--from <url>", FROM));
+  reading("list")
+    .description("print the restore window; exit code 1 if there is none, or an object is missing")
+    .action(async (flags: TargetFlags, command: Command) =>
+      (await import("./commands/backups.ts")).list(invocationOf(command), flags),
+    );
+  reading("log")
+    .description("print the drops and large deletions, each with the version before it")
+    .action(async (flags: TargetFlags, command: Command) =>
+      (await import("./commands/backups.ts")).log(invocationOf(command), flags),
+    );
+  reading("verify")
+    .description(
+      "restore into a scratch folder and compare with the source's hash; exit code 1 if that fails",
+    )
+    .option(
+      "--scratch-dir <folder>",
+      "needs room for the data twice; default: the system's temporary folder",
+    )
+    .action(async (flags: VerifyFlags, command: Command) =>
+      (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
+    );
+  addRestoreCommand(program, shared);
+}
+
+function addRestoreCommand(
+  program: Command,
+  { invocationOf, keyOptions, count, defaultDataDir }: Shared,
+): void {
+  const restore = program
+    .command("restore [file]")
+    .description(
+      "restore a data directory from a file (- is standard input) or a target, or one collection",
+    )
+    .option("--data-dir <folder>", "where the data will be", defaultDataDir)
+    .option("--from <url>", FROM)
+    .option(
+      "--at <moment>",
+      '2026-03-01T12:00Z, "10m ago", or the version of a commit; default: the newest',
+      moment,
+    )
+    .option("--timeline <number>", "default: the timeline that was current at that moment", count)
+    .addOption(
+      new Option(
+        "--collection <name>",
+        "restore only this collection, into the server at --url",
+      ).conflicts("dataDir"),
+    )
+    .option("--into <name>", "the name of the new collection; default: its old name")
+    .option("--database <name>", "the collection's database in the backup; default: that of --url")
+    .option(
+      "--scratch-dir <folder>",
+      "where the backup is unpacked for --collection; default: this folder",
+    );
+  keyOptions(restore).action(
+    async (
+      given: string | undefined,
+      flags: Partial<RestoreFlags> & { dataDir: string },
+      command: Command,
+    ) => {
+      // The shell has split `--at 10m ago`.
+      const file = given === "ago" && flags.at?.isRelative === true ? undefined : given;
+      const mistake = mistakeOf(file, flags);
+      if (mistake !== undefined) command.error(`error: ${mistake}`);
+      const invocation = invocationOf(command);
+      if (file !== undefined)
+        return (await import("./commands/copy.ts")).restore(invocation, file, flags.dataDir);
+      if (flags.collection === undefined) {
+        return (await import("./commands/restore.ts")).restoreFolder(
+          invocation,
+          flags as RestoreFlags,
+        );
+      }
+      const { restoreCollection } = await import("./commands/restore-collection.ts");
+      return restoreCollection(invocation, flags.collection, flags as RestoreFlags);
+    },
+  );
+}
+
+/** A flag that would be ignored could make somebody believe that another moment or place was restored. */
+function mistakeOf(file: string | undefined, flags: Partial<RestoreFlags>): string | undefined {
+  const has = (...names: (keyof RestoreFlags)[]): boolean =>
+    names.some((name) => flags[name] !== undefined);
+  if (file === undefined && !has("from")) return "name a file, or a backup target with --from";
+  if (file !== undefined && has("from"))
+    return "name a file or --from, not both; a time with spaces needs quotes";
+  if (file?.includes("://") === true) return "a backup target is named with --from";
+  if (file !== undefined && has("at", "timeline", "collection")) {
+    return "--at, --timeline and --collection need --from; a file is restored whole";
+  }
+  if (!has("collection") && has("into", "database", "scratchDir")) {
+    return "--into, --database and --scratch-dir need --collection";
+  }
+  return undefined;
+}

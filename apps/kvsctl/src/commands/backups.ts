@@ -1,0 +1,212 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  type BackupProblem,
+  type ObjectStore,
+  type ReadOptions,
+  type RestoreProgress,
+  type RestoreWindow,
+  listDeletions,
+  openTarget,
+  readRestoreWindow,
+  verifyBackup,
+} from "@kvs/archive";
+import { isKvsError, withoutCode } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
+import type { Output } from "../output.ts";
+import { sizeOf } from "./copy.ts";
+import { KEY_FLAGS, type OfflineFlags, providerOf } from "./encryption.ts";
+
+export interface TargetFlags extends Omit<OfflineFlags, "dataDir"> {
+  readonly from: string;
+}
+
+export interface VerifyFlags extends TargetFlags {
+  readonly scratchDir?: string;
+}
+
+/** Prints what can be restored. */
+export function list({ output }: Invocation, flags: TargetFlags): Promise<void> {
+  return withTarget(output, flags, async (source) => {
+    const window = await readRestoreWindow(createNodeEnvironment(), source);
+    await (output.isJson ? output.value(withoutAbsent(window)) : printWindow(output, window));
+    failOnProblems(window.problems);
+    if (window.ranges.length > 0) return;
+    throw new CommandFailure("nothing can be restored yet: the first full backup is not complete");
+  });
+}
+
+/** Prints the commits that somebody may want to undo, oldest first. */
+export function log({ output }: Invocation, flags: TargetFlags): Promise<void> {
+  return withTarget(output, flags, async (source) => {
+    let isEmpty = true;
+    for await (const deletion of listDeletions(createNodeEnvironment(), source)) {
+      isEmpty = false;
+      const { kind, name, count, timeMs, versionBefore } = deletion;
+      const what = kind === "drop" ? `dropped ${name}` : `deleted ${count} from ${name}`;
+      if (output.isJson) await output.value(deletion);
+      else await output.line(`${isoOf(timeMs)}  ${what}  (before it: --at ${versionBefore})`);
+    }
+    if (isEmpty) await output.say("the backups have no drop and no large deletion");
+  });
+}
+
+/** Proves the newest backup, and reads every object of the older ones. */
+export function verify({ output }: Invocation, flags: VerifyFlags): Promise<void> {
+  return withTarget(output, flags, async (source, progress) => {
+    const parent = callersPath(flags.scratchDir ?? tmpdir());
+    const scratchPath = await mkdtemp(join(parent, "kvs-verify-")).catch(
+      (error: NodeJS.ErrnoException) => {
+        throw new CommandFailure(
+          `no folder can be made in ${parent} (${error.code}); name another with --scratch-dir`,
+        );
+      },
+    );
+    // The scratch folder is as large as the database, so Ctrl-C must not leave it behind.
+    const interrupt = new AbortController();
+    const onSignal = (): void =>
+      interrupt.abort(new CommandFailure("the verification was interrupted"));
+    process.once("SIGINT", onSignal).once("SIGTERM", onSignal);
+    try {
+      const options = {
+        ...source,
+        scratchPath,
+        signal: interrupt.signal,
+        onProgress: progress.ofRestore,
+      };
+      const proof = await verifyBackup(createNodeEnvironment(), options);
+      progress.clear();
+      if (output.isJson) await output.value({ ...proof, window: withoutAbsent(proof.window) });
+      await output.say(
+        `the restored data equal the source's at ${isoOf(proof.timeMs)} (version ${proof.version})`,
+      );
+      await output.say(`the log was replayed up to version ${proof.replayedToVersion}`);
+      if (proof.window.problems.length > 0 && !output.isJson)
+        await printWindow(output, proof.window);
+      failOnProblems(proof.window.problems);
+    } finally {
+      process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
+      await rm(scratchPath, { recursive: true, force: true });
+    }
+  });
+}
+
+/** Runs `body` with the target that the flags name, if it holds backups, and closes it. */
+export async function withTarget(
+  output: Output,
+  flags: TargetFlags,
+  body: (source: ReadOptions, progress: Progress) => Promise<void>,
+): Promise<void> {
+  const keyProvider = providerOf(flags);
+  const target = openTarget(flags.from, { baseDir: callersPath(".") });
+  const progress = new Progress(!output.isJson);
+  try {
+    if (!(await hasAny(target, "manifests/")) && !(await hasAny(target, "timelines/"))) {
+      throw new CommandFailure(`${target.url} holds no backups; check the URL`);
+    }
+    await body({ target, keyProvider }, progress);
+  } catch (error) {
+    if (!isKvsError(error, "ARCHIVE_KEY_MISMATCH") || keyProvider !== undefined) throw error;
+    const message = `${withoutCode(error)} (${error.code})\n  say where the master keys are: ${KEY_FLAGS}`;
+    throw new CommandFailure(message, { cause: error });
+  } finally {
+    progress.clear();
+    target.close();
+  }
+}
+
+async function hasAny(target: ObjectStore, prefix: string): Promise<boolean> {
+  for await (const _ of target.list(prefix)) return true;
+  return false;
+}
+
+async function printWindow(output: Output, window: RestoreWindow): Promise<void> {
+  const spans = [
+    ...window.ranges.map(({ fromMs, toMs, timeline, isNewest }) => {
+      const end = isNewest ? ", the newest commit" : "";
+      return { fromMs, text: `${isoOf(fromMs)} to ${isoOf(toMs)}${end} (timeline ${timeline})` };
+    }),
+    ...window.gaps.map(({ fromMs, toMs }) => {
+      const span =
+        toMs === undefined
+          ? `after ${isoOf(fromMs)}`
+          : `between ${isoOf(fromMs)} and ${isoOf(toMs)}`;
+      return { fromMs, text: `nothing ${span}` };
+    }),
+  ];
+  if (spans.length > 0) await output.line("restore window:");
+  for (const { text } of spans.toSorted((one, other) => one.fromMs - other.fromMs))
+    await output.line(`  ${text}`);
+  if (window.fullBackups.length > 0) await output.line("full backups:");
+  for (const { completedMs, bytes, storedBytes } of window.fullBackups) {
+    await output.line(
+      `  ${isoOf(completedMs)}  ${sizeOf(bytes)}, stored in ${sizeOf(storedBytes)}`,
+    );
+  }
+  await output.line(
+    `last verified: ${window.lastProofMs === undefined ? "never" : isoOf(window.lastProofMs)}`,
+  );
+}
+
+/** JSON has no `undefined`. */
+function withoutAbsent(window: RestoreWindow): unknown {
+  return JSON.parse(JSON.stringify(window));
+}
+
+function failOnProblems(problems: readonly BackupProblem[]): void {
+  if (problems.length === 0) return;
+  const lines = problems.map(({ message, code }) => `\n  ${message} (${code})`);
+  throw new CommandFailure(
+    `the target is incomplete, and only the window that is shown can be restored:${lines.join("")}`,
+  );
+}
+
+export function isoOf(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+const CLEAR_LINE = "\r\u001B[K";
+/** A terminal's line is rewritten this often. Where standard error is a log, it gets a line far less often. */
+const UPDATE_MS = { terminal: 200, log: 10_000 } as const;
+
+/** Shows on standard error how far long work is. */
+export class Progress {
+  readonly #isWanted: boolean;
+  #shownMs = performance.now();
+  #hasLine = false;
+
+  constructor(isWanted: boolean) {
+    this.#isWanted = isWanted;
+  }
+
+  readonly ofRestore = ({ phase, done, total }: RestoreProgress): void => {
+    this.show(
+      phase === "log"
+        ? `log: ${done} of at most ${total} segments`
+        : `full backup: ${sizeOf(done)} of ${sizeOf(total)}`,
+    );
+  };
+
+  show(text: string): void {
+    const { isTTY } = process.stderr;
+    const nowMs = performance.now();
+    if (!this.#isWanted || nowMs - this.#shownMs < (isTTY ? UPDATE_MS.terminal : UPDATE_MS.log))
+      return;
+    this.#shownMs = nowMs;
+    this.#hasLine = isTTY;
+    process.stderr.write(isTTY ? `${CLEAR_LINE}${text}` : `${text}\n`);
+  }
+
+  /** Writes a line that stays. */
+  note(text: string): void {
+    this.clear();
+    process.stderr.write(`${text}\n`);
+  }
+
+  clear(): void {
+    if (this.#hasLine) process.stderr.write(CLEAR_LINE);
+    this.#hasLine = false;
+  }
+}

@@ -1,0 +1,307 @@
+/**
+ * Brings one collection from a backup into a running server.
+ *
+ * 1. The whole store is restored into a scratch folder, because the log's batches are not sorted by collection.
+ * 2. The documents go into a staging collection, in the order of their ids, and each batch in one commit. The number of
+ *    documents there therefore says where an interrupted copy continues.
+ * 3. Validator, schema and indexes follow the documents, since stored documents may break rules that were set later.
+ * 4. A rename, which replaces nothing, gives the collection its name. Programs never see a part of it.
+ */
+import { hash } from "node:crypto";
+import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type ReadOptions, type RestoredBackup, restoreBackup } from "@kvs/archive";
+import { encodeDocument } from "@kvs/codec";
+import { type Environment, closestName, isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import {
+  type Collection,
+  type CollectionChanges,
+  type CollectionDescription,
+  type CreateCollectionOptions,
+  type Database,
+  checkCollectionName,
+  checkDatabaseName,
+} from "@kvs/protocol";
+import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine";
+import { Store, storePaths } from "@kvs/txn";
+import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
+import type { Moment } from "../time-argument.ts";
+import { type Progress, withTarget } from "./backups.ts";
+import { type RestoreFlags, asOf, noteDoubts } from "./restore.ts";
+
+/** A batch ends at either limit. Small commits leave the server free for its programs. */
+const BATCH_DOCUMENTS = 1000;
+const BATCH_BYTES: number = 1 << 20;
+const MEMORY_BYTES: number = 64 << 20;
+
+/** What the steps of one run share. */
+interface Job {
+  readonly environment: Environment;
+  readonly source: ReadOptions;
+  readonly progress: Progress;
+  readonly flags: RestoreFlags;
+  readonly scratch: string;
+}
+
+/** The file `restore.json` in the scratch folder. It fixes the moment, so that "10m ago" does not move when the command is repeated. */
+interface Note {
+  /** What was typed for the moment and the timeline. */
+  readonly typed: string;
+  readonly at?: Moment["at"] | undefined;
+  /** Present when the store in the scratch folder is complete. */
+  readonly restored?: RestoredBackup;
+}
+
+export function restoreCollection(
+  invocation: Invocation,
+  name: string,
+  flags: RestoreFlags,
+): Promise<void> {
+  const { output } = invocation;
+  const into = flags.into ?? name;
+  for (const each of [name, into]) checkCollectionName(each);
+  if (flags.database !== undefined) checkDatabaseName(flags.database);
+  return withTarget(output, flags, (source, progress) =>
+    withDatabase(invocation, async (live) => {
+      await requireFreeName(live, into);
+      const database = flags.database ?? live.name;
+      const id = shortHash([source.target.url, database, name, live.name, into]);
+      const scratch = join(callersPath(flags.scratchDir ?? "."), `kvs-restore-${id}`);
+      const job = { environment: createNodeEnvironment(), source, progress, flags, scratch };
+      const counts = await withScratch(job, async () => {
+        const restored = await restoreStore(job);
+        noteDoubts(progress, restored);
+        const staging = `restoring-${shortHash([id, restored.timeline, restored.version])}`;
+        const copied = await withRestored(job, restored, database, async (old) => {
+          const description = await describe(old, name, restored);
+          return await copyCollection(progress, old.collection(name), description, {
+            live,
+            staging,
+          });
+        });
+        await requireFreeName(live, into, staging);
+        await live.renameCollection(staging, into);
+        return { ...copied, restored };
+      });
+      progress.clear();
+      const { documents, indexes, restored } = counts;
+      const { version, timeMs, timeline } = restored;
+      if (output.isJson)
+        return output.value({ collection: into, documents, indexes, version, timeMs, timeline });
+      await output.say(`${into} holds ${database}.${name} ${asOf(restored)}`);
+      await output.say(`  documents: ${documents}; indexes: ${indexes.join(", ")}`);
+    }),
+  );
+}
+
+async function requireFreeName(live: Database, into: string, staging?: string): Promise<void> {
+  if ((await live.collections(into)).length === 0) return;
+  const advice =
+    staging === undefined
+      ? "choose a new name with --into"
+      : `the restored collection is ${staging}`;
+  throw new CommandFailure(
+    `${live.name} already has a collection ${into}, and a restore overwrites nothing; ${advice}`,
+  );
+}
+
+/** The scratch folder stays only after a failure from which the same command can resume. */
+async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>): Promise<T> {
+  await mkdir(scratch, { recursive: true, mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+    throw new CommandFailure(
+      `${scratch} cannot be made (${error.code}); name another folder with --scratch-dir`,
+    );
+  });
+  const lock = await createNodeEnvironment().disk.lock(join(scratch, "lock"));
+  let isKept = false;
+  try {
+    return await body();
+  } catch (error) {
+    isKept = isKvsError(error) && !/^(?:ARCHIVE|KEY)_/.test(error.code);
+    if (isKept) progress.note(`kvsctl: repeat the command to resume, or remove ${scratch}`);
+    throw error;
+  } finally {
+    await lock.release();
+    if (!isKept) await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+async function restoreStore({
+  environment,
+  source,
+  progress,
+  flags,
+  scratch,
+}: Job): Promise<RestoredBackup> {
+  const [path, notePath] = [join(scratch, "store"), join(scratch, "restore.json")];
+  const save = async (note: Note): Promise<void> => {
+    await writeFile(`${notePath}.new`, JSON.stringify(note), { flush: true });
+    await rename(`${notePath}.new`, notePath);
+  };
+  const typed = `${flags.at?.typed ?? "newest"} in ${flags.timeline ?? "any"}`;
+  let note = await readFile(notePath, "utf8").then(
+    (text) => JSON.parse(text) as Note,
+    () => undefined,
+  );
+  if (note?.typed === typed) progress.note(`resuming the restore in ${scratch}`);
+  else {
+    await rm(notePath, { force: true });
+    await rm(path, { recursive: true, force: true });
+    note = { typed, at: flags.at?.at };
+    await save(note);
+  }
+  if (note.restored !== undefined) return note.restored;
+  // A store without its note was finished just before an interruption, and its version is not known.
+  if ((await environment.disk.stat(storePaths(path).pages)) !== undefined)
+    await rm(path, { recursive: true });
+  const options = {
+    ...source,
+    path,
+    at: note.at,
+    timeline: flags.timeline,
+    onProgress: progress.ofRestore,
+  };
+  const restored = await restoreBackup(environment, options);
+  await save({ ...note, restored });
+  return restored;
+}
+
+/** Opens the restored store for reading. An engine that may write would remove the documents that have expired since. */
+async function withRestored<T>(
+  { environment, source: { keyProvider: provider }, scratch }: Job,
+  { isEncrypted }: RestoredBackup,
+  database: string,
+  body: (old: Database) => Promise<T>,
+): Promise<T> {
+  const path = join(scratch, "store");
+  const encryption = isEncrypted && provider !== undefined ? { encryption: { provider } } : {};
+  const store = await Store.open(environment, { path, memoryBytes: MEMORY_BYTES, ...encryption });
+  try {
+    const dependencies = await engineDependenciesOf(environment, store, path);
+    const engine = await DatabaseEngine.open(environment, { ...dependencies, isReadOnly: true });
+    return await body(engine.database(database)).finally(() => engine.close());
+  } finally {
+    await store.close();
+  }
+}
+
+async function describe(
+  old: Database,
+  name: string,
+  restored: RestoredBackup,
+): Promise<CollectionDescription> {
+  const all = await old.collections();
+  const found = all.find((each) => each.name === name);
+  if (found?.options.viewOn !== undefined) {
+    throw new CommandFailure(
+      `${name} is a view of ${found.options.viewOn}, and has no documents of its own`,
+    );
+  }
+  if (found !== undefined) return found;
+  const closest = closestName(
+    name,
+    all.map((each) => each.name),
+  );
+  const others = (await old.databases()).filter((each) => each !== old.name);
+  const hints = [
+    ...(closest === undefined ? [] : [`did you mean ${closest}?`]),
+    "if it was dropped before that, kvsctl backups log shows the --at to use",
+    ...(others.length === 0
+      ? []
+      : [`--database chooses another database: ${others.slice(0, 10).join(", ")}`]),
+  ];
+  throw new CommandFailure(
+    [`${old.name} has no collection ${name} ${asOf(restored)}`, ...hints].join("\n  "),
+  );
+}
+
+async function copyCollection(
+  progress: Progress,
+  from: Collection<object>,
+  { options }: CollectionDescription,
+  { live, staging }: { readonly live: Database; readonly staging: string },
+): Promise<{ readonly documents: number; readonly indexes: string[] }> {
+  const { collation, validator, validationLevel, validationAction } = options;
+  if ((await live.collections(staging)).length === 0) {
+    await live.createCollection(staging, { collation } as CreateCollectionOptions);
+  }
+  const to = live.collection<object>(staging);
+  const documents = await from.count();
+  // An index shows that all documents were copied, although it may have let some of them expire since.
+  if ((await to.indexes()).length === 1) await copyDocuments(progress, from, to, documents);
+  const rules = { validator, validationLevel, validationAction };
+  if (Object.values(rules).some((each) => each !== undefined)) {
+    await live.changeCollection(staging, rules as CollectionChanges);
+  }
+  const stored = await from.schema();
+  if (stored !== undefined) {
+    const { schema, ...strictness } = stored;
+    await to.setSchema(schema, strictness);
+  }
+  return { documents, indexes: await copyIndexes(progress, from, to, collation !== undefined) };
+}
+
+async function copyDocuments(
+  progress: Progress,
+  from: Collection<object>,
+  to: Collection<object>,
+  total: number,
+): Promise<void> {
+  let copied = await to.count();
+  let [batch, bytes]: [object[], number] = [[], 0];
+  let writing: Promise<unknown> = Promise.resolve();
+  // The next batch is read while one is on its way, and sent only when that one is stored.
+  const send = async (): Promise<void> => {
+    await writing;
+    progress.show(`documents: ${copied} of ${total}`);
+    writing = to.insertMany(batch);
+    writing.catch(() => undefined); // it is reported when it is awaited
+    copied += batch.length;
+    [batch, bytes] = [[], 0];
+  };
+  for await (const document of from.find({ skip: copied }, { exact: true })) {
+    batch.push(document);
+    bytes += encodeDocument(document).length;
+    if (batch.length === BATCH_DOCUMENTS || bytes >= BATCH_BYTES) await send();
+  }
+  if (batch.length > 0) await send();
+  await writing;
+  if ((await to.count()) === total) return;
+  throw new CommandFailure(`somebody else has changed ${to.name}; drop it, and repeat the command`);
+}
+
+/** An index whose build had not ended is left out: nobody was told that it exists, and a unique one may fail. */
+async function copyIndexes(
+  progress: Progress,
+  from: Collection<object>,
+  to: Collection<object>,
+  hasCollation: boolean,
+): Promise<string[]> {
+  const indexes = (await from.indexes()).filter(({ state }) => state === "ready");
+  for (const { key, state: _state, ...options } of indexes.slice(1)) {
+    const { name, expireAfterSeconds } = options;
+    progress.show(`building the index ${name}`);
+    // Without a collation of its own, a new index would take that of the collection.
+    await to.createIndex(key, {
+      ...(hasCollation && { collation: { locale: "simple" } }),
+      ...options,
+    });
+    if (expireAfterSeconds !== undefined) {
+      progress.note(
+        `kvsctl: the index ${name} removes the restored documents that have expired by now`,
+      );
+    }
+    const fields = Object.keys(key);
+    if (fields.length > 1 && /^\d+$/.test(fields[0]!)) {
+      progress.note(
+        `kvsctl: check the order of the fields of the index ${name}: numbers were moved to the front`,
+      );
+    }
+  }
+  return indexes.map(({ name }) => name);
+}
+
+function shortHash(parts: readonly unknown[]): string {
+  return hash("sha256", JSON.stringify(parts)).slice(0, 10);
+}

@@ -1,0 +1,330 @@
+import { once } from "node:events";
+import {
+  cpSync,
+  existsSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { type AddressInfo, createConnection, createServer } from "node:net";
+import { join } from "node:path";
+import { connect } from "@kvs/client";
+import { Double, ObjectId } from "@kvs/codec";
+import { newMasterKeyLine } from "@kvs/node";
+import type { Database } from "@kvs/protocol";
+import { fileKeyProvider, open } from "@kvs/query";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { runKvsctl } from "./real-kvsctl.ts";
+import { servedKvsctl } from "./served-kvsctl.ts";
+
+const { folder, run, lines, values, url } = servedKvsctl({ isBackedUp: true });
+
+/** Small files. */
+const SMALL = { segmentBytes: 1 << 20 };
+const ORDERS = 2500;
+const COLLATION = { locale: "en", strength: 2 } as const;
+/** The collection `orders` before the accident, and the version of that moment. */
+let before: Awaited<ReturnType<typeof contentOf>>;
+let version = "";
+
+/** All that a restore of a collection must bring back. */
+async function contentOf(database: Database, name: string) {
+  const collection = database.collection(name);
+  return {
+    options: (await database.collections(name))[0]?.options,
+    schema: await collection.schema(),
+    indexes: await collection.indexes(),
+    documents: await collection.find({}, { exact: true }).toArray(),
+  };
+}
+
+async function withServer<T>(body: (database: Database) => Promise<T>): Promise<T> {
+  await using database = await connect(url());
+  return await body(database);
+}
+
+async function failure(...words: string[]): Promise<string> {
+  const { exitCode, stderr } = await run(...words);
+  expect(exitCode, stderr).toBe(1);
+  return stderr;
+}
+
+function scratchFolders(): string[] {
+  return readdirSync(folder).filter((name) => /^kvs-(?:restore|verify)-/.test(name));
+}
+
+beforeAll(async () => {
+  {
+    await using shop = await open(join(folder, "source"), {
+      ...SMALL,
+      backupTo: join(folder, "target"),
+    });
+    await shop.createCollection("orders", { collation: COLLATION });
+    const orders = shop.collection<object>("orders");
+    await orders.insertMany([
+      ...Array.from({ length: ORDERS - 2 }, (_, at) => ({
+        _id: at,
+        item: `item ${at}`,
+        price: at,
+      })),
+      {
+        _id: new ObjectId("0123456789abcdef01234567"),
+        item: "exact",
+        long: 5n,
+        price: new Double(2),
+      },
+      new Map<string, unknown>([
+        ["_id", "breaks the later rules"],
+        ["b", 1],
+        ["1", new Date(7)],
+      ]),
+    ]);
+    await orders.createIndex({ item: 1 }, { unique: true, name: "by item" });
+    await orders.createIndex(
+      { price: -1, item: 1 },
+      { partialFilter: { price: { $gt: 5 } }, collation: { locale: "simple" }, hidden: true },
+    );
+    await orders.createIndex(
+      { item: "text" },
+      { weights: { item: 3 }, collation: { locale: "simple" } },
+    );
+    await orders.createIndex({ "$**": 1 }, { wildcardProjection: { price: 1 } });
+    await shop.changeCollection("orders", { validator: { price: { $gte: 0 } } });
+    await orders.setSchema({ required: ["item"] }, { validationLevel: "moderate" });
+    before = await contentOf(shop, "orders");
+    version = String((await shop.stats()).version);
+    await shop.continuousBackup!.flush();
+    // A verification needs the hash, which the source records after the full backup.
+    const hashes = (): string[] => readdirSync(join(folder, "target/hashes/000001"));
+    await vi.waitFor(() => expect(hashes()).toHaveLength(1), { timeout: 120_000 });
+  }
+  // The first full backup is complete, so the accident is in the log.
+  await using shop = await open(join(folder, "source"), {
+    ...SMALL,
+    backupTo: join(folder, "target"),
+  });
+  await shop.collection("orders").deleteMany({ price: { $gte: 1000 } });
+  await shop.collection("orders").drop();
+  await shop.kv.put("after", "the accident");
+  await shop.continuousBackup!.flush();
+});
+
+test("a collection comes back into a running server with its exact values, indexes and rules", async () => {
+  const words = ["restore", "--from", "target", "--at", version, "--collection", "orders"];
+
+  const [result] = await values(...words, "--into", "found", "--json");
+
+  expect(result).toMatchObject({ collection: "found", documents: ORDERS });
+  expect(await withServer((live) => contentOf(live, "found"))).toEqual(before);
+  expect(await withServer(async (live) => (await live.stats()).collections)).toEqual(["found"]);
+  expect(await failure(...words, "--into", "found")).toContain("a restore overwrites nothing");
+  expect(scratchFolders()).toEqual([]);
+});
+
+test("an interrupted restore of a collection shows nothing under its name, and resumes", async () => {
+  // A link that carries the first batches of documents, and then nothing.
+  const { port } = new URL(url());
+  const stalled = Promise.withResolvers<void>();
+  let carried = 0;
+  const link = createServer((client) => {
+    const server = createConnection(Number(port), "127.0.0.1");
+    client.on("data", (chunk: Buffer) =>
+      (carried += chunk.length) < 55_000 ? server.write(chunk) : stalled.resolve(),
+    );
+    client.on("error", () => undefined).on("close", () => server.destroy());
+    server.pipe(client);
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => void link.close());
+  await once(link, "listening");
+  const words = ["restore", "--from", "target", "--at", version, "--collection", "orders"];
+  const through = `kvs://127.0.0.1:${(link.address() as AddressInfo).port}`;
+
+  await runKvsctl([...words, "--url", through], { cwd: folder, killWhen: stalled.promise });
+  const left = await withServer(async (live) => {
+    const names = (await live.stats()).collections.filter((name) => name !== "found");
+    return { names, count: await live.collection(names[0]!).count() };
+  });
+  const { stderr } = await run(...words);
+
+  expect(left).toEqual({ names: [expect.stringMatching(/^restoring-/)], count: 1000 });
+  expect(stderr).toMatch(/^resuming the restore in /);
+  expect(await withServer((live) => contentOf(live, "orders"))).toEqual(before);
+  expect(scratchFolders()).toEqual([]);
+});
+
+test("the log names the accident, and the version before it restores a data directory", async () => {
+  const [deletion, drop] = (await values("backups", "log", "--from", "target", "--json")) as {
+    versionBefore: number;
+  }[];
+  await lines(
+    "restore",
+    "--from",
+    "target",
+    "--at",
+    `${deletion!.versionBefore}`,
+    "--data-dir",
+    "early",
+  );
+
+  expect([deletion, drop]).toMatchObject([
+    { kind: "delete", name: "default.orders", count: ORDERS - 1002 },
+    { kind: "drop", name: "default.orders" },
+  ]);
+  await using early = await open(join(folder, "early"));
+  expect(await contentOf(early, "orders")).toEqual(before);
+});
+
+test("a restore goes to the newest commit, and never into a folder with data", async () => {
+  const { stderr, exitCode } = await run(
+    "restore",
+    "--from",
+    "target",
+    "--at",
+    "0s",
+    "ago",
+    "--data-dir",
+    "late",
+  );
+
+  expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/^restoring to 2.*Z\n/)]);
+  expect(await failure("restore", "--from", "target", "--data-dir", "late")).toContain(
+    "is not empty",
+  );
+  await using late = await open(join(folder, "late"));
+  expect([await late.kv.get("after"), await late.collections()]).toEqual(["the accident", []]);
+});
+
+test("verify proves the backups, and list then shows when", async () => {
+  expect((await lines("backups", "list", "--from", "target")).at(-1)).toBe("last verified: never");
+
+  const [proof] = await values(
+    "backups",
+    "verify",
+    "--from",
+    "target",
+    "--scratch-dir",
+    ".",
+    "--json",
+  );
+
+  expect(proof).toMatchObject({
+    hash: expect.stringMatching(/^[\da-f]{64}$/),
+    window: { problems: [] },
+  });
+  expect(await values("backups", "list", "--from", "target", "--json")).toMatchObject([
+    { ranges: [{ timeline: 1, isNewest: true }], gaps: [], lastProofMs: expect.any(Number) },
+  ]);
+  expect(scratchFolders()).toEqual([]);
+});
+
+test("a damaged object fails every command with its name, and a restore resumes once it is mended", async () => {
+  cpSync(join(folder, "target"), join(folder, "damaged"), { recursive: true });
+  const names = readdirSync(join(folder, "damaged"), { recursive: true, encoding: "utf8" });
+  const part = names.find((name) => /^parts\/.*\/.*\//.test(name))!;
+  const file = join(folder, "damaged", part);
+  const restore = ["restore", "--from", "damaged", "--data-dir", "mended"];
+  renameSync(file, join(folder, "part"));
+  expect(await failure("backups", "list", "--from", "damaged")).toContain(`${part} is missing`);
+
+  writeFileSync(file, readFileSync(join(folder, "part")).fill(7, 100, 110));
+  expect(await failure("backups", "verify", "--from", "damaged", "--scratch-dir", ".")).toContain(
+    part,
+  );
+  expect(await failure(...restore)).toContain(part);
+  renameSync(join(folder, "part"), file);
+
+  expect(await failure(...restore, "--at", "0s ago")).toContain("is a later moment by now");
+  expect(await lines(...restore)).toEqual([expect.stringMatching(/^mended holds the data as of/)]);
+  expect(scratchFolders()).toEqual([]);
+  rmSync(join(folder, "damaged"), { recursive: true });
+});
+
+test("encrypted backups need the key flags, also for a small dropped collection of another database", async () => {
+  const keys = "master.keys";
+  writeFileSync(join(folder, keys), `${newMasterKeyLine("one")}\n`, { mode: 0o600 });
+  const encryption = { provider: fileKeyProvider(join(folder, keys)) };
+  const backupTo = join(folder, "secret");
+  {
+    await using crm = await open(join(folder, "crm"), {
+      ...SMALL,
+      database: "crm",
+      encryption,
+      backupTo,
+    });
+    await crm.collection("people").insert({ _id: "ada" });
+    await crm.continuousBackup!.flush();
+    await crm.collection("people").drop();
+    await crm.continuousBackup!.flush();
+  }
+  const [drop] = await values("backups", "log", "--from", "secret", "--key-file", keys, "--json");
+  const at = `${(drop as { versionBefore: number }).versionBefore}`;
+  const words = ["restore", "--from", "secret", "--at", at, "--collection", "people"];
+
+  expect(await failure(...words)).toContain("--key-file");
+  expect(await failure(...words, "--key-file", keys)).toContain(
+    "--database chooses another database: crm",
+  );
+  await lines(...words, "--key-file", keys, "--database", "crm");
+
+  expect(await values("find", "people", "--json")).toEqual([{ _id: "ada" }]);
+  expect(scratchFolders()).toEqual([]);
+});
+
+test.each(["empty", "drop"])(
+  "the log names kvsctl %s, and the version before it has all documents",
+  async (command) => {
+    const documents = Array.from({ length: 20 }, (_, at) => ({ _id: `${at}` }));
+    await withServer((live) => live.collection(command).insertMany(documents));
+    await expect
+      .poll(async () => (await run("backups", "list", "--from", "live")).exitCode)
+      .toBe(0);
+
+    await lines(command, command, "--yes");
+    const at = await vi.waitUntil(
+      async () => {
+        const log = await lines("backups", "log", "--from", "live");
+        return new RegExp(`default\\.${command} .*--at (\\d+)`).exec(log.join("\n"))?.[1];
+      },
+      { timeout: 120_000, interval: 200 },
+    );
+
+    const words = [
+      "restore",
+      "--from",
+      "live",
+      "--at",
+      at,
+      "--collection",
+      command,
+      "--into",
+      `before-${command}`,
+    ];
+    expect(await values(...words, "--json")).toMatchObject([{ documents: 20 }]);
+  },
+);
+
+test.each([
+  ["restore", 2, "name a file, or a backup target with --from"],
+  ["restore a.copy --from target", 2, "not both"],
+  ["restore s3://shop", 2, "named with --from"],
+  ["restore target", 1, "named with --from"],
+  ["restore a.copy --at 10m", 2, "a file is restored whole"],
+  ["restore --from target --into a", 2, "need --collection"],
+  ["restore --from target --collection a --data-dir b", 2, "cannot be used with"],
+  ["restore --from target --at yesterday", 2, '"10m ago"'],
+  ["restore --from target --at 2020-01-01T00:00Z", 1, "choose a moment from"],
+  ["restore --from target --collection orders --into again", 1, "kvsctl backups log shows"],
+  ["restore --from targt", 1, "holds no backups"],
+  ["backups list", 2, "--from"],
+  ["backups log --from file://target", 1, "three slashes"],
+  ["backups verify --from target --scratch-dir absent", 1, "--scratch-dir"],
+])("kvsctl %s ends with %i, says %j, and leaves nothing", async (command, exitCode, words) => {
+  expect(await run(...command.split(" "))).toMatchObject({
+    exitCode,
+    stderr: expect.stringContaining(words),
+  });
+
+  expect([existsSync(join(folder, "kvs-data")), scratchFolders()]).toEqual([false, []]);
+});
