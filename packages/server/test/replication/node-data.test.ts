@@ -152,7 +152,7 @@ test("the error about a file of the node names the member that is wrong", async 
 
     await expect(NodeFile.open(environment, directory)).rejects.toMatchObject({
       code: "SERVER_DAMAGED_NODE",
-      message: expect.stringContaining('data/node.json is damaged at "identity.nodeId", so that'),
+      message: expect.stringContaining('data/node.json is damaged at "identity.nodeId", so it is'),
     });
   });
 });
