@@ -21,6 +21,7 @@ const registry = createServer((request, response) => {
 });
 /** Libraries that examples and layers name, as they lie in this checkout. */
 const LIBRARIES = [
+  "archive/node_modules/croner",
   "node/node_modules/ws",
   "query/node_modules/@noble/hashes",
   "query/node_modules/decimal.js",
