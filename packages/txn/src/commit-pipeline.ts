@@ -298,7 +298,7 @@ export class CommitPipeline {
     this.#blindWrites.add(listener);
     const keys = NO_KEYS;
     log.appendBlind({ batch, keys, number, dependency: undefined, history: undefined, listener });
-    return listener.answer.promise;
+    return listener.answer;
   }
 
   /** Whether a blind write may be answered before it is applied. An open transaction could read past it. */

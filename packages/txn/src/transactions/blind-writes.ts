@@ -81,7 +81,8 @@ export class BlindWrites {
 
 /** One blind write. It is the listener of its commit, which saves two promises. */
 export class BlindWrite implements CommitListener {
-  readonly answer: PromiseWithResolvers<Timestamp> = Promise.withResolvers();
+  readonly #answer = Promise.withResolvers<Timestamp>();
+  readonly answer: Promise<Timestamp> = this.#answer.promise;
   readonly key: Uint8Array;
   /** See `InFlightWrites.begin`. */
   readonly isCounted: boolean;
@@ -105,18 +106,18 @@ export class BlindWrite implements CommitListener {
   onCommitted(version: Timestamp): boolean {
     if (!this.#pipeline.mayAnswerEarly) return false;
     this.#isAnswered = true;
-    this.answer.resolve(version);
+    this.#answer.resolve(version);
     return true;
   }
 
   onPublished(version: Timestamp): void {
     this.#pipeline.endBlind(this, version);
-    if (!this.#isAnswered) this.answer.resolve(version);
+    if (!this.#isAnswered) this.#answer.resolve(version);
   }
 
   onFailed(error: unknown): void {
     this.#pipeline.endBlind(this, undefined, error);
-    if (!this.#isAnswered) this.answer.reject(error);
+    if (!this.#isAnswered) this.#answer.reject(error);
   }
 }
 
