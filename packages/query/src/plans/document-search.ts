@@ -8,7 +8,7 @@ import {
 } from "./access-path.ts";
 import { type CollectionView, type DocumentSource } from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
-import { type Projection, type ProjectionTree } from "../language/projection/parse-projection.ts";
+import { type Projection, pathsIn } from "../language/projection/parse-projection.ts";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { BY_ID, NO_COLLECTION, summaryOf } from "./describe-plan.ts";
@@ -249,11 +249,5 @@ function partNeeded(
 /** The paths of a projection that does nothing but keep some. */
 function pathsOf({ type, includesId, members, computed }: Projection): string[] | undefined {
   if (type !== "include" || computed !== undefined) return undefined;
-  return [...(includesId ? ["_id"] : []), ...pathsIn(members, "")];
-}
-
-function pathsIn(tree: ProjectionTree, above: string): string[] {
-  return [...tree].flatMap(([name, branch]) =>
-    branch === "all" ? above + name : pathsIn(branch, `${above}${name}.`),
-  );
+  return [...(includesId ? ["_id"] : []), ...pathsIn(members)];
 }

@@ -9,10 +9,7 @@ import {
 } from "@kvs/codec";
 import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
-import {
-  type ProjectionTree,
-  parseProjection,
-} from "../../language/projection/parse-projection.ts";
+import { pathsIn, parseProjection } from "../../language/projection/parse-projection.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";
 
@@ -85,16 +82,10 @@ function checkProjection(given: DocumentValue): Flags {
   const { type, includesId, members } = parseProjection(given);
   if (type === "compute")
     throw badDefinition("wildcardProjection computes nothing; give each path 1 or 0", 51_271);
-  const flags = pathsIn(members, "").map((path) => [path, Number(type === "include")] as const);
+  const flags = pathsIn(members).map((path) => [path, Number(type === "include")] as const);
   if (memberOf(given, "_id") !== undefined && !members.has("_id"))
     flags.push(["_id", Number(includesId)]);
   return flags.toSorted(([left], [right]) => (left < right ? -1 : 1)) as Flags;
-}
-
-function pathsIn(tree: ProjectionTree, above: string): string[] {
-  return [...tree].flatMap(([name, branch]) =>
-    branch === "all" ? above + name : pathsIn(branch, `${above}${name}.`),
-  );
 }
 
 /** The projection must leave out each ordinary field of the index. */

@@ -292,3 +292,10 @@ function badProjection(at: string, problem: string, mongoCode: number): Error {
 function badOperand(at: string, problem: string, mongoCode?: number): Error {
   return errorAt("QUERY_BAD_OPERAND", at, `${problem}; write {field: 1} or {field: 0}`, mongoCode);
 }
+
+/** The dotted paths that a tree names. */
+export function pathsIn(tree: ProjectionTree, above = ""): string[] {
+  return [...tree].flatMap(([name, branch]) =>
+    branch === "all" ? above + name : pathsIn(branch, `${above}${name}.`),
+  );
+}
