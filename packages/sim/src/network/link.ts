@@ -68,6 +68,7 @@ export class Link {
   #blocks = 0;
   #heals = 0;
   #busyUntilMicros = 0;
+  #bytesSent = 0;
 
   constructor(options: {
     from: string;
@@ -92,6 +93,11 @@ export class Link {
       this.#mergedFrom = defaults;
     }
     return this.#merged;
+  }
+
+  /** All bytes that were put on this link, with headers, whether or not they arrived. */
+  get bytesSent(): number {
+    return this.#bytesSent;
   }
 
   get isBlocked(): boolean {
@@ -160,12 +166,13 @@ export class Link {
   }
 
   /**
-   * Draws how long `bytes` take, after what the link is still busy with.
+   * Counts `bytes` as sent, and draws how long they take, after what the link is still busy with.
    *
    * @param countFault Told each loss.
    */
   drawTransferMicros(bytes: number, nowMicros: number, countFault: (kind: string) => void): number {
     const { bandwidthBytesPerSecond, lossProbability } = this.settings;
+    this.#bytesSent += bytes;
     let micros = this.drawDelayMicros();
     if (bandwidthBytesPerSecond > 0) {
       const begin = Math.max(nowMicros, this.#busyUntilMicros);

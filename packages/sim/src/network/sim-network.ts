@@ -14,6 +14,9 @@ const KIND_HEAL = Scheduler.kind("network.heal");
 const EPHEMERAL_PORT = 49_152;
 const PORT_MAX = 65_535;
 
+/** A link between two continents. */
+const REMOTE_LINK: Partial<LinkSettings> = { delayMinMs: 80, delayMeanMs: 1 };
+
 /** What the network is made of; fixed for a simulation. */
 export interface SimNetworkOptions {
   readonly scheduler: Scheduler;
@@ -53,13 +56,19 @@ export class SimNetwork {
   readonly #connections = new Set<SimConnection>();
   readonly #fabric: Fabric;
   readonly #ports: PortNetwork;
+  readonly #regions = new Map<string, string>();
   #settings: LinkSettings;
+  /** How links between regions differ from the others. */
+  #remote: Partial<LinkSettings> = REMOTE_LINK;
+  /** `#settings` with `#remote` on top. */
+  #remoteSettings: LinkSettings;
   #nextConnectionId = 1;
   #nextPort = EPHEMERAL_PORT;
 
   constructor(options: SimNetworkOptions) {
     this.#options = options;
     this.#settings = { ...QUIET_LINK, ...options.settings };
+    this.#remoteSettings = { ...this.#settings, ...this.#remote };
     this.#fabric = {
       scheduler: options.scheduler,
       giveUpMicros: (options.giveUpMs ?? 60_000) * 1000,
@@ -84,6 +93,46 @@ export class SimNetwork {
   /** Changes how links behave that have no settings of their own. */
   configure(settings: Partial<LinkSettings>): void {
     this.#settings = { ...this.#settings, ...settings };
+    this.#remoteSettings = { ...this.#settings, ...this.#remote };
+  }
+
+  /**
+   * Puts hosts into a region, also hosts that are added later. A message between two regions takes 80 ms and some,
+   * each way, unless `configureRemote` says otherwise. A host without a region is near to all. `heal` keeps the regions.
+   */
+  place(region: string, hosts: readonly string[]): void {
+    for (const host of hosts) this.#regions.set(host, region);
+  }
+
+  /** Changes how links between regions differ from the others. */
+  configureRemote(settings: Partial<LinkSettings>): void {
+    this.#remote = { ...this.#remote, ...settings };
+    this.#remoteSettings = { ...this.#settings, ...this.#remote };
+  }
+
+  /** Cuts all directions between the hosts of a region and those of other regions. Hosts without a region are not touched. */
+  cutRegion(region: string): NetworkFault {
+    const placed = [...this.#hosts.keys()].filter((host) => this.#regions.has(host));
+    const inside = placed.filter((host) => this.#regions.get(host) === region);
+    assert(inside.length > 0, "a region that is cut off has a host");
+    return this.partition([inside, placed.filter((host) => !inside.includes(host))]);
+  }
+
+  /** The bytes that one host has sent to another so far, with 60 bytes of headers for each segment. */
+  bytesSent(from: string, to: string): number {
+    return this.#links.get(from)?.get(to)?.bytesSent ?? 0;
+  }
+
+  /** The bytes that the hosts of one region have sent to those of another so far. */
+  bytesSentBetweenRegions(from: string, to: string): number {
+    let bytes = 0;
+    for (const [host, links] of this.#links) {
+      if (this.#regions.get(host) !== from) continue;
+      for (const link of links.values()) {
+        if (this.#regions.get(link.to) === to) bytes += link.bytesSent;
+      }
+    }
+    return bytes;
   }
 
   /** Gives one direction settings of its own, on top of others in force. */
@@ -236,11 +285,18 @@ export class SimNetwork {
       from,
       to,
       random: this.#options.random.split(`${from}>${to}`),
-      defaults: () => this.#settings,
+      defaults: () => (this.#isRemote(from, to) ? this.#remoteSettings : this.#settings),
       isDark: () => !ends[0].isPoweredOn || !ends[1].isPoweredOn,
     });
     links.set(to, made);
     return made;
+  }
+
+  #isRemote(from: string, to: string): boolean {
+    const here = this.#regions.get(from);
+    if (here === undefined) return false;
+    const there = this.#regions.get(to);
+    return there !== undefined && there !== here;
   }
 
   #sidesBetween(left: string, right: string): SimConnection[] {
