@@ -13,6 +13,7 @@ import {
   type Timestamp,
   listKeys,
   makeDirectory,
+  removeTree,
   replaceFile,
   restoreCopy,
 } from "@kvs/txn";
@@ -184,15 +185,6 @@ export function storePathOf(path: string): string {
 export async function forgetProgress({ disk }: Environment, path: string): Promise<void> {
   await removeTree(disk, `${path}/progress`);
   await disk.syncDirectory(path);
-}
-
-/** Removes a file, or a directory with all that is in it, if it is there. */
-export async function removeTree(disk: Disk, path: string): Promise<void> {
-  const stat = await disk.stat(path);
-  if (stat === undefined) return;
-  if (stat.type !== "directory") return disk.unlink(path);
-  for (const name of await disk.list(path)) await removeTree(disk, `${path}/${name}`);
-  await disk.removeDirectory(path);
 }
 
 async function openStore({ environment, path, store }: ReplayDependencies): Promise<Store> {

@@ -2,6 +2,7 @@ import { type CancelSignal, type Environment, type KeyProvider, KvsError, quote 
 import {
   type Timestamp,
   makeDirectory,
+  removeTree,
   storePaths,
   timestampFromMs,
   timestampToMs,
@@ -15,7 +16,6 @@ import {
   type RestoreProgress,
   type RestoredStoreOptions,
   forgetProgress,
-  removeTree,
   storePathOf,
 } from "./replay.ts";
 import {

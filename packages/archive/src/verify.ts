@@ -1,9 +1,9 @@
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
-import { type Store, type Timestamp, makeDirectory, timestampToMs } from "@kvs/txn";
+import { type Store, type Timestamp, makeDirectory, removeTree, timestampToMs } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { hashContents } from "./backup-source.ts";
 import { type HashRecord, drawId, nameOf, numberOf, timelineOf } from "./layout.ts";
-import { Replay, removeTree } from "./replay.ts";
+import { Replay } from "./replay.ts";
 import { type ReadOptions, type RestoreOptions, replayOptionsOf, surveyOf } from "./restore.ts";
 import { type RestoreWindow, type Survey, type UsableBackup } from "./survey.ts";
 import { TargetClient } from "./target-client.ts";

@@ -9,6 +9,7 @@ import {
   Store,
   type Timestamp,
   encodeBatch,
+  removeTree,
 } from "@kvs/txn";
 import { expect } from "vitest";
 import {
@@ -22,7 +23,6 @@ import {
   restoreBackup,
   storeContents,
 } from "../src/index.ts";
-import { removeTree } from "../src/replay.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 
 export const SMALL = { memoryBytes: 32 * 4096, segmentBytes: 16_384 };

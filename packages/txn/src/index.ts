@@ -57,7 +57,7 @@ export { type Entry, type EntryBatch, type ScanRange } from "./scan.ts";
 export { type KeyInterval } from "./short-scan.ts";
 export { type Snapshot } from "./snapshots.ts";
 export { Store, type StoreStats } from "./store.ts";
-export { findLogEnd, makeDirectory, replaceFile, storePaths } from "./store-files.ts";
+export { findLogEnd, makeDirectory, removeTree, replaceFile, storePaths } from "./store-files.ts";
 export {
   type CompressionOptions,
   type EncryptionOptions,

@@ -1,4 +1,4 @@
-import { type Environment, parentOf, writeFullyAt } from "@kvs/env";
+import { type Disk, type Environment, parentOf, writeFullyAt } from "@kvs/env";
 import { checkWal } from "@kvs/wal";
 
 /** The files below a store's directory. */
@@ -16,6 +16,15 @@ export async function makeDirectory({ disk }: Environment, path: string): Promis
   while ((await disk.stat(holders[0]!)) === undefined) holders.unshift(parentOf(holders[0]!));
   await disk.makeDirectory(path);
   for (const holder of holders) await disk.syncDirectory(holder);
+}
+
+/** Removes a file, or a directory with all that is in it, if it is there. */
+export async function removeTree(disk: Disk, path: string): Promise<void> {
+  const stat = await disk.stat(path);
+  if (stat === undefined) return;
+  if (stat.type !== "directory") return disk.unlink(path);
+  for (const name of await disk.list(path)) await removeTree(disk, `${path}/${name}`);
+  await disk.removeDirectory(path);
 }
 
 /** Where the log in this directory ends, which nobody has open; `undefined` if it is damaged. Cost: reads the log once. */

@@ -33,6 +33,7 @@ test("exported names change only on purpose", () => {
       "onePut",
       "preferredSegmentBytes",
       "recordKindName",
+      "removeTree",
       "replaceFile",
       "restoreCopy",
       "simpleCommitLog",

@@ -1,13 +1,13 @@
 import { FIRST_FORMAT, crc32, encodeUtf8, newestFormat } from "@kvs/codec";
 import { type Environment, assert } from "@kvs/env";
 import { type ClusterStatus, type Invitation, type NodeRecord } from "@kvs/protocol";
-import { storePaths } from "@kvs/txn";
+import { removeTree, storePaths } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { askNode } from "./ask-node.ts";
 import { type ClusterNode, type ClusterOptions, addressOf } from "./cluster-options.ts";
 import { refuseForgetful } from "./founding.ts";
 import { type NodeFile, type NodeIdentity } from "./node-file.ts";
-import { removeStore, removeTree } from "./replica-state.ts";
+import { removeStore } from "./replica-state.ts";
 
 /** How a node joins an existing cluster. */
 export interface JoinOptions {

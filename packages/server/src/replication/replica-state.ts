@@ -1,5 +1,5 @@
-import { type Disk, type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
-import { Store, type StoreOptions, restoreCopy, storePaths } from "@kvs/txn";
+import { type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
+import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { type NodeFile } from "./node-file.ts";
 import { SessionFile } from "./session-table.ts";
@@ -180,13 +180,4 @@ export async function removeStore({ disk }: Environment, path: string): Promise<
     if (isOwn || name === "keys" || name === "keys.new") await disk.unlink(`${path}/${name}`);
   }
   if ((await disk.list(path)).length === 0) await disk.removeDirectory(path);
-}
-
-/** Removes a file, or a directory with all that is in it, if it is there. */
-export async function removeTree(disk: Disk, path: string): Promise<void> {
-  const stat = await disk.stat(path);
-  if (stat === undefined) return;
-  if (stat.type !== "directory") return disk.unlink(path);
-  for (const name of await disk.list(path)) await removeTree(disk, `${path}/${name}`);
-  await disk.removeDirectory(path);
 }
