@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { LOOPBACK, Wires } from "../src/cluster/wires.ts";
+import { LOOPBACK } from "../src/cluster/delaying-proxy.ts";
+import { Wires } from "../src/cluster/wires.ts";
 
 let wires: Wires;
 /** A node that sends back whatever it is sent. */
@@ -81,4 +82,18 @@ test("connections break when they are reset, and where nobody listens", async ()
 
   wires.lead("n1", undefined);
   await expect(once(dial(), "end")).rejects.toMatchObject({ code: "ECONNRESET" });
+});
+
+test("a long link takes more bytes while the first are still on their way", async () => {
+  wires.separate("client", "n1", 1000);
+  wires.mend();
+  const socket = dial();
+  let heardLength = 0;
+  socket.on("data", (text: string) => (heardLength += text.length));
+
+  socket.write("x".repeat(1 << 20));
+  await expect.poll(() => wires.sentBytes("client", "n1"), { timeout: 60_000 }).toBe(1 << 20);
+
+  expect(heardLength).toBe(0);
+  await expect.poll(() => heardLength, { timeout: 60_000 }).toBe(1 << 20);
 });

@@ -10,7 +10,8 @@ import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { type Sandbox } from "../sandbox.ts";
 import { openWorld } from "./host-world.ts";
-import { LOOPBACK, Wires } from "./wires.ts";
+import { LOOPBACK } from "./delaying-proxy.ts";
+import { Wires } from "./wires.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
 /** Machines of clients. */

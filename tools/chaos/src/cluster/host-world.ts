@@ -1,6 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { type NodeEnvironmentOptions, createNodeEnvironment } from "@kvs/node";
-import { type Detours, LOOPBACK } from "./wires.ts";
+import { LOOPBACK } from "./delaying-proxy.ts";
+import { type Detours } from "./wires.ts";
 
 /** What is particular about the world of one host. */
 export interface HostSettings {

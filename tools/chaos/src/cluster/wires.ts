@@ -1,8 +1,6 @@
-import { once } from "node:events";
-import { type Server, type Socket, createConnection, createServer } from "node:net";
+import { DelayingProxy } from "./delaying-proxy.ts";
 import { Way } from "./way.ts";
 
-export const LOOPBACK = "127.0.0.1";
 /** All hosts announce this port; it is the proxies that listen, each at one of its own. */
 const ANNOUNCED_PORT = 5000;
 
@@ -15,8 +13,9 @@ export type Detours = Readonly<Record<string, number>>;
  */
 export class Wires {
   readonly #ways = new Map<string, Way>();
-  readonly #proxies = new Map<string, Server>();
-  readonly #sockets = new Set<Socket>();
+  readonly #proxies = new Map<string, DelayingProxy>();
+  /** The lasting delay of each way between two regions. */
+  readonly #distancesMs = new Map<Way, number>();
   /** Where the process of a node listens; absent while there is none. */
   readonly #ports = new Map<string, number>();
 
@@ -41,8 +40,7 @@ export class Wires {
     const detours: Record<string, number> = {};
     for (const [name, proxy] of this.#proxies) {
       const [from, to] = name.split(">");
-      const { port } = proxy.address() as { readonly port: number };
-      if (from === host) detours[Wires.addressOf(to!)] = port;
+      if (from === host) detours[Wires.addressOf(to!)] = proxy.port;
     }
     return detours;
   }
@@ -58,43 +56,45 @@ export class Wires {
     this.#way(from, to).silence();
   }
 
-  /** Everything takes so long at least, everywhere. */
+  /** The two hosts are this far apart in each direction. `mend` does not change that. */
+  separate(one: string, other: string, delayMs: number): void {
+    for (const way of [this.#way(one, other), this.#way(other, one)]) {
+      this.#distancesMs.set(way, delayMs);
+      way.delayMs = delayMs;
+    }
+  }
+
+  /** Everything takes this much longer, everywhere. */
   delay(delayMs: number): void {
-    for (const way of this.#ways.values()) way.delayMs = delayMs;
+    for (const way of this.#ways.values())
+      way.delayMs = (this.#distancesMs.get(way) ?? 0) + delayMs;
+  }
+
+  /** All that one host has sent to another so far. */
+  sentBytes(from: string, to: string): number {
+    return this.#way(from, to).sentBytes;
   }
 
   /** Breaks every connection that there is. */
   reset(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    for (const proxy of this.#proxies.values()) proxy.reset();
   }
 
   /** Everybody reaches everybody, at once. */
   mend(): void {
+    this.delay(0);
     for (const way of this.#ways.values()) way.open();
   }
 
   close(): void {
     for (const proxy of this.#proxies.values()) proxy.close();
-    this.reset();
-    this.mend();
   }
 
   async #connect(from: string, to: string): Promise<void> {
-    const [there, back] = [this.#way(from, to), this.#way(to, from)];
-    const proxy = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
-      this.#keep(near);
-      const port = this.#ports.get(to);
-      if (port === undefined) {
-        near.resetAndDestroy();
-        return;
-      }
-      const far = createConnection({ host: LOOPBACK, port, allowHalfOpen: true, noDelay: true });
-      this.#keep(far);
-      void there.carry(near, far);
-      void back.carry(far, near);
+    const proxy = await DelayingProxy.open({
+      targetPort: () => this.#ports.get(to),
+      ways: [this.#way(from, to), this.#way(to, from)],
     });
-    proxy.listen(0, LOOPBACK);
-    await once(proxy, "listening");
     this.#proxies.set(`${from}>${to}`, proxy);
   }
 
@@ -103,11 +103,5 @@ export class Wires {
     const way = this.#ways.get(name) ?? new Way();
     this.#ways.set(name, way);
     return way;
-  }
-
-  #keep(socket: Socket): void {
-    this.#sockets.add(socket);
-    socket.on("error", () => undefined); // whoever carries its bytes is told
-    socket.on("close", () => this.#sockets.delete(socket));
   }
 }
