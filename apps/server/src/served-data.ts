@@ -1,6 +1,12 @@
 import { connectWith } from "@kvs/client";
 import { type CompressionMethod, type Environment, isKvsError } from "@kvs/env";
-import { CLUSTER_VERSION, type Invitation, type JoinRequest, protocolError } from "@kvs/protocol";
+import {
+  CLUSTER_VERSION,
+  type Invitation,
+  type JoinRequest,
+  type NodeLocation,
+  protocolError,
+} from "@kvs/protocol";
 import {
   type ClusterOptions,
   type JoinOptions,
@@ -38,6 +44,7 @@ export async function openData(
   return ReplicatedNode.open(environment, {
     cluster: clusterOf(config),
     join: await joinOf(environment, config, tls),
+    location: locationOf(config),
     foundsWithNewestFormat: true,
     tls,
     backup,
@@ -74,6 +81,10 @@ export async function openData(
 /** The method for the network; `undefined` for none. */
 export function compressionOf({ networkCompression }: ServerConfig): CompressionMethod | undefined {
   return networkCompression === "none" ? undefined : networkCompression;
+}
+
+function locationOf({ region = "", zone = "", preferredRegion = "" }: ServerConfig): NodeLocation {
+  return { region, zone, preferredRegion };
 }
 
 /** Without a list the server is alone; data that belong to a cluster know better. */

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { parseOrigin } from "@kvs/server";
+import { isLocationName, parseOrigin } from "@kvs/server";
 import * as z from "zod/mini";
 
 /** `64MB`, `1.5 GiB`, and as Kubernetes and Docker write them: `512Mi`, `512m`. All are powers of 1024. */
@@ -28,6 +28,18 @@ export function text(least: number, most: number): z.ZodMiniType<string> {
     const shown = typeof value === "number" ? String(value) : value;
     const isGood = typeof shown === "string" && shown.length >= least && shown.length <= most;
     return isGood ? shown : fail(context, `is a text of ${least} to ${most} characters`);
+  });
+}
+
+/** The name of a region or zone, or "" for none. */
+export function locationName(): z.ZodMiniType<string> {
+  return z.transform((value: unknown, context) => {
+    const name = typeof value === "number" ? String(value) : value;
+    if (typeof name === "string" && (name === "" || isLocationName(name))) return name;
+    return fail(
+      context,
+      `is one name of up to 64 letters, digits, "_", "-" and ".", not ${show(value)}`,
+    );
   });
 }
 

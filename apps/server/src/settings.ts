@@ -8,6 +8,7 @@ import {
   choice,
   duration,
   flagValue,
+  locationName,
   origins,
   place,
   size,
@@ -79,12 +80,17 @@ export interface ServerConfig
   readonly nodeName: string;
   /** Host and port at which others reach this node; "" where it listens. */
   readonly nodeAddress: string;
+  /** Where this node is; "" if that is not told. */
+  readonly region?: string;
+  readonly zone?: string;
   /** The founders of the cluster, `name=host:port,…`; "" for a server that begins alone. */
   readonly clusterNodes: string;
   /** Members to ask to take this node in: `host:port,…`, or names with SRV records. */
   readonly join: string;
   readonly joinToken: string;
   readonly replicationFactor: number;
+  /** Where the leader should be; "" for anywhere. */
+  readonly preferredRegion?: string;
   readonly minimumNodes: number;
   readonly maxClusterSize: number;
   /** In milliseconds, as the following. */
@@ -314,6 +320,22 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: text(0, 255),
     fallback: "",
   },
+  region: {
+    path: "node.region",
+    variable: "KVS_REGION",
+    flag: "--region <name>",
+    description: "the region that this node is in, such as eu-west",
+    schema: locationName(),
+    fallback: "",
+  },
+  zone: {
+    path: "node.zone",
+    variable: "KVS_ZONE",
+    flag: "--zone <name>",
+    description: "its zone in that region; voters are spread over regions and zones",
+    schema: locationName(),
+    fallback: "",
+  },
   clusterNodes: {
     path: "cluster.nodes",
     variable: "KVS_CLUSTER_NODES",
@@ -345,6 +367,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     description: "nodes that vote and hold the data",
     schema: whole(2, 9),
     fallback: 3,
+  },
+  preferredRegion: {
+    path: "cluster.preferred_region",
+    variable: "KVS_PREFERRED_REGION",
+    flag: "--preferred-region <name>",
+    description: "the region in which the leader should be; the same on all nodes",
+    schema: locationName(),
+    fallback: "",
   },
   minimumNodes: {
     path: "cluster.minimum_nodes",

@@ -1,6 +1,7 @@
 export {
   type ClusterMember,
   type ClusterStatus,
+  type NodeLocation,
   type Founder,
   type FoundingRecord,
   type MemberRole,

@@ -22,6 +22,8 @@ export interface AddNodeOptions {
 export interface ClusterControl {
   /** What this node knows now. */
   status(): ClusterStatus;
+  /** Takes the query of a `GET /cluster`, by which another node asks this one to call back. */
+  noteQuery?(query: string): void;
   /** Grows whenever the members change, so that clients ask who they are. Absent: they never do. */
   readonly membersVersion?: number;
   /** Whether this node takes writes. Absent: whenever its role is `leader`. */

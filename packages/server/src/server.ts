@@ -355,7 +355,10 @@ export class Server extends ManyFields implements AsyncDisposable {
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
       health: () => this.health(),
-      cluster: () => ({ ...this.#host.cluster.status(), ...this.#gateways.status(request.query) }),
+      cluster: () => {
+        this.#host.cluster.noteQuery?.(request.query);
+        return { ...this.#host.cluster.status(), ...this.#gateways.status(request.query) };
+      },
       notReady: () => this.#notReady(),
       metrics: () => this.metrics(),
     });

@@ -14,6 +14,7 @@ test("the package exports these names", () => {
       "amongNodes",
       "findStoppedNode",
       "formatAuditPosition",
+      "isLocationName",
       "isLoopback",
       "networkFault",
       "parseAddress",

@@ -35,6 +35,8 @@ export interface ClusterStatus {
   readonly nextId: number;
   /** Every member, in the order of their names. */
   readonly members: readonly ClusterMember[];
+  /** The region in which the leader should be: the one that most members prefer. Absent if none has a preference. */
+  readonly preferredRegion?: string;
   /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
   readonly founding?: FoundingRecord;
   /** Host and port of this node's gateways, by their protocol. Only `GET /cluster` has it. */
@@ -59,7 +61,15 @@ export type Founder = {
   readonly diskId: string;
 };
 
-export interface ClusterMember {
+/** Where a node is, and where it wants the leader to be. A field is absent unless the node was started with it. */
+export interface NodeLocation {
+  readonly region?: string;
+  /** Zones of the same name in two regions are different zones. */
+  readonly zone?: string;
+  readonly preferredRegion?: string;
+}
+
+export interface ClusterMember extends NodeLocation {
   /** The node's number, which no other node of the cluster ever had or will have. */
   readonly id: number;
   readonly name: string;
@@ -109,6 +119,9 @@ const MEMBER = objectSchema<ClusterMember>({
   hasJoined: z.boolean(),
   matchIndex: z.optional(countSchema),
   isActive: z.optional(z.boolean()),
+  region: z.optional(z.string()),
+  zone: z.optional(z.string()),
+  preferredRegion: z.optional(z.string()),
 });
 
 const STATUS = new MessageSchema<ClusterStatus>(
@@ -125,6 +138,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     appliedIndex: countSchema,
     nextId: countSchema,
     members: z.array(MEMBER),
+    preferredRegion: z.optional(z.string()),
     founding: z.optional(FOUNDING),
     gateways: z.optional(z.record(z.string(), z.string())),
     isWatched: z.optional(z.boolean()),

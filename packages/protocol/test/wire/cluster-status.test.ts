@@ -15,6 +15,7 @@ const LEADER: ClusterStatus = {
   commitIndex: 120,
   appliedIndex: 119,
   nextId: 3,
+  preferredRegion: "eu",
   members: [
     {
       id: 1,
@@ -25,6 +26,9 @@ const LEADER: ClusterStatus = {
       hasJoined: true,
       matchIndex: 121,
       isActive: true,
+      region: "eu",
+      zone: "a",
+      preferredRegion: "eu",
     },
     {
       id: 2,

@@ -4,6 +4,8 @@ import { askNode } from "./ask-node.ts";
 import { type ClusterOptions, addressOf } from "./cluster-options.ts";
 import { FormatGate } from "./format-gate.ts";
 import { type JoinOptions } from "./identify.ts";
+import { locationOf } from "./location.ts";
+import { MemberLocations } from "./member-locations.ts";
 import { CLUSTER_DATABASE, MembershipStore, entryOf } from "./membership-store.ts";
 import { MembershipReconciler, type VersionedList } from "./membership-reconciler.ts";
 import { Membership } from "./membership.ts";
@@ -37,6 +39,7 @@ export interface MemberService {
   readonly membership: Membership;
   readonly quorum: Quorum;
   readonly book: MembershipStore;
+  readonly locations: MemberLocations;
   /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
   handOver(): Promise<void>;
   /** Tells where this node is reached: host and port. */
@@ -48,7 +51,7 @@ export interface MemberService {
 
 /** Starts following the member list, and applying it to the Raft group while this node leads. */
 export function openMembers(deps: MemberServiceDependencies): MemberService {
-  const { environment, node, roster, replica, state, file, options, transport } = deps;
+  const { environment, node, roster, replica, state, file, options } = deps;
   const { cluster, join } = options;
   const settings = { ...DEFAULT_MEMBERSHIP, ...options.membership };
   const { clock, random } = environment;
@@ -58,21 +61,12 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const formats = new FormatGate({ environment, node, roster, book, file, state });
   replica.enable = (feature) => formats.enable(feature);
   const quorum = new Quorum(clock, node, settings);
+  const locations = new MemberLocations(environment, node, roster);
   const isWitness = file.identity?.isWitness === true;
   const witnessList = new WitnessList(environment, roster);
   const listed = cluster.nodes.length > 1 ? cluster.nodes : []; // a node alone only names itself
   const told = new Map(listed.map(({ name, host, port }) => [name, addressOf(host, port)]));
-  const seeds = join?.seeds ?? [];
-  const finder = new PeerFinder({
-    environment,
-    node,
-    roster,
-    quorum,
-    reaches: (id) => transport.reaches(id),
-    greet: (id) => transport.send(id, []),
-    founders: () => file.founders,
-    told: [...told.values(), ...seeds],
-  });
+  const finder = openFinder(deps, quorum, [...told.values(), ...(join?.seeds ?? [])]);
   let address = told.get(cluster.nodeName);
   if (address !== undefined) roster.move(address);
   /** A node alone may change its name, too: nobody else knows it. */
@@ -87,6 +81,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     roster,
     book,
     quorum,
+    locations,
     settings,
     self,
     handOver,
@@ -101,6 +96,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   return {
     quorum,
     book,
+    locations,
     handOver,
     membership: new Membership({ environment, node, roster, book, quorum, settings, file }),
     listensAt: (where) => {
@@ -116,6 +112,23 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
       await keeper.close();
     },
   };
+}
+
+function openFinder(
+  { environment, node, roster, file, transport }: MemberServiceDependencies,
+  quorum: Quorum,
+  told: readonly string[],
+): PeerFinder {
+  return new PeerFinder({
+    environment,
+    node,
+    roster,
+    quorum,
+    reaches: (id) => transport.reaches(id),
+    greet: (id) => transport.send(id, []),
+    founders: () => file.founders,
+    told,
+  });
 }
 
 /** Whether a single node takes a new name. */
@@ -145,7 +158,7 @@ class WitnessList {
     const status = asked && (await askNode(this.#environment, asked.address));
     // Only the leader is sure to have the whole list.
     if (status?.clusterId !== clusterId || status.role !== "leader") return undefined;
-    const list = status.members.map((member) => entryOf(member));
+    const list = status.members.map((member) => entryOf(member, locationOf(member)));
     const { nextId } = status;
     const text = JSON.stringify({ nextId, list });
     if (text !== this.#known) this.#version++;

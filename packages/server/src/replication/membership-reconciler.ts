@@ -7,12 +7,14 @@ import {
 } from "@kvs/raft";
 import { askNode } from "./ask-node.ts";
 import { whyStranger } from "./identify.ts";
+import { type MemberLocations } from "./member-locations.ts";
 import {
   type MembershipStore,
   type MemberEntry,
   type MemberList,
   changeMember,
   dropMember,
+  locateMembers,
 } from "./membership-store.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
 import { type Quorum } from "./quorum.ts";
@@ -47,6 +49,7 @@ export interface MembershipReconcilerDependencies {
   /** The members as this node has them; `undefined` before there is a list. */
   readonly read: () => Promise<VersionedList | undefined>;
   readonly quorum: Quorum;
+  readonly locations: MemberLocations;
   readonly settings: MembershipSettings;
   /** Whether this node leads, and takes writes. */
   readonly isLeading: () => boolean;
@@ -104,6 +107,7 @@ export class MembershipReconciler {
     try {
       await this.#deps.follow();
       const list = this.#deps.isBeginning() ? undefined : await this.#read();
+      if (list !== undefined) this.#deps.locations.announce(list);
       await this.#lookOutside();
       if (this.#isClosed || !this.#deps.isLeading()) return;
       if (list === undefined) await this.#deps.book.begin();
@@ -160,11 +164,11 @@ export class MembershipReconciler {
     await this.#deps.raiseNewCluster();
   }
 
-  /** Updates the membership store: which members have received entries, this node's name, and new addresses. */
-  async #correct({ members }: MemberList): Promise<boolean> {
-    const { roster, book, self, quorum } = this.#deps;
+  /** Updates the membership store: which members have received entries, this node's name, new addresses and locations. */
+  async #correct(known: MemberList): Promise<boolean> {
+    const { roster, book, self, quorum, locations } = this.#deps;
     const changes = new Map<NodeId, Partial<MemberEntry>>();
-    for (const member of members) {
+    for (const member of known.members) {
       const own = member.id === roster.self ? self() : {};
       const hasJoined = member.hasJoined || quorum.hasLog(member.id);
       const { name = member.name, address = roster.foundAt(member.id) ?? member.address } = own;
@@ -173,9 +177,13 @@ export class MembershipReconciler {
         changes.set(member.id, { name, address, hasJoined });
       }
     }
-    if (changes.size === 0) return false;
+    const located = locations.corrections(known);
+    if (changes.size === 0 && located.size === 0) return false;
     await book.changeMembers((now) =>
-      [...changes].reduce((list, [id, change]) => changeMember(list, id, change), now),
+      [...changes].reduce(
+        (list, [id, change]) => changeMember(list, id, change),
+        locateMembers(now, located),
+      ),
     );
     return true;
   }
@@ -216,10 +224,14 @@ export class MembershipReconciler {
   }
 
   async #isThere(member: MemberEntry): Promise<boolean> {
-    const { environment, roster } = this.#deps;
+    const { environment, roster, locations } = this.#deps;
     const found = await askNode(environment, member.address);
     if (found?.clusterId !== roster.clusterId) return false;
-    return found.members.some(({ id, name }) => id === member.id && name === found.nodeName);
+    const isThere = found.members.some(
+      ({ id, name }) => id === member.id && name === found.nodeName,
+    );
+    if (isThere) locations.noteStatus(member.id, found); // before it is considered as a voter
+    return isThere;
   }
 
   /** Promotes a learner if a voter is needed, or in exchange for a silent one. Raft refuses one that has not caught up. */

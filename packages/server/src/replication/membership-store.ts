@@ -2,12 +2,14 @@ import { FIRST_FORMAT } from "@kvs/codec";
 import { type Environment, assert } from "@kvs/env";
 import {
   type HostedDatabase,
+  type NodeLocation,
   type NodeRecord,
   type Transaction,
   type ValueEntry,
 } from "@kvs/protocol";
 import { type FollowedKey } from "@kvs/query/engine";
 import { type NodeId } from "@kvs/raft";
+import { withLocation } from "./location.ts";
 import { type NodeFile } from "./node-file.ts";
 
 /** The database in which the cluster keeps what it knows of itself. No client opens it. */
@@ -135,7 +137,7 @@ function changeOf(tx: Transaction, { clock }: Environment): BookChange {
 }
 
 /** A member as the cluster wants it to be; Raft's configuration follows. */
-export interface MemberEntry extends NodeRecord {
+export interface MemberEntry extends NodeRecord, NodeLocation {
   /** Whether it votes, and holds no data. */
   readonly isWitness: boolean;
   /** The id of its join attempt; "" for founders. */
@@ -188,6 +190,18 @@ export function changeMember(
   change: Partial<MemberEntry>,
 ): MemberList {
   const members = list.members.map((each) => (each.id === id ? { ...each, ...change } : each));
+  return { ...list, members };
+}
+
+/** The list with other locations for some members. */
+export function locateMembers(
+  list: MemberList,
+  locations: ReadonlyMap<NodeId, NodeLocation>,
+): MemberList {
+  const members = list.members.map((each) => {
+    const location = locations.get(each.id);
+    return location === undefined ? each : withLocation(each, location);
+  });
   return { ...list, members };
 }
 

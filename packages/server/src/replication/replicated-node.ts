@@ -15,6 +15,7 @@ import {
   type JoinRequest,
   type JoinToken,
   type LocalReplica,
+  type NodeLocation,
   type TransactionFigures,
   checkDatabaseName,
   notLeader,
@@ -60,6 +61,7 @@ import { isCompressibleCommand } from "./compressible-command.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { Founding, PeerGate, originOf } from "./founding.ts";
 import { type JoinOptions, hasData, identify } from "./identify.ts";
+import { checkLocation } from "./location.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { type MemberService, openMembers } from "./member-service.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
@@ -86,6 +88,8 @@ export interface ReplicatedNodeOptions {
    * is too old. Default: false; then a feature's first use raises the format, and needs every member to answer.
    */
   readonly foundsWithNewestFormat?: boolean;
+  /** The region and zone of this node, and the region that it prefers for the leader. Default: none. */
+  readonly location?: NodeLocation | undefined;
   readonly membership?: Partial<MembershipSettings>;
   /** The same as the server's. Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
@@ -256,6 +260,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return { ...roster.status(node), ...(record !== undefined && { founding: record }) };
   }
 
+  noteQuery(query: string): void {
+    this.#deps.members.locations.noteQuery(query);
+  }
+
   get membersVersion(): number {
     return this.#deps.roster.version;
   }
@@ -398,10 +406,11 @@ async function openParts(
 ): Promise<NodeDependencies> {
   const { path, ...storeOptions } = options.store;
   const { cluster, join, tls } = options;
+  const location = checkLocation(options.location);
   const file = await NodeFile.open(environment, path);
   if (file.isFounding) await endOldFounding(environment, file, options.store);
   const { identity, members: known } = await identify(environment, { file, cluster, join, path });
-  const roster = new Roster(identity.nodeId, identity.clusterId, known);
+  const roster = new Roster(identity.nodeId, identity.clusterId, known, location);
   if (known.length > 1 && roster.node(roster.self) !== undefined) tls?.checkNode(roster.name);
   let node: RaftNode | undefined;
   const onFailure = (error: unknown): void =>
@@ -435,9 +444,8 @@ async function openParts(
     node: () => node,
     handOver: () => members?.handOver(),
   });
-  const hasRoom = (bytes: number): boolean => diskSpace.hasSpaceForEntries(bytes);
-  const entries = entryMemory(environment.memory);
-  const raft = new MultiRaft(environment, { self, transport: gate, onRole, hasRoom, ...entries });
+  const entries = entryLimits(environment.memory, diskSpace);
+  const raft = new MultiRaft(environment, { self, transport: gate, onRole, ...entries });
   opened.push(raft);
   let backup: NodeBackup | undefined;
   node = await raft.open({
@@ -545,8 +553,15 @@ async function openLogStore(
  * Entries that wait in memory, say for a slow disk, no longer count as requests. They get half the request budget at
  * most.
  */
-function entryMemory(memory: MemoryBudget | undefined): { readonly memoryMaxBytes?: number } {
-  return memory === undefined ? {} : { memoryMaxBytes: Math.ceil(memory.limitBytes / 2) };
+function entryLimits(
+  memory: MemoryBudget | undefined,
+  diskSpace: DiskSpace,
+): { readonly hasRoom: (bytes: number) => boolean; readonly memoryMaxBytes?: number } {
+  const hasRoom = (bytes: number): boolean => diskSpace.hasSpaceForEntries(bytes);
+  return {
+    hasRoom,
+    ...(memory !== undefined && { memoryMaxBytes: Math.ceil(memory.limitBytes / 2) }),
+  };
 }
 
 /** What a node's options say about its group. */

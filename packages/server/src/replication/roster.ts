@@ -2,16 +2,18 @@ import {
   type ClusterMember,
   type ClusterStatus,
   type LeaderHint,
+  type NodeLocation,
   type NodeRecord,
 } from "@kvs/protocol";
 import { type Configuration, type NodeId, type RaftNode, membersOf } from "@kvs/raft";
+import { locationOf, preferredRegionOf } from "./location.ts";
 import { type MemberList } from "./membership-store.ts";
 
 /** Path of the connections among nodes, beside that of clients. */
 export const PEER_PATH = "/peer";
 
-/** A node, and whether it is known to have received entries. */
-type RosterEntry = NodeRecord & { readonly hasJoined?: boolean };
+/** A node, its location, and whether it is known to have received entries. */
+type RosterEntry = NodeRecord & NodeLocation & { readonly hasJoined?: boolean };
 type RaftCore = RaftNode["core"];
 type MemberProgress = Pick<ClusterMember, "matchIndex" | "isActive">;
 
@@ -21,6 +23,8 @@ type MemberProgress = Pick<ClusterMember, "matchIndex" | "isActive">;
 export class Roster {
   readonly self: NodeId;
   readonly clusterId: number;
+  /** Where this node is, by its settings. The member list may not say so yet. */
+  readonly location: NodeLocation;
   #members: readonly RosterEntry[];
   /** Where this node is reached, once it knows better than the membership store. */
   #ownAddress: string | undefined;
@@ -33,7 +37,13 @@ export class Roster {
   /** The version of the member list. It grows with every change, and is the same on all nodes. */
   version = 0;
 
-  constructor(self: NodeId, clusterId: number, members: readonly RosterEntry[]) {
+  constructor(
+    self: NodeId,
+    clusterId: number,
+    members: readonly RosterEntry[],
+    location: NodeLocation = {},
+  ) {
+    this.location = location;
     this.self = self;
     this.clusterId = clusterId;
     this.#members = members;
@@ -105,6 +115,11 @@ export class Roster {
     return this.#nameOf(this.self);
   }
 
+  /** The region in which the leader should be, as of the member list. */
+  get preferredRegion(): string | undefined {
+    return preferredRegionOf(this.#members);
+  }
+
   /** The URL at which peers reach a node. */
   peerUrl(id: NodeId): string | undefined {
     const node = this.peer(id);
@@ -130,8 +145,10 @@ export class Roster {
         isLeader: id === leader,
         hasJoined: node?.hasJoined === true,
         ...this.#progressOf(id, core),
+        ...(id === this.self ? this.location : locationOf(node ?? {})),
       };
     });
+    const { preferredRegion } = this;
     return {
       clusterId: this.clusterId,
       nodeName: this.name,
@@ -143,6 +160,7 @@ export class Roster {
       appliedIndex,
       nextId: this.#nextId,
       members: members.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+      ...(preferredRegion !== undefined && { preferredRegion }),
     };
   }
 

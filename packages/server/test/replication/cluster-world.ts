@@ -26,6 +26,8 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly logBytesMax?: number;
   readonly timing?: ReplicatedNodeOptions["timing"];
   readonly membership?: ReplicatedNodeOptions["membership"];
+  /** By host; read at each start. */
+  readonly locations?: Readonly<Record<string, ReplicatedNodeOptions["location"]>>;
   readonly foundsWithNewestFormat?: boolean;
   /** Asked before each call of a node's disk. */
   readonly onDiskCall?: (host: string, call: DiskCall) => DiskVerdict | undefined;
@@ -100,6 +102,7 @@ export async function withNodes(
     logBytesMax,
     timing = {},
     membership = {},
+    locations,
     foundsWithNewestFormat,
     onDiskCall = () => undefined,
     newer,
@@ -126,6 +129,7 @@ export async function withNodes(
       ...(logBytesMax !== undefined && { logBytesMax }),
       timing,
       membership,
+      location: locations?.[host],
       backup: backup?.(host, environment),
       foundsWithNewestFormat: foundsWithNewestFormat === true,
       onFailure: (error) => {
