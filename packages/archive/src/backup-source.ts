@@ -53,6 +53,8 @@ export interface BackupSource extends SourceContents {
    * database. A writer calls this once before its first upload.
    */
   updateState(change: (state: string | undefined) => string): Promise<void>;
+  /** Says, as JSON, from which other databases this one descends. Each full backup records it for followers of the target. */
+  history?(): Promise<unknown>;
   /** Names the drops and large deletions in a batch, for `listDeletions`. It is called for every batch, so be quick. */
   describe?(batch: Uint8Array): Promise<readonly DeletionNote[]> | undefined;
 }

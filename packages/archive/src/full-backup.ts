@@ -32,7 +32,7 @@ export async function uploadFullBackup(
   id: string,
 ): Promise<Manifest | undefined> {
   const { environment, source, target, untilArchived } = deps;
-  const { timeline, timelineId, notBeforeTs } = start;
+  const { timeline, timelineId, notBeforeTs, lineageId } = start;
   let [parts, bytes, storedBytes] = [0, 0, 0];
   let uploading: Promise<unknown> = Promise.resolve();
   try {
@@ -58,6 +58,8 @@ export async function uploadFullBackup(
   const manifest: Manifest = {
     version,
     notBeforeTs,
+    lineageId,
+    history: await source.history?.(),
     firstSegment: start.segment + 1,
     lastSegment: end.segment,
     parts,

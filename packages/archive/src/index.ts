@@ -18,6 +18,7 @@ export {
   hashContents,
   storeContents,
 } from "./backup-source.ts";
+export { BackupTail, type TailAnswer, type TailPage, type TailView } from "./backup-tail.ts";
 export {
   type BackupStatus,
   BackupWriter,

@@ -89,10 +89,12 @@ export interface TimelineRecord {
    * bound it would claim the time from that commit to the restore, in which its original went on.
    */
   readonly notBeforeTs: Timestamp;
+  /** The id of the timeline with which this database began here. A gap keeps it, and a takeover does not. */
+  readonly lineageId?: string | undefined;
 }
 
 /** `manifests/T/BACKUP`. */
-export interface Manifest extends Pick<TimelineRecord, "notBeforeTs"> {
+export interface Manifest extends Pick<TimelineRecord, "notBeforeTs" | "lineageId"> {
   /** The copy holds no later commit. A hot copy does not say where it ends, so earlier moments need an earlier backup. */
   readonly version: Timestamp;
   /** Replay begins with the segment `firstSegment`, and has reached `version` by the end of `lastSegment`. */
@@ -103,6 +105,8 @@ export interface Manifest extends Pick<TimelineRecord, "notBeforeTs"> {
   readonly bytes: number;
   readonly storedBytes: number;
   readonly completedMs: number;
+  /** What `BackupSource.history` gave. */
+  readonly history?: unknown;
 }
 
 /** `hashes/T/VERSION`. */

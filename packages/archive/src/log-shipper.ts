@@ -42,6 +42,7 @@ const DAMAGED_SEGMENTS_MAX = 16;
 export interface LogHead extends ObjectOrigin {
   readonly timeline: number;
   readonly notBeforeTs: Timestamp;
+  readonly lineageId: string | undefined;
   /** The number of the newest segment, or -1. */
   readonly segment: number;
   readonly lastTs: Timestamp;
@@ -275,6 +276,7 @@ export class LogShipper {
       timeline,
       timelineId,
       notBeforeTs,
+      lineageId: first?.lineageId,
       segment,
       lastTs,
       writerId: tail.writerId ?? writerId,
@@ -330,23 +332,26 @@ export class LogShipper {
   }
 
   async #beginTimeline(before: LogHead | undefined, reason: TimelineReason): Promise<void> {
-    const { environment, source, target } = this.#deps;
+    const { environment, source, target, takeOver } = this.#deps;
     const timeline = (before?.timeline ?? 0) + 1;
     const startTs = source.lastTs();
     // After a crash behind its end marker, a takeover looks like a gap. So each new timeline leaves the past to the old ones.
     const nowTs = timestampFromMs(environment.clock.wallMs());
     const notBeforeTs = before === undefined ? 0 : nowTs;
+    const origin = { timelineId: drawId(environment.random), writerId: this.writerId };
+    const isSameDatabase = before !== undefined && before.timeline !== takeOver;
+    const lineageId = (isSameDatabase ? before.lineageId : undefined) ?? origin.timelineId;
     const record: TimelineRecord = {
       reason,
       isEncrypted: target.isEncrypting,
       startTs,
       notBeforeTs,
+      lineageId,
     };
-    const origin = { timelineId: drawId(environment.random), writerId: this.writerId };
     source.release(startTs);
     if (!(await target.createTimeline(timeline, origin, record))) throw overtaken();
     environment.trace.event("info", "archive", "a timeline begins", { timeline, reason });
-    this.#advance({ ...origin, timeline, notBeforeTs, segment: -1, lastTs: startTs });
+    this.#advance({ ...origin, timeline, notBeforeTs, lineageId, segment: -1, lastTs: startTs });
   }
 
   /** Saves this writer's id in the source, unless it is there. */

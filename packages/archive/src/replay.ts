@@ -24,8 +24,8 @@ import { type UsableBackup } from "./survey.ts";
 import { type TargetClient } from "./target-client.ts";
 
 /** Parts, and log segments, that are downloaded ahead. Most segments are short, and each costs a round trip. */
-const PARTS_AHEAD = 3;
-const SEGMENTS_AHEAD = 16;
+export const PARTS_AHEAD = 3;
+export const SEGMENTS_AHEAD = 16;
 /** After an object of this length only one is downloaded ahead, so that a run of the longest segments fits in memory. */
 const LONG_OBJECT_BYTES: number = 6 << 20;
 /** A restore that is interrupted repeats at most this many segments. */
@@ -231,14 +231,14 @@ async function* readParts(
   }
 }
 
-/** Gives the objects `from` to `to` in order, with up to `aheadMax` downloads under way. */
-async function* readAhead(
-  fetch: (at: number) => Promise<StoredObject>,
+/** Gives the objects `from` to `to` in order, with up to `aheadMax` downloads under way. It ends early where `fetch` finds none. */
+export async function* readAhead(
+  fetch: (at: number) => Promise<StoredObject | undefined>,
   from: number,
   to: number,
   aheadMax: number,
 ): AsyncGenerator<StoredObject, void, undefined> {
-  const pending: Promise<StoredObject>[] = [];
+  const pending: Promise<StoredObject | undefined>[] = [];
   let [next, ahead] = [from, 1];
   try {
     while (next <= to || pending.length > 0) {
@@ -248,6 +248,7 @@ async function* readAhead(
         pending.push(fetching);
       }
       const object = await pending.shift()!;
+      if (object === undefined) return;
       ahead = object.bytes.length > LONG_OBJECT_BYTES ? 1 : Math.min(ahead + 1, aheadMax);
       yield object;
     }

@@ -18,6 +18,7 @@ export {
   hashContents,
   storeContents,
 } from "../src/backup-source.ts";
+export { BackupTail, type TailAnswer, type TailPage, type TailView } from "../src/backup-tail.ts";
 export {
   type BackupStatus,
   BackupWriter,
