@@ -1,0 +1,75 @@
+/**
+ * A history says which data descend from which. Cluster ids cannot: equal node names give equal ids, and a restored copy
+ * has the rows of its original.
+ *
+ *   timeline A   ●──●──●──●──●──●     the old primary; its last two commits have diverged
+ *                         │ fork
+ *   timeline B            └──●──●     begun by a promotion, a restore or `recover-cluster`
+ *
+ * 1. One cluster writes a timeline, so two stores on the same timeline agree up to the older one's timestamp.
+ * 2. The commits after a timeline's `forkTs` belong to it, up to the `forkTs` of the next one.
+ *
+ * The idea is that of PostgreSQL's timeline history files. Format: docs/formats/history.md.
+ */
+import { type Random } from "@kvs/env";
+import { type Timestamp } from "@kvs/txn";
+import * as z from "zod/mini";
+
+export type Timeline = {
+  /** 32 random hexadecimal digits. */
+  readonly id: string;
+  /** The last commit that it shares with the timeline before it; 0 for the first. */
+  readonly forkTs: Timestamp;
+};
+
+/** The oldest timeline comes first. It is empty until a cluster is first followed or backed up. */
+export type History = readonly Timeline[];
+
+/** Names the contents of a store. */
+export interface Position {
+  /** It may end with timelines that the store has not reached yet. */
+  readonly history: History;
+  /** Of the newest commit; 0 for a store that has none. */
+  readonly timestamp: Timestamp;
+}
+
+export const HISTORY: z.ZodMiniType<History> = z.array(
+  z.object({ id: z.string(), forkTs: z.int().check(z.nonnegative()) }),
+);
+
+/** The timestamp up to which two histories have the same commits: `Infinity` if they are equal, `undefined` if they are unrelated. */
+export function forkOf(one: History, other: History): Timestamp | undefined {
+  const shared = sharedCount(one, other);
+  if (shared === 0) return undefined;
+  return Math.min(one[shared]?.forkTs ?? Infinity, other[shared]?.forkTs ?? Infinity);
+}
+
+/** Whether every commit of a store belongs to this history. An empty store is an ancestor of all. */
+export function isAncestor(position: Position, history: History): boolean {
+  return position.timestamp <= (forkOf(position.history, history) ?? 0);
+}
+
+/** Whether `history` begins with all timelines of `prefix`. */
+export function startsWith(history: History, prefix: History): boolean {
+  return sharedCount(history, prefix) === prefix.length;
+}
+
+/**
+ * The history of a cluster that begins to write on top of a store. Timelines of which the store has no commit are left out.
+ *
+ * @param id From `drawTimelineId`. All nodes of one promotion use the same.
+ */
+export function beginTimeline({ history, timestamp }: Position, id: string): History {
+  const reached = history.filter(({ forkTs }) => forkTs < timestamp);
+  return [...reached, { id, forkTs: reached.length === 0 ? 0 : timestamp }];
+}
+
+export function drawTimelineId(random: Random): string {
+  const words = Array.from({ length: 4 }, () => random.nextUint32());
+  return words.map((word) => word.toString(16).padStart(8, "0")).join("");
+}
+
+function sharedCount(one: History, other: History): number {
+  const first = one.findIndex(({ id }, at) => other[at]?.id !== id);
+  return first === -1 ? one.length : first;
+}
