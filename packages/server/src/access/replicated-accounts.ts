@@ -11,11 +11,12 @@ import {
   normalAccountName,
   protocolError,
 } from "@kvs/protocol";
-import { KeyFollower } from "@kvs/query/engine";
+import { type FollowedKey, KeyFollower } from "@kvs/query/engine";
 import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
+import { ClusterRows } from "../replication/cluster-rows.ts";
 import { CLUSTER_DATABASE, listsMember } from "../replication/membership-store.ts";
-import { type ReplicaAccess } from "../replication/replica-access.ts";
+import { type Replica } from "../replication/replica.ts";
 import { type StoreCopy } from "../replication/replica-state.ts";
 import { AccountRows } from "./account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "./account-view.ts";
@@ -41,13 +42,15 @@ export interface AccountHolder {
  */
 export class ReplicatedAccounts implements Accounts, StoreCopy {
   revision = 0;
+  /** The other rows of the cluster's database, which the same look at each batch finds. */
+  readonly clusterRows: ClusterRows = new ClusterRows();
   readonly #environment: Environment;
   readonly #holder: AccountHolder;
   readonly #changing = new Mutex();
   readonly #listeners = new Set<() => void>();
   #rows = new AccountRows();
   #follower = new KeyFollower(CLUSTER_DATABASE);
-  #replica: ReplicaAccess | undefined;
+  #replica: Replica | undefined;
   #isComplete: boolean | undefined;
   /** The question to the leader that is under way, and the one for callers that came after it was sent. */
   #asking: Promise<void> | undefined;
@@ -59,7 +62,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   }
 
   /** Call it once, before any client connects. */
-  serveBy(replica: ReplicaAccess): void {
+  serveBy(replica: Replica): void {
     this.#replica = replica;
   }
 
@@ -131,15 +134,17 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   async load(store: Store): Promise<() => void> {
     const [rows, follower] = [new AccountRows(), new KeyFollower(CLUSTER_DATABASE)];
     const { nodeId, isInvited } = this.#holder;
-    let isListed = false;
+    const others: FollowedKey[] = [];
     for await (const row of follower.read(store, TurnBudget.of(this.#environment.clock))) {
-      if (!rows.take(row)) isListed ||= listsMember(row, nodeId);
+      if (!rows.take(row)) others.push(row);
     }
+    const isListed = others.some((row) => listsMember(row, nodeId));
     // The data of a node that has joined are of its own time once they name it, even if it restarts before that.
     this.#isComplete ??= isInvited ? isListed : store.publishedTs > 0;
     return () => {
       this.#rows = rows;
       this.#follower = follower;
+      this.clusterRows.replace(others);
       this.#changed();
     };
   }
@@ -149,6 +154,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     if (changes === undefined) return;
     const taken = changes.filter((change) => this.#rows.take(change));
     if (taken.length > 0) this.#changed();
+    if (taken.length < changes.length) this.clusterRows.take(changes);
   }
 
   async change(given: AccountChange, context: RequestContext, allow?: () => void): Promise<void> {

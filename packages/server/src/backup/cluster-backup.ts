@@ -207,6 +207,7 @@ class TermSource {
 
   async #updateState(change: (state: string | undefined) => string): Promise<void> {
     await this.#engine.enable(CLUSTER_BACKUPS);
+    await this.#deps.timelines.begin(this.#engine);
     if (this.#saved === undefined) await this.#save(this.#stream.newest);
     await updateWriters(this.#database, change);
   }

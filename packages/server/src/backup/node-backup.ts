@@ -2,6 +2,7 @@
 import type { Environment, KvsError } from "@kvs/env";
 import type { LogIndex, RaftNode } from "@kvs/raft";
 import type { WalGroupLog, WalLogStore } from "@kvs/raft/wal";
+import type { Timelines } from "../follow/timelines.ts";
 import type { DiskSpace } from "../replication/disk-space.ts";
 import type { ReplicaAccess } from "../replication/replica-access.ts";
 import type { ReplicaState } from "../replication/replica-state.ts";
@@ -20,6 +21,7 @@ export interface NodeBackupDependencies {
   readonly state: ReplicaState;
   readonly replica: ReplicaAccess;
   readonly diskSpace: DiskSpace;
+  readonly timelines: Timelines;
 }
 
 export interface NodeBackup {

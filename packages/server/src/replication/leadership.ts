@@ -17,6 +17,8 @@ export interface LeadershipDependencies {
   readonly diskSpace: DiskSpace;
   /** The parts of an engine on the current store. */
   readonly engineParts: () => Promise<EngineDependencies>;
+  /** Makes the first writes of a term, before anybody else gets the engine. */
+  readonly prepare: (engine: DatabaseEngine) => Promise<void>;
   readonly leader: () => LeaderHint | undefined;
 }
 
@@ -149,8 +151,15 @@ export class Leadership {
   }
 
   async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {
-    const { environment, engineParts } = this.#deps;
-    return DatabaseEngine.open(environment, { ...(await engineParts()), log });
+    const { environment, engineParts, prepare } = this.#deps;
+    const engine = await DatabaseEngine.open(environment, { ...(await engineParts()), log });
+    try {
+      await prepare(engine);
+    } catch (error) {
+      await engine.close(leadershipMoved());
+      throw error;
+    }
+    return engine;
   }
 
   /** At the end of the turn: the role changes within a step of Raft. */

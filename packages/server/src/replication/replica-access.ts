@@ -9,12 +9,14 @@ import {
 } from "@kvs/protocol";
 import { type RaftNode, readByLease } from "@kvs/raft";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { type Timelines } from "../follow/timelines.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { PacedQuestions } from "./paced-questions.ts";
+import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
 import { type WriteAnswers, repeatWrite } from "./repeat-write.ts";
@@ -39,6 +41,7 @@ export interface ReplicaAccessDependencies {
   readonly diskSpace: DiskSpace;
   readonly state: ReplicaState;
   readonly roster: Roster;
+  readonly timelines: Timelines;
   /** Compacts the node's files, not only those of its store. */
   readonly compact: NonNullable<EngineDependencies["compact"]>;
   /** Open once the node is a member: until then its empty store says nothing about the cluster's data. */
@@ -49,7 +52,7 @@ export interface ReplicaAccessDependencies {
  * Gives databases access to this node's replica: an engine for reads on every node, an engine for writes on the leader,
  * and proof that what they read is fresh enough.
  */
-export class ReplicaAccess implements LocalReplica {
+export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
   /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
   enable: EngineDependencies["enable"];
@@ -68,7 +71,7 @@ export class ReplicaAccess implements LocalReplica {
   private constructor(deps: ReplicaAccessDependencies, reader: DatabaseEngine) {
     this.#deps = deps;
     this.#reader = reader;
-    const { environment, node, machine, diskSpace, state } = deps;
+    const { environment, node, machine, diskSpace, state, timelines } = deps;
     this.#questions = new PacedQuestions(environment.clock, () => this.#readIndex());
     this.#gets = new GetRounds({
       budget: TurnBudget.of(environment.clock),
@@ -81,11 +84,15 @@ export class ReplicaAccess implements LocalReplica {
       node,
       machine,
       diskSpace,
-      engineParts: async () => ({
-        ...(await partsOf(deps)),
-        enable: (feature) => this.enable!(feature),
-        unloggedDatabase: CLUSTER_DATABASE,
-      }),
+      engineParts: async () => {
+        await timelines.noteFork();
+        return {
+          ...(await partsOf(deps)),
+          enable: (feature) => this.enable!(feature),
+          unloggedDatabase: CLUSTER_DATABASE,
+        };
+      },
+      prepare: (engine) => timelines.commitNoted(engine),
       leader: () => this.#hint,
     });
     state.onReplaced(() => this.#readAgain());

@@ -1,5 +1,11 @@
 import { type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
 import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
+import {
+  HISTORY_FILE,
+  type HistoryNote,
+  readHistoryFile,
+  writeHistoryFile,
+} from "../follow/history-file.ts";
 import { serverError } from "../server-error.ts";
 import { type NodeFile } from "./node-file.ts";
 import { SessionFile } from "./session-table.ts";
@@ -26,6 +32,17 @@ export interface StoreCopy {
   follow(batch: Uint8Array): void;
 }
 
+interface ReplaceOptions {
+  readonly historyNote?: HistoryNote;
+  readonly accepts?: (store: Store) => boolean;
+}
+
+interface OpenedStore {
+  readonly store: Store;
+  readonly historyNote: HistoryNote | undefined;
+  readonly useCopy: (() => void) | undefined;
+}
+
 /**
  * The store of a replica, which a snapshot from another node can replace. The snapshot is restored beside the store,
  * then `node.json` is updated, and only then is the old store removed. So a crash leaves one or the other.
@@ -33,11 +50,13 @@ export interface StoreCopy {
 export class ReplicaState {
   readonly #deps: ReplicaStateDependencies;
   #store: Store;
+  #historyNote: HistoryNote | undefined;
   #onReplaced: () => Promise<void> = () => Promise.resolve();
 
-  private constructor(deps: ReplicaStateDependencies, store: Store) {
+  private constructor(deps: ReplicaStateDependencies, opened: OpenedStore) {
     this.#deps = deps;
-    this.#store = store;
+    this.#store = opened.store;
+    this.#historyNote = opened.historyNote;
   }
 
   /** @throws {KvsError} `SERVER_LOST_DATA`; as `Store.open` and `NodeFile.otherStates`. */
@@ -45,7 +64,8 @@ export class ReplicaState {
     const { environment, file } = deps;
     await requireStoreOrWholeLog(environment, file);
     // First its lock: what looks left over may be the snapshot that a running node installs.
-    const { store, useCopy } = await openStore(deps, file.statePath);
+    const opened = await openStore(deps, file.statePath);
+    const { store, useCopy } = opened;
     try {
       for (const name of await file.otherStates())
         await removeStore(environment, file.pathOf(name));
@@ -54,7 +74,7 @@ export class ReplicaState {
       throw error;
     }
     useCopy?.();
-    return new ReplicaState(deps, store);
+    return new ReplicaState(deps, opened);
   }
 
   /** Absent if the node keeps none. */
@@ -71,6 +91,17 @@ export class ReplicaState {
     return this.#deps.file.statePath;
   }
 
+  /** What the store's history file says; `undefined` if it has none. */
+  get historyNote(): HistoryNote | undefined {
+    return this.#historyNote;
+  }
+
+  /** Replaces the store's history file, durably. */
+  async noteHistory(note: HistoryNote): Promise<void> {
+    await writeHistoryFile(this.#deps.environment, this.path, note);
+    this.#historyNote = note;
+  }
+
   /** @param tell Called when there is a new store, before anything is applied to it. */
   onReplaced(tell: () => Promise<void>): void {
     this.#onReplaced = tell;
@@ -85,19 +116,22 @@ export class ReplicaState {
    * Installs a snapshot unless the current store is newer. That can happen because a snapshot may hold commands beyond
    * its point in the log, and the store may come from one. Either way the store is durable when this resolves.
    *
+   * @param options `historyNote` comes into effect together with the snapshot. `accepts` decides in place of the rule above.
    * @throws {KvsError} `TXN_DAMAGED_COPY`, `KEY_UNAVAILABLE`; errors of the disk. The state is as it was.
    */
-  async replace(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
+  async replace(snapshot: AsyncIterable<Uint8Array>, options: ReplaceOptions = {}): Promise<void> {
     const { environment, file } = this.#deps;
     const [oldStore, oldPath] = [this.#store, file.statePath];
+    const { historyNote, accepts = (store) => store.publishedTs >= oldStore.publishedTs } = options;
     const name = file.nextStateName();
     await file.settle();
     await removeStore(environment, file.pathOf(name)); // what a failure left
     await restoreCopy(environment, snapshot, file.pathOf(name));
+    if (historyNote) await writeHistoryFile(environment, file.pathOf(name), historyNote);
     const { store, useCopy } = await openStore(this.#deps, file.pathOf(name)).catch(
       (error: unknown) => waitForKeys(environment, error),
     );
-    if (store.publishedTs < oldStore.publishedTs) {
+    if (!accepts(store)) {
       await store.close();
       await removeStore(environment, file.pathOf(name));
       await oldStore.checkpoint();
@@ -110,8 +144,9 @@ export class ReplicaState {
       await file.settle().catch(() => undefined); // or the next try does
       throw error;
     }
-    useCopy?.();
     this.#store = store;
+    this.#historyNote = historyNote;
+    useCopy?.();
     await this.#onReplaced();
     await oldStore.close();
     await removeStore(environment, oldPath);
@@ -140,12 +175,13 @@ async function requireStoreOrWholeLog(environment: Environment, file: NodeFile):
 async function openStore(
   { environment, options, file, copy }: ReplicaStateDependencies,
   path: string,
-): Promise<{ readonly store: Store; readonly useCopy: (() => void) | undefined }> {
+): Promise<OpenedStore> {
   const store = await Store.open(environment, { ...options, path, isReplicated: true });
   try {
     await file.raiseFormat(store.format);
     await store.raiseFormat(file.format);
-    return { store, useCopy: await copy?.load(store) };
+    const historyNote = await readHistoryFile(environment, path);
+    return { store, historyNote, useCopy: await copy?.load(store) };
   } catch (error) {
     await store.close().catch(() => undefined); // the first error is the one to report
     throw error;
@@ -173,7 +209,7 @@ export async function removeStore({ disk }: Environment, path: string): Promise<
   if ((await disk.stat(path)) === undefined) return;
   const { lock, pages, log } = storePaths(path);
   await removeTree(disk, log);
-  const own = [lock, pages].map((file) => file.slice(path.length + 1));
+  const own = [HISTORY_FILE, ...[lock, pages].map((file) => file.slice(path.length + 1))];
   for (const name of await disk.list(path)) {
     // The page file may be half restored, the keys half written: a suffix says so.
     const isOwn = own.some((file) => name === file || name.startsWith(`${file}.`));

@@ -9,19 +9,19 @@ import {
   RawView,
 } from "@kvs/protocol";
 import { type DatabaseEngine } from "@kvs/query/engine";
-import { type ReplicaAccess } from "./replica-access.ts";
+import { type Replica } from "./replica.ts";
 import { ReplicatedExecutor } from "./replicated-executor.ts";
 import { outcomeOf } from "./repeat-write.ts";
 
 export interface ReplicatedDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
-  readonly replica: ReplicaAccess;
+  readonly replica: Replica;
 }
 
 /** A database of a cluster, on one of its nodes. */
 export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplica {
-  readonly #replica: ReplicaAccess;
+  readonly #replica: Replica;
 
   constructor(name: string, { clock, random, replica }: ReplicatedDatabaseDependencies) {
     let engine: DatabaseEngine | undefined;

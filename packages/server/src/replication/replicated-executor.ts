@@ -29,7 +29,7 @@ import {
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
-import { type ReplicaAccess } from "./replica-access.ts";
+import { type Replica } from "./replica.ts";
 import { type Recall, type WriteAnswers } from "./repeat-write.ts";
 import { toClientError } from "./replication-error.ts";
 
@@ -45,11 +45,11 @@ import { toClientError } from "./replication-error.ts";
  *    begin of a transaction, and the requests whose rows say `seesAllKeys`.
  */
 export class ReplicatedExecutor implements DatabaseExecutor {
-  readonly #replica: ReplicaAccess;
+  readonly #replica: Replica;
   readonly #local: () => DatabaseExecutor;
 
   /** @param local The database in this node's engine, as it is now. */
-  constructor(replica: ReplicaAccess, local: () => DatabaseExecutor) {
+  constructor(replica: Replica, local: () => DatabaseExecutor) {
     this.#replica = replica;
     this.#local = local;
   }
@@ -154,14 +154,14 @@ function copyOf(found: RawEntry | undefined): RawEntry | undefined {
 
 /** A long answer that begins once this node is new enough. */
 class ReplicatedBatches<T> implements Batches<T> {
-  readonly #replica: ReplicaAccess;
+  readonly #replica: Replica;
   readonly #freshness: Freshness | undefined;
   readonly #open: () => Batches<T> | Promise<Batches<T>>;
   #batches: Batches<T> | undefined;
   #isClosed = false;
 
   constructor(
-    replica: ReplicaAccess,
+    replica: Replica,
     freshness: Freshness | undefined,
     open: () => Batches<T> | Promise<Batches<T>>,
   ) {

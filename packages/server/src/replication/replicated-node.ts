@@ -45,9 +45,12 @@ import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { readPosition } from "../backup/backup-rows.ts";
 import type { NodeBackup, NodeBackupStatus, StartBackup } from "../backup/node-backup.ts";
 import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts";
+import { type History } from "../follow/history.ts";
+import { Timelines } from "../follow/timelines.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { type ClusterOptions } from "./cluster-options.ts";
+import { type ClusterRows } from "./cluster-rows.ts";
 import {
   DATA_GROUP,
   dropApplied,
@@ -133,7 +136,8 @@ interface NodeDependencies {
   readonly replica: ReplicaAccess;
   readonly members: MemberService;
   readonly founding: Founding;
-  readonly accounts: Accounts;
+  readonly accounts: ReplicatedAccounts;
+  readonly timelines: Timelines;
   readonly isWitness: boolean;
   readonly backup: NodeBackup | undefined;
 }
@@ -199,6 +203,16 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /** The users, roles and API keys of the cluster. A server that is given this node enforces them. */
   get accounts(): Accounts {
     return this.#deps.accounts;
+  }
+
+  /** The timelines of the cluster's data; empty until it is first followed or backed up. */
+  get history(): History {
+    return this.#deps.timelines.history;
+  }
+
+  /** What the cluster knows of itself, as far as this node has applied it. */
+  get clusterRows(): ClusterRows {
+    return this.#deps.accounts.clusterRows;
   }
 
   /** The replica in its group. */
@@ -454,7 +468,8 @@ async function openParts(
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
-  const deps = { environment, node, machine, state, roster };
+  const timelines = new Timelines({ environment, file, state, rows: accounts.clusterRows });
+  const deps = { environment, node, machine, state, roster, timelines };
   const compact = (): Promise<CompactionResult> => compactor.compact();
   replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact });
   accounts.serveBy(replica);

@@ -1,0 +1,90 @@
+import { type Environment, Mutex, isKvsError } from "@kvs/env";
+import { notLeader } from "@kvs/protocol";
+import { type DatabaseEngine } from "@kvs/query/engine";
+import { type ClusterRows } from "../replication/cluster-rows.ts";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { type NodeFile } from "../replication/node-file.ts";
+import { type ReplicaState } from "../replication/replica-state.ts";
+import { type History, beginTimeline, drawTimelineId, startsWith } from "./history.ts";
+
+/** The history's row in the cluster's database. */
+export const HISTORY_KEY = "history";
+
+/** The history of a node's data: that of the file while it is ahead of the row. */
+export function historyOf({ historyNote }: ReplicaState, rows: ClusterRows): History {
+  const row = rowOf(rows);
+  const noted = historyNote?.history ?? [];
+  return startsWith(noted, row) ? noted : row;
+}
+
+function rowOf(rows: ClusterRows): History {
+  return (rows.get(HISTORY_KEY) as History | undefined) ?? [];
+}
+
+export interface TimelinesDependencies {
+  readonly environment: Environment;
+  readonly file: NodeFile;
+  readonly state: ReplicaState;
+  readonly rows: ClusterRows;
+}
+
+/**
+ * Writes the history of a cluster. A cluster that is never followed or backed up has none.
+ *
+ * A new timeline is noted in the history file before the leader's engine opens, because the engine may write at once, for
+ * example to remove expired values. After a crash the fork would then be taken for later than it is.
+ */
+export class Timelines {
+  readonly #deps: TimelinesDependencies;
+  readonly #beginning = new Mutex();
+
+  constructor(deps: TimelinesDependencies) {
+    this.#deps = deps;
+  }
+
+  get history(): History {
+    return historyOf(this.#deps.state, this.#deps.rows);
+  }
+
+  /** Begins a timeline if the data were restored or recovered. Call it when a new leader has applied its whole log. */
+  async noteFork(): Promise<void> {
+    const { environment, file, state } = this.#deps;
+    const { history } = this;
+    const { clusterId } = file.identity!;
+    if (!file.isSeceded || history.length === 0 || state.historyNote?.clusterId === clusterId)
+      return;
+    const position = { history, timestamp: state.store.publishedTs };
+    const id = drawTimelineId(environment.random);
+    await state.noteHistory({ history: beginTimeline(position, id), clusterId });
+  }
+
+  /** Commits the row if the file is ahead of it. Call it before a new leader takes writes. */
+  async commitNoted(engine: DatabaseEngine): Promise<void> {
+    const { history } = this;
+    if (history.length === rowOf(this.#deps.rows).length) return;
+    try {
+      await this.#write(engine, history);
+    } catch (error) {
+      throw isKvsError(error) && error.outcome === "unknown" ? notLeader(undefined) : error;
+    }
+  }
+
+  /** Gives the cluster its first timeline unless it has one. @throws {KvsError} as any write. */
+  begin(engine: DatabaseEngine): Promise<void> {
+    return this.#beginning.run(async () => {
+      if (this.history.length > 0) return;
+      await this.#write(engine, [{ id: drawTimelineId(this.#deps.environment.random), forkTs: 0 }]);
+    });
+  }
+
+  /** A transaction resolves only after its batch is applied, so `history` has the row by then. */
+  #write(engine: DatabaseEngine, history: History): Promise<void> {
+    return engine.database(CLUSTER_DATABASE).transaction(
+      async (tx) => {
+        const row = await tx.getForUpdate<History>(HISTORY_KEY);
+        if (startsWith(history, row ?? [])) await tx.put(HISTORY_KEY, history);
+      },
+      { attempts: 1 },
+    );
+  }
+}

@@ -1,0 +1,25 @@
+import { type Freshness, type NumberedWrite, type RawEntry } from "@kvs/protocol";
+import { type DatabaseEngine } from "@kvs/query/engine";
+import { type Timestamp } from "@kvs/txn";
+import { type Get } from "./get-rounds.ts";
+import { type Leadership } from "./leadership.ts";
+import { type WriteAnswers } from "./repeat-write.ts";
+
+/**
+ * What databases and accounts need of a node's copy of the data. `ReplicaAccess` gives it to a member of the Raft group, and
+ * explains each method. `FollowerReplica` gives it to a follower, which refuses all writes.
+ */
+export interface Replica {
+  readonly engine: DatabaseEngine;
+  readonly leadership: Pick<Leadership, "engine" | "require">;
+  readonly toldVersion: Timestamp;
+  readonly isBehindAnswers: boolean;
+  readonly hasCaughtUp: boolean;
+  isFresh(freshness: Freshness | undefined): boolean;
+  confirm(freshness?: Freshness): Promise<void>;
+  read<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;
+  readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;
+  get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined>;
+  write<T>(body: () => Promise<T>, answers: WriteAnswers<T>, write?: NumberedWrite): Promise<T>;
+  explain(error: unknown): unknown;
+}
