@@ -144,9 +144,9 @@ export class ReplicaState {
       await file.settle().catch(() => undefined); // or the next try does
       throw error;
     }
-    this.#store = store;
     this.#historyNote = historyNote;
     useCopy?.();
+    this.#store = store;
     await this.#onReplaced();
     await oldStore.close();
     await removeStore(environment, oldPath);

@@ -15,6 +15,7 @@ import {
   type JoinRequest,
   type JoinToken,
   type LocalReplica,
+  type NodeRecord,
   type NodeLocation,
   type TransactionFigures,
   checkDatabaseName,
@@ -69,7 +70,7 @@ import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { type MemberService, openMembers } from "./member-service.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
 import { NodeCompactor } from "./node-compactor.ts";
-import { NodeFile } from "./node-file.ts";
+import { NodeFile, type NodeIdentity } from "./node-file.ts";
 import { ReplicaAccess } from "./replica-access.ts";
 import { ReplicaState } from "./replica-state.ts";
 import { dataDiffer } from "./replication-error.ts";
@@ -434,11 +435,7 @@ async function openParts(
   const state = await ReplicaState.open(stateParts);
   opened.push(state);
   await removeStandaloneNote(environment, path);
-  if (file.identity === undefined) {
-    const hasStore = hasOwnData(state.store);
-    if (known.length > 1 && hasStore) throw hasData(path);
-    await file.found(identity, known, hasStore, options.foundsWithNewestFormat);
-  }
+  if (file.identity === undefined) await found(file, { identity, known, state, options });
   const log = await openLogStore(environment, file, options.store);
   opened.push(log);
   const machine = await StoreMachine.open(environment, state, new SessionFile(environment, path));
@@ -483,6 +480,22 @@ async function openParts(
   const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { ...logs, diskSpace, raft, transport, backup };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
+}
+
+/** Claims a directory for a founder. */
+async function found(
+  file: NodeFile,
+  founder: {
+    readonly identity: NodeIdentity;
+    readonly known: readonly NodeRecord[];
+    readonly state: ReplicaState;
+    readonly options: ReplicatedNodeOptions;
+  },
+): Promise<void> {
+  const { identity, known, state, options } = founder;
+  const hasStore = hasOwnData(state.store);
+  if (known.length > 1 && hasStore) throw hasData(options.store.path);
+  await file.found(identity, known, hasStore, options.foundsWithNewestFormat);
 }
 
 /**
