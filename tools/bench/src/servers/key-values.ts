@@ -113,12 +113,14 @@ export const openAuditedKvs: OpenKeyValues = (context) => {
 
 /** One server with a continuous backup. */
 export interface BackedUpKvs extends KvsKeyValues {
-  /** The member `backup` of its `/health`. */
-  backup(): Promise<{
-    readonly state: string;
-    readonly lag_seconds: number;
-    readonly error?: string;
-  }>;
+  backup(): Promise<BackupHealth>;
+}
+
+/** The member `backup` of a server's `/health`. */
+interface BackupHealth {
+  readonly state: string;
+  readonly lag_seconds: number;
+  readonly error?: string;
 }
 
 /** One server that backs up into a folder, and has its first full backup. */
@@ -128,19 +130,27 @@ export async function openBackedUpKvs(context: RunContext): Promise<BackedUpKvs>
   const server = await KvsServer.start(folder, "--backup-to", `${folder}-target`);
   const database = await connect(server.url("app"));
   if (!isLoaded) await loadKvs(database, keyCountOf(context));
-  const backup: BackedUpKvs["backup"] = async () => {
-    const answer = await fetch(`http://127.0.0.1:${server.port}/health`);
-    const { backup: found } = (await answer.json()) as {
-      backup: Awaited<ReturnType<typeof backup>>;
-    };
-    if (found.error !== undefined) throw new Error(`the backup fails with ${found.error}`);
-    return found;
-  };
-  while ((await backup()).state !== "ok") await sleep(20);
+  await untilBackedUp(server);
   return {
     ...kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop()),
-    backup,
+    backup: () => backupOf(server),
   };
+}
+
+/** Waits until the target has a full backup and every commit. */
+export async function untilBackedUp(server: KvsServer): Promise<void> {
+  for (;;) {
+    const { state, lag_seconds } = await backupOf(server);
+    if (state === "ok" && lag_seconds === 0) return;
+    await sleep(20);
+  }
+}
+
+async function backupOf(server: KvsServer): Promise<BackupHealth> {
+  const answer = await fetch(`http://127.0.0.1:${server.port}/health`);
+  const { backup } = (await answer.json()) as { backup: BackupHealth };
+  if (backup.error !== undefined) throw new Error(`the backup fails with ${backup.error}`);
+  return backup;
 }
 
 /** One server whose client has logged in as a user with a role. */

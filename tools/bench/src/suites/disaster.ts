@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { keyValueLoad } from "../measures/key-value-load.ts";
+import { restore } from "../measures/restore.ts";
 import { type BackedUpKvs, openBackedUpKvs, openKvs } from "../servers/key-values.ts";
 import { percentileOf } from "../statistics.ts";
 import { type Measure, type Suite } from "../suite.ts";
@@ -11,7 +12,8 @@ const LOOK_MS = 20;
 /** What a continuous backup costs a server, and how far it is behind. */
 export const disasterSuite: Suite = {
   name: "disaster",
-  description: "one server with a continuous backup into a folder: writes, and the backup's lag",
+  description:
+    "one server with a continuous backup into a folder: writes, the backup's lag, a restore",
   measures: [
     keyValueLoad({
       ...PUTS,
@@ -22,6 +24,7 @@ export const disasterSuite: Suite = {
       peers: { plain: openKvs },
     }),
     lag(),
+    restore(),
   ],
 };
 
