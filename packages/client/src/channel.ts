@@ -29,6 +29,7 @@ import {
   PROTOCOL_VERSION,
   RequestCode,
   ResponseStatus,
+  type SiteState,
   helloDocument,
   protocolError,
   readError,
@@ -44,6 +45,9 @@ const IN_FLIGHT_BYTES_MAX: number = 4 << 20;
 /** The lowest assumed rate of their arrival. It is lower for older servers, which do not report a partly received frame. */
 const BYTES_PER_MS = 1000;
 const BYTES_PER_MS_UNTOLD = 50;
+
+/** A longer round trip comes from a busy node, not from its distance. */
+const DISTANCE_MS_MAX = 700;
 
 /** The shortest pause between two attempts to renew a login. */
 const RENEWAL_PAUSE_MS = 1000;
@@ -115,8 +119,19 @@ interface Greeting {
   readonly refused: (error: KvsError) => void;
 }
 
-export class Channel extends ManyFields {
+export class Channel extends ManyFields implements SiteState {
   readonly address: HostAddress;
+  /** As the welcome told. */
+  isStandby: boolean | undefined = undefined;
+  timelineStart: number | undefined = undefined;
+  standbyNodes: readonly string[] = [];
+  /** The version of the node's data, as of its latest answer. */
+  version = 0;
+  /** The shortest time in which the node has answered a HELLO or a ping. Longer ones include waits for other work. */
+  roundTripMs: number = Infinity;
+  /** When the HELLO or ping was sent whose answer will be timed. */
+  #timedMs: number | undefined;
+  #openPings = 0;
   readonly #environment: Environment;
   readonly #connection: CompressedConnection;
   readonly #handlers: ChannelHandlers;
@@ -173,6 +188,11 @@ export class Channel extends ManyFields {
         this.#handlers.drained();
       },
     });
+  }
+
+  /** What the distance adds to the time of a write: the trip to the node, and one as long from there to a majority. */
+  get distanceMs(): number {
+    return Math.min(2 * Math.floor(this.roundTripMs), DISTANCE_MS_MAX);
   }
 
   /** Whether requests may be sent. */
@@ -255,6 +275,8 @@ export class Channel extends ManyFields {
   ask(nowMs: number): void {
     if (!this.isAlive || this.#askedMs !== undefined) return;
     this.#askedMs = nowMs;
+    // The answer to an earlier ping would be taken for the answer to this one.
+    if (this.#openPings++ === 0) this.#timedMs = nowMs;
     const frame = new FrameWriter();
     frame.beginRequest(0, HELLO_ID, RequestCode.PING, HEARTBEAT_TIMEOUT_MS);
     frame.end();
@@ -271,6 +293,7 @@ export class Channel extends ManyFields {
 
   #sayHello(credentials: Credentials | undefined): void {
     if (this.#state !== "greeting") return; // closed while the proof was computed
+    this.#timedMs = this.#environment.clock.monotonicMs();
     this.#connection.send(this.#helloFrame(credentials));
     this.#greetingTimer = this.#environment.clock.schedule(this.#target!.timeoutMs, () => {
       this.abandon(new KvsError("NET_TIMEOUT", "no answer to a HELLO", { outcome: "none" }));
@@ -297,10 +320,20 @@ export class Channel extends ManyFields {
 
   /** Takes an answer with the id `HELLO_ID`: that of a ping, or of a renewal. A renewal that failed is repeated in time. */
   answeredOwn(reader: FrameReader): void {
-    if (reader.code !== ResponseStatus.OK || !reader.isBytes) return;
+    if (reader.code !== ResponseStatus.OK || !reader.isBytes) {
+      this.#openPings = Math.max(0, this.#openPings - 1);
+      this.#timeAnswer();
+      return;
+    }
     const { login } = readWelcome(reader.bytes());
     if (login !== undefined) this.#target!.login.renewal?.renewed(login);
     this.#expect(login);
+  }
+
+  #timeAnswer(): void {
+    const tripMs = this.#lastHeardMs - (this.#timedMs ?? -Infinity);
+    this.roundTripMs = Math.min(this.roundTripMs, tripMs);
+    this.#timedMs = undefined;
   }
 
   #expect(login: Login | undefined): void {
@@ -418,6 +451,7 @@ export class Channel extends ManyFields {
     const welcome = readWelcome(reader.bytes());
     const { login } = this.#target!;
     this.#greetingTimer?.cancel(); // the time that the slow hash takes is not the server's
+    this.#timeAnswer();
     if (welcome.challenge !== undefined) {
       login.answer(welcome.challenge).then(
         (credentials) => this.#sayHello(credentials),
@@ -431,6 +465,9 @@ export class Channel extends ManyFields {
     login.welcomed(welcome.login);
     this.#expect(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
+    this.isStandby = welcome.isStandby;
+    this.timelineStart = welcome.timelineStart;
+    this.standbyNodes = welcome.standbyNodes ?? [];
     this.#connectionId = welcome.connectionId;
     this.#held = welcome.held ?? [];
     const method = this.#target!.mayCompress ? welcome.compression : undefined;

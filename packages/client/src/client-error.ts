@@ -56,6 +56,23 @@ export function connectionFailed(address: string, cause: unknown): KvsError<Clie
   return new KvsError("CONNECTION_FAILED", message, options);
 }
 
+/** `CONNECTION_FAILED`: the node is of a standby, or of a primary that a promotion has replaced. */
+export function notPrimary(address: string, isStandby: boolean): KvsError<ClientErrorCode> {
+  const what = isStandby ? "a standby" : "a cluster that a promotion has replaced";
+  const message = `${address} is a node of ${what}; the URL needs a host of the primary that answers`;
+  const options = { outcome: "none", retryable: true, details: { address } } as const;
+  return new KvsError("CONNECTION_FAILED", message, options);
+}
+
+/** `CONNECTION_FAILED`: only a standby answers, and the URL names a host that is not known to belong to it. */
+export function primaryMissing(standby: string, address: string): KvsError<ClientErrorCode> {
+  const message =
+    `${standby} is a node of a standby, and no primary answers at ${address}; ` +
+    "to read from the standby or to promote it, name only its hosts";
+  const options = { outcome: "none", retryable: true, details: { address } } as const;
+  return new KvsError("CONNECTION_FAILED", message, options);
+}
+
 function explain(address: string, cause: unknown): string {
   if (!isKvsError(cause)) return `no connection to ${address}`;
   switch (cause.code) {

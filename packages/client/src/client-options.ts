@@ -28,6 +28,12 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
    * leader. Default: false.
    */
   readonly spreadReads?: boolean;
+  /**
+   * Where the client runs, as the nodes' `--region` and `--zone` name it. Reads that any node may answer go to nodes of this
+   * zone, or else of this region. Default: what the URL says; without a region, the nodes with the shortest round trips.
+   */
+  readonly region?: string | undefined;
+  readonly zone?: string | undefined;
   /** A name for the server's log, up to 128 characters. Default: `kvs-client`. */
   readonly name?: string;
   /** The most pending requests; further ones fail with `OVERLOADED`. Default: 65,536. */
@@ -42,9 +48,12 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
 
 /** The options with every default filled in. */
 export type ClientSettings = Required<
-  Omit<ClientOptions, "onEvent" | "tls" | keyof ReadOptions | keyof CredentialOptions>
+  Omit<ClientOptions, "onEvent" | "tls" | keyof (ReadOptions & CredentialOptions & ClientLocation)>
 > &
-  ReadOptions;
+  ReadOptions &
+  ClientLocation;
+
+type ClientLocation = Pick<ClientOptions, "region" | "zone">;
 
 const CONNECTIONS_MAX = 16;
 
@@ -56,6 +65,8 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     connectTimeoutMs: true,
     connections: true,
     spreadReads: true,
+    region: true,
+    zone: true,
     name: true,
     requestsMax: true,
     bytesMax: true,
@@ -74,8 +85,11 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     name === "database" ? "the URL names the database: kvs://host:port/database" : undefined,
 );
 
-/** @throws {KvsError} `BAD_OPTION`. */
-export function resolveClientOptions(given: ClientOptions): ClientSettings {
+/** @param inUrl Counts where the options say nothing. @throws {KvsError} `BAD_OPTION`. */
+export function resolveClientOptions(
+  given: ClientOptions,
+  inUrl?: ClientLocation,
+): ClientSettings {
   const options = CLIENT_OPTIONS.read(given);
   const settings: ClientSettings = {
     timeoutMs: options.timeoutMs ?? REQUEST_TIMEOUT_MS,
@@ -102,5 +116,19 @@ export function resolveClientOptions(given: ClientOptions): ClientSettings {
     const shown = describeGiven(settings.compression);
     throw badArgument("compression", `compression is true or false, not ${shown}`);
   }
-  return { ...settings, consistency, maxStalenessMs };
+  return { ...settings, consistency, maxStalenessMs, ...resolveLocation(options, inUrl) };
+}
+
+function resolveLocation(options: ClientLocation, inUrl: ClientLocation = {}): ClientLocation {
+  return {
+    region: locationName("region", options.region) ?? inUrl.region,
+    zone: locationName("zone", options.zone) ?? inUrl.zone,
+  };
+}
+
+/** The empty text counts as not set, as it does for a server: it is what an unset variable often gives. */
+function locationName(option: string, given: unknown): string | undefined {
+  if (given === undefined || given === "") return undefined;
+  if (typeof given === "string") return given;
+  throw badArgument(option, `${option} is a text, not ${describeGiven(given)}`);
 }

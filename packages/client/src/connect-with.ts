@@ -19,7 +19,7 @@ import { RemoteExecutor } from "./remote-executor.ts";
  *
  * The client tries each host once, in order. Later it reopens lost connections, and requests wait for that until their
  * deadline. In a cluster, requests go to the leader. The nodes report the leader and the members, so one reachable host
- * in the URL is enough.
+ * in the URL is enough. If the URL also names hosts of a standby, the client uses the primary, and follows a promotion.
  *
  * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`, `BAD_OPTION`; `CONNECTION_FAILED` if no host answers;
  *   `UNAUTHENTICATED`, `PROTOCOL_VERSION`, or another error with which the server refuses the handshake.
@@ -30,7 +30,7 @@ export async function connectWith(
   options: ClientOptions = {},
 ): Promise<ConnectedDatabase> {
   const target = parseConnectionUrl(url);
-  const settings = resolveClientOptions(options);
+  const settings = resolveClientOptions(options, target);
   const tls = tlsSource(target.isEncrypted, options.tls);
   const login = new ClientLogin(environment, target, options, settings.timeoutMs);
   const dispatcher = new Dispatcher(environment, {

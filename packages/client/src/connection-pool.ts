@@ -8,9 +8,10 @@ import {
 } from "@kvs/env";
 import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
+import { notPrimary, primaryMissing } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientNotifier } from "./client-status.ts";
-import { type HostAddress, parseAddress } from "./connection-url.ts";
+import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { backoffMs, seekDelayMs } from "./retry-policy.ts";
 import { type Topology, isSame } from "./topology.ts";
@@ -31,7 +32,7 @@ export interface PoolOptions {
   readonly settings: ClientSettings;
   readonly notify: ClientNotifier;
   /** An attempt to reconnect begins. The returned function is called when it ends. */
-  readonly watchDial: (address: HostAddress) => () => void;
+  readonly watchDial: (address: HostAddress, distanceMs: number) => () => void;
 }
 
 /** One of the connections that the pool keeps: open, being opened, or waiting to be. */
@@ -70,6 +71,11 @@ export class ConnectionPool {
   /** Whether the most recently connected node supports numbered writes. */
   hasSessions = false;
   #announced: HostAddress | undefined;
+  /** The closed channels to the standbys that `open` has met. */
+  readonly #standbys: Channel[] = [];
+  #hasOpened = false;
+  /** That of the latest channel. The next node is probably as far away. */
+  #distanceMs = 0;
   #nextSlot = 0;
   #isClosed = false;
 
@@ -88,11 +94,22 @@ export class ConnectionPool {
 
   /**
    * Opens the first connection, trying each host once and following redirects. The other connections open in the
-   * background.
+   * background. A standby is used only if the URL names no host that may be of a primary.
    *
    * @throws {KvsError} the first error that is not retryable, or the error of the last host.
    */
   async open(): Promise<void> {
+    try {
+      await this.#openFirst();
+    } catch (error) {
+      const isStandbyLeft = isKvsError(error) && error.retryable && this.#standbys.length > 0;
+      if (!isStandbyLeft) throw error;
+      await this.#openStandby();
+    }
+    for (const slot of this.#slots) this.#openSoon(slot, 0);
+  }
+
+  async #openFirst(): Promise<void> {
     const first = this.#slots[0]!;
     const triesMax = this.#topology.addresses.length;
     let redirects = 0;
@@ -107,7 +124,20 @@ export class ConnectionPool {
         else if (!isWorthMore || tries >= triesMax + redirects) throw error;
       }
     }
-    for (const slot of this.#slots) this.#openSoon(slot, 0);
+  }
+
+  /** While two sites change their roles, both answer as standbys. So the hosts must be of the same one. */
+  async #openStandby(): Promise<void> {
+    const [{ address, standbyNodes }] = this.#standbys as [Channel];
+    const isOfIt = (seed: HostAddress): boolean => {
+      const told = this.#standbys.find((each) => isSame(each.address, seed))?.standbyNodes;
+      if (told !== undefined) return told.join() === standbyNodes.join();
+      return standbyNodes.includes(describeHost(seed));
+    };
+    const other = this.#topology.addresses.find((seed) => !isOfIt(seed));
+    if (other !== undefined) throw primaryMissing(describeHost(address), describeHost(other));
+    this.#topology.isOfStandby = true;
+    await this.#openOnce(this.#slots[0]!, address);
   }
 
   /** The next channel in round-robin order; `undefined` if all are closed or blocked. */
@@ -188,14 +218,25 @@ export class ConnectionPool {
       });
       if (!channel.isAlive) return; // lost in the same turn; `#lost` has handled it
       if (slot.opening !== address || this.#isClosed) channel.close(); // it is not wanted any more
-      else this.#opened(slot, channel);
+      else if (this.#topology.isUsable(channel, address)) this.#opened(slot, channel);
+      else throw this.#refuse(channel);
     } finally {
       if (slot.opening === address) slot.opening = undefined;
     }
   }
 
+  /** Closes a channel to a node that is not of the primary. */
+  #refuse(channel: Channel): KvsError {
+    channel.close();
+    if (channel.isStandby === true && !this.#hasOpened) this.#standbys.push(channel);
+    return notPrimary(describeHost(channel.address), channel.isStandby === true);
+  }
+
   #opened(slot: Slot, channel: Channel): void {
     assert(slot.channel === undefined, "a slot holds one channel");
+    this.#hasOpened = true;
+    this.#distanceMs = channel.distanceMs;
+    this.#topology.meet(channel, channel.address);
     slot.channel = channel;
     this.hasSessions = channel.hasSessions;
     this.#options.notify("connected", channel.address);
@@ -210,7 +251,7 @@ export class ConnectionPool {
       const address = this.#topology.next();
       this.#openOnce(slot, address)
         .catch((error: unknown) => this.#failed(slot, address, error))
-        .finally(this.#options.watchDial(address));
+        .finally(this.#options.watchDial(address, this.#distanceMs));
     });
   }
 

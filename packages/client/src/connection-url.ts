@@ -10,6 +10,9 @@ export interface ConnectionTarget {
   readonly isEncrypted: boolean;
   readonly user?: string;
   readonly password?: string;
+  /** Where the client runs. */
+  readonly region?: string;
+  readonly zone?: string;
 }
 
 export interface HostAddress {
@@ -20,9 +23,10 @@ export interface HostAddress {
 
 /** The most hosts in one URL: the size of the largest cluster. */
 const HOSTS_MAX = 100;
+const NO_MEANING = "the URL has parts that have no meaning here";
 
 /**
- * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database]`, or the same with `kvss://` for TLS. The port
+ * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database][?region=R&zone=Z]`, or the same with `kvss://` for TLS. The port
  * is 5000 and the database `default` unless given; an IPv6 address is written in brackets. User, password and database
  * are percent-encoded.
  *
@@ -31,17 +35,30 @@ const HOSTS_MAX = 100;
 export function parseConnectionUrl(given: string): ConnectionTarget {
   const url = textOf(given);
   if (FOLDER.test(url)) throw folderGiven(url);
-  const match = /^(kvss?):\/\/(?:([^/?#]*)@)?([^/?#@]*)(?:\/([^/?#]*))?$/.exec(url);
+  const match = /^(kvss?):\/\/(?:([^/?#]*)@)?([^/?#@]*)(?:\/([^/?#]*))?(?:\?([^/?#@]*))?$/.exec(
+    url,
+  );
   // Otherwise the part of a password before its slash would be shown as a host.
   if (match === null || match[4]?.includes("@") === true) throw badUrl(url, reasonFor(url));
-  const [, scheme, login, authority = "", path = ""] = match;
+  const [, scheme, login, authority = "", path = "", query = ""] = match;
   const names = authority.split(",");
   if (names.length > HOSTS_MAX) throw badUrl(url, `more than ${HOSTS_MAX} hosts`);
   const hosts = names.map((name) => parseHost(name, url));
   const database = path === "" ? DEFAULT_DATABASE : parseDatabase(path, url);
   checkDatabaseName(database);
   const credentials = login === undefined ? {} : parseLogin(login, url);
-  return { hosts, database, isEncrypted: scheme === "kvss", ...credentials };
+  const location = parseLocation(query, url);
+  return { hosts, database, isEncrypted: scheme === "kvss", ...credentials, ...location };
+}
+
+function parseLocation(query: string, url: string): Pick<ConnectionTarget, "region" | "zone"> {
+  const location: { region?: string; zone?: string } = {};
+  for (const part of query === "" ? [] : query.split("&")) {
+    const [, name, value] = /^(region|zone)=([\w.-]*)$/.exec(part) ?? [];
+    if (name === undefined) throw badUrl(url, `${NO_MEANING}; after ? stand region=NAME&zone=NAME`);
+    if (value !== "") location[name as "region" | "zone"] = value!;
+  }
+  return location;
 }
 
 function parseDatabase(path: string, url: string): string {
@@ -113,5 +130,5 @@ function reasonFor(url: string): string {
   if (!/^kvss?:\/\//.test(url))
     return "the URL of a database begins with kvs://, or kvss:// for TLS";
   if (/\/\/.*[/?#].*@/s.test(url)) return "in user and password, write / ? # as %2F %3F %23";
-  return "the URL has parts that have no meaning here";
+  return NO_MEANING;
 }

@@ -95,6 +95,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly #readPaths: ReadPaths;
   /** The newest version of the data in any answer so far. */
   #seenVersion = 0;
+  /** The same with the answers to pings. A read need not wait for what only a ping has told of. */
+  #newestVersion = 0;
   /** The two lanes: requests for the leader, and reads that any node may answer. */
   readonly #frames: RequestFrames;
   readonly #anyNode: RequestFrames;
@@ -390,6 +392,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   #answered(reader: FrameReader, channel: Channel): void {
     const redirected: PendingRequest[] = [];
     const pendingBefore = this.#pending.size;
+    let hasAnswers = false;
+    let hasPing = false;
     while (reader.next()) {
       if (reader.id === NO_REQUEST) {
         this.#noted(reader, channel);
@@ -397,12 +401,17 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       const request = this.#findRequest(reader.id, channel);
       if (request === undefined) {
-        if (reader.id === HELLO_ID) channel.answeredOwn(reader);
-        continue; // otherwise it came too late
+        if (reader.id !== HELLO_ID) continue; // it came too late
+        hasPing = true;
+        channel.answeredOwn(reader);
+        continue;
       }
+      hasAnswers = true;
       if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
       else this.#refused(request, readError(reader), redirected);
     }
+    if (hasAnswers) this.#seenVersion = Math.max(this.#seenVersion, channel.version);
+    if (hasPing) this.#nodes.members.pinged(channel);
     const answers = pendingBefore - this.#pending.size;
     this.#halfCount = answers < HALVED_ANSWERS_MIN ? 0 : answers >> 1;
     if (redirected.length === 0) this.#pacers.get(channel)?.answered();
@@ -421,7 +430,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       channel.goodbye(readError(reader));
       return;
     }
-    this.#seenVersion = Math.max(this.#seenVersion, reader.uint());
+    channel.version = reader.uint();
+    this.#newestVersion = Math.max(this.#newestVersion, channel.version);
     const members = reader.uintIfAny();
     if (members !== undefined) this.#nodes.membersChanged(channel, members);
   }
@@ -562,7 +572,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   /** Rejects overdue requests and maintains the connections. */
   #sweep(nowMs: number): number {
-    this.#nodes.sweep(nowMs);
+    this.#nodes.sweep(nowMs, this.#newestVersion);
     return this.#pending.expire(nowMs, this.#connectError);
   }
 

@@ -11,6 +11,8 @@
  * 2. A connection on which bytes move is not dead.
  * 3. While the node is silent, the others are asked at each look: their first answer may come before the election ends.
  * 4. They are also asked while an attempt to connect hangs, as one to a silent former leader does.
+ * 5. The hosts of the URL that may be of another site are asked too, and now and then without a reason: a primary that
+ *    a forced promotion has replaced may go on answering.
  *
  * Closing a connection after a short silence would send its whole load again to a server that may only be overloaded. TCP's
  * keepalive is no help either: Node.js sends ten probes a second apart, and none while sent data are unacknowledged.
@@ -30,7 +32,7 @@ import { type HostAddress, describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { type Topology, isSame } from "./topology.ts";
 
-/** After this delay a node may be partitioned or stalled, so the scout asks other nodes. */
+/** After this delay, beyond what its distance explains, a node may be partitioned or stalled, so the scout asks other nodes. */
 const LATE_MS = 300;
 /** A connection that is silent for this long may be dead; TCP retransmits a lost packet sooner. */
 const MUTE_MS = 1000;
@@ -50,6 +52,8 @@ const SILENT_ASK_SHARE = 0.1;
 const DIAL_LATE_MS = 100;
 /** The most nodes to ask. Any 4 of 7 nodes include a member of every majority. */
 const ASKED_MAX = 4;
+/** The interval of the questions to another site while nothing is late. */
+const OTHER_SITE_MS = 5000;
 const STATUS_ID = 1;
 
 export interface ScoutOptions {
@@ -74,6 +78,10 @@ export class LeaderScout {
   readonly #dials = new Set<{ readonly address: HostAddress; readonly sinceMs: number }>();
   /** When nodes were asked, of those that were recently. */
   readonly #askedMs = new Map<string, number>();
+  /** The timelines of the hosts that have answered as a primary. A host may be another name of a member. */
+  readonly #timelines = new Map<string, number | undefined>();
+  #seedTurn = 0;
+  #otherSiteMs = -Infinity;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -90,15 +98,23 @@ export class LeaderScout {
     this.#lookSoon();
   }
 
-  /** Watches an attempt to connect, until the returned function is called. */
-  watchDial(address: HostAddress): () => void {
-    const dial = { address, sinceMs: this.#environment.clock.monotonicMs() };
+  /** Watches an attempt to connect, until the returned function is called. @param distanceMs As `Channel.distanceMs`. */
+  watchDial(address: HostAddress, distanceMs: number): () => void {
+    // The handshakes of TCP, TLS, WebSocket and the login take four round trips.
+    const dial = { address, sinceMs: this.#environment.clock.monotonicMs() + 2 * distanceMs };
     // The client may be unable to reach the reported addresses, and must not be sent there from one that it does reach.
     if (!this.#isClosed && this.#options.topology.members.some((each) => isSame(each, address))) {
       this.#dials.add(dial);
       this.#lookSoon();
     }
     return () => void this.#dials.delete(dial);
+  }
+
+  /** Called about once a second. */
+  sweep(nowMs: number): void {
+    if (nowMs - this.#otherSiteMs < OTHER_SITE_MS) return;
+    this.#otherSiteMs = nowMs;
+    this.#askOtherSite(ANSWER_MS);
   }
 
   close(): void {
@@ -127,7 +143,7 @@ export class LeaderScout {
       return;
     }
     const channels = [...late.keys()];
-    const isSilent = channels.some((channel) => channel.silentMs(nowMs) >= LATE_MS);
+    const isSilent = channels.some((each) => each.silentMs(nowMs) >= LATE_MS + each.distanceMs);
     for (const channel of channels) channel.ask(nowMs);
     this.#leaveDeposed(nowMs);
     const waitedMs = Math.max(...late.values());
@@ -148,6 +164,16 @@ export class LeaderScout {
   #askOthers(all: readonly HostAddress[], late: readonly HostAddress[], restMs: number): void {
     const others = all.filter((each) => !late.some((address) => isSame(each, address)));
     for (const address of others.slice(0, ASKED_MAX)) this.#ask(address, restMs);
+    this.#askOtherSite(Math.max(restMs, ANSWER_MS));
+  }
+
+  /** Rule 5. Asks one host, and the next one at the next call. */
+  #askOtherSite(restMs: number): void {
+    const { otherSeeds, timelineStart } = this.#options.topology;
+    const seeds = otherSeeds.filter(
+      (seed) => this.#timelines.get(describeHost(seed)) !== timelineStart,
+    );
+    if (seeds.length > 0) this.#ask(seeds[this.#seedTurn++ % seeds.length]!, restMs);
   }
 
   /** The late channels and their delays. Stops watching channels without pending requests. */
@@ -156,7 +182,7 @@ export class LeaderScout {
     for (const channel of this.#watched) {
       const sinceMs = channel.isAlive ? this.#options.dueSinceMs(channel) : undefined;
       if (sinceMs === undefined) this.#watched.delete(channel);
-      else if (nowMs - sinceMs >= LATE_MS) late.set(channel, nowMs - sinceMs);
+      else if (nowMs - sinceMs >= LATE_MS + channel.distanceMs) late.set(channel, nowMs - sinceMs);
     }
     return late;
   }
@@ -217,6 +243,8 @@ export class LeaderScout {
     }
     if (this.#isClosed || reader.code !== ResponseStatus.OK) return; // no status to use
     this.#options.learn(readClusterStatus(reader.bytes()), from.address);
+    if (from.isStandby !== true)
+      this.#timelines.set(describeHost(from.address), from.timelineStart);
     this.#leaveDeposed(nowMs);
   }
 }

@@ -1,24 +1,53 @@
+/**
+ * Chooses the nodes for reads that any node may answer.
+ *
+ * 1. Nodes are ranked: the client's zone, then its region, then the rest. The next rank is used only while no node of a
+ *    better one is up and current.
+ * 2. Within a rank, reads take turns among the nodes whose round trip is within `NEAR_MS` of the shortest. All nodes of a
+ *    region share one round trip, so one connection measures a region.
+ * 3. The client uses at most `USED_MAX` nodes, in an order that it draws. So many clients spread over a hundred nodes.
+ * 4. A node lags if it lacks a version of which another node told `PROBE_MS` before it was asked. Such a node gets reads
+ *    only if no other is ready.
+ *
+ * None of this is needed for correctness: each read carries the newest version that the client has seen, and a node does
+ * not answer with older data.
+ */
 import { type Environment, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
-import { type HostAddress, describeHost } from "./connection-url.ts";
+import { describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
-import { type Topology } from "./topology.ts";
+import { type ReadNode, type Topology } from "./topology.ts";
 
 /** The timeout of an attempt to connect. It is short because there are other nodes. */
 const CONNECT_MS = 1000;
-/** How long the client avoids a node that failed or could not answer. */
+/** How long the client leaves a node alone that failed or could not answer. */
 const REST_MS = 250;
 /**
  * The client pings a node whose answers are this late, and abandons it after the same time again. Other nodes can
  * answer these reads.
  */
 const SILENT_MS = 1000;
+/** More nodes than this answer more than one client can ask. */
+const USED_MAX = 8;
+/** Round trips that differ by less count as equal. Zones of one region are closer, and regions further apart. */
+const NEAR_MS = 15;
+/** The interval of the pings that measure round trip and lag, while the client reads. */
+const PROBE_MS = 1000;
+/** A node that could not answer a read is passed over for so long, and twice as long each time that it happens again soon. */
+const DISTRUST_MS_MIN = 1000;
+const DISTRUST_MS_MAX = 30_000;
+/** The rank of a node that is not known to be in the client's region. */
+const ELSEWHERE = 2;
 
 export interface MemberChannelsOptions {
   readonly topology: Topology;
   readonly dialer: Dialer;
   readonly settings: ClientSettings;
+  /** The first read is about to be sent, so the locations of the nodes are needed. */
+  readonly begun: () => void;
+  /** Takes a channel that gets no more reads. Those that are pending there may finish. */
+  readonly retire: (channel: Channel) => void;
 }
 
 export interface MemberHandlers extends Omit<ChannelHandlers, "draining"> {
@@ -27,24 +56,34 @@ export interface MemberHandlers extends Omit<ChannelHandlers, "draining"> {
 }
 
 interface Member {
-  readonly address: HostAddress;
+  node: ReadNode;
+  /** Its place among equally good nodes. */
+  readonly draw: number;
   channel: Channel | undefined;
   isOpening: boolean;
-  /** Whether the last attempt to connect failed. */
+  /** Whether its connection broke, or the last attempt to connect failed. */
   isDown: boolean;
-  /** The client avoids the node until then. */
+  isLagging: boolean;
+  /** The version that it must have by the answer to the latest probe. */
+  dueVersion: number;
+  /** The client sends nothing to the node until then. */
   restsUntilMs: number;
+  /** The client prefers other nodes until then. */
+  distrustedUntilMs: number;
+  distrustMs: number;
 }
 
-/**
- * A connection to each node that a client knows of, for reads that any node may answer. Connections open on demand and
- * are used in round-robin order.
- */
+/** The connections for reads that any node may answer. They open on demand. */
 export class MemberChannels {
   readonly #environment: Environment;
   readonly #options: MemberChannelsOptions;
   readonly #handlers: MemberHandlers;
   readonly #members = new Map<string, Member>();
+  /** The nodes to be connected to. It is `undefined` after anything has changed that they depend on. */
+  #chosen: readonly Member[] | undefined;
+  /** The time of the latest probe, and the newest version of which a node had told by then. */
+  #probed = { atMs: -Infinity, version: 0 };
+  #pickedMs: number | undefined;
   #turn = 0;
   #isWaited = false;
   #isClosed = false;
@@ -58,22 +97,35 @@ export class MemberChannels {
   /** A channel that is ready. After `undefined`, the handler `opened` signals when to try again. */
   pick(): Channel | undefined {
     const nowMs = this.#environment.clock.monotonicMs();
-    const ready: Channel[] = [];
-    for (const member of this.#used()) {
-      const { channel } = member;
-      if (member.restsUntilMs > nowMs) continue;
-      if (channel === undefined) this.#open(member);
-      else if (channel.isOpen && !channel.isBlocked) ready.push(channel);
-    }
+    const isFirst = this.#pickedMs === undefined;
+    this.#pickedMs = nowMs;
+    if (isFirst) this.#options.begun();
+    const chosen = (this.#chosen ??= this.#choose(nowMs));
+    const awake = chosen.filter(({ restsUntilMs }) => restsUntilMs <= nowMs);
+    for (const member of awake) if (member.channel === undefined) this.#open(member);
+    const open = awake.filter(({ channel }) => channel?.isOpen === true);
+    const fit = open.filter((member) => isFit(member, nowMs));
+    const ready = this.#nearest(fit.length > 0 ? fit : open).filter(
+      ({ channel }) => !channel!.isBlocked,
+    );
     this.#turn++;
     if (ready.length === 0) this.#askAgainSoon();
-    return ready[this.#turn % ready.length];
+    return ready[this.#turn % ready.length]?.channel;
   }
 
   /** Avoids a node for a while after it could not answer a read. */
   avoid(channel: Channel): void {
     const member = this.#members.get(describeHost(channel.address));
-    if (member !== undefined) member.restsUntilMs = this.#restEndMs();
+    if (member === undefined) return;
+    const nowMs = this.#environment.clock.monotonicMs();
+    member.restsUntilMs = nowMs + REST_MS;
+    if (nowMs < member.distrustedUntilMs) return; // the reads of one frame fail together
+    const isAgain = nowMs < member.distrustedUntilMs + DISTRUST_MS_MAX && member.distrustMs > 0;
+    member.distrustMs = isAgain
+      ? Math.min(2 * member.distrustMs, DISTRUST_MS_MAX)
+      : DISTRUST_MS_MIN;
+    member.distrustedUntilMs = nowMs + member.distrustMs;
+    this.#chosen = undefined;
   }
 
   /** Whether the channel belongs to this set. */
@@ -81,19 +133,42 @@ export class MemberChannels {
     return this.#members.get(describeHost(channel.address))?.channel === channel;
   }
 
-  sweep(nowMs: number): void {
+  /** Takes note of the answer to a ping, which tells the node's round trip and version. */
+  pinged(channel: Channel): void {
+    if (!this.has(channel)) return;
+    const member = this.#members.get(describeHost(channel.address))!;
+    member.isLagging = channel.version < member.dueVersion;
+    this.#chosen = undefined;
+  }
+
+  /** @param newestVersion The newest version of which any node has told. */
+  sweep(nowMs: number, newestVersion: number): void {
     for (const { channel } of this.#members.values()) {
       const isOwing = channel !== undefined && channel.silentMs(nowMs) > 0;
       if (isOwing) channel.sweep(nowMs, SILENT_MS, SILENT_MS);
       else channel?.sweep(nowMs);
     }
+    const { atMs, version } = this.#probed;
+    if (nowMs - atMs < PROBE_MS || (this.#pickedMs ?? -Infinity) <= atMs) return;
+    this.#probed = { atMs: nowMs, version: newestVersion };
+    this.#chosen = undefined;
+    for (const member of this.#members.values()) {
+      member.dueVersion = version;
+      member.channel?.ask(nowMs);
+    }
   }
 
-  /** Forgets nodes that have left the cluster. @returns Their open channels. */
+  /** Forgets nodes that have left the cluster, or whose cluster was replaced. @returns Their open channels. */
   leaveOthers(): Channel[] {
-    const used = new Set(this.#used());
-    const others = [...this.#members].filter(([, member]) => !used.has(member));
+    const { topology } = this.#options;
+    const known = new Set(this.#known());
+    const isReplaced = ({ channel }: Member): boolean =>
+      channel !== undefined && topology.isReplaced(channel, channel.address);
+    const others = [...this.#members].filter(
+      ([, member]) => !known.has(member) || isReplaced(member),
+    );
     for (const [name] of others) this.#members.delete(name);
+    this.#chosen = undefined;
     return others.flatMap(([, { channel }]) => (channel?.isAlive === true ? channel : []));
   }
 
@@ -102,23 +177,68 @@ export class MemberChannels {
     for (const { channel } of this.#members.values()) channel?.close();
   }
 
-  /**
-   * The members that the cluster reported. The hosts of the URL may have been removed, so they are used only before the
-   * first report, or if no member is reachable at its announced address.
-   */
-  #used(): Member[] {
-    const { members, addresses } = this.#options.topology;
-    const told = members.map((address) => this.#memberAt(address));
-    return told.some(({ isDown }) => !isDown)
-      ? told
-      : addresses.map((address) => this.#memberAt(address));
+  /** Rules 1 to 3. Nodes that are down or lag are chosen too, so that the client notices their return. */
+  #choose(nowMs: number): Member[] {
+    const known = this.#known().toSorted((one, other) => one.draw - other.draw);
+    const chosen: Member[] = [];
+    for (let rank = 0; rank <= ELSEWHERE; rank++) {
+      const ranked = known.filter((member) => this.#rankOf(member) === rank);
+      const fit = ranked.filter((member) => isFit(member, nowMs));
+      const unfit = ranked.filter((member) => !isFit(member, nowMs));
+      chosen.push(...new Set([...this.#nearest(fit).slice(0, USED_MAX), ...oneOfEachRegion(fit)]));
+      chosen.push(...unfit.slice(0, USED_MAX));
+      if (fit.length > 0) break;
+    }
+    for (const member of this.#members.values()) {
+      if (member.channel === undefined || chosen.includes(member)) continue;
+      this.#options.retire(member.channel);
+      member.channel = undefined;
+      member.isLagging = false;
+    }
+    return chosen;
   }
 
-  #memberAt(address: HostAddress): Member {
-    const name = describeHost(address);
+  /** Those of the best rank, and unless they are in the client's region or zone, with the shortest round trips. */
+  #nearest(members: readonly Member[]): readonly Member[] {
+    const best = Math.min(...members.map((member) => this.#rankOf(member)));
+    const ranked = members.filter((member) => this.#rankOf(member) === best);
+    if (best !== ELSEWHERE) return ranked;
+    const tripsMs = new Map<Member | string, number>();
+    for (const member of ranked) {
+      const place = member.node.region ?? member;
+      const tripMs = member.channel?.roundTripMs ?? Infinity;
+      tripsMs.set(place, Math.min(tripMs, tripsMs.get(place) ?? Infinity));
+    }
+    const limitMs = Math.min(...tripsMs.values()) + NEAR_MS;
+    return ranked.filter((member) => {
+      const tripMs = tripsMs.get(member.node.region ?? member)!;
+      return tripMs < Infinity && tripMs <= limitMs;
+    });
+  }
+
+  #rankOf({ node }: Member): number {
+    const { region, zone } = this.#options.settings;
+    if (region !== undefined && node.region !== region) return ELSEWHERE;
+    if (zone !== undefined && node.zone === zone) return 0;
+    return region === undefined ? ELSEWHERE : 1;
+  }
+
+  /**
+   * The nodes that the cluster reported. The hosts of the URL may have been removed, so they are used only before the
+   * first report, or if no node is reachable at its announced address.
+   */
+  #known(): Member[] {
+    const { readNodes, addresses } = this.#options.topology;
+    const told = readNodes.map((node) => Object.assign(this.#memberOf(node), { node }));
+    if (told.some(({ isDown }) => !isDown)) return told;
+    return [...new Set([...told, ...addresses.map((address) => this.#memberOf({ address }))])];
+  }
+
+  #memberOf(node: ReadNode): Member {
+    const name = describeHost(node.address);
     let member = this.#members.get(name);
     if (member === undefined) {
-      member = { address, channel: undefined, isOpening: false, isDown: false, restsUntilMs: 0 };
+      member = { ...UNTRIED, node, draw: this.#environment.random.nextFloat() };
       this.#members.set(name, member);
     }
     return member;
@@ -130,8 +250,8 @@ export class MemberChannels {
     this.#connect(member)
       .catch((error: unknown) => {
         if (!isKvsError(error)) throw error;
-        member.isDown = true;
-        member.restsUntilMs = this.#restEndMs();
+        this.#noteDown(member);
+        this.#handlers.opened(); // another node may be chosen now
       })
       .finally(() => {
         member.isOpening = false;
@@ -139,28 +259,40 @@ export class MemberChannels {
   }
 
   async #connect(member: Member): Promise<void> {
-    const { dialer, settings } = this.#options;
+    const { dialer, settings, topology } = this.#options;
+    const { address } = member.node;
     const timeoutMs = Math.min(settings.connectTimeoutMs, CONNECT_MS);
-    const leave = (): void => {
-      member.channel = undefined;
-      member.restsUntilMs = this.#restEndMs();
+    const leave = (left: Channel): void => {
+      if (member.channel === left) this.#noteDown(member);
     };
-    const channel = await dialer.dial(member.address, timeoutMs, {
+    const channel = await dialer.dial(address, timeoutMs, {
       answered: this.#handlers.answered,
       drained: this.#handlers.drained,
       draining: leave,
       isBusy: this.#handlers.isBusy,
       lost: (lost, cause) => {
-        if (member.channel === lost) leave();
+        leave(lost);
         this.#handlers.lost(lost, cause);
       },
     });
     if (!channel.isAlive) return;
-    member.isDown = false;
-    if (this.#isClosed || this.#members.get(describeHost(member.address)) !== member)
+    if (topology.isReplaced(channel, address)) {
       channel.close();
-    else member.channel = channel;
+      this.#noteDown(member);
+    } else if (this.#isClosed || this.#members.get(describeHost(address)) !== member) {
+      channel.close();
+    } else {
+      Object.assign(member, { channel, isDown: false, isLagging: false });
+      this.#chosen = undefined;
+    }
     this.#handlers.opened();
+  }
+
+  #noteDown(member: Member): void {
+    member.channel = undefined;
+    member.isDown = true;
+    member.restsUntilMs = this.#environment.clock.monotonicMs() + REST_MS;
+    this.#chosen = undefined;
   }
 
   /** Schedules a call of `opened`, since no other event may trigger one. */
@@ -172,8 +304,32 @@ export class MemberChannels {
       if (!this.#isClosed) this.#handlers.opened();
     });
   }
+}
 
-  #restEndMs(): number {
-    return this.#environment.clock.monotonicMs() + REST_MS;
+const UNTRIED: Omit<Member, "node" | "draw"> = {
+  channel: undefined,
+  isOpening: false,
+  isDown: false,
+  isLagging: false,
+  dueVersion: 0,
+  restsUntilMs: 0,
+  distrustedUntilMs: 0,
+  distrustMs: 0,
+};
+
+function isFit({ isDown, isLagging, distrustedUntilMs }: Member, nowMs: number): boolean {
+  return !isDown && !isLagging && distrustedUntilMs <= nowMs;
+}
+
+/**
+ * The nodes whose connections measure the round trips: the first of each region, and the first few that have none. They
+ * stay connected although they are far, because one slow answer must not count for good.
+ */
+function oneOfEachRegion(members: readonly Member[]): Member[] {
+  const firsts = new Map<Member | string, Member>();
+  for (const member of members) {
+    const place = member.node.region ?? member;
+    if (!firsts.has(place)) firsts.set(place, member);
   }
+  return [...firsts.values()].slice(0, USED_MAX);
 }

@@ -10,7 +10,7 @@ import { type TlsSource } from "./client-tls.ts";
 import { type ConnectionTarget, type HostAddress } from "./connection-url.ts";
 import { Dialer } from "./dialer.ts";
 import { LeaderScout } from "./leader-scout.ts";
-import { MemberChannels } from "./member-channels.ts";
+import { MemberChannels, type MemberChannelsOptions } from "./member-channels.ts";
 import { Topology } from "./topology.ts";
 
 /** How often the client refreshes the members from the node that receives its requests. */
@@ -60,9 +60,14 @@ export class NodeConnections {
     this.#topology = topology;
     this.#handlers = handlers;
     const shared = { topology, dialer, settings };
-    const watchDial = (address: HostAddress): (() => void) => this.#scout.watchDial(address);
+    const watchDial = (address: HostAddress, distanceMs: number): (() => void) =>
+      this.#scout.watchDial(address, distanceMs);
     this.pool = new ConnectionPool(environment, { ...shared, notify, watchDial }, handlers);
-    this.members = new MemberChannels(environment, shared, handlers);
+    const reading: Pick<MemberChannelsOptions, "begun" | "retire"> = {
+      begun: () => clock.defer(() => this.#learnIfDue(clock.monotonicMs())),
+      retire: (channel) => this.pool.retire(channel),
+    };
+    this.members = new MemberChannels(environment, { ...shared, ...reading }, handlers);
     this.#scout = new LeaderScout(environment, {
       topology,
       dialer,
@@ -86,10 +91,15 @@ export class NodeConnections {
     this.#scout.watch(channel);
   }
 
-  /** Maintains the connections and refreshes the member list. */
-  sweep(nowMs: number): void {
+  /** Maintains the connections and refreshes the member list. @param newestVersion As `MemberChannels.sweep`. */
+  sweep(nowMs: number, newestVersion: number): void {
     this.pool.sweep(nowMs);
-    this.members.sweep(nowMs);
+    this.members.sweep(nowMs, newestVersion);
+    this.#scout.sweep(nowMs);
+    this.#learnIfDue(nowMs);
+  }
+
+  #learnIfDue(nowMs: number): void {
     const channel = this.pool.pick();
     if (channel === undefined) return;
     if (channel === this.#learntFrom && nowMs - this.#learntMs < LEARN_MS) return;

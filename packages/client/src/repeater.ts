@@ -18,7 +18,7 @@ import { type PendingRequest, byCall } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";
 import { type RequestFrames } from "./request-frames.ts";
 
-/** The longest wait for answers. A write may wait far longer for a lock, and a former leader may never answer. */
+/** The longest wait for answers, beyond what the distance explains. A write may wait far longer for a lock, and a former leader may never answer. */
 const HOLD_MS = 300;
 
 export interface RepeaterDependencies {
@@ -83,8 +83,9 @@ export class Repeater {
     const { clock, pending, isOrdered } = this.#deps;
     if (!isOrdered || this.#holdTimer !== undefined) return;
     this.#awaited = [...pending.all()].filter(isWriteUnderWay);
-    if (this.#awaited.length > 0)
-      this.#holdTimer = clock.schedule(HOLD_MS, () => this.#abandonChannels());
+    if (this.#awaited.length === 0) return;
+    const holdMs = HOLD_MS + this.#awaited[0]!.channel!.distanceMs;
+    this.#holdTimer = clock.schedule(holdMs, () => this.#abandonChannels());
   }
 
   /** Puts what has come back into the lane, if the wait is over. @returns Whether the lane may send. */

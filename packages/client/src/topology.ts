@@ -1,14 +1,25 @@
-import { type ClusterStatus } from "@kvs/protocol";
+import { type ClusterStatus, type SiteState } from "@kvs/protocol";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 
 /** The most nodes to remember: the size of the largest cluster. */
 const NODES_MAX = 100;
+
+/** A node that holds data, and where it is. */
+export interface ReadNode {
+  readonly address: HostAddress;
+  readonly region?: string | undefined;
+  readonly zone?: string | undefined;
+}
 
 /**
  * The nodes that a client knows: the hosts of its URL, the reported members, and the presumed leader.
  *
  * A single server reports its listening address, which clients may be unable to reach, so its report is ignored. A node
  * that reports itself as leader keeps the address at which the client reached it.
+ *
+ * A URL may name the hosts of a primary and of its standby. Their terms and log indexes cannot be compared, and their
+ * cluster ids may be equal. So the client follows the primary whose timeline began last, and ignores what a standby
+ * reports, unless the URL names nothing else.
  */
 export class Topology {
   readonly #seeds: readonly HostAddress[];
@@ -21,6 +32,12 @@ export class Topology {
   /** The leader of that term. */
   #ledTerm: HostAddress | undefined;
   #turn = 0;
+  #readNodes: readonly ReadNode[] = [];
+  /** When the timeline of the current primary began, and the addresses that are known to be of that primary. */
+  #timelineStart: number | undefined;
+  readonly #siteHosts = new Set<string>();
+  /** Whether the URL names only the nodes of one standby. That ends for good when one of them answers as a primary. */
+  isOfStandby = false;
 
   constructor(seeds: readonly HostAddress[]) {
     this.#seeds = seeds;
@@ -35,6 +52,52 @@ export class Topology {
   /** All addresses: the members first, then the remaining hosts of the URL. */
   get addresses(): readonly HostAddress[] {
     return this.#addresses;
+  }
+
+  /** The reported members that hold data, and the read replicas. */
+  get readNodes(): readonly ReadNode[] {
+    return this.#readNodes;
+  }
+
+  /** The hosts of the URL that may be of another site. There is none unless the cluster has a history. */
+  get otherSeeds(): readonly HostAddress[] {
+    if (this.#timelineStart === undefined) return [];
+    return this.#addresses
+      .slice(this.#members.length)
+      .filter((seed) => !this.#readNodes.some(({ address }) => isSame(address, seed)));
+  }
+
+  get timelineStart(): number | undefined {
+    return this.#timelineStart;
+  }
+
+  /**
+   * Whether a promotion has replaced the cluster of this node. An earlier timeline at an address of the current primary
+   * means something else: its data were restored to an earlier moment.
+   */
+  isReplaced({ timelineStart = Infinity }: SiteState, via: HostAddress): boolean {
+    return timelineStart < (this.#timelineStart ?? 0) && !this.#siteHosts.has(describeHost(via));
+  }
+
+  /** Whether requests for the leader may go to this node. */
+  isUsable(node: SiteState, via: HostAddress): boolean {
+    return node.isStandby === true ? this.isOfStandby : !this.isReplaced(node, via);
+  }
+
+  /** Takes note of what a usable node says about its site. @returns Whether its timeline replaces a known one. */
+  meet({ isStandby, timelineStart }: SiteState, via: HostAddress): boolean {
+    if (isStandby === true) return false;
+    const before = this.#timelineStart;
+    this.#timelineStart = timelineStart ?? before;
+    const isOther = this.#timelineStart !== before;
+    if (isOther) this.#siteHosts.clear();
+    if (isOther || this.isOfStandby) {
+      this.#toldBy = { clusterId: 0, appliedIndex: 0 };
+      this.#term = 0;
+    }
+    this.isOfStandby = false;
+    if (timelineStart !== undefined) this.#siteHosts.add(describeHost(via));
+    return isOther && before !== undefined;
   }
 
   get leader(): HostAddress | undefined {
@@ -86,19 +149,30 @@ export class Topology {
    * @returns Whether the presumed leader changed.
    */
   learn(status: ClusterStatus, via: HostAddress): boolean {
+    if (!this.isUsable(status, via)) return false;
+    const isPromoted = this.meet(status, via);
     const members = status.members.filter(({ role }) => role !== "joining").slice(0, NODES_MAX);
-    if (members.length < 2 && this.#members.length === 0) return false;
-    const { clusterId, appliedIndex } = status;
-    if (clusterId !== this.#toldBy.clusterId || appliedIndex >= this.#toldBy.appliedIndex) {
-      this.#toldBy = { clusterId, appliedIndex };
-      this.#members = members
-        .toSorted((one, other) => Number(one.role === "learner") - Number(other.role === "learner"))
-        .flatMap(({ address }) => parseAddress(address) ?? []);
-      this.#list();
-    }
+    const nodeCount = members.length + (status.replicas?.length ?? 0);
+    if (nodeCount < 2 && this.#members.length === 0 && !isPromoted) return false;
+    this.#learnNodes({ ...status, members });
     const leads = members.find(({ name }) => name === status.leaderName);
     const leader = status.role === "leader" ? via : parseAddress(leads?.address ?? "");
     return leader !== undefined && this.#believe(leader, status.term);
+  }
+
+  #learnNodes({ clusterId, appliedIndex, members, replicas = [] }: ClusterStatus): void {
+    if (clusterId === this.#toldBy.clusterId && appliedIndex < this.#toldBy.appliedIndex) return;
+    this.#toldBy = { clusterId, appliedIndex };
+    this.#members = members
+      .toSorted((one, other) => Number(one.role === "learner") - Number(other.role === "learner"))
+      .flatMap(({ address }) => parseAddress(address) ?? []);
+    for (const member of this.#members) this.#siteHosts.add(describeHost(member));
+    const withData = [...members.filter(({ role }) => role !== "witness"), ...replicas];
+    this.#readNodes = withData.flatMap(({ address: text, region, zone }) => {
+      const address = parseAddress(text);
+      return address === undefined ? [] : { address, region, zone };
+    });
+    this.#list();
   }
 
   /** A term has one leader at most: only a later one has another. */

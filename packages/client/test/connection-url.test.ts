@@ -92,3 +92,11 @@ test("hosts are written as URLs and as people do", () => {
   expect(wireUrl({ host: "n1", port: 5000 }, true)).toBe("wss://n1:5000/v1");
   expect(describeHost({ host: "::1", port: 5001 })).toBe("[::1]:5001");
 });
+
+test.each([
+  ["kvs://a/app?region=eu-west&zone=1a", { database: "app", region: "eu-west", zone: "1a" }],
+  ["kvs://a?region=eu&zone=", { database: "default", region: "eu" }],
+])("%s says where the client is", (url, expected) => {
+  const hosts = [{ host: "a", port: 5000 }];
+  expect(parseConnectionUrl(url)).toStrictEqual({ hosts, isEncrypted: false, ...expected });
+});

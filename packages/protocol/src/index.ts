@@ -2,6 +2,8 @@ export {
   type ClusterMember,
   type ClusterStatus,
   type NodeLocation,
+  type ReadReplicaStatus,
+  type SiteState,
   type Founder,
   type FoundingRecord,
   type MemberRole,

@@ -16,7 +16,7 @@ export type NodeRole = (typeof NODE_ROLES)[number];
 export type MemberRole = (typeof MEMBER_ROLES)[number];
 
 /** The cluster as one node sees it, which may be stale unless that node is the leader. */
-export interface ClusterStatus {
+export interface ClusterStatus extends SiteState {
   /** The unique id of the cluster; 0 for a server without one. */
   readonly clusterId: number;
   /** The node that was asked. */
@@ -35,6 +35,8 @@ export interface ClusterStatus {
   readonly nextId: number;
   /** Every member, in the order of their names. */
   readonly members: readonly ClusterMember[];
+  /** The read replicas that serve reads, in the order of their names. Absent if there is none. */
+  readonly replicas?: readonly ReadReplicaStatus[];
   /** The region in which the leader should be: the one that most members prefer. Absent if none has a preference. */
   readonly preferredRegion?: string;
   /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
@@ -43,6 +45,27 @@ export interface ClusterStatus {
   readonly gateways?: Readonly<Record<string, string>>;
   /** Whether change streams read from this follower. Only `GET /cluster` has it. */
   readonly isWatched?: boolean;
+}
+
+/** By these a client tells a primary from its standby, and from a primary that a promotion has replaced. */
+export interface SiteState {
+  /** True on the nodes of a standby, and of a primary that is fenced. */
+  readonly isStandby?: boolean | undefined;
+  /** The version at which the node's timeline began. Each promotion gives a greater one. Absent without a history. */
+  readonly timelineStart?: number | undefined;
+}
+
+/** A node that copies the cluster's data and serves reads. It is no member: it never votes, and no write waits for it. */
+export interface ReadReplicaStatus extends Pick<NodeLocation, "region" | "zone"> {
+  readonly name: string;
+  /** Host and port. */
+  readonly address: string;
+  /** The name of the member or replica from which it takes the commits. */
+  readonly source: string;
+  /** How far its data are behind, in milliseconds. Known to the leader and to the replica itself. */
+  readonly lagMs?: number;
+  /** Host and port of its gateways, by their protocol. */
+  readonly gateways?: Readonly<Record<string, string>>;
 }
 
 /** What a founder knows of the others: the cluster begins once all of them are known to hold no data. */
@@ -87,10 +110,13 @@ export interface ClusterMember extends NodeLocation {
 
 /** The document of an answer to CLUSTER_STATUS. Unknown values are omitted. */
 export function clusterStatusDocument(status: ClusterStatus): DocumentObject {
-  const { leaderName, founding, members, ...known } = status;
+  const { leaderName, founding, members, replicas, isStandby, timelineStart, ...known } = status;
   return {
     ...known,
     ...(leaderName === undefined ? {} : { leaderName }),
+    ...(isStandby === true ? { isStandby } : {}),
+    ...(timelineStart === undefined ? {} : { timelineStart }),
+    ...(replicas === undefined ? {} : { replicas: replicas.map((each) => ({ ...each })) }),
     ...(founding === undefined ? {} : { founding: foundingDocument(founding) }),
     members: members.map(({ matchIndex, isActive, ...member }) => ({
       ...member,
@@ -124,6 +150,16 @@ const MEMBER = objectSchema<ClusterMember>({
   preferredRegion: z.optional(z.string()),
 });
 
+const REPLICA = objectSchema<ReadReplicaStatus>({
+  name: z.string(),
+  address: z.string(),
+  source: z.string(),
+  region: z.optional(z.string()),
+  zone: z.optional(z.string()),
+  lagMs: z.optional(countSchema),
+  gateways: z.optional(z.record(z.string(), z.string())),
+});
+
 const STATUS = new MessageSchema<ClusterStatus>(
   "the status of a cluster",
   { maxBytes: MEMBERS_BYTES_MAX },
@@ -138,6 +174,9 @@ const STATUS = new MessageSchema<ClusterStatus>(
     appliedIndex: countSchema,
     nextId: countSchema,
     members: z.array(MEMBER),
+    replicas: z.optional(z.array(REPLICA)),
+    isStandby: z.optional(z.boolean()),
+    timelineStart: z.optional(countSchema),
     preferredRegion: z.optional(z.string()),
     founding: z.optional(FOUNDING),
     gateways: z.optional(z.record(z.string(), z.string())),

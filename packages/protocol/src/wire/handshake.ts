@@ -1,6 +1,7 @@
 import type { DocumentObject } from "@kvs/codec";
 import type { CompressionMethod } from "@kvs/env";
 import * as z from "zod/mini";
+import type { SiteState } from "./cluster-status.ts";
 import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "./limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";
 import { checkDatabaseName } from "../api/names.ts";
@@ -68,7 +69,7 @@ export interface Login extends Identity {
 }
 
 /** The document of the server's response to HELLO. */
-export interface Welcome {
+export interface Welcome extends SiteState {
   /** The version that both will speak. */
   readonly version: number;
   /** Name of the node. */
@@ -83,6 +84,8 @@ export interface Welcome {
   readonly compression?: CompressionMethod | undefined;
   /** SCRAM's challenge. The connection is not open yet: the client sends another HELLO, with its proof. */
   readonly challenge?: string | undefined;
+  /** With `isStandby`: host and port of the standby's nodes, 16 at most. */
+  readonly standbyNodes?: readonly string[] | undefined;
   /** Absent if the client is anonymous to the server. */
   readonly login?: Login | undefined;
 }
@@ -113,8 +116,16 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     ...(connectionId === undefined ? {} : { connectionId }),
     ...(held.length > 0 ? { held } : {}),
     ...(welcome.compression === undefined ? {} : { compression: welcome.compression }),
+    ...siteDocument(welcome),
     ...(welcome.challenge === undefined ? {} : { challenge: welcome.challenge }),
     ...(welcome.login === undefined ? {} : { login: definedMembers(welcome.login) }),
+  };
+}
+
+function siteDocument({ isStandby, standbyNodes = [], timelineStart }: Welcome): DocumentObject {
+  return {
+    ...(isStandby === true ? { isStandby, standbyNodes: standbyNodes.slice(0, IDS_MAX) } : {}),
+    ...(timelineStart === undefined ? {} : { timelineStart }),
   };
 }
 
@@ -204,6 +215,9 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
   connectionId: ifKnown(z.string()),
   held: ids,
   compression: ifKnown(z.enum(["fast", "zstd"])),
+  isStandby: ifKnown(z.literal(true)),
+  standbyNodes: ids,
+  timelineStart: ifKnown(countSchema),
   challenge: z.optional(z.string()),
   login: z.optional(LOGIN),
 });

@@ -33,6 +33,7 @@ import {
 import {
   FrameReader,
   HELLO_BYTES_MAX,
+  type ClusterStatus,
   type Hello,
   type Principal,
   RequestCode,
@@ -512,7 +513,8 @@ export class ClientConnection extends ManyFields {
     const hasSessions = replica !== undefined;
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
-    this.#answerHello(id, { ...welcome, hasSessions, connectionId, held, compression });
+    const site = siteOf(cluster.status());
+    this.#answerHello(id, { ...welcome, hasSessions, connectionId, held, compression, ...site });
     if (takesNotes === true && replica !== undefined) {
       const members = (): number => cluster.membersVersion ?? 0;
       this.#outbox.noteVersions({ data: () => replica.version, members });
@@ -619,4 +621,10 @@ function never(): Promise<void> {
 
 function tooSilent(what: string, ms: number): KvsError {
   return protocolError("DEADLINE_EXCEEDED", `${what} for ${ms} ms; connect again`);
+}
+
+/** What a welcome tells of the node's site, so that a client never takes a standby for the primary. */
+function siteOf({ isStandby, timelineStart, members }: ClusterStatus): Partial<Welcome> {
+  if (isStandby !== true) return { timelineStart };
+  return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
 }
