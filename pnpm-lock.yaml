@@ -1249,6 +1249,9 @@ importers:
 
   tools/simulator:
     dependencies:
+      '@kvs/archive':
+        specifier: workspace:*
+        version: link:../../packages/archive
       '@kvs/client':
         specifier: workspace:*
         version: link:../../packages/client

@@ -1,4 +1,5 @@
 import { type Scenario } from "./scenario.ts";
+import { backupScenario } from "./scenarios/backup.ts";
 import { clusterScenario } from "./scenarios/cluster.ts";
 import { documentsScenario } from "./scenarios/documents.ts";
 import { envScenario } from "./scenarios/env.ts";
@@ -17,6 +18,7 @@ export const scenarios: readonly Scenario[] = [
   documentsScenario,
   raftScenario,
   clusterScenario,
+  backupScenario,
   nodesScenario,
   failoverScenario,
   trafficScenario,

@@ -5,6 +5,7 @@ import { type ReplicatedNode } from "@kvs/server";
 import { type SimHost, type SimStorage, type Simulation } from "@kvs/sim";
 import { newMemory, RaftJudge } from "../raft/raft-judge.ts";
 import { runClientHost } from "./client-host.ts";
+import { type ClusterExtension } from "./cluster-extension.ts";
 import { type ClusterHistory } from "./cluster-history.ts";
 import { type ClusterKnobs } from "./cluster-knobs.ts";
 import { type ClusterNotes } from "./cluster-notes.ts";
@@ -26,6 +27,7 @@ export interface FleetDependencies {
   readonly history: ClusterHistory;
   readonly workloads: readonly Workload[];
   readonly observer: RaftObserver | undefined;
+  readonly extension: ClusterExtension | undefined;
 }
 
 export class ClusterFleet {

@@ -7,7 +7,7 @@
  *   quiesce   all are healed, and clients rest: all replicas come to the same state
  *   audit     all is read and compared; then power fails everywhere, and from the disks alone again
  */
-import { createRandom, type Environment, pick, type Random, shuffle } from "@kvs/env";
+import { createRandom, pick, type Random, shuffle } from "@kvs/env";
 import { type RaftEvent } from "@kvs/raft";
 import { type Nemesis, QUIET_LINK, Simulation, startNemesis, type TraceLine } from "@kvs/sim";
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";
@@ -17,9 +17,10 @@ import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads
 import { connect } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
+import { type ClusterExtension, type Trouble } from "./cluster-extension.ts";
 import { ClusterFleet } from "./cluster-fleet.ts";
 import { ClusterHistory } from "./cluster-history.ts";
-import { type ClusterOverrides, drawClusterKnobs } from "./cluster-knobs.ts";
+import { type ClusterKnobs, type ClusterOverrides, drawClusterKnobs } from "./cluster-knobs.ts";
 import { ClusterNotes } from "./cluster-notes.ts";
 import { DurableAnswers } from "./durable-answers.ts";
 import { fillFollowers } from "./full-followers.ts";
@@ -27,6 +28,7 @@ import { MissingDisk } from "./missing-disk.ts";
 import { NewAddresses } from "./new-addresses.ts";
 import { auditReplicas } from "./replica-audit.ts";
 import { RollingRestart } from "./rolling-restart.ts";
+import { RunDriver } from "./run-driver.ts";
 import { type Workload } from "./workload.ts";
 import { HotKeys } from "./workloads/hot-keys.ts";
 import { LongValues } from "./workloads/long-values.ts";
@@ -41,13 +43,14 @@ const RELEASE_MS = 10_000;
 const SILENCE_MS = 70_000;
 const AGREEMENT_MS = 30_000;
 const AUDIT_MS = 60_000;
-const AUDITOR = "auditor";
 
 export class ClusterRun {
   readonly fleet: ClusterFleet;
   readonly simulation: Simulation;
   readonly judge: RaftJudge;
   readonly notes: ClusterNotes;
+  readonly driver: RunDriver;
+  readonly #extension: ClusterExtension | undefined;
   readonly #options: SeedOptions;
   readonly #history: ClusterHistory;
   readonly #random: Random;
@@ -55,7 +58,13 @@ export class ClusterRun {
   readonly #workloads: readonly Workload[];
   readonly #trace: string[] = [];
 
-  constructor(seed: number, options: SeedOptions, overrides: ClusterOverrides = {}) {
+  constructor(
+    seed: number,
+    options: SeedOptions,
+    overrides: ClusterOverrides = {},
+    extension?: ClusterExtension,
+  ) {
+    this.#extension = extension;
     this.#options = options;
     const { wantsTrace = false } = options;
     const note = (event: RaftEvent | TraceLine): void =>
@@ -63,12 +72,7 @@ export class ClusterRun {
     this.#random = createRandom(seed).split("cluster");
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
     const { diskBytes, requestBytes, hasIndexes } = knobs;
-    this.#workloads = [
-      // Their prepared transactions are decided before the last of the others looks for any.
-      ...createWorkloads().toSpliced(1, 0, ...(hasIndexes ? createIndexedWorkloads() : [])),
-      ...(requestBytes === undefined ? [] : [new LongValues()]),
-      ...(knobs.hasHotKeys ? [new HotKeys()] : []),
-    ];
+    this.#workloads = [...workloadsOf(knobs), ...(extension?.workloads ?? [])];
     this.simulation = new Simulation({
       seed,
       knobs: {
@@ -83,6 +87,7 @@ export class ClusterRun {
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
     const readsDisk = requestBytes !== undefined || hasIndexes; // these leave no room in the cache
     this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
+    this.driver = new RunDriver(simulation, this.notes, [this.judge]);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
     this.fleet = new ClusterFleet({
       knobs,
@@ -92,19 +97,17 @@ export class ClusterRun {
       history: this.#history,
       workloads: this.#workloads,
       observer: wantsTrace ? { event: note } : undefined,
+      extension,
     });
     this.#answers = new DurableAnswers(this.fleet, this.#random.split("answers"));
     this.notes.onAcknowledged = (key, version) => this.#answers.onAcknowledged(key, version);
     this.fleet.addHosts();
-  }
-
-  get #isBroken(): boolean {
-    return this.judge.violations.length > 0 || this.notes.violations.length > 0;
+    extension?.begin(this.fleet, this.driver);
   }
 
   async run(): Promise<SeedResult> {
     const phases = [
-      () => this.#forMs(WARM_UP_MS),
+      () => this.driver.forMs(WARM_UP_MS),
       () => this.#safety(),
       () => this.#liveness(),
       () => this.#quiesce(),
@@ -112,9 +115,9 @@ export class ClusterRun {
       () => this.#coldRestart(),
       () => this.#audit(),
     ];
-    for (const phase of phases) if (!this.#isBroken) await phase();
-    if (!this.#isBroken) await this.#answers.check();
-    return this.#result();
+    for (const phase of phases) if (!this.driver.isBroken) await phase();
+    if (!this.driver.isBroken) await (this.#extension?.audit() ?? this.#answers.check());
+    return this.driver.result(this.#history, this.#options, this.#trace);
   }
 
   async #safety(): Promise<void> {
@@ -122,17 +125,17 @@ export class ClusterRun {
     const nemesis = startNemesis(this.simulation, plan);
     const troubles = this.#startTroubles();
     if (fillsFollowers) fillFollowers(this.fleet);
-    await this.#forMs(safetyMs);
+    await this.driver.forMs(safetyMs);
     for (const trouble of troubles) trouble.stop();
     this.#healCore(nemesis);
   }
 
   /** Faults that a nemesis does not know. */
-  #startTroubles(): { stop(): void }[] {
+  #startTroubles(): Trouble[] {
     const { fleet, simulation } = this;
     const { cutsMs, canRoll, losesMounts, canMove, diskBytes, nodes } = fleet.deps.knobs;
     const random = this.#random.split("troubles");
-    const troubles: { stop(): void }[] = [];
+    const troubles = this.#extension?.startTroubles() ?? [];
     if (cutsMs !== undefined) {
       const clients = new ClientTrouble(fleet, random.split("clients"));
       clients.start(cutsMs);
@@ -179,7 +182,7 @@ export class ClusterRun {
   async #liveness(): Promise<void> {
     const { notes, fleet } = this;
     const fromMs = this.simulation.nowMicros / 1000;
-    const isServed = await this.#perform(async (environment) => {
+    const isServed = await this.driver.perform(async (environment) => {
       const database = await connect(fleet, environment);
       for (let isDone = false; !isDone;) {
         isDone = await database.kv.put("alive", true).then(
@@ -202,12 +205,12 @@ export class ClusterRun {
     fleet.down.clear();
     simulation.heal(simulation.hosts.map(({ name }) => name));
     const { timeoutMs } = fleet.deps.knobs;
-    const isIdle = await this.#until(() => fleet.isIdle, LIVENESS_MS + 3 * timeoutMs);
+    const isIdle = await this.driver.until(() => fleet.isIdle, LIVENESS_MS + 3 * timeoutMs);
     if (!isIdle) notes.broke("whoever waits is answered", `somebody is not`);
     // Clients have gone, or done what they wanted: no transaction is left, and no lock.
-    const isFree = await this.#until(() => this.#isNothingOpen(), RELEASE_MS);
+    const isFree = await this.driver.until(() => this.#isNothingOpen(), RELEASE_MS);
     if (!isFree) notes.broke("what nobody uses is released", "transactions or locks are left");
-    const isGiven = await this.#until(() => this.#isMemoryFree(), SILENCE_MS);
+    const isGiven = await this.driver.until(() => this.#isMemoryFree(), SILENCE_MS);
     if (!isGiven) notes.broke("who has ended holds no memory", this.#describeMemory());
     await this.#requireAgreement();
   }
@@ -233,7 +236,7 @@ export class ClusterRun {
 
   async #requireAgreement(): Promise<void> {
     const { fleet, notes } = this;
-    const isDone = await this.#until(() => this.#areEqual(), AGREEMENT_MS);
+    const isDone = await this.driver.until(() => this.#areEqual(), AGREEMENT_MS);
     if (isDone) return;
     const states = [...fleet.nodes].map(([name, { raft }]) => `${name} ${raft.describe()}`);
     notes.broke("healed nodes come to the same state", states.join("; "));
@@ -252,7 +255,7 @@ export class ClusterRun {
 
   async #audit(): Promise<void> {
     const { fleet, notes } = this;
-    const isDone = await this.#perform(async (environment) => {
+    const isDone = await this.driver.perform(async (environment) => {
       const database = await connect(fleet, environment);
       const { history, knobs } = fleet.deps;
       const { random } = environment;
@@ -274,61 +277,17 @@ export class ClusterRun {
       fleet.host(name).crash(random.chance(0.5) ? "worst-case" : undefined);
       fleet.forget(name);
     }
-    await this.#forMs(10);
+    await this.driver.forMs(10);
     for (const name of nodes) fleet.host(name).restart();
     await this.#requireAgreement();
   }
+}
 
-  /** Runs something beside the cluster. @returns Whether it ended in time. */
-  async #perform(
-    body: (environment: Environment) => Promise<void>,
-    withinMs: number,
-  ): Promise<boolean> {
-    const { simulation } = this;
-    const isThere = simulation.hosts.some(({ name }) => name === AUDITOR);
-    const host = isThere ? simulation.host(AUDITOR) : simulation.addHost(AUDITOR);
-    let isDone = false;
-    host.restart(async (environment) => {
-      await body(environment);
-      isDone = true;
-    });
-    return this.#until(() => isDone, withinMs);
-  }
-
-  async #forMs(forMs: number): Promise<void> {
-    await this.#until(() => false, forMs);
-  }
-
-  /** Runs until something holds, or a promise is broken. @returns Whether it came to hold in time. */
-  async #until(isReached: () => boolean, withinMs: number): Promise<boolean> {
-    const { simulation, judge } = this;
-    const end = await simulation.run({
-      untilMs: simulation.nowMicros / 1000 + withinMs,
-      until: () => {
-        judge.check();
-        return this.#isBroken || isReached();
-      },
-    });
-    return end === "until";
-  }
-
-  #result(): SeedResult {
-    const result = this.simulation.result();
-    const sites = Object.entries(result.buggifySites).map(
-      ([name, { firedCount }]) => [name, firedCount] as const,
-    );
-    const violations = [...this.judge.violations, ...this.notes.violations];
-    if (violations.length === 0) violations.push(...this.#history.violations());
-    return {
-      violations,
-      simulatedSeconds: result.simulatedSeconds,
-      operations: this.#history.operations,
-      faults: new Map(Object.entries(result.faults)),
-      probes: new Map(Object.entries(result.probes)),
-      buggifySites: new Map(sites),
-      hash: result.hash,
-      ...(this.#options.wantsHistory === true ? { history: this.#history.lines() } : {}),
-      ...(this.#options.wantsTrace === true ? { trace: this.#trace } : {}),
-    };
-  }
+function workloadsOf({ hasIndexes, requestBytes, hasHotKeys }: ClusterKnobs): Workload[] {
+  return [
+    // Their prepared transactions are decided before the last of the others looks for any.
+    ...createWorkloads().toSpliced(1, 0, ...(hasIndexes ? createIndexedWorkloads() : [])),
+    ...(requestBytes === undefined ? [] : [new LongValues()]),
+    ...(hasHotKeys ? [new HotKeys()] : []),
+  ];
 }

@@ -1,5 +1,5 @@
 import { type Environment, MemoryBudget } from "@kvs/env";
-import { ReplicatedNode, Server } from "@kvs/server";
+import { ReplicatedNode, type ReplicatedNodeOptions, Server } from "@kvs/server";
 import { auditIndexes } from "../documents/audit-indexes.ts";
 import { runWorkers } from "./worker.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
@@ -17,12 +17,12 @@ export async function runNode(
   name: string,
   world: Environment,
 ): Promise<void> {
-  const { knobs, observer } = fleet.deps;
+  const { knobs, observer, extension } = fleet.deps;
   const { uncommittedMaxBytes } = knobs;
   const environment = withMemory(fleet, name, world);
   fleet.forget(name);
   const stopped = Promise.withResolvers<void>();
-  const node = await ReplicatedNode.open(environment, {
+  const options: ReplicatedNodeOptions = {
     cluster: {
       nodeName: name,
       nodes: knobs.nodes.map((each) => ({ name: each, host: each, port: fleet.portOf(each) })),
@@ -38,7 +38,11 @@ export async function runNode(
         throw error;
       });
     },
-  });
+  };
+  const node = await ReplicatedNode.open(
+    environment,
+    extension?.nodeOptions(name, environment, options) ?? options,
+  );
   const server = await Server.start(environment, {
     databases: node,
     clusterControl: node,

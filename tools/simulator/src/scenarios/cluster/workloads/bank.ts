@@ -33,7 +33,7 @@ export class Bank implements Workload {
     }, options);
   }
 
-  async audit(client: ClusterClient): Promise<string[]> {
+  async audit(client: Pick<ClusterClient, "database">): Promise<string[]> {
     const sum = await client.database.transaction(sumOf, { readOnly: true });
     return sum === TOTAL || sum === 0 ? [] : [`${sum} in all accounts, not ${TOTAL}`];
   }

@@ -1,0 +1,27 @@
+import { type Environment } from "@kvs/env";
+import { type ReplicatedNodeOptions } from "@kvs/server";
+import { type ClusterFleet } from "./cluster-fleet.ts";
+import { type RunDriver } from "./run-driver.ts";
+import { type Workload } from "./workload.ts";
+
+/** What another scenario adds to the nodes, clients, faults and checks of a `ClusterRun`. */
+export interface ClusterExtension {
+  readonly workloads: readonly Workload[];
+  /** Called once, after the cluster's hosts were added and before any of them runs. */
+  begin(fleet: ClusterFleet, driver: RunDriver): void;
+  /** The options with which a process opens its node. */
+  nodeOptions(
+    name: string,
+    environment: Environment,
+    usual: ReplicatedNodeOptions,
+  ): ReplicatedNodeOptions;
+  /** Starts the faults that last as long as the phase of safety. */
+  startTroubles(): Trouble[];
+  /** Runs last, when the cluster is healthy and has passed its own audits. */
+  audit(): Promise<void>;
+}
+
+/** A source of faults that a nemesis does not know. */
+export interface Trouble {
+  stop(): void;
+}

@@ -1,0 +1,83 @@
+import { type Environment } from "@kvs/env";
+import { type Simulation } from "@kvs/sim";
+import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { type RaftJudge } from "../raft/raft-judge.ts";
+import { type ClusterHistory } from "./cluster-history.ts";
+import { type ClusterNotes } from "./cluster-notes.ts";
+
+const AUDITOR = "auditor";
+
+/** Advances a simulation of clusters, checks Raft's invariants after each event, and stops at the first violation. */
+export class RunDriver {
+  readonly #simulation: Simulation;
+  readonly #notes: ClusterNotes;
+  readonly #judges: readonly RaftJudge[];
+
+  /** @param judges One for each cluster. */
+  constructor(simulation: Simulation, notes: ClusterNotes, judges: readonly RaftJudge[]) {
+    this.#simulation = simulation;
+    this.#notes = notes;
+    this.#judges = judges;
+  }
+
+  get isBroken(): boolean {
+    return (
+      this.#notes.violations.length > 0 ||
+      this.#judges.some(({ violations }) => violations.length > 0)
+    );
+  }
+
+  /** Runs something on a host beside the cluster. @returns Whether it ended in time. */
+  async perform(
+    body: (environment: Environment) => Promise<void>,
+    withinMs: number,
+  ): Promise<boolean> {
+    const simulation = this.#simulation;
+    const isThere = simulation.hosts.some(({ name }) => name === AUDITOR);
+    const host = isThere ? simulation.host(AUDITOR) : simulation.addHost(AUDITOR);
+    let isDone = false;
+    host.restart(async (environment) => {
+      await body(environment);
+      isDone = true;
+    });
+    return this.until(() => isDone, withinMs);
+  }
+
+  async forMs(forMs: number): Promise<void> {
+    await this.until(() => false, forMs);
+  }
+
+  /** Runs until something holds, or a promise is broken. @returns Whether it came to hold in time. */
+  async until(isReached: () => boolean, withinMs: number): Promise<boolean> {
+    const simulation = this.#simulation;
+    const end = await simulation.run({
+      untilMs: simulation.nowMicros / 1000 + withinMs,
+      until: () => {
+        for (const judge of this.#judges) judge.check();
+        return this.isBroken || isReached();
+      },
+    });
+    return end === "until";
+  }
+
+  /** Judges the history, unless something else is wrong already. */
+  result(history: ClusterHistory, options: SeedOptions, trace: readonly string[]): SeedResult {
+    const result = this.#simulation.result();
+    const sites = Object.entries(result.buggifySites).map(
+      ([name, { firedCount }]) => [name, firedCount] as const,
+    );
+    const violations = [...this.#judges, this.#notes].flatMap((each) => each.violations);
+    if (violations.length === 0) violations.push(...history.violations());
+    return {
+      violations,
+      simulatedSeconds: result.simulatedSeconds,
+      operations: history.operations,
+      faults: new Map(Object.entries(result.faults)),
+      probes: new Map(Object.entries(result.probes)),
+      buggifySites: new Map(sites),
+      hash: result.hash,
+      ...(options.wantsHistory === true ? { history: history.lines() } : {}),
+      ...(options.wantsTrace === true ? { trace } : {}),
+    };
+  }
+}
