@@ -12,7 +12,7 @@ import {
   withoutCode,
 } from "@kvs/env";
 import { openEngine } from "@kvs/query";
-import { type CheckStatus, type ReplicatedNode, Server, addressOf, warmUp } from "@kvs/server";
+import { type CheckStatus, ReplicatedNode, Server, addressOf, warmUp } from "@kvs/server";
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
 import { limitOptions } from "./limit-settings.ts";
@@ -20,9 +20,9 @@ import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
 import { splitMemory } from "./request-memory.ts";
-import { compressionOf, openData } from "./served-data.ts";
+import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
-import { followFiles, openTls } from "./tls-settings.ts";
+import { type ServedTls, followFiles, openTls } from "./tls-settings.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
 const SPACE_WARN_SHARE = 0.05;
@@ -62,33 +62,11 @@ export async function runServer(
   const backup = await loadBackup(config);
   const secure = await openTls(environment, config);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
-  const node = await openData({ ...environment, slowQueryMs }, config, secure?.tls, backup?.start);
-  let started: Server | undefined;
+  let node: ReplicatedNode | undefined;
   try {
-    const startGateway = await loadGateway(environment, config);
-    const server = await Server.start(environment, {
-      databases: node,
-      clusterControl: node,
-      peers: node,
-      host: config.host,
-      port: config.port,
-      insecure: config.insecure,
-      tls: secure?.tls,
-      compression: compressionOf(config),
-      login: await loginOptionsOf(config, node.accounts.hasAccounts),
-      allowedOrigins: listOf(config.allowedOrigins),
-      nodeId: node.name,
-      audit: await auditOptionsOf(config),
-      ...limitOptions(config),
-      probes: {
-        storage: () => (node.store.isPoisoned ? "fail" : "ok"),
-        memory: () => memoryStatus(config),
-        diskSpace: () => spaceStatus(config.dataDir),
-      },
-    });
-    started = server;
-    announceAddress(node, config, server.port);
-    const mongodbPort = await startGateway?.(server.gatewayHost);
+    const options = await nodeOptionsOf(environment, config, secure?.tls, backup?.start);
+    const opened = (node = await ReplicatedNode.open({ ...environment, slowQueryMs }, options));
+    const { server, mongodbPort } = await serveNode(environment, config, secure, node);
     if (secure !== undefined) followFiles(secure);
     if (backup === undefined) warnOfMissingTarget(environment, node);
     let closing: Promise<void> | undefined;
@@ -101,15 +79,51 @@ export async function runServer(
       mongodbPort,
       reload: async () => secure?.files.reload(),
       close: () =>
-        (closing ??= closeAll(server, node).finally(() => {
+        (closing ??= closeAll(server, opened).finally(() => {
           secure?.files.close();
           backup?.close();
         })),
     };
   } catch (error) {
-    await started?.close().catch(() => undefined);
-    await node.close().catch(() => undefined);
+    await node?.close().catch(() => undefined);
     backup?.close();
+    throw error;
+  }
+}
+
+/** Opens the ports for a node. Closing the server closes that of the gateway, too. */
+async function serveNode(
+  environment: Environment,
+  config: ServerConfig,
+  secure: ServedTls | undefined,
+  node: ReplicatedNode,
+): Promise<{ readonly server: Server; readonly mongodbPort: number | undefined }> {
+  const startGateway = await loadGateway(environment, config);
+  const server = await Server.start(environment, {
+    databases: node,
+    clusterControl: node,
+    peers: node,
+    host: config.host,
+    port: config.port,
+    insecure: config.insecure,
+    tls: secure?.tls,
+    compression: compressionOf(config),
+    login: await loginOptionsOf(config, node.accounts.hasAccounts),
+    allowedOrigins: listOf(config.allowedOrigins),
+    nodeId: node.name,
+    audit: await auditOptionsOf(config),
+    ...limitOptions(config),
+    probes: {
+      storage: () => (node.store.isPoisoned ? "fail" : "ok"),
+      memory: () => memoryStatus(config),
+      diskSpace: () => spaceStatus(config.dataDir),
+    },
+  });
+  try {
+    announceAddress(node, config, server.port);
+    return { server, mongodbPort: await startGateway?.(server.gatewayHost) };
+  } catch (error) {
+    await server.close().catch(() => undefined);
     throw error;
   }
 }

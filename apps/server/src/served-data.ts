@@ -11,7 +11,6 @@ import {
   type ClusterOptions,
   type JoinOptions,
   type NetworkTls,
-  ReplicatedNode,
   type ReplicatedNodeOptions,
   type StartBackup,
   addressOf,
@@ -29,19 +28,14 @@ const DRIFT_BOUND = 0.1;
 /** Of the cluster's log, this part stays when it is cut: who lags by less needs no image. */
 const KEPT_SHARE = 0.1;
 
-/**
- * Opens the data that a server serves: its part of a cluster's, which may be a cluster of one.
- *
- * @throws {KvsError} as `ReplicatedNode.open`, and what a cluster answers that is to take the node in.
- *   Nothing is left open.
- */
-export async function openData(
+/** How to open the data that a server serves: its part of a cluster's, which may be a cluster of one. */
+export async function nodeOptionsOf(
   environment: Environment,
   config: ServerConfig,
   tls?: NetworkTls,
   backup?: StartBackup,
-): Promise<ReplicatedNode> {
-  return ReplicatedNode.open(environment, {
+): Promise<ReplicatedNodeOptions> {
+  return {
     cluster: clusterOf(config),
     join: await joinOf(environment, config, tls),
     location: locationOf(config),
@@ -75,7 +69,7 @@ export async function openData(
         throw error;
       });
     },
-  });
+  };
 }
 
 /** The method for the network; `undefined` for none. */
