@@ -116,7 +116,7 @@ export {
   withSubtype,
 } from "./value-classes.ts";
 export { EMPTY_ARRAY_KEY, encodeValueKey, typeKeyRange, writeValueKey } from "./value-key.ts";
-export { isReadableKey, readValueKey, valueKeyEnd } from "./value-key-decode.ts";
+export { decodeValueKey, isReadableKey, readValueKey, valueKeyEnd } from "./value-key-decode.ts";
 export { compareValues, valueRank } from "./value-order.ts";
 export {
   DocumentBuilder,

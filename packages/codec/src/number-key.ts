@@ -1,11 +1,6 @@
 import { type ByteWriter } from "./byte-writer.ts";
 import { malformed } from "./codec-error.ts";
-import {
-  type DecimalParts,
-  type Decimal128,
-  compareMagnitudes,
-  exactPartsOf,
-} from "./decimal128.ts";
+import { type DecimalParts, Decimal128, compareMagnitudes, exactPartsOf } from "./decimal128.ts";
 
 /**
  * Numbers of all four types as bytes in the order of their exact values.
@@ -132,4 +127,33 @@ export function readDoubleKey(bytes: Uint8Array, from: number, to: number, mask:
   scratch.setInt32(0, high);
   scratch.setInt32(4, low);
   return tag === NumberTag.NEGATIVE ? -scratch.getFloat64(0) : scratch.getFloat64(0);
+}
+
+/** A number that equals the one whose key is in [from, to): a double if it is one below 2^53, else a long if it can be. */
+export function readNumberKey(
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+): number | bigint | Decimal128 {
+  const digitsFrom = from + 1 + GROUPS + 2;
+  if (to < digitsFrom) {
+    const value = readDoubleKey(bytes, from, to, 0);
+    const isWide = Number.isInteger(value) && !Number.isSafeInteger(value);
+    return isWide && isLong(BigInt(value)) ? BigInt(value) : value;
+  }
+  const [mask, sign] = bytes[from] === NumberTag.NEGATIVE ? [0xff, "-"] : [0, ""];
+  const [high, low, ...pairs] = bytes.subarray(digitsFrom - 2, to).map((byte) => byte ^ mask);
+  const digits = pairs
+    .map((pair) => String(pair >>> 1).padStart(2, "0"))
+    .join("")
+    .replace(/0$/u, "");
+  const exponent = high! * 0x100 + low! - EXPONENT_BIAS + 1 - digits.length;
+  const whole = exponent < 0 ? undefined : BigInt(sign + digits) * 10n ** BigInt(exponent);
+  return whole !== undefined && isLong(whole)
+    ? whole
+    : new Decimal128(`${sign}${digits}E${exponent}`);
+}
+
+function isLong(value: bigint): boolean {
+  return BigInt.asIntN(64, value) === value;
 }

@@ -2,10 +2,18 @@ import { malformed, truncated } from "./codec-error.ts";
 import { toDate } from "./date-value.ts";
 import { type DocumentValue } from "./document-value.ts";
 import { readUnsigned } from "./msgpack.ts";
-import { NumberTag, numberKeyEnd, readDoubleKey } from "./number-key.ts";
+import { NumberTag, numberKeyEnd, readDoubleKey, readNumberKey } from "./number-key.ts";
 import { decodeKey } from "./ordered-key-decode.ts";
 import { type BsonType } from "./typed-value.ts";
-import { MaxKey, MinKey, OBJECT_ID_BYTES, ObjectId, Timestamp, binaryOf } from "./value-classes.ts";
+import {
+  MaxKey,
+  MinKey,
+  OBJECT_ID_BYTES,
+  ObjectId,
+  RegularExpression,
+  Timestamp,
+  binaryOf,
+} from "./value-classes.ts";
 import { LONG_BINARY, ValueTag } from "./value-key.ts";
 import { bsonTypeOf } from "./value-type.ts";
 
@@ -49,6 +57,33 @@ export function readValueKey(
   const value = valueOf(key);
   if (value === undefined) throw malformed(`a key with the tag ${tag} cannot be read`, at);
   return { value, end };
+}
+
+/**
+ * A value that equals the one with this key. A number may come back with another type, and an object comes back as a `Map`.
+ * Use it where the key is all that is left, as of a deleted document; `readValueKey` is faster.
+ *
+ * @throws {KvsError} as `readValueKey`.
+ */
+export function decodeValueKey(bytes: Uint8Array, at = 0): DocumentValue {
+  const end = valueKeyEnd(bytes, at, false);
+  const tag = bytes[at]!;
+  const textAt = (from: number): string =>
+    decodeKey(
+      Uint8Array.of(ValueTag.STRING, ...bytes.subarray(from, textEnd(bytes, from, 0))),
+    ) as string;
+  if (isNumberTag(tag)) return readNumberKey(bytes, at, end);
+  if (tag === ValueTag.REGULAR_EXPRESSION)
+    return new RegularExpression(textAt(at + 1), textAt(textEnd(bytes, at + 1, 0)));
+  if (tag !== ValueTag.OBJECT && tag !== ValueTag.ARRAY)
+    return readValueKey(bytes, at, false).value;
+  const members: [name: string, value: DocumentValue][] = [];
+  for (let next = at + 1; next < end - 1;) {
+    const valueAt = tag === ValueTag.ARRAY ? next : textEnd(bytes, next + 1, 0);
+    members.push([tag === ValueTag.ARRAY ? "" : textAt(next + 1), decodeValueKey(bytes, valueAt)]);
+    next = valueKeyEnd(bytes, valueAt, false);
+  }
+  return tag === ValueTag.ARRAY ? members.map(([, value]) => value) : new Map(members);
 }
 
 function valueOf(key: Uint8Array): DocumentValue | undefined {

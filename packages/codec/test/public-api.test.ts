@@ -82,6 +82,7 @@ test("the package exports these names", () => {
       "decodeMembersInTurns",
       "decodeObjectInto",
       "decodeUtf8",
+      "decodeValueKey",
       "decodedSizeInTurns",
       "digestOf",
       "documentOf",

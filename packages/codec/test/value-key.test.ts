@@ -11,6 +11,7 @@ import {
   compareBytes,
   compareValues,
   concatBytes,
+  decodeValueKey,
   encodeKey,
   encodeValueKey,
   isReadableKey,
@@ -166,4 +167,17 @@ test("bytes that are no key, or no readable one, are refused", () => {
   for (const value of [[1], new Decimal128("0.1")]) {
     expect(errorOf(() => readValueKey(encodeValueKey(value), 0, false))).toBe("CODEC_MALFORMED");
   }
+});
+
+test("every key gives back a value that equals its own", () => {
+  const expectEqual = (value: DocumentValue): void => {
+    expect(compareValues(decodeValueKey(encodeValueKey(value)), value)).toBe(0);
+  };
+
+  for (const value of ASCENDING.flat()) expectEqual(value);
+  fc.assert(fc.property(exact, expectEqual));
+  expect(decodeValueKey(encodeValueKey([2n ** 60n, -(2n ** 60n) - 10n]))).toEqual([
+    2n ** 60n,
+    -(2n ** 60n) - 10n,
+  ]);
 });
