@@ -182,7 +182,7 @@ class TermSource {
   }
 
   source(): BackupSource {
-    const { environment, state, clusterId } = this.#deps;
+    const { environment, state, clusterId, timelines } = this.#deps;
     const { store, path } = state;
     const names = new DeletionNames(store);
     return {
@@ -190,6 +190,7 @@ class TermSource {
       identity: `cluster ${clusterId}`,
       after: (timestamp, bytes) => this.#stream.after(timestamp, bytes),
       release: (timestamp) => void this.#release(timestamp),
+      history: () => Promise.resolve(timelines.history),
       describe: (batch) => names.describe(batch),
       readState: () => this.#readState(),
       updateState: (change) => this.#updateState(change),

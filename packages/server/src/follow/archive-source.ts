@@ -1,0 +1,74 @@
+/**
+ * A backup target as the source of a follower.
+ *
+ * 1. A target knows the history of its newest full backup. An embedded database has none, and gets one timeline that is named
+ *    after its lineage in the target.
+ * 2. A cluster that is promoted back begins a timeline in the middle of the target's log. A follower that has passed that fork is
+ *    accepted if the first commit after the fork names its timeline.
+ * 3. A target has no clock and no leader. An idle primary, a dead one and one that cannot upload all look the same here.
+ */
+import { BackupTail, type ReadOptions, type TailView } from "@kvs/archive/core";
+import { encodeUtf8 } from "@kvs/codec";
+import { type CancelSignal, CancelSource, type Environment } from "@kvs/env";
+import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
+import { HISTORY, type History, type Position, isAncestor, startsWith } from "./history.ts";
+
+/**
+ * It needs the rights to read and to list in the target. The target stays open when the source closes.
+ *
+ * @example
+ * ```ts
+ * const source = archiveSource(environment, { target: openTarget("s3://backups/shop"), keyProvider });
+ * ```
+ */
+export function archiveSource(
+  environment: Environment,
+  options: Omit<ReadOptions, "signal">,
+): CommitSource {
+  const tail = new BackupTail(environment, options);
+  let closing = new CancelSource();
+  return {
+    name: options.target.url,
+    head: async () => headOf(await tail.look(closing.signal)),
+    commitsAfter: async (position, signal) => commitsAfter(await tail.look(signal), position),
+    async copy(signal: CancelSignal) {
+      const view = await tail.look(signal);
+      return { history: headOf(view).history, chunks: view.copy() };
+    },
+    close() {
+      closing.cancel();
+      closing = new CancelSource();
+      return Promise.resolve();
+    },
+  };
+}
+
+function headOf({ history, lineageId, newestTs }: TailView): SourceHead {
+  const recorded = HISTORY.safeParse(history).data ?? [];
+  return { history: recorded.length > 0 ? recorded : [{ id: lineageId, forkTs: 0 }], newestTs };
+}
+
+async function commitsAfter(view: TailView, position: Position): Promise<SourceAnswer> {
+  const head = headOf(view);
+  if (isAncestor(position, head.history))
+    return { ...head, ...(await view.after(position.timestamp)) };
+  const history = position.history.filter(({ forkTs }) => forkTs < position.timestamp);
+  if (!startsWith(history, head.history)) return { ...head, type: "diverged" };
+  // The target may not have reached the fork yet, or may hold the old primary's side of it.
+  if (head.newestTs <= history[head.history.length]!.forkTs) return { ...head, type: "behind" };
+  if (!(await isBegunInLog(view, history))) return { ...head, type: "diverged" };
+  return { ...head, history, ...(await view.after(position.timestamp)) };
+}
+
+/** Rule 2. The id has 128 random bits, so a batch that holds it has written the history. */
+async function isBegunInLog(view: TailView, history: History): Promise<boolean> {
+  const { id, forkTs } = history.at(-1)!;
+  const answer = await view.after(forkTs);
+  if (answer.type !== "commits") return false;
+  const wanted = encodeUtf8(id);
+  for await (const { commits } of answer.pages) {
+    const batch = commits[0]?.batch;
+    return batch?.some((_, from) => wanted.every((byte, at) => batch[from + at] === byte)) ?? false;
+  }
+  return false;
+}
