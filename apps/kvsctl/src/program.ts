@@ -19,6 +19,7 @@ import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-f
 import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
+import { addStandbyCommands } from "./standby-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
 
@@ -75,6 +76,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup("Servers:");
   addDemoCommand(program);
   addClusterCommands(program);
+  addStandbyCommands(program, { invocationOf, offline, extendedJson, count });
   addCertificateCommands(program, invocationOf);
   addLoginCommands(program, invocationOf);
   addAccountCommands(program, invocationOf);

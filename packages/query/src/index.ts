@@ -7,6 +7,7 @@ export {
   parsePath,
   valuesAt,
 } from "./language/document-path.ts";
+export { ChangeDescriber, type DescribedChange } from "./engine/change-describer.ts";
 export { DeletionNames, type NamedDeletion } from "./engine/deletion-names.ts";
 export { compileFilter } from "./language/filter/compile-filter.ts";
 export {

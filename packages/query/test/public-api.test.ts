@@ -26,6 +26,7 @@ test("the package exports these names", () => {
 test("its engine exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
+      "ChangeDescriber",
       "DatabaseEngine",
       "DeletionNames",
       "DocumentSorter",

@@ -29,7 +29,7 @@ export interface ExportFlags extends JsonFlags {
 }
 
 /** How documents become the text of a file. */
-interface Layout {
+export interface Layout {
   readonly textOf: (document: object) => string;
   readonly before: string;
   readonly between: string;
@@ -85,7 +85,11 @@ function exportFormatOf(file: string, collection: string): SourceFormat {
   throw new CommandFailure(`${file} has no known extension; export to .jsonl or .json, or to .csv`);
 }
 
-function jsonLayout(format: "json" | "jsonl", { extendedJson }: JsonFlags, losses: Losses): Layout {
+export function jsonLayout(
+  format: "json" | "jsonl",
+  { extendedJson }: JsonFlags,
+  losses: Losses,
+): Layout {
   const textOf = (document: object): string => {
     const notes: ReadNotes = { losses: [] };
     const text = toJson(document, extendedJson, notes);
@@ -107,7 +111,10 @@ function csvLayout(writer: CsvWriter): Layout {
 }
 
 /** Lets `fill` write a file; a file that was there stays until the new one is whole and on disk. */
-async function intoFile<T>(file: string, fill: (stream: Writable) => Promise<T>): Promise<T> {
+export async function intoFile<T>(
+  file: string,
+  fill: (stream: Writable) => Promise<T>,
+): Promise<T> {
   const named = callersPath(file);
   const path = await realpath(named).catch(() => named); // a link stays one
   const old = await stat(path).catch(() => undefined);
@@ -171,7 +178,7 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-async function writeDocuments(
+export async function writeDocuments(
   documents: AsyncIterable<object>,
   { textOf, before, between, after, empty }: Layout,
   stream: Writable,

@@ -113,7 +113,7 @@ export class Catalog {
   }
 }
 
-function entryOf(row: VersionedValue | undefined): CatalogEntry {
+export function entryOf(row: VersionedValue | undefined): CatalogEntry {
   if (row === undefined) return { indexes: [] };
   return decodeExact(row.value, ENTRY_LIMITS) as unknown as CatalogEntry;
 }

@@ -31,7 +31,7 @@ import {
 export type SpaceKind = "kv" | "collection";
 
 /** The counter of spaces: a row of the list that sorts before all others. */
-const COUNTER_ROW: Uint8Array = rowKey(SPACE_LIST, encodeKey(null));
+export const COUNTER_ROW: Uint8Array = rowKey(SPACE_LIST, encodeKey(null));
 
 /** The names of collections that commit 30e44e9 can reach. */
 const FIRST_NAMES = /^[\w.-]{0,128}$/;

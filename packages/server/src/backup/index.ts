@@ -1,1 +1,10 @@
 export { type ClusterBackupOptions, clusterBackup } from "./cluster-backup.ts";
+export {
+  type DivergedAccount,
+  type DivergedChange,
+  type DivergedChanges,
+  type LogEnd,
+  StoppedCommits,
+  type StoppedCommitsOptions,
+} from "../diverged/stopped-commits.ts";
+export { archiveSource } from "../follow/archive-source.ts";

@@ -375,7 +375,9 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       await noteCommitted(groupLog, node.core.commitIndex);
       const { isSoleVoter, membership } = node.core.state;
       const isAlone = isSoleVoter && membership.current.learners.length === 0;
-      if (isAlone && backup === undefined) await dropApplied(this.#deps);
+      // A standby may lack the last commits, and only the log can tell what they have deleted.
+      const isRead = backup !== undefined || this.history.length > 0;
+      if (isAlone && !isRead) await dropApplied(this.#deps);
     }
     await log.close();
     await state.close();

@@ -30,7 +30,7 @@ import { type LoggedChange, Tag } from "../../rows/change-log-rows.ts";
 const SLICE_MUTATIONS = 256;
 
 /** A row of the list of spaces. */
-interface Name {
+export interface Name {
   readonly database: string;
   /** Empty for the keys of the database. */
   readonly collection: string;
@@ -80,7 +80,7 @@ export function* mutationsIn({ bytes }: ReadBatch): Iterable<Mutation> {
     if (markOf(mutation) === undefined) yield mutation;
 }
 
-function* mutationsAndMarks(batch: Uint8Array): Iterable<Mutation> {
+export function* mutationsAndMarks(batch: Uint8Array): Iterable<Mutation> {
   for (const reader = new BatchReader().reset(batch); reader.next();) {
     const { tree } = reader;
     const key = batch.subarray(reader.keyFrom, reader.keyTo);
@@ -89,7 +89,7 @@ function* mutationsAndMarks(batch: Uint8Array): Iterable<Mutation> {
   }
 }
 
-function spaceOf({ tree = MAIN_TREE, key }: PastWrite): number | undefined {
+export function spaceOf({ tree = MAIN_TREE, key }: PastWrite): number | undefined {
   return tree === MAIN_TREE ? spaceOfRow(key) : undefined;
 }
 
@@ -99,7 +99,7 @@ function markOf(mutation: Mutation): number | undefined {
 }
 
 /** None in the row of the counter. */
-function namesIn(key: Uint8Array, value: Uint8Array): Name[] {
+export function namesIn(key: Uint8Array, value: Uint8Array): Name[] {
   const parts = decodeKey(keyOfRow(key)) as [string, string, string] | null;
   if (parts === null) return [];
   const { space, isDropped = false, movedAt } = readListed({ value, version: MOVED_NOW });
@@ -247,7 +247,7 @@ export class BatchChanges {
   }
 }
 
-function labelOf({ database, collection }: Name): string {
+export function labelOf({ database, collection }: Name): string {
   return `${database}/${collection}`;
 }
 

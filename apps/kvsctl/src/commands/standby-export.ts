@@ -1,0 +1,127 @@
+import { stat } from "node:fs/promises";
+import type { Writable } from "node:stream";
+import { type Environment, isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { findStoppedNode } from "@kvs/server";
+import { type DivergedChange, type LogEnd, StoppedCommits } from "@kvs/server/backup";
+import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { CommandFailure, type Invocation, Losses, callersPath } from "../invocation.ts";
+import type { JsonFlags } from "../output.ts";
+import { type OfflineFlags, encryptionOf, keysOf } from "./encryption.ts";
+import { intoFile, jsonLayout, writeDocuments } from "./export.ts";
+import { requireData } from "./stopped-data.ts";
+
+export interface DivergedFlags extends OfflineFlags, JsonFlags {
+  readonly after?: number;
+}
+
+/** What an export has found. `--json` prints it. */
+interface Summary extends Partial<LogEnd> {
+  readonly forkVersion: Timestamp;
+  readonly rowsUpTo: Timestamp | undefined;
+  changes: number;
+  unconfirmed: number;
+}
+
+/** Writes a line of Extended JSON for each change after the fork. The data directory stays as it is. */
+export async function exportDiverged(
+  invocation: Invocation,
+  file: string,
+  flags: DivergedFlags,
+): Promise<void> {
+  // A second export, as after the commits were discarded, must not replace the only record of them.
+  if (file !== "-" && (await stat(callersPath(file)).catch(() => undefined))?.isFile() === true) {
+    throw new CommandFailure(`${file} exists; choose another name, or remove it first`);
+  }
+  const stopped = await openStopped(createNodeEnvironment(), flags);
+  const losses = new Losses();
+  let summary: Summary;
+  try {
+    const forkVersion = forkVersionOf(stopped, flags);
+    const { rowsUpTo, changes } = await stopped.after(forkVersion);
+    summary = { forkVersion, changes: 0, unconfirmed: 0, rowsUpTo, ...stopped.logEnd };
+    const fill = (stream: Writable): Promise<number> =>
+      writeDocuments(linesOf(changes, summary), jsonLayout("jsonl", flags, losses), stream);
+    summary.changes = await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
+  } finally {
+    await stopped.close();
+  }
+  losses.report();
+  const { output } = invocation;
+  if (file === "-") process.stderr.write(`${reportOf(summary, "standard output").join("\n")}\n`);
+  else if (output.isJson) await output.value(summary);
+  else for (const line of reportOf(summary, file)) await output.line(line);
+}
+
+async function openStopped(
+  environment: Environment,
+  flags: DivergedFlags,
+): Promise<StoppedCommits> {
+  const path = callersPath(flags.dataDir);
+  const { store } = await findStoppedNode(environment, path);
+  await requireData(environment, store.path, flags);
+  await keysOf(environment, store.path, flags); // names the flags if the keys are missing
+  try {
+    return await StoppedCommits.open(environment, { path, ...encryptionOf(flags) });
+  } catch (error) {
+    if (!isKvsError(error, "DISK_LOCKED")) throw error;
+    throw new CommandFailure(`a server has ${flags.dataDir} open; stop it first`, { cause: error });
+  }
+}
+
+function forkVersionOf(stopped: StoppedCommits, { after, dataDir }: DivergedFlags): Timestamp {
+  const forkVersion = after ?? stopped.notedForkTs;
+  if (forkVersion !== undefined) return forkVersion;
+  throw new CommandFailure(`${dataDir} has not noted a fork; give its version with --after`);
+}
+
+async function* linesOf(
+  changes: AsyncIterable<DivergedChange>,
+  summary: Summary,
+): AsyncGenerator<object, void, undefined> {
+  for await (const { version, ...change } of changes) {
+    if (change.unconfirmed === true) summary.unconfirmed++;
+    const members = Object.entries(change).filter(([, value]) => value !== undefined);
+    // As a number, a version would be written as a double.
+    yield { version: BigInt(version), time: dateOf(version), ...Object.fromEntries(members) };
+  }
+}
+
+function reportOf(summary: Summary, place: string): string[] {
+  const { changes, forkVersion, rowsUpTo, unconfirmed, voters = 1, isDamaged } = summary;
+  const lines = [
+    `exported ${changes} ${changes === 1 ? "change" : "changes"} after ${momentOf(forkVersion)} to ${place}`,
+  ];
+  if (rowsUpTo !== undefined) {
+    lines.push(
+      `WARNING: the log does not reach back to the fork. Up to ${momentOf(rowsUpTo)}, the export has only the rows that remain,`,
+      "  in the order of their keys. It cannot tell what was deleted or overwritten in that time, accounts included, which",
+      "  indexes were dropped, or whether a collection was dropped or renamed. Another node may have a longer log.",
+    );
+  }
+  if (isDamaged === true) {
+    lines.push(
+      "WARNING: this node's log is damaged, so commits may be missing; export from another node, too.",
+    );
+  }
+  if (unconfirmed > 0) {
+    lines.push(
+      `${unconfirmed} of them are marked "unconfirmed": this node does not know whether their clients got an answer.`,
+    );
+  }
+  if (voters > 1) {
+    lines.push(
+      `The log of ${summary.nodeName} ends at term ${summary.lastTerm}, entry ${summary.lastIndex}. Compare at least ${Math.floor(voters / 2) + 1} of the ${voters} voters:`,
+      "  the one with the highest term, and then the highest entry, has every acknowledged write.",
+    );
+  }
+  return lines;
+}
+
+function momentOf(version: Timestamp): string {
+  return `version ${version} (${dateOf(version).toISOString()})`;
+}
+
+function dateOf(version: Timestamp): Date {
+  return new Date(timestampToMs(version));
+}

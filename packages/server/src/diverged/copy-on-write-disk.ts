@@ -1,0 +1,229 @@
+import {
+  type Disk,
+  type DiskSpace,
+  type File,
+  type FileLock,
+  type FileStat,
+  KvsError,
+  type OpenOptions,
+  isKvsError,
+  parentOf,
+  readFullyAtSync,
+} from "@kvs/env";
+
+const BLOCK_BYTES = 4096;
+/** So much is reported as free, so that nobody begins to save space. */
+const FREE_BYTES: number = 2 ** 50;
+
+/** A file as this disk shows it: the blocks that were written, over the first `baseBytes` of a real file, and zeros behind. */
+interface Content {
+  readonly basePath: string;
+  baseBytes: number;
+  sizeBytes: number;
+  readonly blocks: Map<number, Uint8Array>;
+}
+
+/**
+ * Reads another disk, and keeps all changes in memory. A store and a log recover when they are opened, and this lets them do so
+ * without a change to their files. Memory grows with what is written: for a recovery, the pages changed since the last checkpoint.
+ *
+ * Locks are those of the real disk, so no server can use the files meanwhile. Paths must be spelled the same in all calls.
+ */
+export class CopyOnWriteDisk implements Disk {
+  readonly #base: Disk;
+  /** The names that were opened or changed. `undefined` hides a name of the real disk. */
+  readonly #names = new Map<string, Content | "directory" | undefined>();
+
+  constructor(base: Disk) {
+    this.#base = base;
+  }
+
+  async open(path: string, { create = false }: OpenOptions = {}): Promise<File> {
+    let content = await this.#contentOf(path);
+    if (content === undefined && create === false) throw nameError("DISK_NOT_FOUND", path);
+    if (content !== undefined && create === "exclusive") throw nameError("DISK_EXISTS", path);
+    content ??= { basePath: path, baseBytes: 0, sizeBytes: 0, blocks: new Map() };
+    this.#names.set(path, content);
+    const hasBase = content.baseBytes > 0;
+    const base = hasBase ? await this.#base.open(content.basePath, { readOnly: true }) : undefined;
+    return new CopyOnWriteFile(path, content, base);
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    const content = await this.#contentOf(from);
+    if (content === undefined) throw nameError("DISK_NOT_FOUND", from);
+    this.#names.set(from, undefined).set(to, content);
+  }
+
+  async unlink(path: string): Promise<void> {
+    if ((await this.stat(path)) === undefined) throw nameError("DISK_NOT_FOUND", path);
+    this.#names.set(path, undefined);
+  }
+
+  async list(directory: string): Promise<string[]> {
+    const isNew = this.#names.get(directory) === "directory";
+    const names = new Set(isNew ? [] : await this.#base.list(directory));
+    for (const [path, content] of this.#names) {
+      if (parentOf(path) !== parentOf(`${directory}/name`)) continue;
+      const name = path.slice(path.lastIndexOf("/") + 1);
+      if (content === undefined) names.delete(name);
+      else names.add(name);
+    }
+    return [...names].toSorted();
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    if ((await this.stat(path)) === undefined) this.#names.set(path, "directory");
+  }
+
+  removeDirectory(path: string): Promise<void> {
+    return this.unlink(path);
+  }
+
+  async stat(path: string): Promise<FileStat | undefined> {
+    if (!this.#names.has(path)) return await this.#base.stat(path);
+    const content = this.#names.get(path);
+    if (content === "directory") return { type: "directory", sizeBytes: 0 };
+    return content && { type: "file", sizeBytes: content.sizeBytes };
+  }
+
+  syncDirectory(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** Nobody holds a lock whose file is missing. A volume that is mounted for reading cannot be locked. */
+  async lock(path: string): Promise<FileLock> {
+    try {
+      if ((await this.#base.stat(path)) !== undefined) return await this.#base.lock(path);
+    } catch (error) {
+      if (!isKvsError(error, "DISK_READ_ONLY")) throw error;
+    }
+    return { release: () => Promise.resolve() };
+  }
+
+  space(): Promise<DiskSpace> {
+    return Promise.resolve({ freeBytes: FREE_BYTES, totalBytes: FREE_BYTES });
+  }
+
+  async #contentOf(path: string): Promise<Content | undefined> {
+    const stat = await this.stat(path);
+    if (stat?.type === "file" && !this.#names.has(path)) {
+      const { sizeBytes } = stat;
+      this.#names.set(path, { basePath: path, baseBytes: sizeBytes, sizeBytes, blocks: new Map() });
+    }
+    const content = this.#names.get(path);
+    return content === "directory" ? undefined : content;
+  }
+}
+
+/** It reads the real file synchronously, so that no two calls overlap. That suits a command, and not a server. */
+class CopyOnWriteFile implements File {
+  readonly path: string;
+  readonly #content: Content;
+  readonly #base: File | undefined;
+
+  constructor(path: string, content: Content, base: File | undefined) {
+    this.path = path;
+    this.#content = content;
+    this.#base = base;
+  }
+
+  size(): Promise<number> {
+    return Promise.resolve(this.#content.sizeBytes);
+  }
+
+  readAt(target: Uint8Array, position: number): Promise<number> {
+    return promised(() => this.readAtSync(target, position));
+  }
+
+  readAtSync(target: Uint8Array, position: number): number {
+    const { baseBytes, sizeBytes, blocks } = this.#content;
+    const wanted = target.subarray(0, Math.max(0, sizeBytes - position));
+    const real = wanted.subarray(0, Math.max(0, baseBytes - position));
+    wanted.fill(0, real.length === 0 ? 0 : readFullyAtSync(this.#base!, real, position));
+    for (const { block, from, to, at } of piecesOf(position, wanted.length)) {
+      const written = blocks.get(block);
+      if (written !== undefined) wanted.set(written.subarray(from, to), at);
+    }
+    return wanted.length;
+  }
+
+  tryReadAt(target: Uint8Array, position: number): number {
+    return this.readAtSync(target, position);
+  }
+
+  writeAt(source: Uint8Array, position: number): Promise<number> {
+    return promised(() => this.tryWriteAt(source, position));
+  }
+
+  tryWriteAt(source: Uint8Array, position: number): number {
+    const content = this.#content;
+    for (const { block, from, to, at } of piecesOf(position, source.length)) {
+      this.#writable(block).set(source.subarray(at, at + to - from), from);
+    }
+    content.sizeBytes = Math.max(content.sizeBytes, position + source.length);
+    return source.length;
+  }
+
+  async writeDurableAt(source: Uint8Array, position: number): Promise<void> {
+    await this.writeAt(source, position);
+  }
+
+  datasync(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    const content = this.#content;
+    content.sizeBytes = sizeBytes;
+    content.baseBytes = Math.min(content.baseBytes, sizeBytes);
+    for (const [block, bytes] of content.blocks) {
+      if (block * BLOCK_BYTES >= sizeBytes) content.blocks.delete(block);
+      else bytes.fill(0, sizeBytes - block * BLOCK_BYTES);
+    }
+    return Promise.resolve();
+  }
+
+  /** Zeros at the end of a file take no memory. */
+  async allocate(from: number, to: number): Promise<void> {
+    if (to < this.#content.sizeBytes) return this.writeDurableAt(new Uint8Array(to - from), from);
+    await this.truncate(from);
+    await this.truncate(to);
+  }
+
+  async close(): Promise<void> {
+    await this.#base?.close();
+  }
+
+  #writable(block: number): Uint8Array {
+    const { blocks } = this.#content;
+    const written = blocks.get(block);
+    if (written !== undefined) return written;
+    const bytes = new Uint8Array(BLOCK_BYTES);
+    this.readAtSync(bytes, block * BLOCK_BYTES);
+    blocks.set(block, bytes);
+    return bytes;
+  }
+}
+
+/** The blocks of a range: the bytes [from, to) of each are those at `at` in the range. */
+function* piecesOf(
+  position: number,
+  length: number,
+): Iterable<{ block: number; from: number; to: number; at: number }> {
+  for (let at = 0; at < length;) {
+    const from = (position + at) % BLOCK_BYTES;
+    const to = Math.min(BLOCK_BYTES, from + length - at);
+    yield { block: Math.floor((position + at) / BLOCK_BYTES), from, to, at };
+    at += to - from;
+  }
+}
+
+function promised<T>(call: () => T): Promise<T> {
+  return new Promise((resolve) => resolve(call()));
+}
+
+function nameError(code: "DISK_NOT_FOUND" | "DISK_EXISTS", path: string): KvsError {
+  const message = code === "DISK_EXISTS" ? `"${path}" already exists` : `"${path}" does not exist`;
+  return new KvsError(code, message, { outcome: "none", details: { path } });
+}

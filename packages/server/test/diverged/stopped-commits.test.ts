@@ -1,0 +1,311 @@
+import { crc32, toJson } from "@kvs/codec";
+import { type Disk, type Environment, type KeyProvider, readFullyAt } from "@kvs/env";
+import { type AggregateIntoRequest, type HostedDatabase, aggregateRequest } from "@kvs/protocol";
+import { expect, test } from "vitest";
+import { StoppedCommits } from "../../src/backup/index.ts";
+import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
+import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
+
+const FILLER = "filler";
+
+interface Exported {
+  readonly rowsUpTo: number | undefined;
+  readonly logEnd: StoppedCommits["logEnd"];
+  readonly versions: readonly number[];
+  /** As JSON gives them back, without their versions. */
+  readonly changes: readonly Record<string, unknown>[];
+}
+
+/** Kills a node, and exports from its directory. It fails if that changes a file. */
+async function exportFrom(
+  world: ClusterWorld,
+  name: string,
+  forkTs: number,
+  provider?: KeyProvider,
+): Promise<Exported> {
+  let exported: Promise<Exported> | undefined;
+  const run = async (environment: Environment): Promise<Exported> => {
+    const before = await filesIn(environment.disk, "data");
+    const options = { path: "data", ...(provider && { encryption: { provider } }) };
+    const stopped = await StoppedCommits.open(environment, options);
+    const { rowsUpTo, changes } = await stopped.after(forkTs);
+    const found = {
+      rowsUpTo,
+      logEnd: stopped.logEnd,
+      versions: [] as number[],
+      changes: [] as never[],
+    };
+    for await (const { version, ...change } of changes) {
+      if ("database" in change && change.database === FILLER) continue;
+      found.versions.push(version);
+      found.changes.push(JSON.parse(toJson(change)) as never);
+    }
+    await stopped.close();
+    expect(await filesIn(environment.disk, "data")).toEqual(before);
+    return found;
+  };
+  world.kill(name);
+  world.simulation.host(name).restart(async (environment) => {
+    const running = run(environment);
+    await running.catch(() => undefined);
+    exported = running;
+  });
+  await world.until(() => exported !== undefined);
+  return exported!;
+}
+
+async function filesIn(disk: Disk, path: string): Promise<unknown> {
+  const stat = (await disk.stat(path))!;
+  if (stat.type === "directory") {
+    const names = await disk.list(path);
+    return Promise.all(names.map(async (name) => [name, await filesIn(disk, `${path}/${name}`)]));
+  }
+  const [file, bytes] = [await disk.open(path, { readOnly: true }), new Uint8Array(stat.sizeBytes)];
+  await readFullyAt(file, bytes, 0).finally(() => file.close());
+  return crc32(bytes);
+}
+
+/** What `after` does on a single node, behind a fork at the end of `before`. */
+async function divergence(
+  before: (app: HostedDatabase) => Promise<unknown>,
+  after: (app: HostedDatabase, world: ClusterWorld) => unknown,
+  { isLogCut = false } = {},
+): Promise<Exported> {
+  let exported: Exported | undefined;
+  const store = { checkpointIntervalMs: 200 };
+  const raft = isLogCut ? { snapshotEntries: 60, keptEntries: 50 } : {};
+  await withNodes({ names: ["n1"], raft, store }, async (world) => {
+    const app = await world.app(await world.leader());
+    await before(app);
+    if (isLogCut) await fill(world, 200);
+    const forkTs = world.node("n1").store.publishedTs;
+    await after(app, world);
+    exported = await exportFrom(world, "n1", forkTs);
+  });
+  return exported!;
+}
+
+/** Commits that `exportFrom` leaves out. */
+async function fill(world: ClusterWorld, count: number): Promise<void> {
+  const own = await world.node("n1").open(FILLER);
+  for (let at = 0; at < count; at++) {
+    await own.kv.put("filler", at);
+    await world.sleep(20);
+  }
+}
+
+const ORDERS = { database: "app", collection: "orders" };
+
+test("keys and documents are exported in the order of their commits, without index entries and expiry", async () => {
+  const id = { shop: 7, serial: 2n ** 60n + 1n };
+
+  const { changes, versions, rowsUpTo } = await divergence(
+    async (app) => {
+      await app.collection("orders").createIndex({ total: 1 });
+      await app.collection("orders").insertMany([
+        { _id: "old", total: 1 },
+        { _id: id, total: 2 },
+      ]);
+      await app.kv.put("shared", 1);
+    },
+    async (app, world) => {
+      await app.collection("orders").updateOne({ _id: "old" }, { $inc: { total: 4 } });
+      await app.collection("orders").deleteMany({ total: 2 });
+      await app.kv.put(["session", 1], { user: "ann" }, { ttlMs: 100 });
+      await world.sleep(1000);
+      await app.kv.delete("shared");
+    },
+  );
+
+  expect(changes).toEqual([
+    { op: "put", ...ORDERS, id: "old", document: { _id: "old", total: 5 } },
+    { op: "delete", ...ORDERS, id: { shop: 7, serial: { $bigint: "1152921504606846977" } } },
+    {
+      op: "put",
+      database: "app",
+      key: ["session", 1],
+      value: { user: "ann" },
+      expiresAt: { $date: expect.any(String) },
+    },
+    { op: "delete", database: "app", key: "shared" },
+  ]);
+  expect(versions).toEqual([...new Set(versions)].toSorted((one, other) => one - other));
+  expect(rowsUpTo).toBeUndefined();
+});
+
+test.each([false, true])(
+  "changes keep the names that their collections had, through renames and drops (log cut: %s)",
+  async (isLogCut) => {
+    const { changes, rowsUpTo } = await divergence(
+      async (app) => {
+        for (const name of ["orders", "drafts", "notes"])
+          await app.collection(name).insert({ _id: 0 });
+        await app.collection("orders").createIndex({ old: 1 });
+      },
+      async (app, world) => {
+        for (const name of ["orders", "drafts", "notes"])
+          await app.collection(name).insert({ _id: 1 });
+        await app.collection("orders").createIndex({ total: 1 });
+        await app.collection("orders").dropIndex("old_1");
+        await app.renameCollection("drafts", "orders", { dropTarget: true });
+        await app.collection("orders").deleteOne({ _id: 0 });
+        await app.collection("notes").drop();
+        await app.createCollection("notes", { validator: { text: { $type: "string" } } });
+        await world.sleep(2000);
+      },
+      { isLogCut },
+    );
+
+    expect(rowsUpTo).toBeUndefined();
+    expect(
+      changes.map(({ op, collection, to, index, id }) => [op, collection, to ?? index ?? id]),
+    ).toEqual([
+      ["put", "orders", 1],
+      ["put", "drafts", 1],
+      ["put", "notes", 1],
+      ["createIndex", "orders", "total_1"],
+      ["dropIndex", "orders", "old_1"],
+      ["rename", "drafts", "orders"],
+      ["delete", "orders", 0],
+      ["drop", "notes", undefined],
+      ["create", "notes", undefined],
+      ["modify", "notes", undefined],
+    ]);
+    expect(changes.at(-1)).toMatchObject({ options: { validator: { text: { $type: "string" } } } });
+  },
+);
+
+test.each([
+  [false, { collection: "b" }],
+  [true, { oneOfCollections: ["a", "b"] }],
+])(
+  "a change before the drop of a database is named as far as the log knows (log cut: %s)",
+  async (isLogCut, place) => {
+    const { changes } = await divergence(
+      async (app) => {
+        for (const name of ["b", "a"]) await app.collection(name).createIndex({ n: 1 });
+      },
+      async (app) => {
+        await app.collection("b").insert({ _id: 1 });
+        await app.dropDatabase();
+      },
+      { isLogCut },
+    );
+
+    expect(changes).toEqual([
+      { op: "put", database: "app", ...place, id: 1, document: { _id: 1 } },
+      { op: "drop", database: "app", collection: "a" },
+      { op: "drop", database: "app", collection: "b" },
+    ]);
+  },
+);
+
+test("a result of $out that takes several commits is exported with the name that it replaces", async () => {
+  const documents = Array.from({ length: 30 }, (_, _id) => ({ _id, pad: "x".repeat(100_000) }));
+  const request = aggregateRequest("orders", {
+    pipeline: [{ $out: "copy" }],
+  }) as AggregateIntoRequest;
+
+  const { changes } = await divergence(
+    async (app) => {
+      await app.collection("orders").insertMany(documents);
+      await app.collection("copy").insert({ _id: "old" });
+    },
+    (app) =>
+      (app as ReplicatedDatabase).executor.execute({ ...request, atomicity: "document" }, {}),
+  );
+
+  const collection = changes[0]!["collection"];
+  expect(collection).toMatch(/^tmp.agg_out/);
+  expect(changes).toMatchObject([
+    ...documents.map(({ _id: id }) => ({ op: "put", collection, id })),
+    { op: "rename", collection, to: "copy" },
+  ]);
+});
+
+test("where the log does not reach back, the remaining rows come first, and the caller is told up to when", async () => {
+  let lateTs = 0;
+
+  const { changes, versions, rowsUpTo } = await divergence(
+    (app) => app.collection("orders").insertMany([{ _id: "kept" }, { _id: "gone" }]),
+    async (app, world) => {
+      await app.collection("orders").insert({ _id: "early" });
+      await app.collection("orders").delete("gone");
+      await fill(world, 200);
+      await app.collection("orders").delete("kept");
+      lateTs = world.node("n1").store.publishedTs;
+    },
+    { isLogCut: true },
+  );
+
+  expect(changes).toEqual([
+    { op: "put", ...ORDERS, id: "early", document: { _id: "early" } },
+    { op: "delete", ...ORDERS, id: "kept" },
+  ]);
+  expect(rowsUpTo).toBeGreaterThan(versions[0]!);
+  expect(rowsUpTo).toBeLessThan(lateTs);
+});
+
+test("accounts are exported by name and rights, and nothing else of the cluster's own", async () => {
+  const secret = new Uint8Array(32).fill(7);
+  const verifier = {
+    salt: secret.slice(16),
+    iterations: 4096,
+    storedKey: secret,
+    serverKey: secret,
+  };
+  const key = { id: "0123456789abcdef", hash: secret };
+
+  const { changes } = await divergence(
+    (app) => app.kv.put("a", 1),
+    async (_, world) => {
+      const { accounts } = world.node("n1");
+      await accounts.change({ action: "createUser", name: "ann", grant: ["admin"], verifier }, {});
+      await accounts.change(
+        { action: "setRole", name: "reader", grants: [{ access: "read" }] },
+        {},
+      );
+      await accounts.change({ action: "createKey", name: "job", grant: ["reader"], key }, {});
+      await accounts.change({ action: "removeKey", name: "job" }, {});
+    },
+  );
+
+  expect(changes).toEqual([
+    { op: "put", user: "ann", roles: ["admin"], isDisabled: false },
+    { op: "put", role: "reader", grants: [{ access: "read" }] },
+    { op: "put", apiKey: key.id, name: "job", roles: ["reader"] },
+    { op: "delete", apiKey: key.id },
+  ]);
+});
+
+test.each([1, 2])(
+  "after a power cut, the longest log of encrypted nodes has every acknowledged write (seed %i)",
+  async (seed) => {
+    const provider: KeyProvider = {
+      name: "test",
+      wrap: (key) => Promise.resolve({ masterKeyName: "one", bytes: key.map((byte) => ~byte) }),
+      unwrap: ({ bytes }) => Promise.resolve(bytes.map((byte) => ~byte)),
+    };
+    await withNodes({ seed, store: { encryption: { provider } } }, async (world) => {
+      const leader = await world.leader();
+      const app = await world.app(leader);
+      await app.kv.put("shared", 0);
+      await world.sleep(2000);
+      const forkTs = world.node(leader).store.publishedTs;
+      const keys = Array.from({ length: 20 }, (_, at) => `key ${at}`);
+      for (const key of keys) await app.kv.put(key, 1);
+      for (const name of ["n1", "n2", "n3"]) world.crash(name);
+
+      const found: Exported[] = [];
+      for (const name of ["n1", "n2", "n3"].filter((each) => each !== leader))
+        found.push(await exportFrom(world, name, forkTs, provider));
+
+      const [best] = found.toSorted(
+        (one, other) => other.logEnd!.lastIndex - one.logEnd!.lastIndex,
+      );
+      expect(best!.changes.map(({ key }) => key)).toEqual(keys);
+      expect(best!.changes.at(-1)).toMatchObject({ unconfirmed: true });
+      expect(best!.logEnd).toMatchObject({ voters: 3, isDamaged: false });
+    });
+  },
+);
