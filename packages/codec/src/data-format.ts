@@ -50,6 +50,8 @@ export const COMMIT_STREAM: Feature = {
 };
 /** An older program would truncate the log that a new leader needs to continue the backup. */
 export const CLUSTER_BACKUPS: Feature = { name: "continuous backups of clusters", format: 7 };
+/** An older leader would ignore the fence of a planned switch, and keep no log for followers. */
+export const FOLLOWERS: Feature = { name: "standbys and read replicas", format: 8 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -65,6 +67,7 @@ const FEATURES: readonly Feature[] = [
   WILDCARD_INDEXES,
   COMMIT_STREAM,
   CLUSTER_BACKUPS,
+  FOLLOWERS,
 ];
 
 /** The newest format that this program knows. */

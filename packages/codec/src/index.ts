@@ -17,6 +17,7 @@ export {
   COMMIT_STREAM,
   DATABASE_NAMES,
   FIRST_FORMAT,
+  FOLLOWERS,
   type Feature,
   INDEXES,
   NEW_VALUES,

@@ -23,6 +23,7 @@ test("the package exports these names", () => {
       "EMPTY_ARRAY_KEY",
       "ExtensionType",
       "FIRST_FORMAT",
+        "FOLLOWERS",
       "INDEXES",
       "JsonParser",
       "KEY_MAX_BYTES",

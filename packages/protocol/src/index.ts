@@ -322,6 +322,11 @@ export {
   checkedRetention,
   readChanges,
 } from "./requests/change-requests.ts";
+export {
+  type FeedMessage,
+  type FollowRequest,
+  type NodeClaim,
+} from "./requests/follow-requests.ts";
 export { checkCollectionName, checkDatabaseName } from "./api/names.ts";
 export {
   type PrepareOptions,

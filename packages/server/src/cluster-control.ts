@@ -9,6 +9,8 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { NodeBackupStatus } from "./backup/node-backup.ts";
+import type { Feed } from "./follow/feed.ts";
+import type { FollowerStatus } from "./follow/stream-follower.ts";
 
 /** Options for a join token. */
 export interface AddNodeOptions {
@@ -28,6 +30,10 @@ export interface ClusterControl {
   readonly membersVersion?: number;
   /** Whether this node takes writes. Absent: whenever its role is `leader`. */
   readonly isLeading?: boolean;
+  /** Serves followers. Absent: the node has none. */
+  readonly feed?: Pick<Feed, "head" | "follow" | "streamCount">;
+  /** For health and metrics; absent unless the node is a follower. */
+  followerStatus?(): FollowerStatus;
   /** For health and metrics; absent or `undefined` without a continuous backup. */
   backupStatus?(): NodeBackupStatus | undefined;
   /** Calls `listener` soon after `isLeading` has changed, until the returned function is called. */
@@ -67,6 +73,8 @@ export function withCluster(database: DatabaseExecutor, cluster: ClusterControl)
   const execute = (request: DataRequest, context: RequestContext): unknown => {
     const { type } = request;
     if (type === "clusterStatus") return cluster.status();
+    if (type === "follow") return feedOf(cluster).follow(request, context.principal);
+    if (type === "followHead") return feedOf(cluster).head(request, context.principal);
     if (type === "transferLeadership") return cluster.transferLeadership(request.to);
     if (type === "addNode") return cluster.addNode({ name: request.name, ttlMs: request.ttlMs });
     if (type === "joinCluster") return cluster.joinCluster(request.node);
@@ -77,6 +85,11 @@ export function withCluster(database: DatabaseExecutor, cluster: ClusterControl)
     execute: execute as DatabaseExecutor["execute"],
     begin: (options) => database.begin(options),
   };
+}
+
+function feedOf({ feed }: ClusterControl): NonNullable<ClusterControl["feed"]> {
+  if (feed === undefined) throw noCluster();
+  return feed;
 }
 
 /** A server without a cluster: it is the leader of a cluster of one. */

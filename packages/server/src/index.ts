@@ -18,6 +18,17 @@ export {
 export { type NodeBackupStatus, type StartBackup } from "./backup/node-backup.ts";
 export { type AddNodeOptions, type ClusterControl } from "./cluster-control.ts";
 export {
+  type CommitPage,
+  type CommitSource,
+  type SourceAnswer,
+  type SourceCopy,
+  type SourceHead,
+} from "./follow/commit-source.ts";
+export { FollowerNode, type FollowerNodeOptions } from "./follow/follower-node.ts";
+export { type History, type Position, type Timeline } from "./follow/history.ts";
+export { NodeSource, type NodeSourceOptions, type SourceLogin } from "./follow/node-source.ts";
+export { type FollowerStatus, StreamFollower } from "./follow/stream-follower.ts";
+export {
   JWT_ALGORITHMS,
   type JwtOptions,
   type LoginMode,

@@ -11,6 +11,8 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  *   use that program.
  * - `SERVER_DIFFERS`: the node's writes differ from the cluster's, because disks were lost or rolled back; replace the
  *   node, and keep its directory to look for lost writes.
+ * - `SERVER_DIVERGED`: a follower has commits that its source lacks, or follows another cluster; check the source's
+ *   address, or export and discard those commits.
  * - `SERVER_HAS_DATA`: a cluster begins with empty data directories, and this one holds data of a single server; export them, and import them into the cluster.
  * - `SERVER_INSECURE`: the server would listen beyond loopback without TLS or login; require both, or set `insecure` if
  *   you trust the network.
@@ -28,6 +30,7 @@ export type ServerErrorCode =
   | "SERVER_BAD_CLUSTER"
   | "SERVER_DAMAGED_NODE"
   | "SERVER_DIFFERS"
+  | "SERVER_DIVERGED"
   | "SERVER_HAS_DATA"
   | "SERVER_INSECURE"
   | "SERVER_LOST_DATA"

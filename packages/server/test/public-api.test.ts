@@ -6,10 +6,13 @@ test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
       "DEFAULT_LIMITS",
+      "FollowerNode",
       "JWT_ALGORITHMS",
       "NetworkTls",
+      "NodeSource",
       "ReplicatedNode",
       "Server",
+      "StreamFollower",
       "addressOf",
       "amongNodes",
       "findStoppedNode",

@@ -137,6 +137,8 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   stats: { "": [{}] },
   checkpoint: { "": [{}] },
   copy: { "": [{}] },
+  follow: { "": [{ node: { name: "r1", secret: "secret" }, position: undefined, pauseMs: 1 }] },
+  followHead: { "": [{ node: undefined, isConfirmed: false, isWatched: false }] },
   compact: { "": [{}] },
   clusterStatus: { "": [{}] },
   transferLeadership: { "": [{ to: "n1" }, "n1"] },

@@ -27,6 +27,7 @@ export interface ConnectionCodes {
   readonly PING: 1;
   readonly CURSOR_NEXT: 16;
   readonly CURSOR_CLOSE: 17;
+  readonly FOLLOW_NEXT: 18;
   readonly BEGIN: 30;
   readonly WITHIN: 31;
   readonly OPEN_SESSION: 50;
@@ -41,6 +42,7 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(1, "ping"),
   kind(16, "cursor-next", "bound"),
   kind(17, "cursor-close", "bound"),
+  kind(18, "follow-next", "bound"),
   kind(30, "begin"),
   kind(31, "within", "bound"),
   kind(50, "open-session", "bound"),

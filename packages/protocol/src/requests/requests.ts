@@ -25,6 +25,7 @@ import {
   type ClusterRequest,
 } from "./cluster-requests.ts";
 import { DOCUMENT_ROWS, type DocumentAnswers, type DocumentRequest } from "./document-requests.ts";
+import { FOLLOW_ROWS, type FollowAnswers, type FollowRequest } from "./follow-requests.ts";
 import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-requests.ts";
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
 import { MODIFY_ROWS, type ModifyAnswers, type ModifyRequest } from "./modify.ts";
@@ -56,6 +57,7 @@ export type DataRequest =
   | CatalogRequest
   | ChangeRequest
   | TransactionRequest
+  | FollowRequest
   | StoreRequest
   | ClusterRequest
   | AccountRequest;
@@ -73,6 +75,7 @@ export interface Answers
     CatalogAnswers,
     ChangeAnswers,
     TransactionAnswers,
+    FollowAnswers,
     StoreAnswers,
     ClusterAnswers,
     AccountAnswers {}
@@ -87,6 +90,7 @@ type Rows = typeof KEY_ROWS &
   typeof CATALOG_ROWS &
   typeof CHANGE_ROWS &
   typeof TRANSACTION_ROWS &
+  typeof FOLLOW_ROWS &
   typeof STORE_ROWS &
   typeof CLUSTER_ROWS &
   typeof ACCOUNT_ROWS;
@@ -102,6 +106,7 @@ const ROWS: Rows = {
   ...CATALOG_ROWS,
   ...CHANGE_ROWS,
   ...TRANSACTION_ROWS,
+  ...FOLLOW_ROWS,
   ...STORE_ROWS,
   ...CLUSTER_ROWS,
   ...ACCOUNT_ROWS,

@@ -9,6 +9,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Caller, type Guard } from "../connection/guard.ts";
+import { FollowerNode } from "../follow/follower-node.ts";
 import { Bucket } from "../limits/usage.ts";
 import { ReplicatedNode } from "../replication/replicated-node.ts";
 import { type Accounts, type UserAccount } from "./account-view.ts";
@@ -31,7 +32,10 @@ export interface Asked extends Need {
 }
 
 const EVERYTHING: readonly Grant[] = [{ access: "admin" }];
-const OF_NODES: readonly Grant[] = [{ access: "admin", operations: ["cluster", "joinCluster"] }];
+/** The feed decides which nodes may follow. */
+const OF_NODES: readonly Grant[] = [
+  { access: "admin", operations: ["cluster", "joinCluster", "follow"] },
+];
 /** Lists of roles and databases whose rights are remembered. Beyond it all are worked out again. */
 const REMEMBERED_MAX = 10_000;
 /** How long a change of the accounts waits for writes that began under the rights from before it. */
@@ -268,5 +272,6 @@ export class Access {
  * passes it as `clusterControl` or `peers`, and must not lose the logins by that.
  */
 export function accountsOf(...deps: readonly (object | undefined)[]): Accounts | undefined {
-  return deps.find((part) => part instanceof ReplicatedNode)?.accounts;
+  return deps.find((part) => part instanceof ReplicatedNode || part instanceof FollowerNode)
+    ?.accounts;
 }

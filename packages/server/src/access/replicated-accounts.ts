@@ -157,6 +157,11 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     if (taken.length < changes.length) this.clusterRows.take(changes);
   }
 
+  /** Whether a batch writes into the cluster's database, which has the accounts. */
+  isOfCluster(batch: Uint8Array): boolean {
+    return this.#follower.changesIn(batch) !== undefined;
+  }
+
   async change(given: AccountChange, context: RequestContext, allow?: () => void): Promise<void> {
     const change = checkAccountChange(given);
     const replica = this.#replica!;

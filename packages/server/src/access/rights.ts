@@ -87,7 +87,7 @@ const OF_READ_WRITE: readonly Operation[] = [
 
 export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<string, Grant[]>([
   ["admin", [{ access: "admin" }]],
-  ["backup", [{ access: "admin", operations: ["copy", "checkpoint"] }]],
+  ["backup", [{ access: "admin", operations: ["copy", "checkpoint", "follow"] }]],
   ["monitor", [{ access: "admin", operations: ["health", "metrics", "cluster", "stats"] }]],
   ["read", [{ access: "read" }]],
   [

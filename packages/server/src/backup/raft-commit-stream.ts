@@ -5,13 +5,13 @@
  * Timestamps have gaps, and a truncated log does not say what it has lost. So a read counts as complete only if it begins at
  * a `StreamPosition` that is still in the log, or if it meets a commit that is not later than the timestamp it was given.
  */
-import { type CommitsAfter } from "@kvs/archive/core";
-import { TurnBudget, isKvsError } from "@kvs/env";
+import { COMPRESSED_BYTES_MIN, TurnBudget, isKvsError } from "@kvs/env";
 import { type EntryBatch, type LogIndex, countOf } from "@kvs/raft";
-import { type StampedBatch, type Store, type Timestamp } from "@kvs/txn";
+import { type Store, type Timestamp } from "@kvs/txn";
+import type { CommitsAfter, FedCommit } from "../follow/commit-source.ts";
 import { decodeCommand } from "../replication/command.ts";
-import { type StreamPosition } from "./backup-rows.ts";
-import { type NodeBackupDependencies } from "./node-backup.ts";
+import type { StreamPosition } from "./backup-rows.ts";
+import type { NodeBackupDependencies } from "./node-backup.ts";
 
 /** Entries of this length are decoded in about a millisecond. */
 const READ_BYTES: number = 256 << 10;
@@ -100,7 +100,7 @@ export class RaftCommitStream {
 
 /** Goes through entries in their order, and collects the commits between two timestamps. */
 class Walk {
-  readonly commits: StampedBatch[] = [];
+  readonly commits: FedCommit[] = [];
   /** The newest commit that is not later than the first timestamp, and the last one that was collected. */
   from: StreamPosition | undefined;
   to: StreamPosition | undefined;
@@ -126,15 +126,25 @@ class Walk {
     if (entries.kind !== "command") return;
     const { data, offsets, firstIndex } = entries;
     for (let at = 0; at < countOf(entries) && !this.isOver; at++) {
-      const { term, timestamp, batch } = decodeCommand(data, offsets[at], offsets[at + 1]);
+      const { term, timestamp, sequence, batch } = decodeCommand(
+        data,
+        offsets[at],
+        offsets[at + 1],
+      );
       if (term !== entries.term || batch.length === 0) continue;
       const position = { timestamp, index: firstIndex + at };
       if (timestamp > this.#afterTs) {
-        this.commits.push({ timestamp, batch });
+        const isCompressible = isLongWrite(sequence, batch);
+        this.commits.push({ timestamp, batch, isCompressible });
         this.to = position;
         this.#leftBytes -= batch.length;
       } else if (timestamp >= (this.from?.timestamp ?? 0)) this.from = position;
       this.isOver = timestamp >= this.#newestTs || (this.to !== undefined && this.#leftBytes <= 0);
     }
   }
+}
+
+/** A command without a number may mix the keys of many callers, and is never compressed. */
+function isLongWrite(sequence: number, batch: Uint8Array): boolean {
+  return sequence !== 0 && batch.length >= COMPRESSED_BYTES_MIN;
 }

@@ -7,7 +7,7 @@ import {
   type Environment,
   type KvsError,
 } from "@kvs/env";
-import { type FrameWriter, REQUEST_FORMATS } from "@kvs/protocol";
+import { type FeedMessage, type FrameWriter, REQUEST_FORMATS } from "@kvs/protocol";
 
 /**
  * The forms of answers that hold keys, values and documents. A form that administration uses too is left out, and so are
@@ -65,8 +65,15 @@ export class AnswerCompression {
     this.connection.begin(this.#method);
   }
 
-  /** @param form Has written the answer that `writer` has just ended, or its items. */
-  noteAnswer({ messageFrom, sizeBytes }: FrameWriter, form: object): void {
+  /**
+   * @param form Has written the answer that `writer` has just ended, or its items.
+   * @param fed The message for a follower with which that answer ends. It names its own ranges.
+   */
+  noteAnswer({ messageFrom, sizeBytes }: FrameWriter, form: object, fed?: FeedMessage): void {
+    if (fed?.ranges !== undefined && this.#isOn) {
+      const at = sizeBytes - fed.bytes.length;
+      for (const [from, to] of fed.ranges) this.#ranges.push([at + from, at + to]);
+    }
     const isLong = sizeBytes - messageFrom >= COMPRESSED_BYTES_MIN;
     if (isLong && this.#isOn && DATA_ANSWERS.has(form)) this.#ranges.push([messageFrom, sizeBytes]);
   }

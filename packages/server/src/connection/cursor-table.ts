@@ -1,5 +1,6 @@
 import { type Clock, FreshMap, assert } from "@kvs/env";
 import { type Batch, type Batches, type ItemWriter, protocolError } from "@kvs/protocol";
+import { MESSAGE_BYTES, STEPS_AHEAD } from "../follow/feed-messages.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 
 /**
@@ -16,6 +17,8 @@ export interface CursorSource {
   readonly transaction?: ClientTransaction | undefined;
   /** Whether the store keeps its whole log while the cursor is open, as for a copy. It then expires after `ABANDONED_MS`. */
   readonly holdsLog?: boolean;
+  /** Whether it feeds a follower, which asks for its steps ahead. */
+  readonly isFeed?: boolean;
 }
 
 export interface CursorStep extends Batch<never> {
@@ -27,6 +30,8 @@ interface OpenCursor {
   /** Whether a step is under way. */
   isBusy: boolean;
   lastUsedMs: number;
+  /** The steps that a follower has asked for ahead: how many are open, and the last of them. */
+  queue?: { count: number; last: Promise<unknown> };
 }
 
 export interface CursorTableOptions {
@@ -118,6 +123,22 @@ export class CursorTable {
       cursor.isBusy = false;
       cursor.lastUsedMs = this.#options.clock.monotonicMs();
     }
+  }
+
+  /** As `step`, of a feed, after the steps that were queued before. @throws {KvsError} `PROTOCOL_BAD_REQUEST` beyond `STEPS_AHEAD`. */
+  queueStep(id: number): Promise<CursorStep> {
+    const cursor = this.#cursors.get(id);
+    if (cursor === undefined) throw expired(id);
+    const queue = (cursor.queue ??= { count: 0, last: Promise.resolve() });
+    if (cursor.source.isFeed !== true || queue.count >= STEPS_AHEAD) {
+      const message = `only a cursor of FOLLOW takes steps ahead, and at most ${STEPS_AHEAD}`;
+      throw protocolError("PROTOCOL_BAD_REQUEST", message, { details: { cursor: id } });
+    }
+    queue.count++;
+    const step = queue.last.then(() => this.step(id, { itemsMax: 1, bytesMax: MESSAGE_BYTES }));
+    const leave = (): number => queue.count--;
+    queue.last = step.then(leave, leave);
+    return step;
   }
 
   /** Closes a cursor, if it is open. */

@@ -432,7 +432,8 @@ export class Exchange extends ManyFields implements HandledRequest {
     frame.beginResponse(writer.fields, id);
     writer.write(frame, value);
     frame.end();
-    this.#deps.outbox.compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer);
+    const { compression } = this.#deps.outbox;
+    compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer, writer.messageOf?.(value));
     if (this.#throttle === undefined || this.#isNeverLimited(kind)) return;
     this.#throttle.payBytes(frame.sizeBytes - frame.messageFrom);
   }
@@ -621,6 +622,7 @@ function nothing(): void {}
 const FREES_CAPACITY: ReadonlySet<RequestCode> = new Set([
   RequestCode.PING,
   RequestCode.CLUSTER_STATUS,
+  RequestCode.FOLLOW_NEXT,
   RequestCode.CURSOR_CLOSE,
   RequestCode.COMMIT,
   RequestCode.ROLLBACK,

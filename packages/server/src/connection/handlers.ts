@@ -5,6 +5,7 @@ import {
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
+  type FeedMessage,
   type FrameReader,
   type FrameWriter,
   type HostedReplica,
@@ -34,6 +35,8 @@ export interface AnswerWriter<T> {
   write(frame: FrameWriter, value: T): void;
   /** Of the step of a cursor: what writes its items. */
   itemsOf?(value: T): ItemWriter;
+  /** Of a step for a follower: its message. */
+  messageOf?(value: T): FeedMessage | undefined;
 }
 
 /** What a handler works with: one request of an open connection. */
@@ -133,9 +136,10 @@ function openCursor(handled: HandledRequest, { request, format, itemsMax }: Curs
   const { cursors, target, context, nowMs, transaction } = handled;
   cursors.makeRoom(nowMs);
   const batches = target.execute(request, context) as Batches<never> | Promise<Batches<never>>;
-  const holdsLog = request.type === "copy";
+  const isFeed = request.type === "follow";
+  const holdsLog = isFeed || request.type === "copy";
   const id = cursors.open(
-    { batches: new OpenBatches(batches), format, transaction, holdsLog },
+    { batches: new OpenBatches(batches), format, transaction, holdsLog, isFeed },
     nowMs,
   );
   handled.later(stepOf(handled, id, itemsMax), STEP, () => cursors.close(id));
@@ -175,6 +179,20 @@ const handleCursorNext: Handler = (handled, reader) => {
   const step = stepOf(handled, id, reader.uint(), handled.paceStep);
   handled.later(step, STEP, () => handled.cursors.close(id));
 };
+
+/** FOLLOW_NEXT cursor → as CURSOR_NEXT, for a cursor of FOLLOW. Several may be open, and are answered in order. */
+const handleFollowNext: Handler = (handled, reader) => {
+  const id = reader.uint();
+  const step = handled.cursors.queueStep(id);
+  const answer = step.then(({ items, isEnd, format }) => ({
+    cursor: isEnd ? 0 : id,
+    items,
+    format,
+  }));
+  handled.later(answer, FOLLOW_STEP, () => handled.cursors.close(id));
+};
+
+const FOLLOW_STEP: AnswerWriter<AnsweredStep> = { ...STEP, messageOf: ({ items }) => items.at(-1) };
 
 /** CURSOR_CLOSE cursor → nothing. Closing what is not open is fine. */
 const handleCursorClose: Handler = (handled, reader) => {
@@ -286,6 +304,7 @@ function replicaOf({ replica }: HandledRequest): HostedReplica {
 const OWN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   [RequestCode.PING, (handled) => handled.answer(undefined, NOTHING)],
   [RequestCode.CURSOR_NEXT, handleCursorNext],
+  [RequestCode.FOLLOW_NEXT, handleFollowNext],
   [RequestCode.CURSOR_CLOSE, handleCursorClose],
   [RequestCode.BEGIN, handleBegin],
   [RequestCode.WITHIN, handleWithin],

@@ -1,4 +1,5 @@
-import { type CancelSignal } from "@kvs/env";
+import { type CancelSignal, type KvsError } from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
 import { type StampedBatch, type Timestamp } from "@kvs/txn";
 import { type History, type Position } from "./history.ts";
 
@@ -53,16 +54,33 @@ export interface CommitPage {
   /** The commit before the first of this page: the position's, or the last one of the pages so far. */
   readonly afterTs: Timestamp;
   /** The batches belong to the follower. */
-  readonly commits: readonly StampedBatch[];
+  readonly commits: readonly FedCommit[];
   /** The data format that they may need. */
   readonly format: number;
   /** Of the newest commit that the source knows of. */
   readonly newestTs: Timestamp;
 }
 
+export interface FedCommit extends StampedBatch {
+  /** Whether it is a long write of one client, which may be compressed on its way; see `isCompressibleCommand`. */
+  readonly isCompressible?: boolean;
+}
+
+/** What a node's log or tail has after a timestamp. `diverged`: it covers that time, and has no such commit. */
+export type CommitsAfter =
+  | { readonly type: "commits"; readonly commits: readonly FedCommit[] }
+  | { readonly type: "gone" }
+  | { readonly type: "diverged" };
+
 export interface SourceCopy {
   /** The copy is an ancestor of it. */
   readonly history: History;
   /** As `Store.hotCopy` gives them. */
   readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+/** The source's data have a format that this program does not know. */
+export function unknownFormat(format: number): KvsError {
+  const message = `the source's data have format ${format}, which this program does not know; upgrade this node`;
+  return protocolError("CLUSTER_VERSION", message, { details: { format } });
 }

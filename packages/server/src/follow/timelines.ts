@@ -10,11 +10,11 @@ import { type History, beginTimeline, drawTimelineId, startsWith } from "./histo
 /** The history's row in the cluster's database. */
 export const HISTORY_KEY = "history";
 
-/** The history of a node's data: that of the file while it is ahead of the row. */
+/** The history of a node's data: that of the file, until the row has all of it. */
 export function historyOf({ historyNote }: ReplicaState, rows: ClusterRows): History {
   const row = rowOf(rows);
   const noted = historyNote?.history ?? [];
-  return startsWith(noted, row) ? noted : row;
+  return startsWith(row, noted) ? row : noted;
 }
 
 function rowOf(rows: ClusterRows): History {
@@ -61,9 +61,9 @@ export class Timelines {
   /** Commits the row if the file is ahead of it. Call it before a new leader takes writes. */
   async commitNoted(engine: DatabaseEngine): Promise<void> {
     const { history } = this;
-    if (history.length === rowOf(this.#deps.rows).length) return;
+    if (startsWith(rowOf(this.#deps.rows), history)) return;
     try {
-      await this.#write(engine, history);
+      await engine.database(CLUSTER_DATABASE).kv.put(HISTORY_KEY, history);
     } catch (error) {
       throw isKvsError(error) && error.outcome === "unknown" ? notLeader(undefined) : error;
     }
@@ -73,18 +73,14 @@ export class Timelines {
   begin(engine: DatabaseEngine): Promise<void> {
     return this.#beginning.run(async () => {
       if (this.history.length > 0) return;
-      await this.#write(engine, [{ id: drawTimelineId(this.#deps.environment.random), forkTs: 0 }]);
+      const first = { id: drawTimelineId(this.#deps.environment.random), forkTs: 0 };
+      await engine.database(CLUSTER_DATABASE).transaction(
+        async (tx) => {
+          // An earlier attempt whose outcome was unknown may have written one.
+          if (!(await tx.getForUpdate(HISTORY_KEY))) await tx.put(HISTORY_KEY, [first]);
+        },
+        { attempts: 1 },
+      );
     });
-  }
-
-  /** A transaction resolves only after its batch is applied, so `history` has the row by then. */
-  #write(engine: DatabaseEngine, history: History): Promise<void> {
-    return engine.database(CLUSTER_DATABASE).transaction(
-      async (tx) => {
-        const row = await tx.getForUpdate<History>(HISTORY_KEY);
-        if (startsWith(history, row ?? [])) await tx.put(HISTORY_KEY, history);
-      },
-      { attempts: 1 },
-    );
   }
 }

@@ -12,6 +12,7 @@ import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
 import type { NodeBackup } from "../backup/node-backup.ts";
+import type { FeedHold } from "../follow/feed-hold.ts";
 import { type MembershipStore } from "./membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./roster.ts";
@@ -37,6 +38,7 @@ export interface NodeCompactorDependencies {
   readonly book: MembershipStore;
   readonly logBytesMax: number | undefined;
   readonly backup: NodeBackup | undefined;
+  readonly hold: Pick<FeedHold, "truncationLimit">;
 }
 
 /** When the entry at `index` was applied, the log ended at `position`. */
@@ -147,8 +149,9 @@ export class NodeCompactor {
   }
 
   async #shrinkIdleLog(): Promise<void> {
-    const { log, state, node, groupLog, backup } = this.#deps;
+    const { log, state, node, groupLog, backup, hold } = this.#deps;
     if (backup?.holdsLongLog() === true) return;
+    if (hold.truncationLimit() < node.appliedIndex) return;
     const { dataBytes } = state.store.stats();
     if (!this.#idleLog.isDue({ endLsn: log.extent.end, fileBytes: log.fileBytes, dataBytes }))
       return;

@@ -353,15 +353,16 @@ export class ReplicaAccess implements LocalReplica, Replica {
   }
 }
 
-async function openReader(deps: ReplicaAccessDependencies): Promise<DatabaseEngine> {
+type EngineSource = Pick<ReplicaAccessDependencies, "environment" | "state"> &
+  Partial<Pick<ReplicaAccessDependencies, "compact">>;
+
+/** An engine that only reads the current store. */
+export async function openReader(deps: EngineSource): Promise<DatabaseEngine> {
   const { preparedTree: _prepared, ...engineParts } = await partsOf(deps);
   return DatabaseEngine.open(deps.environment, { ...engineParts, isReadOnly: true });
 }
 
-async function partsOf({
-  environment,
-  state,
-  compact,
-}: ReplicaAccessDependencies): Promise<EngineDependencies> {
-  return { ...(await engineDependenciesOf(environment, state.store, state.path)), compact };
+async function partsOf({ environment, state, compact }: EngineSource): Promise<EngineDependencies> {
+  const parts = await engineDependenciesOf(environment, state.store, state.path);
+  return compact === undefined ? parts : { ...parts, compact };
 }

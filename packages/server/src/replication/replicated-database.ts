@@ -17,13 +17,15 @@ export interface ReplicatedDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly replica: Replica;
+  /** Puts another executor in front of the one that answers requests. */
+  readonly wrap?: (executor: DatabaseExecutor) => DatabaseExecutor;
 }
 
 /** A database of a cluster, on one of its nodes. */
 export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplica {
   readonly #replica: Replica;
 
-  constructor(name: string, { clock, random, replica }: ReplicatedDatabaseDependencies) {
+  constructor(name: string, { clock, random, replica, wrap }: ReplicatedDatabaseDependencies) {
     let engine: DatabaseEngine | undefined;
     let inEngine: DatabaseExecutor | undefined;
     const local = (): DatabaseExecutor => {
@@ -33,10 +35,11 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
       }
       return inEngine!;
     };
+    const executor = new ReplicatedExecutor(replica, local);
     super(name, {
       clock,
       random,
-      executor: new ReplicatedExecutor(replica, local),
+      executor: wrap?.(executor) ?? executor,
       close: () => Promise.resolve(), // the replica serves others, too
     });
     this.#replica = replica;

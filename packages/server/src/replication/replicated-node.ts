@@ -46,7 +46,10 @@ import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { readPosition } from "../backup/backup-rows.ts";
 import type { NodeBackup, NodeBackupStatus, StartBackup } from "../backup/node-backup.ts";
 import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts";
+import { Feed } from "../follow/feed.ts";
+import { type FeedHold } from "../follow/feed-hold.ts";
 import { type History } from "../follow/history.ts";
+import { MemberOrigin, openHold } from "../follow/member-origin.ts";
 import { Timelines } from "../follow/timelines.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
@@ -117,6 +120,8 @@ export interface ReplicatedNodeOptions {
   >;
   /** Backs the cluster up continuously while this node leads: see `clusterBackup` of `@kvs/server/backup`. Default: it does not. */
   readonly backup?: StartBackup | undefined;
+  /** The most log that a node keeps for followers. Default: 1 GiB. */
+  readonly followerHoldBytes?: number | undefined;
   /** The replica stopped for good: its disk failed, or a bug. The process should end. */
   readonly onFailure?: (error: unknown) => void;
 }
@@ -139,6 +144,7 @@ interface NodeDependencies {
   readonly founding: Founding;
   readonly accounts: ReplicatedAccounts;
   readonly timelines: Timelines;
+  readonly hold: FeedHold;
   readonly isWitness: boolean;
   readonly backup: NodeBackup | undefined;
 }
@@ -153,11 +159,16 @@ interface NodeDependencies {
  * How it works: ARCHITECTURE.md; what it promises: docs/consistency.md.
  */
 export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
+  readonly feed: Feed;
   readonly #deps: NodeDependencies;
+  readonly #origin: MemberOrigin;
   #closing: Promise<void> | undefined;
 
   private constructor(deps: NodeDependencies) {
     this.#deps = deps;
+    const admitsFollower = this.admitsFollower.bind(this);
+    this.#origin = new MemberOrigin({ ...deps, admitsFollower });
+    this.feed = new Feed(deps.environment, this.#origin);
   }
 
   /**
@@ -214,6 +225,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /** What the cluster knows of itself, as far as this node has applied it. */
   get clusterRows(): ClusterRows {
     return this.#deps.accounts.clusterRows;
+  }
+
+  /** Which nodes may follow this one; see `FollowerCheck`. Users and keys go by their rights. */
+  admitsFollower(_name: string, _secret: string | undefined): boolean {
+    return false;
   }
 
   /** The replica in its group. */
@@ -345,6 +361,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       await this.transferLeadership(undefined).catch(() => undefined); // shutdown goes on without a successor
     }
     replica.retire();
+    this.feed.close();
   }
 
   /** Closes everything; nobody uses its databases any more. A second call waits for the first. */
@@ -359,7 +376,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   async #close(): Promise<void> {
     const { replica, machine, raft, node, log, groupLog, state, members, founding } = this.#deps;
-    const { backup } = this.#deps;
+    const { backup, hold } = this.#deps;
+    this.feed.close();
+    hold.close();
+    void this.#origin.close();
     if (backup !== undefined) await backup.close();
     machine.stop();
     this.#deps.diskSpace.close();
@@ -433,6 +453,7 @@ async function openParts(
   const onFailure = (error: unknown): void =>
     node === undefined ? options.onFailure?.(error) : node.fail(error);
   const accounts = new ReplicatedAccounts(environment, { ...identity, isInvited: file.isInvited });
+  const rows = accounts.clusterRows;
   const stateParts = { environment, options: { ...storeOptions, onFailure }, file, copy: accounts };
   const state = await ReplicaState.open(stateParts);
   opened.push(state);
@@ -449,33 +470,30 @@ async function openParts(
   const peers = { file, roster, greeted, tls, compression: compressionOf(options, () => replica) };
   const { transport, gate } = makeTransport(environment, peers);
   const onRole = (): void => replica?.leadership.look();
-  const diskSpace = await DiskSpace.open({
-    environment,
-    path,
-    store: () => state.store,
-    log,
-    node: () => node,
-    handOver: () => members?.handOver(),
-  });
+  const later = { store: () => state.store, node: () => node, handOver: () => members?.handOver() };
+  const diskSpace = await DiskSpace.open({ environment, path, log, ...later });
   const entries = entryLimits(environment.memory, diskSpace);
   const raft = new MultiRaft(environment, { self, transport: gate, onRole, ...entries });
   opened.push(raft);
   let backup: NodeBackup | undefined;
+  let hold: FeedHold | undefined;
   node = await raft.open({
-    ...groupOptions(options, () => backup),
+    ...groupOptions(options, () => ({ backup, hold })),
     log: groupLog,
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
-  const timelines = new Timelines({ environment, file, state, rows: accounts.clusterRows });
-  const deps = { environment, node, machine, state, roster, timelines };
+  const timelines = new Timelines({ environment, file, state, rows });
+  const own = { environment, node, machine, state, roster, timelines, log, groupLog };
+  hold = openHold({ ...own, diskSpace, holdBytes: options.followerHoldBytes }, rows);
+  const deps = { ...own, hold };
   const compact = (): Promise<CompactionResult> => compactor.compact();
   replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact });
   accounts.serveBy(replica);
   replica.leadership.look();
   if (node.core.state.isSoleVoter) await replica.leadership.untilReady();
   members = openMembers({ ...deps, replica, file, options, transport });
-  const logs = { ...deps, log, groupLog, logBytesMax: options.logBytesMax };
+  const logs = { ...deps, logBytesMax: options.logBytesMax };
   backup = options.backup?.({ ...logs, path, clusterId: roster.clusterId, replica, diskSpace });
   const compactor = new NodeCompactor({ ...logs, book: members.book, backup });
   const ends = { founded: () => gate.open(), failed: onFailure };
@@ -597,7 +615,7 @@ function entryLimits(
 /** What a node's options say about its group. */
 function groupOptions(
   { timing, raft, onFailure, store, backup: startBackup }: ReplicatedNodeOptions,
-  backup: () => NodeBackup | undefined,
+  readers: () => { readonly backup: NodeBackup | undefined; readonly hold: FeedHold | undefined },
 ): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
   return {
     group: DATA_GROUP,
@@ -612,8 +630,12 @@ function groupOptions(
       onFailure: (error) =>
         onFailure(isKvsError(error, "RAFT_LOG_DIFFERS") ? dataDiffer(store.path, error) : error),
     }),
-    // The node applies entries, and could truncate them, before its backup has started.
-    ...(startBackup !== undefined && { truncationLimit: () => backup()?.truncationLimit() ?? 0 }),
+    truncationLimit: () => {
+      const { backup, hold } = readers();
+      // The node applies entries, and could truncate them, before its backup has started.
+      const ofBackup = startBackup === undefined ? Infinity : (backup?.truncationLimit() ?? 0);
+      return Math.min(ofBackup, hold?.truncationLimit() ?? 0);
+    },
     ...raft,
   };
 }

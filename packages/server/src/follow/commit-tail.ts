@@ -1,0 +1,62 @@
+import { type Timestamp } from "@kvs/txn";
+import { type CommitsAfter, type FedCommit } from "./commit-source.ts";
+
+/** The memory of a commit beside its batch: two objects and a slot. */
+const COMMIT_BYTES = 160;
+
+/**
+ * The newest commits of a follower, for those who follow it. A commit is dropped once the commits after it exceed the limit,
+ * so readers get a batch that is longer than the limit too.
+ */
+export class CommitTail {
+  readonly #limitBytes: number;
+  /** The commits before `#first` are dropped. */
+  #commits: (FedCommit | undefined)[] = [];
+  #first = 0;
+  #bytes = 0;
+  /** The commit before the first. */
+  #baseTs: Timestamp;
+
+  constructor(limitBytes: number, baseTs: Timestamp) {
+    this.#limitBytes = limitBytes;
+    this.#baseTs = baseTs;
+  }
+
+  get lastTs(): Timestamp {
+    return this.#commits.at(-1)?.timestamp ?? this.#baseTs;
+  }
+
+  add(commit: FedCommit): void {
+    this.#commits.push(commit);
+    this.#bytes += sizeOf(commit);
+    while (this.#bytes - sizeOf(this.#commits[this.#first]!) > this.#limitBytes) {
+      const oldest = this.#commits[this.#first]!;
+      this.#commits[this.#first++] = undefined;
+      this.#bytes -= sizeOf(oldest);
+      this.#baseTs = oldest.timestamp;
+    }
+    if (2 * this.#first <= this.#commits.length) return;
+    this.#commits = this.#commits.slice(this.#first);
+    this.#first = 0;
+  }
+
+  /** As a `CommitReader`. */
+  after(timestamp: Timestamp, bytes: number): CommitsAfter {
+    if (timestamp < this.#baseTs) return { type: "gone" };
+    let [from, to] = [this.#first, this.#commits.length];
+    while (from < to) {
+      const middle = (from + to) >>> 1;
+      if (this.#commits[middle]!.timestamp <= timestamp) from = middle + 1;
+      else to = middle;
+    }
+    const beforeTs = this.#commits[from - 1]?.timestamp ?? this.#baseTs;
+    if (beforeTs !== timestamp) return { type: "diverged" };
+    for (let left = bytes; left > 0 && to < this.#commits.length; to++)
+      left -= this.#commits[to]!.batch.length;
+    return { type: "commits", commits: this.#commits.slice(from, to) as FedCommit[] };
+  }
+}
+
+function sizeOf({ batch }: FedCommit): number {
+  return batch.length + COMMIT_BYTES;
+}

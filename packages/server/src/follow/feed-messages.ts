@@ -1,0 +1,194 @@
+/**
+ * The messages between a feed and a follower. Frames have no checksum, and a damaged batch would damage a store, so each
+ * message has its own.
+ *
+ *   message  = checksum:4 kind:1 body
+ *   position = 1 JSON          from the follower
+ *   head     = 2 JSON          the first message of a stream
+ *   chunk    = 3 bytes         of a hot copy
+ *   page     = 4 afterTs offset newestTs format part*
+ *   part     = distance missing length bytes
+ *
+ * A long batch is cut over several pages, so that no message keeps a turn or a link busy. Format: docs/formats/wire.md.
+ */
+import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { type CompressibleRange, type KvsError } from "@kvs/env";
+import { type FeedMessage, protocolError } from "@kvs/protocol";
+import { BATCH_BYTES_MAX, type StampedBatch, type Timestamp } from "@kvs/txn";
+import * as z from "zod/mini";
+import { type CommitPage, type FedCommit, type SourceHead } from "./commit-source.ts";
+import { HISTORY, type Position } from "./history.ts";
+
+/** A page or a chunk ends at this length. A follower's open requests times this bound what is on the way to it. */
+export const MESSAGE_BYTES: number = 128 << 10;
+/** The most steps that a follower may have asked for. With `MESSAGE_BYTES`, 50 MB/s fit into a round trip of 160 ms. */
+export const STEPS_AHEAD = 64;
+
+const KIND = { position: 1, head: 2, chunk: 3, page: 4 } as const;
+const CHECKSUM_BYTES = 4;
+
+export interface FeedHead extends SourceHead {
+  /** What follows: pages, chunks, or nothing for the reason that it names. */
+  readonly type: "commits" | "copy" | "gone" | "behind" | "diverged" | "head";
+  /** The data format of the source's store. */
+  readonly format: number;
+}
+
+const count = z.int().check(z.nonnegative());
+const POSITION = z.object({ history: HISTORY, timestamp: count });
+const HEAD = z.object({
+  type: z.enum(["commits", "copy", "gone", "behind", "diverged", "head"]),
+  history: HISTORY,
+  newestTs: count,
+  format: count,
+});
+
+export function encodePosition(position: Position): Uint8Array {
+  return seal(KIND.position, encodeUtf8(JSON.stringify(position)));
+}
+
+/** @throws {KvsError} `PROTOCOL_MALFORMED`, `CODEC_…`, as all functions here that decode. */
+export function decodePosition(message: Uint8Array): Position {
+  return parse(POSITION, unseal(KIND.position, message));
+}
+
+export function encodeHead(head: FeedHead): Uint8Array {
+  return seal(KIND.head, encodeUtf8(JSON.stringify(head)));
+}
+
+export function decodeHead(message: Uint8Array): FeedHead {
+  return parse(HEAD, unseal(KIND.head, message));
+}
+
+export function encodeChunk(chunk: Uint8Array): Uint8Array {
+  return seal(KIND.chunk, chunk);
+}
+
+export function decodeChunk(message: Uint8Array): Uint8Array {
+  return unseal(KIND.chunk, message);
+}
+
+/** Cuts the commits of one stream into pages. */
+export class PageWriter {
+  /** The last commit that was written completely. */
+  afterTs: Timestamp;
+  #commits: readonly FedCommit[] = [];
+  #next = 0;
+  /** The bytes of the next commit that are written. */
+  #offset = 0;
+
+  constructor(afterTs: Timestamp) {
+    this.afterTs = afterTs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#next === this.#commits.length;
+  }
+
+  /** Call it only while `isEmpty`. */
+  add(commits: readonly FedCommit[]): void {
+    this.#commits = commits;
+    this.#next = 0;
+  }
+
+  take(newestTs: Timestamp, format: number): FeedMessage {
+    const writer = begin(KIND.page, 256);
+    const ranges: CompressibleRange[] = [];
+    for (const field of [this.afterTs, this.#offset, newestTs, format]) writer.varint(field);
+    while (!this.isEmpty && writer.position < MESSAGE_BYTES) {
+      const { timestamp, batch, isCompressible = false } = this.#commits[this.#next]!;
+      const end = Math.min(batch.length, this.#offset + MESSAGE_BYTES);
+      const part = end - this.#offset === batch.length ? batch : batch.subarray(this.#offset, end);
+      writer.varint(timestamp - this.afterTs);
+      writer.varint(2 * (batch.length - end) + Number(isCompressible));
+      writer.varBytes(part);
+      if (isCompressible) ranges.push([writer.position - part.length, writer.position]);
+      this.#offset = end < batch.length ? end : 0;
+      if (this.#offset > 0) break;
+      this.afterTs = timestamp;
+      this.#next++;
+    }
+    if (this.isEmpty) this.add([]);
+    return { bytes: finish(writer), ranges };
+  }
+}
+
+/** Joins the pages of one stream. */
+export class PageReader {
+  #long: (StampedBatch & { filledBytes: number }) | undefined;
+
+  /** The commits that this page completes. Short ones are views of the message. */
+  read(message: Uint8Array): CommitPage {
+    const reader = new ByteReader(unseal(KIND.page, message));
+    const [afterTs, offset] = [reader.varint(), reader.varint()];
+    const [newestTs, format] = [reader.varint(), reader.varint()];
+    if (offset !== (this.#long?.filledBytes ?? 0)) throw damaged("a part of a batch is missing");
+    const commits: FedCommit[] = [];
+    for (let timestamp = afterTs; reader.remaining > 0;) {
+      timestamp += reader.varint();
+      const flags = reader.varint();
+      const part = reader.bytes(reader.varint());
+      const isWhole = flags < 2 && this.#long === undefined;
+      const batch = isWhole ? part : this.#join(timestamp, part, Math.floor(flags / 2));
+      if (batch !== undefined) commits.push({ timestamp, batch, isCompressible: flags % 2 === 1 });
+    }
+    return { afterTs, commits, format, newestTs };
+  }
+
+  #join(timestamp: Timestamp, part: Uint8Array, missing: number): Uint8Array | undefined {
+    const leftBytes = part.length + missing;
+    if (leftBytes > BATCH_BYTES_MAX) throw damaged("a batch is too long");
+    const long = (this.#long ??= { timestamp, batch: new Uint8Array(leftBytes), filledBytes: 0 });
+    if (long.timestamp !== timestamp || long.filledBytes + leftBytes !== long.batch.length) {
+      throw damaged("the parts of a batch do not fit together");
+    }
+    long.batch.set(part, long.filledBytes);
+    long.filledBytes += part.length;
+    if (missing > 0) return undefined;
+    this.#long = undefined;
+    return long.batch;
+  }
+}
+
+/** What a source has sent cannot be used. The follower asks again. */
+export function damaged(what: string): KvsError {
+  const message = `the stream of commits is damaged: ${what}; check the network if this recurs`;
+  return protocolError("PROTOCOL_MALFORMED", message, { retryable: true });
+}
+
+function seal(kind: number, body: Uint8Array): Uint8Array {
+  const writer = begin(kind, body.length);
+  writer.bytes(body);
+  return finish(writer);
+}
+
+function begin(kind: number, bodyBytes: number): ByteWriter {
+  const writer = new ByteWriter({ initialBytes: CHECKSUM_BYTES + 1 + bodyBytes });
+  writer.u32(0);
+  writer.u8(kind);
+  return writer;
+}
+
+function finish(writer: ByteWriter): Uint8Array {
+  const bytes = writer.view();
+  const checksum = crc32(bytes.subarray(CHECKSUM_BYTES));
+  new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, checksum, true);
+  return bytes;
+}
+
+function unseal(kind: number, message: Uint8Array): Uint8Array {
+  if (message[CHECKSUM_BYTES] !== kind) throw damaged("a message is of another kind");
+  const checksum = new DataView(message.buffer, message.byteOffset).getUint32(0, true);
+  if (checksum !== crc32(message.subarray(CHECKSUM_BYTES))) throw damaged("a checksum is wrong");
+  return message.subarray(CHECKSUM_BYTES + 1);
+}
+
+function parse<T>(schema: z.ZodMiniType<T>, body: Uint8Array): T {
+  try {
+    const { data } = schema.safeParse(JSON.parse(decodeUtf8(body)));
+    if (data !== undefined) return data;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  throw damaged("a message is malformed");
+}

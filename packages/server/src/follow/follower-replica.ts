@@ -1,0 +1,160 @@
+import { KvsError, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type DatabaseExecutor,
+  type DataRequest,
+  type Freshness,
+  type LeaderHint,
+  type LocalReplica,
+  type RawEntry,
+  type RequestContext,
+  notLeader,
+  protocolError,
+} from "@kvs/protocol";
+import { type DatabaseEngine } from "@kvs/query/engine";
+import { type Timestamp } from "@kvs/txn";
+import { type Get } from "../replication/get-rounds.ts";
+import { type Replica } from "../replication/replica.ts";
+import { toClientError } from "../replication/replication-error.ts";
+import { CATCH_UP_MS } from "./source-watch.ts";
+import { type StreamFollower } from "./stream-follower.ts";
+
+export interface FollowerReplicaOptions {
+  /**
+   * What a read without options gets. `linearizable`: the follower asks the primary, through its sources, how far it must have
+   * applied. `local`: the data that it has, which are those of one past moment. Default: `linearizable`.
+   */
+  readonly defaultReads?: "linearizable" | "local" | undefined;
+  /** Where writes belong. Default: refusals name no node. */
+  readonly leader?: (() => LeaderHint | undefined) | undefined;
+}
+
+const LOCAL: Freshness = { maxStalenessMs: Infinity, minVersion: 0 };
+
+/** Gives databases access to a follower's data. Writes and transactions get `NOT_LEADER`. */
+export class FollowerReplica implements Replica, LocalReplica {
+  readonly isBehindAnswers = false;
+  readonly leadership: Replica["leadership"];
+  readonly #follower: StreamFollower;
+  readonly #default: Freshness | undefined;
+  readonly #leader: () => LeaderHint | undefined;
+
+  constructor(follower: StreamFollower, { defaultReads, leader }: FollowerReplicaOptions) {
+    this.#follower = follower;
+    this.#default = defaultReads === "local" ? LOCAL : undefined;
+    this.#leader = leader ?? (() => undefined);
+    this.leadership = {
+      engine: undefined,
+      require: () => {
+        throw this.#refusal();
+      },
+    };
+  }
+
+  get engine(): DatabaseEngine {
+    return this.#follower.engine;
+  }
+
+  get version(): Timestamp {
+    return this.#follower.version;
+  }
+
+  /** Readers may see a batch a moment before `version` names it. */
+  get toldVersion(): Timestamp {
+    return this.hasCaughtUp ? this.#follower.store.publishedTs : 0;
+  }
+
+  get hasCaughtUp(): boolean {
+    return this.version > 0;
+  }
+
+  get currentAtMs(): number {
+    return this.#follower.currentAtMs;
+  }
+
+  knowsCollection(database: string, collection: string): boolean {
+    return this.engine.replica.knowsCollection(database, collection);
+  }
+
+  async expectWatch(): Promise<void> {}
+
+  async noteWatch(): Promise<void> {
+    this.#follower.watch.noteWatch(true);
+  }
+
+  isFresh(freshness: Freshness | undefined = this.#default): boolean {
+    if (freshness === undefined || this.version < Math.max(1, freshness.minVersion)) return false;
+    const { maxStalenessMs } = freshness;
+    return maxStalenessMs === Infinity || this.#follower.stalenessMs <= maxStalenessMs;
+  }
+
+  async confirm(freshness: Freshness | undefined = this.#default): Promise<void> {
+    if (this.isFresh(freshness)) return;
+    const follower = this.#follower;
+    const ways = [follower.watch.confirm()];
+    const wantedTs = Math.max(1, freshness?.minVersion ?? 0);
+    // The stream brings a version in half the time of a question, and also from a source that cannot confirm.
+    if (freshness !== undefined && this.version < wantedTs) {
+      const applied = follower.waitForVersion(wantedTs, { timeoutMs: CATCH_UP_MS });
+      ways.push(applied.then(() => (this.isFresh(freshness) ? undefined : ways[0])));
+    }
+    try {
+      await Promise.any(ways);
+    } catch (error) {
+      throw this.#withHint((error as AggregateError).errors[0]);
+    }
+  }
+
+  async read<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
+    await this.confirm(freshness);
+    try {
+      return await body();
+    } catch (error) {
+      throw this.explain(error);
+    }
+  }
+
+  readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
+    return this.read(freshness, body);
+  }
+
+  get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined> {
+    return this.read(freshness, get);
+  }
+
+  write<T>(): Promise<T> {
+    return Promise.reject(this.#refusal());
+  }
+
+  explain(error: unknown): unknown {
+    return toClientError(error, this.#leader());
+  }
+
+  /** Only the primary can turn the change log on and keep it on, so the follower's questions tell it of readers here. */
+  withWatches(inner: DatabaseExecutor): DatabaseExecutor {
+    const { watch } = this.#follower;
+    const execute = (request: DataRequest, context: RequestContext): unknown => {
+      const { type } = request;
+      if (type === "watch" || type === "watchAll") watch.noteWatch(false);
+      if (type !== "startChanges") return inner.execute(request, context);
+      watch.noteWatch(true);
+      return watch.confirm().catch((error: unknown) => Promise.reject(this.#withHint(error)));
+    };
+    return {
+      execute: execute as DatabaseExecutor["execute"],
+      begin: (options) => inner.begin(options),
+    };
+  }
+
+  #refusal(): KvsError {
+    const leader = this.#leader();
+    if (leader !== undefined) return notLeader(leader);
+    const message =
+      "this node follows a primary, and only serves reads; send writes to the primary";
+    return protocolError("NOT_LEADER", message);
+  }
+
+  #withHint(error: unknown): unknown {
+    if (!isKvsError(error, "NOT_LEADER")) return error;
+    return new KvsError(error.code, withoutCode(error), this.#refusal());
+  }
+}

@@ -1,0 +1,198 @@
+import { newestFormat } from "@kvs/codec";
+import {
+  type CancelSignal,
+  type Environment,
+  type KvsError,
+  TurnBudget,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env";
+import { type DatabaseEngine } from "@kvs/query/engine";
+import { type StoreOptions, type Timestamp } from "@kvs/txn";
+import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
+import { hasOwnData } from "../replication/data-log.ts";
+import { type NodeFile } from "../replication/node-file.ts";
+import { openReader } from "../replication/replica-access.ts";
+import { ReplicaState, removeStore } from "../replication/replica-state.ts";
+import {
+  type CommitPage,
+  type FedCommit,
+  type SourceCopy,
+  unknownFormat,
+} from "./commit-source.ts";
+import { CommitTail } from "./commit-tail.ts";
+import { damaged } from "./feed-messages.ts";
+import { type History, type Position } from "./history.ts";
+import { historyOf } from "./timelines.ts";
+
+/** How long a batch waits for a full disk, or for memory, before it is tried again. */
+const RETRY_MS = 100;
+const TAIL_BYTES_DEFAULT: number = 32 << 20;
+
+export interface FollowerStoreDependencies {
+  readonly environment: Environment;
+  readonly file: NodeFile;
+  readonly options: Omit<StoreOptions, "path" | "isReplicated">;
+  readonly tailBytes: number | undefined;
+}
+
+export interface ApplyOptions {
+  /** No later commit is applied. */
+  readonly untilTs: Timestamp;
+  readonly signal: CancelSignal;
+  /** Is told why a batch has to wait. */
+  readonly onWait: (error: KvsError) => void;
+}
+
+/**
+ * The data of a follower: its store, and the engine, accounts and tail that go with it.
+ *
+ * 1. The store has exactly the source's commits up to `version`, with their timestamps. A crash takes it back to an earlier one.
+ * 2. The history file names a timeline before the store has a commit of it.
+ * 3. The accounts are never older than the data.
+ */
+export class FollowerStore {
+  readonly state: ReplicaState;
+  readonly accounts: ReplicatedAccounts;
+  engine: DatabaseEngine;
+  tail: CommitTail;
+  readonly #deps: FollowerStoreDependencies;
+
+  private constructor(
+    deps: FollowerStoreDependencies,
+    { state, accounts, engine }: Pick<FollowerStore, "state" | "accounts" | "engine">,
+  ) {
+    this.#deps = deps;
+    this.state = state;
+    this.accounts = accounts;
+    this.engine = engine;
+    this.tail = this.#newTail();
+    state.onReplaced(async () => {
+      const before = this.engine;
+      this.engine = await openReader({ environment: deps.environment, state });
+      this.tail = this.#newTail();
+      await before.close();
+    });
+  }
+
+  /** @throws {KvsError} as `ReplicaState.open`. */
+  static async open(deps: FollowerStoreDependencies): Promise<FollowerStore> {
+    const { environment } = deps;
+    const holder = { nodeId: 0, isInvited: true, isWitness: false };
+    const accounts = new ReplicatedAccounts(environment, holder);
+    const state = await ReplicaState.open({ ...deps, copy: accounts });
+    try {
+      return new FollowerStore(deps, {
+        state,
+        accounts,
+        engine: await openReader({ environment, state }),
+      });
+    } catch (error) {
+      await state.close().catch(() => undefined); // the first error is the one to report
+      throw error;
+    }
+  }
+
+  /** The newest commit that the engine and the tail both have; 0 while the store is empty. */
+  get version(): Timestamp {
+    return this.tail.lastTs;
+  }
+
+  get position(): Position {
+    return { history: historyOf(this.state, this.accounts.clusterRows), timestamp: this.version };
+  }
+
+  /** Call it before commits of a source are applied, once its history has the store as an ancestor. */
+  async adopt(history: History): Promise<void> {
+    if (history.at(-1)?.id !== this.position.history.at(-1)?.id)
+      await this.state.noteHistory({ history });
+  }
+
+  /** @throws {KvsError} `CLUSTER_VERSION`, `PROTOCOL_MALFORMED`; as `ReplicatedWrites.apply`; the reason of the signal. */
+  async apply(page: CommitPage, options: ApplyOptions): Promise<void> {
+    const { environment, file } = this.#deps;
+    const { store } = this.state;
+    const commits = commitsOf(page, this.version, options.untilTs);
+    if (page.format > store.format) {
+      if (page.format > newestFormat(environment.hooks)) throw unknownFormat(page.format);
+      await file.raiseFormat(page.format);
+      await store.raiseFormat(page.format);
+    }
+    const budget = TurnBudget.of(environment.clock);
+    for (let at = 0; at < commits.length;) {
+      if (budget.isSpent()) await budget.wait();
+      throwIfCanceled(options.signal);
+      const end = store.replicated.applyRun(commits, at);
+      if (end === at) await this.#applyOne(commits[at++]!, options);
+      for (; at < end; at++) {
+        this.accounts.follow(commits[at]!.batch);
+        this.tail.add(commits[at]!);
+      }
+    }
+  }
+
+  /**
+   * Replaces the store by a copy, atomically.
+   *
+   * @param accepts Decides by the copy's newest commit.
+   * @returns Whether it was accepted.
+   * @throws {KvsError} as `ReplicaState.replace`.
+   */
+  async install(copy: SourceCopy, accepts: (timestamp: Timestamp) => boolean): Promise<boolean> {
+    const { environment, file } = this.#deps;
+    const before = this.state.store;
+    try {
+      await this.state.replace(copy.chunks, {
+        historyNote: { history: copy.history },
+        accepts: (store) => accepts(store.publishedTs),
+      });
+    } catch (error) {
+      // Half a copy would keep the disk full, which may be what it failed of.
+      const removed = file
+        .settle()
+        .then(() => removeStore(environment, file.pathOf(file.nextStateName())));
+      await removed.catch(() => undefined);
+      throw error;
+    }
+    return this.state.store !== before;
+  }
+
+  async close(): Promise<void> {
+    await this.engine.close();
+    await this.state.close();
+  }
+
+  async #applyOne(commit: FedCommit, { signal, onWait }: ApplyOptions): Promise<void> {
+    this.accounts.follow(commit.batch);
+    for (;;) {
+      try {
+        await this.state.store.replicated.apply(commit.batch, commit.timestamp);
+        return this.tail.add(commit);
+      } catch (error) {
+        if (!isKvsError(error) || !error.retryable || error.outcome !== "none") throw error;
+        onWait(error);
+        await sleep(this.#deps.environment.clock, RETRY_MS, signal);
+      }
+    }
+  }
+
+  #newTail(): CommitTail {
+    const { store } = this.state;
+    const { tailBytes = TAIL_BYTES_DEFAULT } = this.#deps;
+    return new CommitTail(tailBytes, hasOwnData(store) ? store.publishedTs : 0);
+  }
+}
+
+/** The commits of a page up to `untilTs`, once they are known to continue the store. */
+function commitsOf(page: CommitPage, version: Timestamp, untilTs: Timestamp): readonly FedCommit[] {
+  if (page.afterTs !== version) throw damaged("a page does not continue the one before it");
+  let lastTs = version;
+  for (const { timestamp } of page.commits) {
+    if (timestamp <= lastTs) throw damaged("commits are out of order");
+    lastTs = timestamp;
+  }
+  return lastTs <= untilTs
+    ? page.commits
+    : page.commits.filter((each) => each.timestamp <= untilTs);
+}

@@ -1,0 +1,187 @@
+import { FOLLOWERS } from "@kvs/codec";
+import { type CancelSignal, type Environment, isKvsError } from "@kvs/env";
+import { type FollowRequest, notLeader } from "@kvs/protocol";
+import { type RaftNode } from "@kvs/raft";
+import { type WalGroupLog } from "@kvs/raft/wal";
+import { type Timestamp } from "@kvs/txn";
+import { type ReplicatedAccounts } from "../access/replicated-accounts.ts";
+import { RaftCommitStream } from "../backup/raft-commit-stream.ts";
+import { type ClusterRows } from "../replication/cluster-rows.ts";
+import { hasOwnData } from "../replication/data-log.ts";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { type ReplicaAccess } from "../replication/replica-access.ts";
+import { type ReplicaState } from "../replication/replica-state.ts";
+import { type Roster } from "../replication/roster.ts";
+import { type FedCommit } from "./commit-source.ts";
+import { type CommitReader, type FeedOrigin } from "./feed.ts";
+import { FeedHold, type FeedHoldDependencies } from "./feed-hold.ts";
+import { type History } from "./history.ts";
+import { NodeSource } from "./node-source.ts";
+import { type Timelines } from "./timelines.ts";
+
+/** The row that makes every member keep its recent log. */
+const FOLLOWED_KEY = "followed";
+/** The pause between two attempts to write it. One may wait as long for a member that is down. */
+const MARK_PAUSE_MS = 10_000;
+
+/** Whether a node may follow. @param secret `undefined` if a certificate has proven the name. */
+export type FollowerCheck = (name: string, secret: string | undefined) => boolean;
+
+export interface MemberOriginDependencies {
+  /** In which this node dials others. */
+  readonly environment: Environment;
+  readonly node: RaftNode;
+  readonly groupLog: WalGroupLog;
+  readonly state: ReplicaState;
+  readonly roster: Roster;
+  readonly replica: ReplicaAccess;
+  readonly timelines: Timelines;
+  readonly accounts: ReplicatedAccounts;
+  readonly hold: FeedHold;
+  readonly admitsFollower: FollowerCheck;
+}
+
+/** Makes the hold, which turns on as soon as the cluster is known to have followers. */
+export function openHold(deps: FeedHoldDependencies, rows: ClusterRows): FeedHold {
+  const hold = new FeedHold(deps);
+  const look = (): void => {
+    if (rows.get(FOLLOWED_KEY) === true) hold.turnOn();
+  };
+  rows.onChange(look);
+  look();
+  return hold;
+}
+
+/**
+ * Feeds followers from the Raft log of a member. Any member with data can, so the leader need not. What takes a write, the first
+ * timeline and the start of the change log, a member asks of the leader.
+ */
+export class MemberOrigin implements FeedOrigin {
+  readonly #deps: MemberOriginDependencies;
+  #leader: NodeSource | undefined;
+  #markedMs = -Infinity;
+
+  constructor(deps: MemberOriginDependencies) {
+    this.#deps = deps;
+  }
+
+  get state(): ReplicaState {
+    return this.#deps.state;
+  }
+
+  get history(): History {
+    return this.#deps.timelines.history;
+  }
+
+  get newestTs(): Timestamp {
+    const { store } = this.state;
+    return hasOwnData(store) ? store.publishedTs : 0;
+  }
+
+  get isAdvancing(): boolean {
+    return this.#deps.node.leader !== undefined;
+  }
+
+  async prepare(): Promise<void> {
+    const { environment, node, roster, replica, accounts, hold } = this.#deps;
+    const rows = accounts.clusterRows;
+    if (node.configuration.witnesses.includes(roster.self))
+      throw notLeader(roster.hint(node.leader));
+    hold.turnOn();
+    if (this.history.length === 0) {
+      await this.#beginHistory();
+      await replica.confirm();
+    }
+    const nowMs = environment.clock.monotonicMs();
+    if (rows.get(FOLLOWED_KEY) === true || nowMs - this.#markedMs < MARK_PAUSE_MS) return;
+    this.#markedMs = nowMs;
+    this.#markFollowed().catch(ignoreFailure); // followers need it only to spare a copy
+  }
+
+  async confirm(isWatched: boolean): Promise<void> {
+    const { replica } = this.#deps;
+    if (isWatched) await this.#noteWatch().catch(ignoreFailure); // the reader learns that the log is off
+    await replica.confirm();
+  }
+
+  onCommit(listener: () => void): () => void {
+    return this.state.store.onPublished(listener);
+  }
+
+  openReader(signal: CancelSignal, isForCopy: boolean): CommitReader {
+    const { replica, hold, node, state } = this.#deps;
+    const pin = hold.pin(signal, isForCopy);
+    const stream = new RaftCommitStream(this.#deps, state.store);
+    const { baseIndex } = node.core.state.log;
+    // The log of a promoted or restored cluster begins at its fork.
+    if (baseIndex <= 1)
+      stream.remember({ timestamp: this.history.at(-1)?.forkTs ?? 0, index: baseIndex });
+    return async (timestamp, bytes) => {
+      const mark = hold.markBefore(timestamp);
+      if (mark !== undefined) stream.remember(mark);
+      const found = await stream.after(timestamp, bytes);
+      pin.index = stream.positionOf(timestamp)?.index ?? pin.index;
+      if (found.type === "commits")
+        return { ...found, commits: this.#withPlainAccounts(found.commits) };
+      // After a start the store may be ahead of what the node knows to be committed.
+      return found.type === "gone" && !replica.hasCaughtUp && !this.#leads
+        ? { type: "behind" }
+        : found;
+    };
+  }
+
+  /** Members have the data already, and only ask the leader to write. Without TLS they show what Raft's peers show. */
+  admits(name: string, secret: string | undefined, request: FollowRequest["type"]): boolean {
+    const { roster, admitsFollower } = this.#deps;
+    const isMember = roster.members.some((member) => member.name === name);
+    const isShown = secret === undefined || secret === String(roster.clusterId);
+    return (request === "followHead" && isMember && isShown) || admitsFollower(name, secret);
+  }
+
+  async close(): Promise<void> {
+    await this.#leader?.close();
+  }
+
+  /** The cluster's own database has the secrets of accounts beside their names. */
+  #withPlainAccounts(commits: readonly FedCommit[]): readonly FedCommit[] {
+    const isSecret = ({ isCompressible, batch }: FedCommit): boolean =>
+      isCompressible === true && this.#deps.accounts.isOfCluster(batch);
+    return commits.map((each) => (isSecret(each) ? { ...each, isCompressible: false } : each));
+  }
+
+  get #leads(): boolean {
+    return this.#deps.replica.leadership.engine !== undefined;
+  }
+
+  async #beginHistory(): Promise<void> {
+    const { engine } = this.#deps.replica.leadership;
+    await (engine === undefined ? this.#askLeader().head() : this.#deps.timelines.begin(engine));
+  }
+
+  async #markFollowed(): Promise<void> {
+    const { engine } = this.#deps.replica.leadership;
+    if (engine === undefined) return void (await this.#askLeader().head());
+    await engine.database(CLUSTER_DATABASE).kv.put(FOLLOWED_KEY, true);
+    await engine.enable(FOLLOWERS);
+  }
+
+  async #noteWatch(): Promise<void> {
+    await (this.#leads ? this.#deps.replica.noteWatch() : this.#askLeader().confirm(true));
+  }
+
+  #askLeader(): NodeSource {
+    const { environment, node, roster } = this.#deps;
+    const address = node.leader === roster.self ? undefined : roster.hint(node.leader)?.address;
+    if (address === undefined) throw notLeader(undefined);
+    if (this.#leader?.name !== address) {
+      void this.#leader?.close();
+      const login = { node: roster.name, secret: String(roster.clusterId) };
+      this.#leader = new NodeSource(environment, { address, login });
+    }
+    return this.#leader;
+  }
+}
+
+function ignoreFailure(error: unknown): void {
+  if (!isKvsError(error)) throw error;
+}

@@ -1,0 +1,303 @@
+import { encodeBase64, newestFormat } from "@kvs/codec";
+import {
+  type CancelSignal,
+  type ClientTls,
+  type Environment,
+  type KvsError,
+  hashesOf,
+  isKvsError,
+  throwIfCanceled,
+} from "@kvs/env";
+import {
+  type AnswerTo,
+  type DataRequest,
+  type FrameReader,
+  type NodeClaim,
+  REQUEST_FORMATS,
+  RequestCode,
+  type RequestFormat,
+  ScramClient,
+  type ScramSalting,
+  protocolError,
+  saltPassword,
+  scramNonce,
+} from "@kvs/protocol";
+import { isLoopback } from "../server-options.ts";
+import {
+  type CommitPage,
+  type CommitSource,
+  type SourceAnswer,
+  type SourceCopy,
+  type SourceHead,
+  unknownFormat,
+} from "./commit-source.ts";
+import {
+  type FeedHead,
+  PageReader,
+  STEPS_AHEAD,
+  damaged,
+  decodeChunk,
+  decodeHead,
+  encodePosition,
+} from "./feed-messages.ts";
+import { type Position } from "./history.ts";
+import { NodeLink } from "./node-link.ts";
+
+/** The last of a follower's steps waits behind all others, each of which may be idle for some seconds. */
+const STEP_TIMEOUT_MS = 3_600_000;
+/** Credentials that were refused are not shown again for so long, because each attempt counts as a guess. */
+const REFUSED_MS = 30_000;
+
+/** A user or key needs the operation `follow`, which the role `backup` has. A node must be known to the source. */
+export type SourceLogin =
+  | { readonly user: string; readonly password: string }
+  | { readonly apiKey: string }
+  | { readonly node: string; readonly secret: string };
+
+export interface NodeSourceOptions {
+  /** Host and port. */
+  readonly address: string;
+  /** Gives the settings of TLS for each connection. Default: those of the environment; see `amongNodes`. */
+  readonly tls?: (() => ClientTls | undefined) | undefined;
+  /** Default: a certificate says who this is, or the source needs no login. */
+  readonly login?: SourceLogin | undefined;
+}
+
+/** One answer of a cursor. `cursor` is 0 after the last. */
+interface Step {
+  readonly cursor: number;
+  readonly messages: readonly Uint8Array[];
+}
+
+/**
+ * Another node as a source, over the client protocol. It connects when it is first asked, and again after a loss.
+ *
+ * @example
+ * ```ts
+ * const source = new NodeSource(environment, { address: "db1:5000", login: { user: "standby", password } });
+ * ```
+ */
+export class NodeSource implements CommitSource {
+  readonly name: string;
+  readonly #environment: Environment;
+  readonly #options: NodeSourceOptions;
+  readonly #claim: NodeClaim | undefined;
+  #link: NodeLink | undefined;
+  #opening: Promise<NodeLink> | undefined;
+  /** Grows with each `close`, so that a connection that was on its way is dropped. */
+  #closeCount = 0;
+  #refusal: { readonly error: KvsError; readonly untilMs: number } | undefined;
+  #salted: { readonly salting: string; readonly password: Promise<Uint8Array> } | undefined;
+
+  constructor(environment: Environment, options: NodeSourceOptions) {
+    const { address, login } = options;
+    this.name = address;
+    this.#environment = environment;
+    this.#options = options;
+    this.#claim = login && "node" in login ? { name: login.node, secret: login.secret } : undefined;
+  }
+
+  head(): Promise<SourceHead> {
+    return this.#head(false, false);
+  }
+
+  confirm(isWatched: boolean): Promise<SourceHead> {
+    return this.#head(true, isWatched);
+  }
+
+  async commitsAfter(position: Position, signal: CancelSignal): Promise<SourceAnswer> {
+    const { head, messages } = await this.#follow(encodePosition(position), signal);
+    const { type, history, newestTs } = head;
+    if (type === "copy" || type === "head") throw damaged("an answer is of another kind");
+    if (type !== "commits") return { type, history, newestTs };
+    return { type, history, newestTs, pages: pagesOf(messages) };
+  }
+
+  async copy(signal: CancelSignal): Promise<SourceCopy> {
+    const { head, messages } = await this.#follow(undefined, signal);
+    if (head.format > newestFormat(this.#environment.hooks)) throw unknownFormat(head.format);
+    return { history: head.history, chunks: chunksOf(messages) };
+  }
+
+  /**
+   * Sends any request that is no cursor to this node, once. It is never redirected.
+   *
+   * @throws {KvsError} `CONNECTION_LOST` (outcome unknown); as `Network.connect`; the node's refusal.
+   */
+  async ask<R extends DataRequest>(request: R, timeoutMs?: number): Promise<AnswerTo<R>> {
+    const format = REQUEST_FORMATS[request.type] as unknown as RequestFormat;
+    const link = await this.#connect();
+    return link.ask({
+      code: format.kind.code,
+      fields: format.fields,
+      write: (frame) => format.write(frame, request),
+      read: format.answer.read as (reader: FrameReader) => AnswerTo<R>,
+      timeoutMs,
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#closeCount++;
+    this.#opening = undefined;
+    this.#link?.close();
+  }
+
+  async #head(isConfirmed: boolean, isWatched: boolean): Promise<SourceHead> {
+    const node = this.#claim;
+    return decodeHead(await this.ask({ type: "followHead", node, isConfirmed, isWatched }));
+  }
+
+  async #follow(
+    position: Uint8Array | undefined,
+    signal: CancelSignal,
+  ): Promise<{ readonly head: FeedHead; readonly messages: AsyncIterable<Uint8Array> }> {
+    const link = await this.#connect();
+    throwIfCanceled(signal);
+    // At this pace a round trip uses two thirds of the open steps.
+    const pauseMs = Math.max(1, Math.ceil((1.5 * link.roundTripMs) / STEPS_AHEAD));
+    const { fields, write } = REQUEST_FORMATS.follow;
+    const { cursor, messages } = await link.ask({
+      code: RequestCode.FOLLOW,
+      fields: fields + 1,
+      write: (frame) => {
+        write(frame, { type: "follow", node: this.#claim, position, pauseMs });
+        frame.uint(1);
+      },
+      read: readStep,
+    });
+    const close = (): void => void askCursor(link, RequestCode.CURSOR_CLOSE, cursor, nothing);
+    if (signal.aborted) close();
+    signal.addEventListener("abort", close);
+    const head = decodeHead(messages[0] ?? new Uint8Array(0));
+    return { head, messages: stepsOf(link, cursor, signal) };
+  }
+
+  #connect(): NodeLink | Promise<NodeLink> {
+    if (this.#opening !== undefined) return this.#opening;
+    if (this.#link?.isOpen === true) return this.#link;
+    const opening = this.#open().finally(() => {
+      if (this.#opening === opening) this.#opening = undefined;
+    });
+    return (this.#opening = opening);
+  }
+
+  async #open(): Promise<NodeLink> {
+    const { clock } = this.#environment;
+    const closeCount = this.#closeCount;
+    const refusal = this.#refusal;
+    if (refusal !== undefined && clock.monotonicMs() < refusal.untilMs) throw refusal.error;
+    const tls = this.#options.tls?.();
+    const link = await NodeLink.connect(this.#environment, this.name, tls);
+    if (closeCount === this.#closeCount) this.#link = link;
+    else link.close();
+    try {
+      await this.#logIn(link, tls !== undefined);
+      return link;
+    } catch (error) {
+      link.close();
+      if (isKvsError(error, "UNAUTHENTICATED") && !error.retryable) {
+        this.#refusal = { error, untilMs: clock.monotonicMs() + REFUSED_MS };
+      }
+      throw error;
+    }
+  }
+
+  async #logIn(link: NodeLink, isEncrypted: boolean): Promise<void> {
+    const { login } = this.#options;
+    // Without TLS, only a client of the first name may log in as a node.
+    const client = this.#claim === undefined ? "kvs-follower" : "kvs-server";
+    if (login === undefined || "node" in login) return void (await link.hello(client, undefined));
+    if ("apiKey" in login) {
+      if (!isEncrypted && !isLoopback(this.name.replaceAll(/^\[|\]?:\d+$/g, ""))) {
+        const message = `others could read the API key on its way to ${this.name}; use kvss://, or a password`;
+        throw protocolError("UNAUTHENTICATED", message);
+      }
+      return void (await link.hello(client, { method: "key", text: login.apiKey }));
+    }
+    const environment = this.#environment;
+    const scram = new ScramClient(
+      hashesOf(environment),
+      login.user,
+      scramNonce(environment.random),
+    );
+    const { challenge } = await link.hello(client, { method: "password", text: scram.first });
+    if (challenge === undefined) throw impostor();
+    const text = await scram.answer(challenge, (salting) => this.#salt(login.password, salting));
+    const welcome = await link.hello(client, { method: "proof", text });
+    if (!scram.isSignedBy(welcome.login?.signature ?? "")) throw impostor();
+  }
+
+  /** One slow hash serves all connections. */
+  #salt(password: string, given: ScramSalting): Promise<Uint8Array> {
+    const salting = `${given.iterations} ${encodeBase64(given.salt)}`;
+    if (this.#salted?.salting !== salting) {
+      const hashes = hashesOf(this.#environment);
+      this.#salted = { salting, password: saltPassword(hashes, password, given) };
+    }
+    return this.#salted.password;
+  }
+}
+
+/** Keeps `STEPS_AHEAD` steps open. It asks for another one only when the caller has finished with a message. */
+async function* stepsOf(
+  link: NodeLink,
+  cursor: number,
+  signal: CancelSignal,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const steps: Promise<Step>[] = [];
+  let leave: (reason: unknown) => void = nothing;
+  signal.addEventListener("abort", () => leave(signal.reason));
+  for (let isOpen = cursor !== 0; isOpen;) {
+    throwIfCanceled(signal);
+    while (steps.length < STEPS_AHEAD)
+      steps.push(askCursor(link, RequestCode.FOLLOW_NEXT, cursor, readStep));
+    const next = Promise.withResolvers<Step>();
+    leave = next.reject;
+    steps.shift()!.then(next.resolve, next.reject);
+    const step = await next.promise;
+    yield* step.messages;
+    isOpen = step.cursor !== 0;
+  }
+}
+
+/** The promise may be left unawaited: the steps behind a failed one fail too. */
+function askCursor<T>(
+  link: NodeLink,
+  code: number,
+  cursor: number,
+  read: (reader: FrameReader) => T,
+): Promise<T> {
+  const answer = link.ask({
+    code,
+    fields: 1,
+    write: (frame) => frame.uint(cursor),
+    read,
+    timeoutMs: STEP_TIMEOUT_MS,
+  });
+  answer.catch(nothing);
+  return answer;
+}
+
+function readStep(reader: FrameReader): Step {
+  const cursor = reader.uint();
+  const messages: Uint8Array[] = [];
+  for (let left = reader.array(); left > 0; left--) messages.push(reader.bytes());
+  return { cursor, messages };
+}
+
+async function* pagesOf(messages: AsyncIterable<Uint8Array>): AsyncIterable<CommitPage> {
+  const pages = new PageReader();
+  for await (const message of messages) yield pages.read(message);
+}
+
+async function* chunksOf(messages: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  for await (const message of messages) yield decodeChunk(message);
+}
+
+function impostor(): KvsError {
+  const message =
+    "the source did not prove that it knows this user's password; it may be another server than the one that was meant";
+  return protocolError("UNAUTHENTICATED", message);
+}
+
+function nothing(): void {}

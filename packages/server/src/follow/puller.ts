@@ -1,0 +1,308 @@
+/**
+ * The loop of a follower. Each round asks the sources in order for the commits after the store's position:
+ *
+ *   commits ──▶ note the history, apply pages until the stream ends
+ *   gone ─────▶ try the others; if none has the commits, take a copy
+ *   behind ───▶ try the others; wait for this one rather than copy from a later, more distant one
+ *   diverged ─▶ try the others; keep the data, and report the fork
+ *
+ * 1. The store changes only if it is empty, or an ancestor of the source's data, or an administrator has discarded it.
+ * 2. After a stream has failed, the next round begins with the next source. `SourceWatch` brings the follower back.
+ */
+import {
+  type CancelSignal,
+  CancelSource,
+  type Environment,
+  type KvsError,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env";
+import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { serverError } from "../server-error.ts";
+import { type CommitPage, type CommitSource, type SourceHead } from "./commit-source.ts";
+import { type FollowerStore } from "./follower-store.ts";
+import { type History, type Position, forkOf, isAncestor } from "./history.ts";
+
+/** The pause after a round without progress doubles between these. */
+const PAUSE_MS = { min: 50, max: 2000 } as const;
+/** A failed copy may have moved all data over the link, so its pause grows further. */
+const COPY_PAUSE_MS_MAX = 60_000;
+
+/**
+ * `connecting`: no source gives commits; `error` says why. `diverged`: the data are no ancestor of the source's. `outdated`:
+ * the source's data have a format that this program does not know.
+ */
+export type FollowerState =
+  | "connecting"
+  | "copying"
+  | "following"
+  | "diverged"
+  | "outdated"
+  | "paused";
+
+/** What the loop is doing. */
+export interface Progress {
+  readonly state: FollowerState;
+  /** The source in use, or the one that `error` is from. */
+  readonly source?: CommitSource | undefined;
+  readonly error?: KvsError | undefined;
+  /** If `diverged`: the last commit that both have, or 0 if the data are unrelated. */
+  readonly forkTs?: Timestamp | undefined;
+}
+
+export interface PullerDependencies {
+  readonly environment: Environment;
+  readonly data: FollowerStore;
+  /** Called after each page, copy and change of `progress`. */
+  readonly changed: () => void;
+}
+
+export class Puller {
+  progress: Progress = { state: "paused" };
+  /** The newest commit that a source has named. */
+  sourceTs: Timestamp = 0;
+  /** Whether the next copy may replace data that have diverged. */
+  mayDiscard = false;
+  readonly #deps: PullerDependencies;
+  /** The source with which the next round begins. Default: the first. */
+  #first: string | undefined;
+  /** Ends the current round, or the pause after it. */
+  #round = new CancelSource();
+  #pauseMs = 0;
+  #logged = "";
+
+  constructor(deps: PullerDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Pulls until the store has reached `untilTs`, or the signal is canceled. It throws only bugs. */
+  async run(
+    sources: () => readonly CommitSource[],
+    untilTs: Timestamp,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { environment, data } = this.#deps;
+    const stop = (): void => this.restart();
+    signal.addEventListener("abort", stop);
+    this.#report({ state: "connecting" });
+    while (!signal.aborted && data.version < untilTs && !data.state.store.isPoisoned) {
+      const round = (this.#round = new CancelSource());
+      const { version } = data;
+      await this.#runRound(sources(), untilTs, round.signal);
+      if (this.progress.state === "following" || this.progress.state === "copying")
+        this.#report({ state: "connecting" });
+      if (data.version !== version) this.#pauseMs = 0;
+      else await sleep(environment.clock, this.#nextPauseMs(), round.signal).catch(nothing);
+    }
+    signal.removeEventListener("abort", stop);
+    this.#report({ state: "paused" });
+  }
+
+  /** Ends the current stream or copy, and begins a round at once. @param first Default: the first source. */
+  restart(first?: CommitSource): void {
+    this.#first = first?.name;
+    this.#pauseMs = 0;
+    this.#round.cancel();
+  }
+
+  #nextPauseMs(): number {
+    const pauseMs = Math.max(this.#pauseMs, PAUSE_MS.min);
+    this.#pauseMs = Math.min(2 * pauseMs, Math.max(PAUSE_MS.max, pauseMs));
+    return pauseMs;
+  }
+
+  async #runRound(
+    sources: readonly CommitSource[],
+    untilTs: Timestamp,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const from = Math.max(
+      0,
+      sources.findIndex(({ name }) => name === this.#first),
+    );
+    this.#first = undefined;
+    const outcomes = new Map<CommitSource, Outcome>();
+    for (const source of [...sources.slice(from), ...sources.slice(0, from)]) {
+      const outcome = await attempt(signal, (own) => this.#ask(source, untilTs, own));
+      if (signal.aborted || outcome === "ended") return;
+      if (typeof outcome === "object" && this.progress.state === "following") {
+        this.#first = sources[sources.indexOf(source) + 1]?.name;
+        return this.#report(failureOf(source, outcome));
+      }
+      outcomes.set(source, typeof outcome === "object" ? failureOf(source, outcome) : outcome);
+      if (this.#deps.data.version === 0 && typeof outcome === "string") break;
+    }
+    await this.#conclude(sources, outcomes, untilTs, signal);
+  }
+
+  /** No source has given commits: copies from the first that can give its data, or reports why none can. */
+  async #conclude(
+    sources: readonly CommitSource[],
+    outcomes: ReadonlyMap<CommitSource, Outcome>,
+    untilTs: Timestamp,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const chosen = sources.find((source) => typeof outcomes.get(source) === "string");
+    if (chosen === undefined) {
+      const failures = sources.map((source) => outcomes.get(source) as Progress);
+      const telling = failures.find(({ state }) => state !== "connecting");
+      return this.#report(telling ?? failures.at(-1) ?? { state: "connecting" });
+    }
+    if (outcomes.get(chosen) === "behind")
+      return this.#report({ state: "connecting", source: chosen });
+    const failure = await attempt(signal, (own) => this.#copy(chosen, untilTs, own));
+    if (failure === undefined || signal.aborted) return;
+    this.#report(failureOf(chosen, failure));
+    this.#pauseMs = Math.min(2 * Math.max(this.#pauseMs, PAUSE_MS.min), COPY_PAUSE_MS_MAX);
+    this.#first = sources[sources.indexOf(chosen) + 1]?.name;
+  }
+
+  async #ask(
+    source: CommitSource,
+    untilTs: Timestamp,
+    signal: CancelSignal,
+  ): Promise<"ended" | "gone" | "behind"> {
+    const { data } = this.#deps;
+    const { position } = data;
+    const answer = await orCanceled(source.commitsAfter(position, signal), signal);
+    if (answer.type === "behind") return "behind";
+    if (answer.type === "diverged" || !continues(position, answer.history)) {
+      if (this.mayDiscard) return "gone";
+      throw diverged(position, answer);
+    }
+    this.sourceTs = answer.newestTs;
+    if (answer.type !== "commits") return "gone";
+    await data.adopt(answer.history);
+    this.mayDiscard = false;
+    await this.#apply(source, answer.pages, untilTs, signal);
+    return "ended";
+  }
+
+  async #apply(
+    source: CommitSource,
+    pages: AsyncIterable<CommitPage>,
+    untilTs: Timestamp,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { data, changed } = this.#deps;
+    const following: Progress = { state: "following", source };
+    const onWait = (error: KvsError): void => this.#report({ ...following, error });
+    for await (const page of pages) {
+      throwIfCanceled(signal);
+      this.sourceTs = Math.max(this.sourceTs, page.newestTs);
+      await data.apply(page, { untilTs, signal, onWait });
+      if (this.progress === following) changed();
+      else this.#report(following);
+      if ((page.commits.at(-1)?.timestamp ?? 0) >= untilTs) return;
+    }
+  }
+
+  async #copy(source: CommitSource, untilTs: Timestamp, signal: CancelSignal): Promise<undefined> {
+    const { data } = this.#deps;
+    const { position } = data;
+    const { mayDiscard } = this;
+    const copy = await orCanceled(source.copy(signal), signal);
+    if (!mayDiscard && !continues(position, copy.history)) throw diverged(position, copy);
+    this.#report({ state: "copying", source });
+    const accepts = (timestamp: Timestamp): boolean =>
+      timestamp <= untilTs && (mayDiscard || timestamp >= position.timestamp);
+    if (!(await data.install(copy, accepts))) {
+      const message =
+        "the source's copy is older than this node's data, or newer than the wanted commit";
+      throw serverError("SERVER_DIFFERS", message, { retryable: true });
+    }
+    this.mayDiscard = false;
+    this.#first = source.name;
+    return undefined;
+  }
+
+  #report(progress: Progress): void {
+    this.progress = progress;
+    this.#log(progress);
+    this.#deps.changed();
+  }
+
+  #log({ state, source, error }: Progress): void {
+    const { environment, data } = this.#deps;
+    const message = error === undefined ? EVENTS[state] : "this node cannot follow its source";
+    const fields = { source: source?.name ?? "", ...(error && { error: error.message }) };
+    const line = JSON.stringify([message, fields]);
+    if (message === undefined || line === this.#logged) return;
+    this.#logged = line;
+    const level = error === undefined ? "info" : "warn";
+    const event = { ...fields, version: data.version };
+    environment.trace.event(
+      NEEDS_HELP.has(state) ? "error" : level,
+      "server.follow",
+      message,
+      event,
+    );
+  }
+}
+
+const EVENTS: Partial<Record<FollowerState, string>> = {
+  copying: "this node takes a copy of its source",
+  following: "this node follows its source",
+};
+
+/** States that last until an administrator acts. */
+const NEEDS_HELP: ReadonlySet<FollowerState> = new Set(["diverged", "outdated"]);
+
+type Outcome = "gone" | "behind" | Progress;
+
+/** Runs one use of a source under a signal of its own, which is canceled afterwards. A failure becomes the result. */
+async function attempt<T>(
+  signal: CancelSignal,
+  body: (signal: CancelSignal) => Promise<T>,
+): Promise<T | KvsError> {
+  const own = new CancelSource();
+  const cancel = (): void => own.cancel();
+  signal.addEventListener("abort", cancel);
+  try {
+    return await body(own.signal);
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    return error;
+  } finally {
+    signal.removeEventListener("abort", cancel);
+    cancel();
+  }
+}
+
+/** A pause or a close need not wait for a connection that is being opened. */
+function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener("abort", () => reject(signal.reason));
+    promise.then(resolve, reject);
+  });
+}
+
+/** A backup of an embedded database has no history. Its target proves the ancestry by the chain of its segments. */
+export function continues(position: Position, history: History): boolean {
+  return isAncestor(position, history) || (position.history.length === 0 && history.length === 0);
+}
+
+function failureOf(source: CommitSource, error: KvsError): Progress {
+  if (error.code === "SERVER_DIVERGED")
+    return { state: "diverged", source, error, forkTs: Number(error.details["forkVersion"]) };
+  const isOutdated = error.code === "CLUSTER_VERSION" || error.code === "TXN_UNKNOWN_VERSION";
+  return { state: isOutdated ? "outdated" : "connecting", source, error };
+}
+
+function diverged(position: Position, { history }: Pick<SourceHead, "history">): KvsError {
+  const fork = forkOf(position.history, history);
+  const forkVersion = fork === undefined || fork >= position.timestamp ? 0 : fork;
+  let cause = "the source's data are those of another cluster; check its address";
+  if (forkVersion > 0) {
+    const seconds = (timestampToMs(position.timestamp) - timestampToMs(forkVersion)) / 1000;
+    cause = `the source's history forks at version ${forkVersion}, and this node has ${seconds} s of later commits`;
+  } else if (fork !== undefined) {
+    cause =
+      "the source lacks this node's newest commit; its files may have been replaced by older ones";
+  }
+  const message = `${cause}. This node keeps its data; to follow that source, discard them or use an empty directory`;
+  return serverError("SERVER_DIVERGED", message, { details: { forkVersion } });
+}
+
+function nothing(): void {}

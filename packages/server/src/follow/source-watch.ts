@@ -1,0 +1,166 @@
+/**
+ * Keeps in touch with a follower's sources while the follower applies commits.
+ *
+ * 1. Once a second it has the source confirm its newest commit. That dates the follower's data, for reads with bounded
+ *    staleness, and finds a source that still answers but is cut off from the primary.
+ * 2. It moves the follower from such a source to one that can confirm, or else to one that has more commits.
+ * 3. It moves the follower back to an earlier source once that can confirm again.
+ */
+import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { PacedQuestions } from "../replication/paced-questions.ts";
+import { type CommitSource, type SourceHead } from "./commit-source.ts";
+import { type FollowerStore } from "./follower-store.ts";
+import { type Puller, continues } from "./puller.ts";
+
+const CONTACT_MS = 1000;
+/** An election takes less than so many contacts. */
+const FAILURES_MAX = 3;
+/** Contacts between two looks at the other sources. */
+const PROBE_CONTACTS = 5;
+/** How long a read waits for the confirmed commit, before its client is sent to another node. */
+export const CATCH_UP_MS = 3000;
+/** The primary is told so often that the change log is read here. It keeps the log on for much longer. */
+const WATCH_NOTE_MS = 10_000;
+
+export interface SourceWatchDependencies {
+  readonly environment: Environment;
+  readonly data: FollowerStore;
+  readonly puller: Puller;
+  readonly sources: () => readonly CommitSource[];
+  /** @returns False if the time has passed. */
+  readonly untilApplied: (timestamp: Timestamp, timeoutMs: number) => Promise<boolean>;
+}
+
+export class SourceWatch {
+  /** The follower has every write that was acknowledged before this time. */
+  confirmed: { readonly monotonicMs: number; readonly wallMs: number } | undefined;
+  readonly #deps: SourceWatchDependencies;
+  readonly #questions: PacedQuestions;
+  /** Failures in a row of the source in use. */
+  #failures = 0;
+  #contacts = 0;
+  #isProbing = false;
+  #isWatched = false;
+  #watchNotedMs = -Infinity;
+  #timer: Timer | undefined;
+
+  constructor(deps: SourceWatchDependencies) {
+    this.#deps = deps;
+    this.#questions = new PacedQuestions(deps.environment.clock, () => this.#ask());
+    this.#schedule();
+  }
+
+  /** Whether the source in use cannot confirm its data. */
+  get isCutOff(): boolean {
+    return this.#failures >= FAILURES_MAX;
+  }
+
+  /**
+   * Waits until the follower has every write that was acknowledged before the call. The calls of one turn share a question, and so
+   * do those that come while one is open.
+   *
+   * @throws {KvsError} what the source fails with; `NOT_LEADER`.
+   */
+  confirm(): Promise<void> {
+    return this.#questions.join(0);
+  }
+
+  /** The next question tells the primary to keep its change log on. @param isUrgent Whether the log was found off. */
+  noteWatch(isUrgent: boolean): void {
+    const nowMs = this.#deps.environment.clock.monotonicMs();
+    if (!isUrgent && nowMs - this.#watchNotedMs < WATCH_NOTE_MS) return;
+    this.#watchNotedMs = nowMs;
+    this.#isWatched = true;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  async #ask(): Promise<void> {
+    const { environment, data, puller, untilApplied } = this.#deps;
+    const { state, source, error } = puller.progress;
+    if (state !== "following") throw unconfirmed(error?.message ?? `its state is ${state}`);
+    if (source?.confirm === undefined) throw unconfirmed("it follows a backup target");
+    const { clock } = environment;
+    const asked = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
+    const isWatched = this.#isWatched;
+    this.#isWatched = false;
+    let head: SourceHead;
+    try {
+      head = await source.confirm(isWatched);
+      this.#failures = 0;
+    } catch (cause) {
+      this.#failures++;
+      throw isKvsError(cause) ? unconfirmed(`its source answers ${cause.message}`) : cause;
+    }
+    const isOurs = (): boolean => head.history.at(-1)?.id === data.position.history.at(-1)?.id;
+    if (isOurs()) puller.sourceTs = Math.max(puller.sourceTs, head.newestTs);
+    if (!(await untilApplied(head.newestTs, CATCH_UP_MS))) throw unconfirmed("it is behind");
+    if (!isOurs()) throw unconfirmed("its source has begun another timeline");
+    this.confirmed = asked;
+  }
+
+  #schedule(): void {
+    this.#timer = scheduleUpkeep(this.#deps.environment.clock, CONTACT_MS, () => {
+      this.#schedule();
+      const { state, source } = this.#deps.puller.progress;
+      if (state !== "following") {
+        this.#failures = 0;
+        return;
+      }
+      if (source!.confirm !== undefined) this.confirm().catch(ignoreFailure);
+      const isDue = ++this.#contacts % PROBE_CONTACTS === 0 || this.#failures === FAILURES_MAX;
+      if (isDue && !this.#isProbing) void this.#probe(source!);
+    });
+  }
+
+  async #probe(current: CommitSource): Promise<void> {
+    const { puller, sources } = this.#deps;
+    const all = sources();
+    if (!all.includes(current)) return;
+    const isStuck = this.isCutOff;
+    const others = all.filter((source, at) =>
+      isStuck ? source !== current : at < all.indexOf(current),
+    );
+    this.#isProbing = true;
+    let better = await this.#firstOf(others, (source) => source.confirm?.(false));
+    if (better === undefined && isStuck) {
+      better = await this.#firstOf(others, async (source) => {
+        const head = await source.head();
+        return head.newestTs > puller.sourceTs ? head : undefined;
+      });
+    }
+    this.#isProbing = false;
+    const { state, source } = puller.progress;
+    if (better === undefined || state !== "following" || source !== current) return;
+    this.#failures = 0;
+    puller.restart(better);
+  }
+
+  /** The first source that gives a head whose history continues the follower's. */
+  async #firstOf(
+    sources: readonly CommitSource[],
+    ask: (source: CommitSource) => Promise<SourceHead | undefined> | undefined,
+  ): Promise<CommitSource | undefined> {
+    const { data, puller } = this.#deps;
+    for (const source of sources) {
+      if (puller.progress.state !== "following") break;
+      const head = await ask(source)?.catch(ignoreFailure);
+      if (head !== undefined && continues(data.position, head.history)) return source;
+    }
+    return undefined;
+  }
+}
+
+function unconfirmed(cause: string): Error {
+  const message = `this follower cannot confirm that it has the newest writes, because ${cause}; ask another node, or allow older data`;
+  return protocolError("NOT_LEADER", message);
+}
+
+function ignoreFailure(error: unknown): undefined {
+  if (!isKvsError(error)) throw error;
+  return undefined;
+}

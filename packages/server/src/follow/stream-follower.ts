@@ -1,0 +1,352 @@
+import {
+  type CancelSignal,
+  CancelSource,
+  type Environment,
+  type KvsError,
+  Mutex,
+  assert,
+  throwIfCanceled,
+} from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
+import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine";
+import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn";
+import { type ReplicatedAccounts } from "../access/replicated-accounts.ts";
+import { type ClusterRows } from "../replication/cluster-rows.ts";
+import { NodeFile } from "../replication/node-file.ts";
+import { type CommitSource } from "./commit-source.ts";
+import { type FeedOrigin } from "./feed.ts";
+import { FollowerStore } from "./follower-store.ts";
+import { type History, type Position } from "./history.ts";
+import { type FollowerState, Puller } from "./puller.ts";
+import { SourceWatch } from "./source-watch.ts";
+import { untilTrue } from "./until-true.ts";
+
+/** A follower that has all it knows of counts as current while its last confirmation is younger than this. */
+const CURRENT_MS = 2500;
+
+export interface StreamFollowerOptions {
+  /** The follower's store; `path` is its data directory. */
+  readonly store: Omit<StoreOptions, "isReplicated" | "onFailure">;
+  /** The directory's `node.json`, if the caller has it open. */
+  readonly file?: NodeFile | undefined;
+  /** In the order of preference. The follower closes them. */
+  readonly sources: readonly CommitSource[];
+  /** Whether it applies nothing until `resume`. Default: false. */
+  readonly isPaused?: boolean | undefined;
+  /** How much of its newest commits it keeps in memory for other followers. Default: 32 MiB. */
+  readonly tailBytes?: number | undefined;
+  /** The follower stopped for good: its disk failed, or a bug. The process should end. */
+  readonly onFailure?: ((error: unknown) => void) | undefined;
+}
+
+export interface FollowerStatus {
+  readonly state: FollowerState;
+  /** The name of the source in use, or of the one that `error` is from. */
+  readonly source: string | undefined;
+  /** Of the newest commit here; 0 while there are no data. */
+  readonly version: Timestamp;
+  /** Of the newest commit that a source has named. */
+  readonly sourceVersion: Timestamp;
+  /** How old the data may be: 0 while the follower is current, `undefined` while it has none. */
+  readonly lagMs: number | undefined;
+  /** Whether the source answers, and cannot confirm that it has the primary's newest writes. */
+  readonly isSourceCutOff: boolean;
+  /** If `diverged`: the last commit that the source has too, or 0 if none is known. */
+  readonly forkTs: Timestamp | undefined;
+  readonly error: KvsError | undefined;
+}
+
+/**
+ * A copy of a cluster's data that follows its commits. It runs no Raft and writes nothing of its own, so its versions and change
+ * tokens are those of the primary. `Puller` tells how it chooses among its sources, and `FollowerNode` serves it to clients.
+ *
+ * @example
+ * ```ts
+ * const sources = ["db1:5000", "db2:5000"].map((address) => new NodeSource(environment, { address }));
+ * const follower = await StreamFollower.open(environment, { store: { path: "data" }, sources });
+ * await follower.untilApplied(version);
+ * ```
+ */
+export class StreamFollower {
+  readonly file: NodeFile;
+  readonly watch: SourceWatch;
+  readonly #environment: Environment;
+  readonly #data: FollowerStore;
+  readonly #puller: Puller;
+  readonly #onFailure: StreamFollowerOptions["onFailure"];
+  readonly #listeners = new Set<() => void>();
+  /** One pause, resume or `reach` at a time. */
+  readonly #control = new Mutex();
+  #sources: readonly CommitSource[];
+  #run: { readonly stop: CancelSource; readonly ended: Promise<void> } | undefined;
+  #closing: Promise<void> | undefined;
+
+  private constructor(
+    environment: Environment,
+    data: FollowerStore,
+    options: StreamFollowerOptions & { readonly file: NodeFile },
+  ) {
+    this.file = options.file;
+    this.#environment = environment;
+    this.#data = data;
+    this.#sources = options.sources;
+    this.#onFailure = options.onFailure;
+    this.#puller = new Puller({ environment, data, changed: () => this.#tell() });
+    this.watch = new SourceWatch({
+      environment,
+      data,
+      puller: this.#puller,
+      sources: () => this.#sources,
+      untilApplied: (timestamp, timeoutMs) => this.waitForVersion(timestamp, { timeoutMs }),
+    });
+    if (options.isPaused !== true) void this.#start(() => this.#sources, Infinity);
+  }
+
+  /** Opens or creates the data, and begins to follow. It does not wait for a source. @throws {KvsError} as `Store.open`. */
+  static async open(
+    environment: Environment,
+    options: StreamFollowerOptions,
+  ): Promise<StreamFollower> {
+    const { path, ...storeOptions } = options.store;
+    const { tailBytes, onFailure } = options;
+    const file = options.file ?? (await NodeFile.open(environment, path));
+    const ownOptions = { ...storeOptions, ...(onFailure && { onFailure }) };
+    const data = await FollowerStore.open({ environment, file, options: ownOptions, tailBytes });
+    try {
+      await removeStandaloneNote(environment, path);
+    } catch (error) {
+      await data.close().catch(() => undefined); // the first error is the one to report
+      throw error;
+    }
+    return new StreamFollower(environment, data, { ...options, file });
+  }
+
+  get store(): Store {
+    return this.#data.state.store;
+  }
+
+  /** The store's directory: the data directory, or one below it. */
+  get statePath(): string {
+    return this.#data.state.path;
+  }
+
+  /** It only reads. A copy replaces it. */
+  get engine(): DatabaseEngine {
+    return this.#data.engine;
+  }
+
+  get accounts(): ReplicatedAccounts {
+    return this.#data.accounts;
+  }
+
+  get clusterRows(): ClusterRows {
+    return this.#data.accounts.clusterRows;
+  }
+
+  /** Of the newest commit here; 0 while there are no data. */
+  get version(): Timestamp {
+    return this.#data.version;
+  }
+
+  get history(): History {
+    return this.position.history;
+  }
+
+  get position(): Position {
+    return this.#data.position;
+  }
+
+  /** The last time of the wall clock at which the data are known to have been current. */
+  get currentAtMs(): number {
+    return Math.max(this.watch.confirmed?.wallMs ?? 0, timestampToMs(this.version));
+  }
+
+  /**
+   * The most that the data may be behind the primary. It counts from the last question that a source has confirmed. A backup
+   * target confirms nothing, so there it counts from the newest commit, by the primary's clock.
+   */
+  get stalenessMs(): number {
+    const { clock } = this.#environment;
+    const { confirmed } = this.watch;
+    if (confirmed !== undefined) {
+      // The monotonic clock stops while the machine sleeps, and the wall clock may be set back.
+      const { monotonicMs, wallMs } = confirmed;
+      return Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs);
+    }
+    const canConfirm = this.#sources.some((source) => source.confirm !== undefined);
+    return canConfirm ? Infinity : clock.wallMs() - timestampToMs(this.version);
+  }
+
+  status(): FollowerStatus {
+    const { progress, sourceTs } = this.#puller;
+    const { state, source, forkTs, error } = progress;
+    const { version } = this;
+    const isConfirmed = this.watch.confirmed !== undefined && this.stalenessMs < CURRENT_MS;
+    const isCurrent = state === "following" && version >= sourceTs && isConfirmed;
+    const lagMs = isCurrent ? 0 : Math.max(0, this.#environment.clock.wallMs() - this.currentAtMs);
+    return {
+      state,
+      source: source?.name,
+      version,
+      sourceVersion: sourceTs,
+      lagMs: version === 0 ? undefined : Math.round(lagMs),
+      isSourceCutOff: this.watch.isCutOff,
+      forkTs,
+      error,
+    };
+  }
+
+  /** Calls `listener` after each page, copy and change of state, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Replaces the sources. Of those with a known name it keeps the ones that it has, and their connections. */
+  setSources(sources: readonly CommitSource[]): void {
+    const before = this.#sources;
+    this.#sources = sources.map(
+      (source) => before.find(({ name }) => name === source.name) ?? source,
+    );
+    const dropped = before.filter((source) => !this.#sources.includes(source));
+    const isSame = dropped.length === 0 && before.length === sources.length;
+    const { state, source } = this.#puller.progress;
+    const isInUse = state === "following" || state === "copying";
+    if (isInUse ? dropped.includes(source!) : !isSame) this.#puller.restart();
+    for (const each of dropped) void each.close();
+  }
+
+  /** Stops applying, and makes the store durable at its position. It still feeds others. @throws {KvsError} of the disk. */
+  pause(): Promise<Position> {
+    this.#run?.stop.cancel();
+    return this.#control.run(async () => {
+      await this.#stop();
+      await this.store.checkpoint();
+      return this.position;
+    });
+  }
+
+  resume(): Promise<void> {
+    return this.#control.run(async () => {
+      if (this.#run?.stop.signal.aborted === false) return;
+      await this.#stop();
+      if (this.#closing === undefined) void this.#start(() => this.#sources, Infinity);
+    });
+  }
+
+  /**
+   * Applies the commits up to exactly this one, from these sources, and pauses there durably. It tries until it is canceled,
+   * or `pause` is called. The caller closes the sources.
+   *
+   * @throws {KvsError} `CANCELED`, or the reason of the signal; errors of the disk.
+   */
+  reach(
+    timestamp: Timestamp,
+    sources: readonly CommitSource[],
+    signal?: CancelSignal,
+  ): Promise<Position> {
+    return this.#control.run(async () => {
+      await this.#stop();
+      throwIfCanceled(signal);
+      if (this.#closing !== undefined) throw closed();
+      const ended = this.#start(() => sources, timestamp);
+      const { stop } = this.#run!;
+      const cancel = (): void => stop.cancel(signal?.reason);
+      signal?.addEventListener("abort", cancel);
+      await ended;
+      signal?.removeEventListener("abort", cancel);
+      cancel();
+      if (this.version < timestamp) throw stop.signal.reason;
+      await this.store.checkpoint();
+      return this.position;
+    });
+  }
+
+  /** Waits until the store has this commit, or a later one. @throws {KvsError} `SHUTTING_DOWN`; the reason of the signal. */
+  async untilApplied(timestamp: Timestamp, signal?: CancelSignal): Promise<void> {
+    if (!(await this.waitForVersion(timestamp, { signal }))) throw closed();
+  }
+
+  /** As `untilApplied`. @returns False if the time has passed, or the follower has closed. */
+  async waitForVersion(
+    timestamp: Timestamp,
+    limits: { readonly timeoutMs?: number; readonly signal?: CancelSignal | undefined },
+  ): Promise<boolean> {
+    await untilTrue(() => this.version >= timestamp || this.#closing !== undefined, {
+      ...limits,
+      clock: this.#environment.clock,
+      subscribe: (listener) => this.onChange(listener),
+    });
+    return this.version >= timestamp;
+  }
+
+  /** Lets the next copy replace data that are no ancestor of the source's. A restart forgets the permission. */
+  discardDiverged(): void {
+    this.#puller.mayDiscard = true;
+    if (this.#puller.progress.state !== "copying") this.#puller.restart();
+  }
+
+  /** This follower as the source of others. */
+  origin(admits: FeedOrigin["admits"]): FeedOrigin {
+    const [data, puller, watch] = [this.#data, this.#puller, this.watch];
+    return {
+      state: data.state,
+      get history() {
+        return data.position.history;
+      },
+      get newestTs() {
+        return data.version;
+      },
+      get isAdvancing() {
+        const { state, error } = puller.progress;
+        return state === "copying" || (state === "following" && !watch.isCutOff && !error);
+      },
+      prepare: () => Promise.resolve(),
+      confirm: (isWatched) => {
+        if (isWatched) watch.noteWatch(true);
+        return watch.confirm();
+      },
+      onCommit: (listener) => this.onChange(listener),
+      openReader: () => async (timestamp, bytes) => data.tail.after(timestamp, bytes),
+      admits,
+    };
+  }
+
+  /** A second call waits for the first. */
+  close(): Promise<void> {
+    this.#run?.stop.cancel();
+    this.#closing ??= this.#control.run(async () => {
+      this.watch.close();
+      await this.#stop();
+      await Promise.all(this.#sources.map((source) => source.close()));
+      await this.#data.close();
+    });
+    this.#tell();
+    return this.#closing;
+  }
+
+  #start(sources: () => readonly CommitSource[], untilTs: Timestamp): Promise<void> {
+    assert(this.#run === undefined, "one loop applies commits");
+    const stop = new CancelSource();
+    const ended = this.#puller.run(sources, untilTs, stop.signal).catch((error: unknown) => {
+      if (this.#onFailure === undefined) throw error;
+      this.#onFailure(error);
+    });
+    this.#run = { stop, ended };
+    return ended;
+  }
+
+  async #stop(): Promise<void> {
+    this.#run?.stop.cancel();
+    await this.#run?.ended;
+    this.#run = undefined;
+  }
+
+  #tell(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+function closed(): Error {
+  return protocolError("SHUTTING_DOWN", "this follower is closing; ask another node");
+}
