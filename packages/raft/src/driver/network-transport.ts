@@ -59,6 +59,11 @@ export interface NetworkTransportOptions {
   readonly clientTls?: ClientTls;
   /** Default: nothing is compressed, in either direction. */
   readonly compression?: PeerCompression | undefined;
+  /**
+   * A peer that is silent for this long counts as lost. It must be longer than it takes the peer to open a connection back,
+   * or each node would keep giving up the other's. Connecting may take twice as long. Default: 500.
+   */
+  readonly silenceMs?: number;
 }
 
 export interface ListeningTransportOptions extends NetworkTransportOptions {
@@ -76,10 +81,7 @@ export interface TransportStats {
 }
 
 const PING_MS = 100;
-/** A connection that is younger was opened since the peer gave up the one before. */
-const RENEWED_MS = 500;
-/** Silent for so many pings: lost. */
-const SILENT_PINGS = 5;
+const SILENCE_MS: number = 5 * PING_MS;
 const HELLO_MAX_BYTES = 512;
 /** Of a name with its port. Longer ones are left out. */
 const ADDRESS_MAX_BYTES = 300;
@@ -91,6 +93,7 @@ const HELLO = "KVSRAFT1";
 export class NetworkTransport implements RaftTransport {
   readonly #environment: Environment;
   readonly #options: NetworkTransportOptions;
+  readonly #silenceMs: number;
   #listener: Listener | undefined;
   readonly #links: Map<NodeId, PeerLink> = new Map();
   /** The connection that each peer opened last, and when it was heard. */
@@ -112,6 +115,7 @@ export class NetworkTransport implements RaftTransport {
     assert(isId(options.self), "a node id is an integer in [1, 2^53)");
     this.#environment = environment;
     this.#options = options;
+    this.#silenceMs = options.silenceMs ?? SILENCE_MS;
   }
 
   /** Listens for peers. @throws {KvsError} as `Network.listen`. */
@@ -192,6 +196,7 @@ export class NetworkTransport implements RaftTransport {
             : compressing(this.#environment, connection, { cluster, compression, isTaken, long }),
         address: () => addressOf(node),
         tls: clientTls,
+        connectTimeoutMs: 2 * this.#silenceMs,
         isPeer: (connection) => this.#isPeer(node, connection),
         broken: () => this.#tellLost(node), // what it says may still be heard
       });
@@ -239,7 +244,8 @@ export class NetworkTransport implements RaftTransport {
     const before = this.#heard.get(peer);
     this.#heard.set(peer, { connection, lastMs: this.#nowMs() });
     before?.connection.close("discard"); // it opened another one: the old one is dead
-    if (this.#known.has(peer)) this.#links.get(peer)?.renew(RENEWED_MS);
+    // A younger connection was opened since the peer gave up the one before.
+    if (this.#known.has(peer)) this.#links.get(peer)?.renew(this.#silenceMs);
     this.#known.set(peer, hello);
     return peer;
   }
@@ -308,7 +314,7 @@ export class NetworkTransport implements RaftTransport {
    */
   #ping(latestMs: number): void {
     if (this.#isClosed) return;
-    const silentBefore = Math.min(this.#nowMs(), latestMs) - SILENT_PINGS * PING_MS;
+    const silentBefore = Math.min(this.#nowMs(), latestMs) - this.#silenceMs;
     for (const [node, { connection, lastMs }] of this.#heard) {
       if (lastMs >= silentBefore && this.#isPeer(node, connection)) continue;
       this.#lost(node);
@@ -316,7 +322,7 @@ export class NetworkTransport implements RaftTransport {
       this.#links.get(node)?.cut();
     }
     for (const [node, link] of this.#links) {
-      if (!this.#heard.has(node)) link.renew(SILENT_PINGS * PING_MS);
+      if (!this.#heard.has(node)) link.renew(this.#silenceMs);
       link.ping();
     }
     this.#schedulePing();

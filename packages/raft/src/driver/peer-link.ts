@@ -31,13 +31,13 @@ const URGENT: ReadonlySet<Message["type"]> = new Set([
 const REPEAT_MS = 150;
 const RECONNECT_MS_MIN = 20;
 const RECONNECT_MS_MAX = 250;
-const CONNECT_TIMEOUT_MS = 1000;
 
 interface LinkOptions {
   readonly cluster: number;
   readonly hello: () => Uint8Array;
   readonly address: () => string | undefined;
   readonly tls: ClientTls | undefined;
+  readonly connectTimeoutMs: number;
   /** Whether the other end of a connection is the peer. */
   readonly isPeer: (connection: Connection) => boolean;
   /** Whether the peer has said that it joins pieces. */
@@ -214,9 +214,9 @@ export class PeerLink extends ManyFields {
   }
 
   async #open(address: string): Promise<void> {
-    const { tls, hello, wrap } = this.#options;
+    const { tls, hello, wrap, connectTimeoutMs: timeoutMs } = this.#options;
     try {
-      const options = { timeoutMs: CONNECT_TIMEOUT_MS, ...(tls !== undefined && { tls }) };
+      const options = { timeoutMs, ...(tls !== undefined && { tls }) };
       const connection = await this.#environment.network.connect(address, options);
       this.#isConnecting = false;
       this.#use(
