@@ -1,7 +1,12 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { KvsError, closestName, isKvsError, withoutCode } from "@kvs/env";
-import { addressOf, isLoopback, parseClusterNodes } from "@kvs/server";
+import {
+  WIDE_AREA_ELECTION_TIMEOUT_MS,
+  addressOf,
+  isLoopback,
+  parseClusterNodes,
+} from "@kvs/server";
 import type * as Yaml from "yaml";
 import { contradictions } from "./contradictions.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
@@ -70,7 +75,11 @@ export function loadConfig(sources: ConfigSources): ServerConfig {
     return [name, setting.fallback] as const;
   });
   const read = Object.fromEntries(entries) as Record<SettingName, unknown> as ServerConfig;
-  const config = placeNode(read, { sources, inFile, mistakes });
+  const config = placeNode(withRegionDefaults(read, sources, inFile), {
+    sources,
+    inFile,
+    mistakes,
+  });
   if (!isLoopback(config.host) && !config.insecure && config.networkEncryption !== "required") {
     const found = find("host", sources, inFile) ?? find("clusterNodes", sources, inFile);
     mistakes.push(
@@ -82,6 +91,16 @@ export function loadConfig(sources: ConfigSources): ServerConfig {
   mistakes.push(...contradictions(config));
   if (mistakes.length > 0) throw invalid(mistakes);
   return config;
+}
+
+/** A node with a region may be far from the others, and waits longer for its leader. */
+function withRegionDefaults(
+  config: ServerConfig,
+  sources: ConfigSources,
+  inFile: ReadonlyMap<string, Found>,
+): ServerConfig {
+  if (!config.region || find("electionTimeout", sources, inFile) !== undefined) return config;
+  return { ...config, electionTimeout: WIDE_AREA_ELECTION_TIMEOUT_MS };
 }
 
 /** Where the settings come from, and what is wrong with them. */

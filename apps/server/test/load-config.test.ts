@@ -437,3 +437,12 @@ test.each([
 test("a server that requires TLS may listen beyond its machine", () => {
   expect(loadConfig({ ...NOTHING, flags: { ...TLS, host: "0.0.0.0" } }).insecure).toBe(false);
 });
+
+test("a region lengthens the election timeout, unless that is given; a zone does not", () => {
+  const timeoutWith = (flags: ConfigSources["flags"]): number =>
+    loadConfig({ variables: {}, flags }).electionTimeout;
+
+  expect(timeoutWith({ region: "eu" })).toBe(1000);
+  expect(timeoutWith({ region: "eu", electionTimeout: "150ms" })).toBe(150);
+  expect(timeoutWith({ zone: "a" })).toBe(150);
+});

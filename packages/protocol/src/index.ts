@@ -1,9 +1,11 @@
 export {
   type ClusterMember,
   type ClusterStatus,
+  type LossUnit,
   type NodeLocation,
   type ReadReplicaStatus,
   type SiteState,
+  type Survival,
   type Founder,
   type FoundingRecord,
   type MemberRole,

@@ -51,6 +51,7 @@ export { type JoinOptions } from "./replication/identify.ts";
 export { type MembershipSettings } from "./replication/membership-settings.ts";
 
 export { isLocationName } from "./replication/location.ts";
+export { WIDE_AREA_ELECTION_TIMEOUT_MS } from "./replication/wide-area.ts";
 export { type ClusterRecovery, recoverCluster } from "./replication/recover-cluster.ts";
 export { ReplicatedNode, type ReplicatedNodeOptions } from "./replication/replicated-node.ts";
 export { type StoppedNode, findStoppedNode } from "./replication/node-file.ts";

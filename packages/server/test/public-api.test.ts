@@ -13,6 +13,7 @@ test("the package exports these names", () => {
       "ReplicatedNode",
       "Server",
       "StreamFollower",
+      "WIDE_AREA_ELECTION_TIMEOUT_MS",
       "addressOf",
       "amongNodes",
       "findStoppedNode",

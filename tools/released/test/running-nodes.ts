@@ -78,12 +78,12 @@ export class RunningNodes implements AsyncDisposable {
     await this.start(name, file);
   }
 
-  /** Starts a node that does not run. */
-  async start(name: string, file?: ServerFile): Promise<void> {
+  /** Starts a node that does not run. @param more Further flags. */
+  async start(name: string, file?: ServerFile, more: readonly string[] = []): Promise<void> {
     const nodes = [...this.#ports].map(([each, port]) => `${each}=127.0.0.1:${port}`).join();
     const port = String(this.#ports.get(name));
     const who = this.#invitations.get(name) ?? ["--cluster-nodes", nodes];
-    const flags = ["--port", port, "--node-id", name, "--log-entries", "100", ...who];
+    const flags = ["--port", port, "--node-id", name, "--log-entries", "100", ...who, ...more];
     // Released nodes and clients must not be sent what they cannot read.
     if (file === undefined) flags.push("--network-compression", "fast", "--network-thread", "on");
     const options = { dataDir: this.pathOf(name), flags };

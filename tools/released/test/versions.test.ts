@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
-import { Double, ObjectId, newestFormat } from "@kvs/codec";
+import { type DocumentValue, Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import * as protocol from "@kvs/protocol";
@@ -67,12 +67,53 @@ for (const release of RELEASES) {
       testClientsAndData(release);
       testClusters(release);
       testNewerFormats();
+      if (release.format === 2) testLocations();
       if (release.format === 1) {
         testRefusalsOfFirstRelease();
         testValuesBesideFirstRelease();
       }
     },
   );
+}
+
+function testLocations(): void {
+  test("nodes get their locations during an upgrade, and a released leader keeps them", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], releasedServer);
+    const upgrade = async (name: string): Promise<void> => {
+      await nodes.whenWhole();
+      await nodes.stop(name);
+      await nodes.start(name, undefined, ["--region", `of-${name}`, "--zone", "a"]);
+      await nodes.whenWhole();
+    };
+    const statusAt = async (name: string): Promise<protocol.ClusterStatus> => {
+      const response = await fetch(nodes.urlOf(name).replace(/^kvs(.*)default$/, "http$1cluster"));
+      return protocol.parseClusterStatus((await response.json()) as DocumentValue);
+    };
+    const regions = async (): Promise<string> =>
+      (await statusAt("n1")).members.map(({ region }) => region).join();
+    const patience = { timeout: PATIENCE_MS };
+    await using database = await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS });
+    const transfer = (name: string): Promise<string> =>
+      vi.waitFor(() => database.cluster().transferLeadership(name), patience);
+    await database.kv.put("before", 1);
+
+    await upgrade("n1");
+    await upgrade("n2");
+    await transfer("n1");
+    await expect.poll(regions, patience).toBe("of-n1,of-n2,");
+    await transfer("n3");
+    await nodes.join("n4", releasedServer);
+    await expect.poll(regions, patience).toBe("of-n1,of-n2,,");
+    await upgrade("n3");
+    await transfer("n1");
+
+    await expect.poll(regions, patience).toBe("of-n1,of-n2,of-n3,");
+    const survival = async (): Promise<unknown> =>
+      (await statusAt(await nodes.whenWhole())).survival?.largest;
+    await expect.poll(survival, patience).toBe("region");
+    expect((await database.cluster().getClusterStatus()).members).toHaveLength(4);
+    expect(await database.kv.get("before")).toBe(1);
+  });
 }
 
 function testHandshakes(): void {

@@ -5,6 +5,7 @@ import { MessageSchema, countSchema, objectSchema } from "./message.ts";
 
 const NODE_ROLES = ["leader", "follower", "candidate", "learner", "witness"] as const;
 const MEMBER_ROLES = ["voter", "learner", "witness", "joining"] as const;
+const LOSS_UNITS = ["none", "node", "zone", "region"] as const;
 
 /** The current role of a node. A single server is its own leader. */
 export type NodeRole = (typeof NODE_ROLES)[number];
@@ -39,6 +40,10 @@ export interface ClusterStatus extends SiteState {
   readonly replicas?: readonly ReadReplicaStatus[];
   /** The region in which the leader should be: the one that most members prefer. Absent if none has a preference. */
   readonly preferredRegion?: string;
+  /** Which losses the cluster survives at the moment. Only the leader of a cluster with regions or zones reports it. */
+  readonly survival?: Survival;
+  /** True while this node does not want leadership for its region, because it shuts down or its disk is full. */
+  readonly declinesLeadership?: boolean;
   /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
   readonly founding?: FoundingRecord;
   /** Host and port of this node's gateways, by their protocol. Only `GET /cluster` has it. */
@@ -67,6 +72,23 @@ export interface ReadReplicaStatus extends Pick<NodeLocation, "region" | "zone">
   /** Host and port of its gateways, by their protocol. */
   readonly gateways?: Readonly<Record<string, string>>;
 }
+
+/** What a cluster can lose at once. */
+export type LossUnit = (typeof LOSS_UNITS)[number];
+
+/** The losses after which a majority of the voters would still answer. */
+export type Survival = {
+  /** The largest unit of which the cluster can lose any one. */
+  readonly largest: LossUnit;
+  /** The same if all members were up, and the voters were chosen best. */
+  readonly possible: LossUnit;
+  /** How many more nodes can fail, whichever they are. */
+  readonly nodes: number;
+  /** The zones of which one can fail, each as `zone` or `region/zone`. */
+  readonly zones: readonly string[];
+  /** The regions of which one can fail. */
+  readonly regions: readonly string[];
+};
 
 /** What a founder knows of the others: the cluster begins once all of them are known to hold no data. */
 export type FoundingRecord = {
@@ -136,6 +158,14 @@ const FOUNDING = objectSchema<FoundingRecord>({
   founders: z.array(objectSchema<Founder>({ id: countSchema, diskId: z.string() })),
 });
 
+const SURVIVAL = objectSchema<Survival>({
+  largest: z.enum(LOSS_UNITS),
+  possible: z.enum(LOSS_UNITS),
+  nodes: countSchema,
+  zones: z.array(z.string()),
+  regions: z.array(z.string()),
+});
+
 const MEMBER = objectSchema<ClusterMember>({
   id: countSchema,
   name: z.string(),
@@ -178,6 +208,8 @@ const STATUS = new MessageSchema<ClusterStatus>(
     isStandby: z.optional(z.boolean()),
     timelineStart: z.optional(countSchema),
     preferredRegion: z.optional(z.string()),
+    survival: z.optional(SURVIVAL),
+    declinesLeadership: z.optional(z.boolean()),
     founding: z.optional(FOUNDING),
     gateways: z.optional(z.record(z.string(), z.string())),
     isWatched: z.optional(z.boolean()),

@@ -15,6 +15,7 @@ const LEADER: ClusterStatus = {
   commitIndex: 120,
   appliedIndex: 119,
   nextId: 3,
+  survival: { largest: "node", possible: "zone", nodes: 1, zones: ["eu/a"], regions: [] },
   preferredRegion: "eu",
   members: [
     {
@@ -76,7 +77,7 @@ test("what is not known is left out", () => {
 
 test("members of later versions are ignored", () => {
   const [first] = LEADER.members;
-  const document = { ...LEADER, zone: "b", members: [{ ...first!, weight: 7 }] };
+  const document = { ...documentOf(LEADER), zone: "b", members: [{ ...first!, weight: 7 }] };
 
   const read = readClusterStatus(encodeDocument(document));
 

@@ -1,5 +1,6 @@
-import { type ClusterStatus } from "@kvs/protocol";
+import { type ClusterStatus, type Survival } from "@kvs/protocol";
 import type { BackupHealth, BackupReport } from "./backup-health.ts";
+import { checkSurvival } from "./survival-health.ts";
 
 /** The state of one resource that the server needs. */
 export type CheckStatus = "ok" | "warn" | "fail" | "unknown";
@@ -39,8 +40,11 @@ export interface HealthReport {
     readonly audit?: CheckStatus;
     /** Only with a continuous backup: it warns on the leader while the backup fails, lags or has a gap. */
     readonly backup?: CheckStatus;
+    /** Only on the leader of a cluster with regions or zones: it warns while the cluster survives less than it could. */
+    readonly survival?: CheckStatus;
   };
   readonly backup?: BackupHealth;
+  readonly survival?: Survival;
   /** Only with an audit log: the records that it has lost since the start. */
   readonly audit_lost_records?: number;
   /** What is open to other machines; absent if nothing is. */
@@ -78,6 +82,7 @@ export async function reportHealth(
   ]);
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
   const { certificate, audit, backup, insecure = [] } = facts;
+  const { survival } = facts.cluster;
   const checks = {
     storage,
     memory,
@@ -86,6 +91,7 @@ export async function reportHealth(
     ...(certificate && { certificate }),
     ...(audit && { audit: audit.status }),
     ...(backup && { backup: backup.check }),
+    ...(survival && { survival: checkSurvival(survival) }),
   };
   return {
     status: overall(Object.values(checks)),
@@ -96,6 +102,7 @@ export async function reportHealth(
     checks,
     ...(audit && { audit_lost_records: audit.lostCount }),
     ...(backup && { backup: backup.health }),
+    ...(survival && { survival }),
     ...(insecure.length > 0 && { insecure }),
   };
 }

@@ -31,6 +31,13 @@ export class Metrics {
     this.#add({ name, help, type: "gauge" }, () => [`${name} ${read()}`]);
   }
 
+  /** A gauge whose series `read` returns at each scrape. It is left out while it has none. */
+  gauges(name: string, help: string, read: () => readonly Series[]): void {
+    this.#add({ name, help, type: "gauge" }, () =>
+      read().map(([labels, value]) => `${name}${formatLabels(labels)} ${value}`),
+    );
+  }
+
   /** How often a value was at most each bound. */
   histogram(options: HistogramOptions): Histogram {
     const { name, help, labels = {} } = options;
@@ -43,8 +50,9 @@ export class Metrics {
   render(): string {
     const lines: string[] = [];
     for (const { name, help, type, series } of this.#families.values()) {
-      lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`);
-      for (const each of series) lines.push(...each());
+      const samples = series.flatMap((each) => each());
+      if (samples.length === 0) continue;
+      lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...samples);
     }
     return `${lines.join("\n")}\n`;
   }
@@ -58,6 +66,8 @@ export class Metrics {
 }
 
 export type Labels = Readonly<Record<string, string>>;
+
+export type Series = readonly [labels: Labels, value: number];
 
 interface Family {
   readonly name: string;

@@ -6,6 +6,7 @@ import {
 } from "@kvs/protocol";
 import { type ClusterControl } from "../cluster-control.ts";
 import { type Counter, type Histogram, Metrics } from "./metrics.ts";
+import { addSurvivalMetrics } from "./survival-health.ts";
 
 /** From 50 µs, a value in memory, to 10 s, the usual deadline. */
 export const SECONDS_BOUNDS: readonly number[] = [
@@ -129,6 +130,7 @@ export function addClusterMetrics(registry: Metrics, cluster: ClusterControl): v
     "Entries that the member furthest behind lacks, as the leader knows; 0 on other nodes.",
     () => lagOf(cluster.status()),
   );
+  addSurvivalMetrics(registry, () => cluster.status());
 }
 
 function lagOf({ members, commitIndex }: ClusterStatus): number {

@@ -92,6 +92,13 @@ export class DiskSpace extends ManyFields {
     return this.#clearing !== undefined;
   }
 
+  /** Whether the disk has been full, and has too little space for this node to lead again. */
+  get isStillFull(): boolean {
+    if (!this.#isFull && this.#gaveWayMs === -Infinity) return false;
+    if (this.#isPlenty(0)) return false;
+    return this.#freeBytes < MARGIN_BYTES + COPIES * this.#deps.log.segmentBytes;
+  }
+
   /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
   tryTake(batch: Uint8Array): boolean {
     if (!this.canTake(batch)) return false;

@@ -1,9 +1,10 @@
 import { type Environment } from "@kvs/env";
-import { type NetworkTransport, type RaftNode } from "@kvs/raft";
+import { type NetworkTransport, type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "./ask-node.ts";
 import { type ClusterOptions, addressOf } from "./cluster-options.ts";
 import { FormatGate } from "./format-gate.ts";
 import { type JoinOptions } from "./identify.ts";
+import { moveLeader } from "./leader-placement.ts";
 import { locationOf } from "./location.ts";
 import { MemberLocations } from "./member-locations.ts";
 import { CLUSTER_DATABASE, MembershipStore, entryOf } from "./membership-store.ts";
@@ -17,6 +18,7 @@ import { type ReplicaAccess } from "./replica-access.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { ReplicatedDatabase } from "./replicated-database.ts";
 import { type Roster } from "./roster.ts";
+import { SteadyMembers } from "./steady-members.ts";
 
 export interface MemberServiceDependencies {
   readonly environment: Environment;
@@ -60,7 +62,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const book = new MembershipStore({ environment, local, shared, file });
   const formats = new FormatGate({ environment, node, roster, book, file, state });
   replica.enable = (feature) => formats.enable(feature);
-  const quorum = new Quorum(clock, node, settings);
+  const quorum = new Quorum(clock, node, roster, settings);
   const locations = new MemberLocations(environment, node, roster);
   const isWitness = file.identity?.isWitness === true;
   const witnessList = new WitnessList(environment, roster);
@@ -74,7 +76,9 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     ...(address !== undefined && { address }),
     ...(isRenamed(roster, cluster) && { name: cluster.nodeName }),
   });
-  const handOver = (): Promise<void> => replica.leadership.transfer(quorum.successor());
+  const transfer = (to: NodeId | undefined): Promise<void> => replica.leadership.transfer(to);
+  const handOver = (): Promise<void> => transfer(quorum.successor());
+  const steady = new SteadyMembers(clock, node, quorum);
   const keeper = new MembershipReconciler({
     environment,
     node,
@@ -82,9 +86,11 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     book,
     quorum,
     locations,
+    steady,
     settings,
     self,
     handOver,
+    moveLeader: (list) => moveLeader({ environment, node, roster, steady, transfer }, list),
     follow: () => formats.follow(),
     raiseNewCluster: () => formats.raiseNewCluster(),
     read: () => (isWitness ? witnessList.read() : book.read()),

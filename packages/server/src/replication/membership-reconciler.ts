@@ -19,6 +19,8 @@ import {
 import { type MembershipSettings } from "./membership-settings.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
+import { type SteadyMembers } from "./steady-members.ts";
+import { type PlacedMember, type Placement, voterChanges } from "./voter-placement.ts";
 
 /** Pause between two checks of the members. */
 const LOOK_MS = 200;
@@ -50,11 +52,14 @@ export interface MembershipReconcilerDependencies {
   readonly read: () => Promise<VersionedList | undefined>;
   readonly quorum: Quorum;
   readonly locations: MemberLocations;
+  readonly steady: SteadyMembers;
   readonly settings: MembershipSettings;
   /** Whether this node leads, and takes writes. */
   readonly isLeading: () => boolean;
   /** Hands leadership to another node, if there is one that could lead. */
   readonly handOver: () => Promise<void>;
+  /** Hands leadership to the preferred region, if that is due. */
+  readonly moveLeader: (list: MemberList) => Promise<void>;
   /** Called when the list has changed. */
   readonly changed: (list: MemberList) => Promise<void>;
   /** Whether the membership store is out of date because it comes from another cluster. */
@@ -71,7 +76,7 @@ export interface MembershipReconcilerDependencies {
  * Brings the Raft configuration in line with the membership store, one change at a time. Every node reads the membership store; only the leader
  * acts. The next check, on this leader or another, finishes a change that was interrupted.
  *
- *                                          ┌────────silent for long──────────┐
+ *                                          ┌──silent, or in a crowded zone───┐
  *                                          ▼                                 │
  *   invited ──answers at its address──▶ learner ──caught up, and wanted──▶ voter ──leaving──▶ gone
  *      └──────────(as witness)──────────────────────────────────────────▶ witness ─────┘
@@ -153,15 +158,19 @@ export class MembershipReconciler {
 
   /** Makes the first change that is due. */
   async #act(list: MemberList): Promise<void> {
-    const { configuration } = this.#deps.node;
+    const { node, roster, steady } = this.#deps;
+    const { configuration } = node;
+    if (roster.hasLocations) steady.look();
     if (configuration.outgoing.length > 0) return; // a change is under way
     const isDone =
       (await this.#correct(list)) ||
       (await this.#letGo(list, configuration)) ||
       (await this.#takeIn(list, configuration)) ||
-      (await this.#promote(list, configuration));
+      (await this.#promoteSuccessor(list, configuration)) ||
+      (await this.#changeVoters(list, configuration));
     if (!isDone) await this.#removeSilentMember(list);
     await this.#deps.raiseNewCluster();
+    if (!isDone) await this.#deps.moveLeader(list);
   }
 
   /** Updates the membership store: which members have received entries, this node's name, new addresses and locations. */
@@ -234,36 +243,72 @@ export class MembershipReconciler {
     return isThere;
   }
 
-  /** Promotes a learner if a voter is needed, or in exchange for a silent one. Raft refuses one that has not caught up. */
-  async #promote({ members }: MemberList, configuration: Configuration): Promise<boolean> {
-    const { node, settings, quorum } = this.#deps;
-    const { incoming, witnesses, learners } = configuration;
-    const hasRoom = incoming.length - witnesses.length < settings.replicationFactor;
-    const silentIds = quorum.silentFor(SILENT_VOTER_MS);
-    const silent = members.find(({ id, isWitness, isLeaving }) => {
-      return silentIds.includes(id) && incoming.includes(id) && !isWitness && !isLeaving;
-    });
-    for (const member of members) {
-      if (member.isLeaving || !learners.includes(member.id)) continue;
-      const before = members.find(({ successor }) => successor === member.id);
-      const isSuccessor = before !== undefined && incoming.includes(before.id);
-      const operations: MembershipOperation[] = [{ type: "add-voter", node: member.id }];
-      if (isSuccessor) operations.push({ type: "remove", node: before.id });
-      else if (!hasRoom) {
-        if (silent === undefined) continue;
-        operations.push({ type: "add-learner", node: silent.id });
+  /** Promotes a learner in place of the voter that it replaces. */
+  async #promoteSuccessor(
+    { members }: MemberList,
+    { incoming, learners }: Configuration,
+  ): Promise<boolean> {
+    for (const { id, successor } of members) {
+      const next = members.find((each) => each.id === successor && !each.isLeaving);
+      if (next === undefined || !incoming.includes(id) || !learners.includes(successor)) continue;
+      if (await this.#tryChange(next, [{ type: "remove", node: id }])) return true;
+    }
+    return false;
+  }
+
+  /** Makes the best change of voters that is due, and whose learner has caught up. */
+  async #changeVoters(list: MemberList, configuration: Configuration): Promise<boolean> {
+    const byId = (id: NodeId | undefined) => list.members.find((each) => each.id === id);
+    const placement = this.#placement(list, configuration);
+    for (const { promoted, demoted } of voterChanges(placement)) {
+      const demotion =
+        demoted === undefined ? [] : [{ type: "add-learner", node: demoted } as const];
+      if (!(await this.#tryChange(byId(promoted), demotion))) continue;
+      const former = placement.members.find(({ id }) => id === demoted);
+      if (former?.state === "silent") {
+        this.#deps.steady.noteSetback(former.id);
+        this.#tell("a silent node votes no more", byId(demoted)!);
+      } else if (former !== undefined) {
+        this.#tell("a node votes no more, so that the voters are spread better", byId(demoted)!);
       }
-      try {
-        await node.changeMembership(operations);
-      } catch (error) {
-        if (isKvsError(error, "RAFT_LEARNER_BEHIND")) continue; // it is not there yet
-        throw error;
-      }
-      this.#tell("a node votes from now on", member);
-      if (!isSuccessor && !hasRoom) this.#tell("a silent node votes no more", silent!);
       return true;
     }
     return false;
+  }
+
+  #placement({ members }: MemberList, configuration: Configuration): Placement {
+    const { roster, settings, quorum, steady } = this.#deps;
+    const silentIds = quorum.silentFor(SILENT_VOTER_MS);
+    const replaced = members.filter(({ id }) => configuration.incoming.includes(id));
+    const stateOf = ({ id, isLeaving }: MemberEntry): PlacedMember["state"] => {
+      if (isLeaving || replaced.some(({ successor }) => successor === id)) return "fixed";
+      if (silentIds.includes(id)) return "silent";
+      return roster.hasLocations && steady.isSteady(id) ? "steady" : "unsteady";
+    };
+    return {
+      members: members.map((member) => ({ ...member, state: stateOf(member) })),
+      configuration,
+      replicationFactor: settings.replicationFactor,
+      leader: roster.self,
+      preferredRegion: roster.preferredRegion,
+    };
+  }
+
+  /** Returns false if the learner that is to be promoted has not caught up. */
+  async #tryChange(
+    promoted: MemberEntry | undefined,
+    others: readonly MembershipOperation[],
+  ): Promise<boolean> {
+    const operations = [...others];
+    if (promoted !== undefined) operations.unshift({ type: "add-voter", node: promoted.id });
+    try {
+      await this.#deps.node.changeMembership(operations);
+    } catch (error) {
+      if (isKvsError(error, "RAFT_LEARNER_BEHIND")) return false;
+      throw error;
+    }
+    if (promoted !== undefined) this.#tell("a node votes from now on", promoted);
+    return true;
   }
 
   /** Removes a member that has been silent for too long, if the cluster can spare it. */

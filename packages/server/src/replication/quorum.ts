@@ -1,7 +1,9 @@
 import { type Clock, sleep } from "@kvs/env";
-import { type NodeRecord } from "@kvs/protocol";
-import { type NodeId, type RaftNode } from "@kvs/raft";
+import { type NodeRecord, type Survival } from "@kvs/protocol";
+import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
 import { type MembershipSettings } from "./membership-settings.ts";
+import { type Roster } from "./roster.ts";
+import { survivalOf } from "./survival.ts";
 
 /** The first answer of a member is waited for at most as long as two of the longest election timeouts. */
 const FIRST_ANSWER_MS = 120_000;
@@ -11,11 +13,13 @@ const LOOK_MS = 50;
 export class Quorum {
   readonly #clock: Clock;
   readonly #node: RaftNode;
+  readonly #roster: Roster;
   readonly #settings: MembershipSettings;
   /** When the leader first missed a member that is silent still. */
   #silentSinceMs = new Map<NodeId, number>();
 
-  constructor(clock: Clock, node: RaftNode, settings: MembershipSettings) {
+  constructor(clock: Clock, node: RaftNode, roster: Roster, settings: MembershipSettings) {
+    this.#roster = roster;
     this.#clock = clock;
     this.#node = node;
     this.#settings = settings;
@@ -63,13 +67,34 @@ export class Quorum {
     return silent.map(([id]) => id);
   }
 
-  /** The best next leader: the active voter with data, other than this node, that has the longest log. */
+  /**
+   * The best next leader: the active voter with data, other than this node, that has the longest log. A voter in the
+   * preferred region comes first if it has all that is committed.
+   */
   successor(): NodeId | undefined {
     const { incoming, witnesses } = this.#node.configuration;
     const others = (this.#node.core.state.leading?.others ?? []).filter(({ id }) => {
       return incoming.includes(id) && !witnesses.includes(id) && this.isActive(id);
     });
-    return others.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.id;
+    const { preferredRegion } = this.#roster;
+    const preferred = others.filter(({ id, matchIndex }) => {
+      const isThere =
+        preferredRegion !== undefined && this.#roster.node(id)?.region === preferredRegion;
+      return isThere && matchIndex >= this.#node.core.commitIndex;
+    });
+    const best = preferred.length > 0 ? preferred : others;
+    return best.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.id;
+  }
+
+  /** Which losses the cluster survives; `undefined` unless this node leads a cluster with locations. */
+  survival(): Survival | undefined {
+    const { role, configuration } = this.#node;
+    if (role !== "leader" || !this.#roster.hasLocations) return undefined;
+    const ids = membersOf(configuration);
+    const members = ids.map((id) => ({ ...this.#roster.node(id), id }));
+    const active = new Set(ids.filter((id) => this.isActive(id)));
+    const { replicationFactor } = this.#settings;
+    return survivalOf({ members, configuration, replicationFactor }, active);
   }
 
   /** Why a member cannot be removed; `undefined` if it can. The active members must be able to continue without it. */

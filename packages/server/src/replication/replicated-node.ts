@@ -81,6 +81,7 @@ import { ReplicatedDatabase } from "./replicated-database.ts";
 import { PEER_PATH, Roster } from "./roster.ts";
 import { SessionFile } from "./session-table.ts";
 import { StoreMachine } from "./store-machine.ts";
+import { raftSettingsAt, transportOptionsAt } from "./wide-area.ts";
 
 /** A follower applies so many in about a millisecond, during which it acknowledges nothing. */
 const FOLLOWER_LAG_ENTRIES = 256;
@@ -95,7 +96,10 @@ export interface ReplicatedNodeOptions {
    * is too old. Default: false; then a feature's first use raises the format, and needs every member to answer.
    */
   readonly foundsWithNewestFormat?: boolean;
-  /** The region and zone of this node, and the region that it prefers for the leader. Default: none. */
+  /**
+   * The region and zone of this node, and the region that it prefers for the leader. With a region, the default timing fits
+   * links of 80 ms. Default: none.
+   */
   readonly location?: NodeLocation | undefined;
   readonly membership?: Partial<MembershipSettings>;
   /** The same as the server's. Default: nothing is encrypted. */
@@ -163,6 +167,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   readonly #deps: NodeDependencies;
   readonly #origin: MemberOrigin;
   #closing: Promise<void> | undefined;
+  #isRetiring = false;
 
   private constructor(deps: NodeDependencies) {
     this.#deps = deps;
@@ -286,9 +291,17 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   status(): ClusterStatus {
-    const { roster, node, founding } = this.#deps;
+    const { roster, node, founding, members, diskSpace } = this.#deps;
     const record = founding.record;
-    return { ...roster.status(node), ...(record !== undefined && { founding: record }) };
+    const survival = members.quorum.survival();
+    const isPreferable = roster.location.region !== undefined;
+    return {
+      ...roster.status(node),
+      ...(record !== undefined && { founding: record }),
+      ...(survival !== undefined && { survival }),
+      ...(isPreferable &&
+        (this.#isRetiring || diskSpace.isStillFull) && { declinesLeadership: true }),
+    };
   }
 
   noteQuery(query: string): void {
@@ -356,6 +369,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
    */
   async handOver(): Promise<void> {
     const { replica, members, backup } = this.#deps;
+    this.#isRetiring = true;
     if (replica.leadership.engine !== undefined && members.quorum.successor() !== undefined) {
       if (backup !== undefined) await backup.catchUp(); // the successor may be shutting down too
       await this.transferLeadership(undefined).catch(() => undefined); // shutdown goes on without a successor
@@ -568,6 +582,7 @@ function makeTransport(
     origin: () => originOf(file.founders),
     greeted,
     compression,
+    ...transportOptionsAt(roster.location),
     ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
   return { transport, gate: new PeerGate(transport, !file.isFounding) };
@@ -614,7 +629,7 @@ function entryLimits(
 
 /** What a node's options say about its group. */
 function groupOptions(
-  { timing, raft, onFailure, store, backup: startBackup }: ReplicatedNodeOptions,
+  { timing, location, raft, onFailure, store, backup: startBackup }: ReplicatedNodeOptions,
   readers: () => { readonly backup: NodeBackup | undefined; readonly hold: FeedHold | undefined },
 ): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
   return {
@@ -622,6 +637,7 @@ function groupOptions(
     settings: {
       proposalMaxBytes: BATCH_BYTES_MAX + COMMAND_HEAD_BYTES_MAX,
       followerLagEntries: FOLLOWER_LAG_ENTRIES,
+      ...raftSettingsAt(location),
       ...timing,
     },
     // A write keeps its locks until it is decided or the term ends: the next one would be evaluated without it.

@@ -115,6 +115,11 @@ export class Roster {
     return this.#nameOf(this.self);
   }
 
+  /** Whether a member of the list names a region or a zone. */
+  get hasLocations(): boolean {
+    return this.#members.some(({ region, zone }) => region !== undefined || zone !== undefined);
+  }
+
   /** The region in which the leader should be, as of the member list. */
   get preferredRegion(): string | undefined {
     return preferredRegionOf(this.#members);

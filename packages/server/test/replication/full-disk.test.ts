@@ -1,11 +1,10 @@
 import { isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
-import { type SimStorage } from "@kvs/sim";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DiskSpace } from "../../src/replication/disk-space.ts";
+import { fillUp, giveBack } from "./ballast.ts";
 import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 
-const BALLAST = "ballast";
 const VALUE = "x".repeat(100_000);
 /** A refusal that takes longer was no refusal, but a deadline. */
 const AT_ONCE_MS = 3000;
@@ -56,10 +55,6 @@ async function untilWritten({ until }: ClusterWorld, app: HostedDatabase): Promi
       return false;
     }
   });
-}
-
-function storageOf({ simulation }: ClusterWorld, name: string): SimStorage {
-  return simulation.host(name).storage;
 }
 
 for (const segmentBytes of [64 << 10, 1 << 20, 4 << 20]) {
@@ -113,27 +108,6 @@ test("a feed misses no write near a full disk, and a delete that has no room for
     });
   });
 });
-
-/** Takes what is left of a node's disk, but for some bytes. */
-function fillUp(world: ClusterWorld, name: string): void {
-  const storage = storageOf(world, name);
-  for (let bytes = 4 << 20; bytes >= 1 << 9; bytes >>= 1) {
-    for (let at = 0; ; at++) {
-      try {
-        storage.writeFile(`${BALLAST}-${bytes}-${at}`, new Uint8Array(bytes).fill(1));
-      } catch (error) {
-        if (!isKvsError(error, "DISK_FULL")) throw error;
-        storage.removeFile(`${BALLAST}-${bytes}-${at}`);
-        break;
-      }
-    }
-  }
-}
-
-function giveBack(world: ClusterWorld, name: string): void {
-  const storage = storageOf(world, name);
-  for (const path of storage.files()) if (path.startsWith(BALLAST)) storage.removeFile(path);
-}
 
 for (const who of ["leader", "follower"] as const) {
   test(`a cluster takes writes while the disk of its ${who} is full, and that node catches up`, async () => {

@@ -1,0 +1,34 @@
+/**
+ * The timing of a node that names a region. It fits round trips of 160 ms with jitter, over which a lost packet is sent
+ * again after about 400 ms, and a connection with TLS takes three round trips to open.
+ */
+import { type NodeLocation } from "@kvs/protocol";
+import { type RaftSettings } from "@kvs/raft";
+
+/** The default election timeout of such a node. An election itself takes two round trips. */
+export const WIDE_AREA_ELECTION_TIMEOUT_MS: number = 1000;
+const TICK_MS = 10;
+
+const SETTINGS: Partial<RaftSettings> = {
+  // Heartbeats keep their interval, so that nodes without a region can follow this one during a rolling change.
+  electionTicksMin: WIDE_AREA_ELECTION_TIMEOUT_MS / TICK_MS,
+  electionTicksMax: (2 * WIDE_AREA_ELECTION_TIMEOUT_MS) / TICK_MS,
+  // A leader sends a message in each turn. With 64 of them on the way, writes would wait a second round trip for the window.
+  inflightMessagesMax: 2048,
+  // One chunk travels in each round trip: 256 KiB would make 1.6 MB/s.
+  snapshotChunkBytes: 4 << 20,
+  snapshotRetryTicks: 200,
+};
+
+/** A peer answers over a connection of its own, so its first answer can take seven one-way trips, and a lost packet. */
+const PEER_SILENCE_MS = 2000;
+
+/** What differs from Raft's defaults on a node at this location. */
+export function raftSettingsAt({ region }: NodeLocation = {}): Partial<RaftSettings> {
+  return region ? SETTINGS : {};
+}
+
+/** What differs from the transport's defaults. */
+export function transportOptionsAt({ region }: NodeLocation): { readonly silenceMs?: number } {
+  return region ? { silenceMs: PEER_SILENCE_MS } : {};
+}
