@@ -3,6 +3,7 @@ import type { ConnectedDatabase } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import type { ClusterMember, ClusterStatus } from "@kvs/protocol";
 import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
+import { locationAdvice, locationText, returnNotice, survivalText } from "./cluster-survival.ts";
 
 /** Time for the leader to say what it knows. */
 const LEADER_MS = 1000;
@@ -18,14 +19,20 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
       await output.value(status);
       return;
     }
+    const hasLocations = status.members.some((member) => locationText(member) !== "");
     await output.table(
-      ["node", "address", "role", "state", "log", "behind"],
-      status.members.map((member) => rowOf(member, status)),
+      ["node", "address", "role", "state", "log", "behind", ...(hasLocations ? ["location"] : [])],
+      status.members.map((member) => [
+        ...rowOf(member, status),
+        ...(hasLocations ? [locationText(member)] : []),
+      ]),
     );
-    const { leaderName, nodeName, term, role } = status;
+    const { leaderName, nodeName, term, role, preferredRegion, survival } = status;
     const leads = leaderName === undefined ? "nobody leads" : `${leaderName} leads`;
-    await output.line(`${leads}, term ${term}`);
-    for (const advice of adviceOn(status)) await output.say(advice);
+    const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
+    await output.line(`${leads}, term ${term}${prefers}`);
+    if (survival !== undefined) await output.line(survivalText(survival));
+    for (const advice of [...locationAdvice(status), ...adviceOn(status)]) await output.say(advice);
     if (role === "leader") return;
     await output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
   });
@@ -85,9 +92,12 @@ async function newestStatus(
 export function transfer(invocation: Invocation, to: string | undefined): Promise<void> {
   const { output } = invocation;
   return withDatabase(invocation, async (database) => {
+    const before = await database.cluster().getClusterStatus();
     const leaderName = await database.cluster().transferLeadership(to);
     if (output.isJson) await output.value({ leaderName });
     else await output.line(`${leaderName} leads`);
+    const notice = returnNotice(before, leaderName);
+    if (notice !== undefined) await output.say(notice);
   });
 }
 
