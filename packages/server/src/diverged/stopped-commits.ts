@@ -9,14 +9,15 @@
  * 2. For the time before the log, only rows that were last written then can be found. Deletions and overwritten values cannot.
  * 3. A node saves its commit index lazily, so entries behind it may have been acknowledged. They are exported, and marked.
  */
+import { type DocumentValue } from "@kvs/codec";
 import { type Environment, TurnBudget } from "@kvs/env";
 import { ChangeDescriber, type DescribedChange, KeyFollower } from "@kvs/query/engine";
 import { type LogIndex, countOf } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { type StampedBatch, Store, type StoreOptions, type Timestamp } from "@kvs/txn";
 import { readHistoryFile } from "../follow/history-file.ts";
-import { type History, startsWith } from "../follow/history.ts";
-import { HISTORY_KEY } from "../follow/timelines.ts";
+import { type History } from "../follow/history.ts";
+import { historyOf } from "../follow/timelines.ts";
 import { decodeCommand } from "../replication/command.ts";
 import { DATA_GROUP, logKeys } from "../replication/data-log.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
@@ -83,7 +84,7 @@ export class StoppedCommits implements AsyncDisposable {
   #log: WalLogStore | undefined;
   #groupLog: WalGroupLog | undefined;
   /** The text keys of the cluster's database, as of the end of the log. */
-  readonly #rows = new Map<string, unknown>();
+  readonly #rows = new Map<string, DocumentValue | undefined>();
   history: History = [];
   /** `undefined` for an embedded database or a follower, which have no log of a cluster. */
   logEnd: LogEnd | undefined;
@@ -112,7 +113,8 @@ export class StoppedCommits implements AsyncDisposable {
     try {
       if (file !== undefined) await stopped.#openLog(environment, file, options);
       await stopped.#readRows();
-      await stopped.#readHistory(environment, path);
+      const historyNote = await readHistoryFile(environment, path);
+      stopped.history = historyOf({ historyNote }, stopped.#rows);
     } catch (error) {
       await stopped.close().catch(() => undefined); // the first error is the one to report
       throw error;
@@ -184,12 +186,6 @@ export class StoppedCommits implements AsyncDisposable {
       for (const [key, value] of (timestamp > publishedTs && follower.changesIn(batch)) || [])
         if (typeof key === "string") this.#rows.set(key, value);
     }
-  }
-
-  async #readHistory(environment: Environment, storePath: string): Promise<void> {
-    const row = (this.#rows.get(HISTORY_KEY) as History | undefined) ?? [];
-    const noted = (await readHistoryFile(environment, storePath))?.history ?? [];
-    this.history = startsWith(noted, row) ? noted : row;
   }
 
   async *#changes(

@@ -11,13 +11,16 @@ import { type History, beginTimeline, drawTimelineId, startsWith } from "./histo
 export const HISTORY_KEY = "history";
 
 /** The history of a node's data: that of the file, until the row has all of it. */
-export function historyOf({ historyNote }: ReplicaState, rows: ClusterRows): History {
+export function historyOf(
+  { historyNote }: Pick<ReplicaState, "historyNote">,
+  rows: Pick<ClusterRows, "get">,
+): History {
   const row = rowOf(rows);
   const noted = historyNote?.history ?? [];
   return startsWith(row, noted) ? row : noted;
 }
 
-function rowOf(rows: ClusterRows): History {
+function rowOf(rows: Pick<ClusterRows, "get">): History {
   return (rows.get(HISTORY_KEY) as History | undefined) ?? [];
 }
 
