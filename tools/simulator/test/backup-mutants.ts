@@ -7,7 +7,7 @@ export const mutants = [
     find: "commits.filter(({ timestamp }) => timestamp <= version);",
     replace:
       "commits.filter(({ timestamp }) => timestamp < version || version === commits.at(-1)!.timestamp);",
-    seeds: { backup: 1 },
+    seeds: { backup: 2 },
     shows: /a restore equals the model/,
   },
   {
