@@ -65,6 +65,8 @@ export class BackupJobs {
   #needsFull = false;
   /** Set after a full backup has failed, whose parts may be what fills the target. */
   #hasLeftovers = true;
+  /** As in `RetentionRule`. It grows by one id for each full backup that fails. */
+  readonly #abandoned = new Set<string>();
   lastProofMs: number | undefined;
 
   constructor(deps: BackupJobsDependencies) {
@@ -194,7 +196,11 @@ export class BackupJobs {
     await this.#confirmOwnership();
     const idleWriters = [...shipper.earlierWriters, shipper.writerId];
     try {
-      await applyRetention(environment, this.#target, { retainMs, idleWriters });
+      await applyRetention(environment, this.#target, {
+        retainMs,
+        idleWriters,
+        abandoned: this.#abandoned,
+      });
       this.#retention = { dueMs: Infinity };
     } catch (cause) {
       throwIfCanceled(signal);

@@ -54,7 +54,11 @@ export async function uploadFullBackup(
   const end = await untilArchived(version);
   if (end.timelineId !== timelineId) return undefined;
   const present = await target.countParts(timeline, id);
-  if (present < parts) throw damagedObject(nameOf("parts", timeline, id, present), "is missing");
+  if (present < parts) {
+    // A successor removes the parts of a leader that stood still. That is no damage, and a deposed leader fails here.
+    await target.unlessCanceled(source.readState());
+    throw damagedObject(nameOf("parts", timeline, id, present), "is missing");
+  }
   const manifest: Manifest = {
     version,
     notBeforeTs,

@@ -11,6 +11,11 @@ export interface RetentionRule {
   readonly retainMs: number;
   /** Writers that upload no full backup at present. The parts that they left without a manifest are removed. */
   readonly idleWriters: readonly string[];
+  /**
+   * The ids of unfinished full backups whose parts an earlier run has removed; this run adds to them. A deposed leader's
+   * manifest may still arrive afterwards, and would look like damage until its time of retention is over.
+   */
+  readonly abandoned: Set<string>;
 }
 
 /**
@@ -25,15 +30,17 @@ export interface RetentionRule {
 export async function applyRetention(
   environment: Environment,
   target: TargetClient,
-  { retainMs, idleWriters }: RetentionRule,
+  { retainMs, idleWriters, abandoned }: RetentionRule,
 ): Promise<void> {
   const survey = await Survey.of(target);
   const cutMs = environment.clock.wallMs() - retainMs;
-  const oldest = (await survey.usable()).findLast(({ completedMs }) => completedMs <= cutMs);
+  const usable = await survey.usable();
+  const oldest = usable.findLast(({ completedMs }) => completedMs <= cutMs);
   const kept = oldest === undefined ? survey.backups : backupsFrom(survey.backups, oldest);
   const manifests = new Set<string>();
   await remove(target, "manifests", (name) => {
     const id = name.split("/")[2]!;
+    if (abandoned.has(id) && usable.every((backup) => backup.id !== id)) return true;
     const isReadable = survey.backups.some((backup) => backup.id === id);
     const isOld = isReadable ? !kept.some((backup) => backup.id === id) : isBefore(name, oldest);
     if (!isOld) manifests.add(id);
@@ -42,7 +49,10 @@ export async function applyRetention(
   await remove(target, "parts", (name) => {
     const id = name.split("/")[2]!;
     if (manifests.has(id)) return false;
-    return isBefore(name, oldest) || idleWriters.some((writerId) => id.endsWith(writerId));
+    if (isBefore(name, oldest)) return true;
+    const isAbandoned = idleWriters.some((writerId) => id.endsWith(writerId));
+    if (isAbandoned) abandoned.add(id);
+    return isAbandoned;
   });
   if (oldest === undefined) return;
   const { timeline, version } = oldest;

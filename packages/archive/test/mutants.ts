@@ -31,8 +31,8 @@ export const mutants = [
     id: "archive.retention-trusts-manifests",
     breaks: "retention removes a full backup although the newer one lacks a part",
     file: "packages/archive/src/retention.ts",
-    find: "(await survey.usable())",
-    replace: "survey.backups",
+    find: "oldest = usable.findLast",
+    replace: "oldest = survey.backups.findLast",
     tests: { [WRITER]: "retention keeps an old full backup" },
   },
   {
