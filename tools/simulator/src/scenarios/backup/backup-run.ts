@@ -116,7 +116,7 @@ class BackupRun implements ClusterExtension {
       (lastMs) =>
         this.#hasSchedules ? lastMs + intervalMs : FAR_FUTURE_MS;
     const backup = clusterBackup({
-      target: this.#target.open(this.#fleet.host(name), environment),
+      target: this.#target.open(this.#fleet.host(name), environment, () => this.#isDeposed(name)),
       keyProvider,
       fullSchedule: every(fullMs),
       verify:
@@ -167,8 +167,14 @@ class BackupRun implements ClusterExtension {
     this.#probe(`reported.${code}`);
     if (code === "ARCHIVE_GAP") this.#reportedGaps++;
     const isRace = code === "ARCHIVE_TARGET_IN_USE" && retryable;
-    if (!isRace && !EXPECTED.test(code))
+    if (!isRace && !EXPECTED.test(code) && !this.#target.isAboutLateBackup(message))
       this.#fleet.deps.notes.broke("the backup raises no false alarm", message);
+  }
+
+  #isDeposed(name: string): boolean {
+    const { nodes } = this.#fleet;
+    const term = nodes.get(name)?.raft.core.term ?? 0;
+    return [...nodes.values()].some(({ raft }) => raft.core.term > term);
   }
 
   get #leader(): ReplicatedNode | undefined {

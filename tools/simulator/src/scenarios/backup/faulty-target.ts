@@ -38,6 +38,8 @@ export class FaultyTarget {
   readonly objects: Map<string, Uint8Array> = new Map();
   /** The latest time that a process believed it to be when it deleted an object. */
   lastDeletionMs = 0;
+  /** The ids of full backups whose manifest may have arrived after another node had become the leader. */
+  readonly #lateBackups = new Set<string>();
   readonly #simulation: Simulation;
   readonly #knobs: TargetKnobs;
   readonly #random: Random;
@@ -59,6 +61,13 @@ export class FaultyTarget {
       .reduce((sum, count) => sum + count, 0);
   }
 
+  /** Whether a report of damage is about a late manifest, whose parts the new leader has removed. Its next retention mends that. */
+  isAboutLateBackup(message: string): boolean {
+    const isLate = [...this.#lateBackups].some((id) => message.includes(id));
+    if (isLate) this.#simulation.hooks.probe("backup.late-manifest");
+    return isLate;
+  }
+
   /** Replaces the faults; `{}` leaves only the usual delay. */
   setFaults(faults: ObjectStoreFaults): void {
     this.#faults = { delayMs: this.#knobs.delayMs, ...faults };
@@ -77,7 +86,7 @@ export class FaultyTarget {
   }
 
   /** A connection for the process of a node. */
-  open(host: SimHost, environment: Environment): ObjectStore {
+  open(host: SimHost, environment: Environment, isDeposed: () => boolean): ObjectStore {
     const store = this.openReader(environment);
     const change = async (step: string, request: () => Promise<void>): Promise<void> => {
       await this.#mayStrike(host, environment, `before-${step}`);
@@ -85,12 +94,18 @@ export class FaultyTarget {
       this.#simulation.hooks.probe(`backup.${step}`);
       await this.#mayStrike(host, environment, `after-${step}`);
     };
+    const create: ObjectStore["create"] = async (name, bytes, options) => {
+      const id = folderOf(name) === "manifests" ? name.split("/")[2]! : undefined;
+      if (id !== undefined) this.#lateBackups.add(id);
+      await store.create(name, bytes, options);
+      if (id !== undefined && !isDeposed()) this.#lateBackups.delete(id);
+    };
     return {
       url: store.url,
       read: (name, options) => store.read(name, options),
       list: (prefix, options) => store.list(prefix, options),
       create: (name, bytes, options) =>
-        change(`create-${folderOf(name)}`, () => store.create(name, bytes, options)),
+        change(`create-${folderOf(name)}`, () => create(name, bytes, options)),
       delete: (name, options) => {
         this.lastDeletionMs = Math.max(this.lastDeletionMs, environment.clock.wallMs());
         return change(`delete-${folderOf(name)}`, () => store.delete(name, options));

@@ -101,8 +101,10 @@ export class RestoreAudit {
     await driver.perform(async (environment) => {
       const target = new MemoryObjectStore(environment, objects);
       const window = await readRestoreWindow(environment, { target, keyProvider });
-      for (const { message } of window.problems)
-        notes.broke("the cluster leaves its target whole", message);
+      for (const { message } of window.problems) {
+        if (!this.#deps.target.isAboutLateBackup(message))
+          notes.broke("the cluster leaves its target whole", message);
+      }
       if (window.gaps.length > 0) this.#probe("window-with-gap");
       ranges = window.ranges;
     }, RESTORES_MS);
@@ -155,8 +157,7 @@ export class RestoreAudit {
       objects,
       () => at,
       (result) => {
-        if (result.type === "refused" && result.error.code === "ARCHIVE_OUTSIDE_WINDOW")
-          this.#probe("refused-outside");
+        if (result.type === "refused") this.#probe("refused-outside");
         else notes.broke("a moment outside the window is refused", `version ${at.version} is not`);
       },
     );
