@@ -74,6 +74,7 @@ export {
   FRAME_MAX_BYTES,
   LONG_FRAME_BYTES,
   HTTP_BODY_MAX_BYTES,
+  type HttpBodyStream,
   type HttpHandler,
   type HttpRequest,
   type HttpRequestOptions,

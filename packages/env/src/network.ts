@@ -292,8 +292,25 @@ export interface HttpResponse {
   readonly status: number;
   readonly headers?: ReadonlyMap<string, string>;
   readonly body?: Uint8Array;
+  /** A handler may give this in place of `body`. `Network.request` reads it whole, and gives it as `body`. */
+  readonly stream?: HttpBodyStream;
   /** Of an answer that came over TLS: the server that gave it. */
   readonly identity?: PeerIdentity;
+}
+
+/**
+ * A body that is sent while it is made. The network asks for a part only when the system has taken the part before, so a
+ * slow reader slows the stream down. A reader that stops is cut off after the time that a whole exchange may take. The time
+ * until `next` answers has no limit, but a reader that has gone may be noticed only when something is sent.
+ */
+export interface HttpBodyStream {
+  /**
+   * The next part, of at least one byte; `undefined` at the end. It is not called again before it has settled. If it
+   * fails, the answer is cut off, so that the reader does not take it for whole.
+   */
+  next(): Promise<Uint8Array | undefined>;
+  /** Called exactly once: after the end, after a failure, or when the reader has gone, which may be during `next`. */
+  close(): void;
 }
 
 export interface HttpRequestOptions {

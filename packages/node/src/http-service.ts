@@ -7,6 +7,7 @@
 import {
   AssertionFailure,
   HTTP_BODY_MAX_BYTES,
+  type HttpBodyStream,
   type HttpHandler,
   type HttpRequest,
   type HttpResponse,
@@ -15,6 +16,7 @@ import {
   assert,
 } from "@kvs/env";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { type Untimed } from "./socket-bounds.ts";
 import { headerMap, joinBytes, splitTarget } from "./http-message.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
 import { type Answer, type Refusal } from "./port-gate.ts";
@@ -29,26 +31,31 @@ const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
 
 /** Stands for a status when nobody is left to be told one. */
 const HUNG_UP = 0;
+const STATUS_NO_CONTENT = 204;
 const STATUS_FORBIDDEN = 403;
 const STATUS_NOT_FOUND = 404;
 const STATUS_TOO_LARGE = 413;
 const STATUS_FAILED = 500;
 const STATUS_BUSY = 503;
 
-type RefusalOf = (message: IncomingMessage) => Answer<Refusal | undefined>;
+/** What the service needs of its port. */
+interface ServedPort {
+  readonly refusalOf: (message: IncomingMessage) => Answer<Refusal | undefined>;
+  readonly untimed: Untimed;
+}
 
 /** Answers the requests of one listener. */
 export class HttpService {
   readonly #handler: HttpHandler | undefined;
   readonly #trace: Trace;
-  readonly #refusalOf: RefusalOf;
+  readonly #port: ServedPort;
   #requestCount = 0;
   #bodyBytes = 0;
 
-  constructor(handler: HttpHandler | undefined, trace: Trace, refusalOf: RefusalOf) {
+  constructor(handler: HttpHandler | undefined, trace: Trace, port: ServedPort) {
     this.#handler = handler;
     this.#trace = trace;
-    this.#refusalOf = refusalOf;
+    this.#port = port;
   }
 
   /** Takes one request over. Never throws, and answers once. */
@@ -59,7 +66,7 @@ export class HttpService {
     this.#requestCount++;
     const body: Body = { chunks: [], heldBytes: 0 };
     try {
-      const refusal = await this.#refusalOf(message); // counted, for one socket can bring any number of requests
+      const refusal = await this.#port.refusalOf(message); // counted, for one socket can bring any number of requests
       if (refusal !== undefined) return forbid(response, refusal);
       if (this.#handler === undefined) return refuse(response, STATUS_NOT_FOUND);
       const status = message.destroyed ? HUNG_UP : await this.#read(message, body);
@@ -106,17 +113,59 @@ export class HttpService {
 
   async #answer(handler: HttpHandler, request: HttpRequest, to: ServerResponse): Promise<void> {
     try {
-      write(to, await handler(request));
+      const response = await handler(request);
+      // A stream may last for days, so it does not count among the requests. Its handler bounds how many there are.
+      if (response.stream === undefined) write(to, response);
+      else void this.#stream(request, response, response.stream, to);
     } catch (error) {
       const answer = failedAnswer(this.#trace, request, error);
       if (to.headersSent) to.destroy();
       else write(to, answer);
     }
   }
+
+  async #stream(
+    { method, path }: HttpRequest,
+    { status, headers }: HttpResponse,
+    stream: HttpBodyStream,
+    to: ServerResponse,
+  ): Promise<void> {
+    // An answer that waits behind another on its socket is not told when the socket closes.
+    const { socket } = to.req;
+    let isOver = false;
+    let wake: (() => void) | undefined;
+    const end = (): void => {
+      if (isOver) return;
+      isOver = true;
+      socket.off("close", end);
+      stream.close();
+      wake?.();
+    };
+    socket.setMaxListeners(0).once("close", end);
+    try {
+      to.writeHead(status, Object.fromEntries(headers ?? []));
+      for (let isMore = method !== "HEAD"; isMore && !socket.destroyed;) {
+        const part = await this.#port.untimed(socket, stream.next());
+        isMore = part !== undefined && !isOver;
+        if (!isMore) break;
+        await new Promise<void>((resolve) => to.write(part, (wake = () => resolve())));
+      }
+      to.end();
+    } catch (error) {
+      failedAnswer(this.#trace, { method, path }, error);
+      socket.destroy();
+    } finally {
+      end();
+    }
+  }
 }
 
 /** The answer to a request whose handler has thrown. The trace is told. */
-export function failedAnswer(trace: Trace, request: HttpRequest, error: unknown): HttpResponse {
+export function failedAnswer(
+  trace: Trace,
+  request: Pick<HttpRequest, "method" | "path">,
+  error: unknown,
+): HttpResponse {
   trace.event("error", "node.http", "the handler of a request failed", {
     method: request.method,
     path: request.path,
@@ -146,10 +195,10 @@ function requestOf(message: IncomingMessage, body: Body): HttpRequest {
 
 function write(to: ServerResponse, response: HttpResponse): void {
   const length = String(response.body?.length ?? 0);
-  to.writeHead(response.status, {
-    ...Object.fromEntries(response.headers ?? []),
-    "content-length": length,
-  });
+  const headers: Record<string, string> = {};
+  for (const [name, value] of response.headers ?? []) headers[name] = value;
+  if (response.status !== STATUS_NO_CONTENT) headers["content-length"] = length; // RFC 9110, 8.6
+  to.writeHead(response.status, headers);
   to.end(response.body);
 }
 

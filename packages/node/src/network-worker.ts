@@ -12,6 +12,8 @@ import {
   type ByteStream,
   type CloseReason,
   type Connection,
+  type HttpRequest,
+  type HttpResponse,
   type ListenOptions,
   type Listener,
   type ServerTls,
@@ -63,7 +65,7 @@ class NetworkWorker implements WorkerCalls {
   async listen(number: number, settings: PortSettings): Promise<number | Failure> {
     const relay = (source: Connection | ByteStream): void => this.#relay(number, source);
     const options = settings as Omit<ListenOptions, "connection">;
-    const context = this.#contextOf(number);
+    const context = this.#contextOf(number, settings);
     try {
       const listener = await (settings.type === "streams"
         ? StreamListener.open({ ...options, stream: relay }, context)
@@ -101,10 +103,23 @@ class NetworkWorker implements WorkerCalls {
   }
 
   #httpOf(number: number, { hasHttp }: PortSettings): Pick<ListenOptions, "http"> {
-    return hasHttp ? { http: (request) => this.#channel.ask("http", number, request) } : {};
+    return hasHttp ? { http: (request) => this.#answer(number, request) } : {};
   }
 
-  #contextOf(number: number): ListenerContext {
+  async #answer(number: number, request: HttpRequest): Promise<HttpResponse> {
+    const response = await this.#channel.ask("http", number, request);
+    const { streamNumber } = response;
+    if (streamNumber === undefined) return response;
+    const next = async (): Promise<Uint8Array | undefined> => {
+      const part = await this.#channel.ask("nextPart", streamNumber);
+      if (part === "failed") throw new Error("the stream of an answer has failed");
+      return part;
+    };
+    const close = (): void => this.#channel.tell("closeStream", streamNumber);
+    return { ...response, stream: { next, close } };
+  }
+
+  #contextOf(number: number, { checksRequests }: PortSettings): ListenerContext {
     const channel = this.#channel;
     const admit = async (host: string): Promise<(() => void) | undefined> => {
       const socket = ++this.#idCount;
@@ -117,6 +132,7 @@ class NetworkWorker implements WorkerCalls {
       gate: {
         isRemote: true,
         admit,
+        checksRequests,
         refusalOf: (arrival, headers) => channel.ask("refusalOf", number, arrival, headers),
       },
     };

@@ -6,6 +6,8 @@ export interface PortGate {
   readonly isRemote: boolean;
   /** As `ListenOptions.admitSocket`. */
   readonly admit: ((host: string) => Answer<(() => void) | undefined>) | undefined;
+  /** Whether `refusalOf` may refuse a plain request. If not, the question would only cost a trip to the other thread. */
+  readonly checksRequests: boolean;
   /** @param headers Of a request for a connection. */
   readonly refusalOf: (arrival: Arrival, headers?: Headers) => Answer<Refusal | undefined>;
 }
@@ -28,6 +30,7 @@ export function gateOf(options: GateOptions): PortGate {
   return {
     isRemote: false,
     admit: options.admitSocket,
+    checksRequests: options.refusalOf !== undefined,
     refusalOf: (arrival, headers) => {
       const reason = options.refusalOf?.(arrival);
       if (reason !== undefined) return { status: "403 Forbidden", reason };

@@ -43,16 +43,20 @@ export function answerPings(webSocket: WebSocket): void {
   });
 }
 
+/** Stops the time of a socket's exchange while the server makes the next part of an answer, and starts it anew afterwards. */
+export type Untimed = <T>(socket: Socket, work: Promise<T>) => Promise<T>;
+
 /**
  * Closes a socket of plain HTTP that has not taken a whole answer for `timeoutMs`. Node.js has no time for a client that
  * does not read its answer, and none for one that sends an empty line now and then between two requests.
  */
-export function boundExchanges(server: HttpServer, timeoutMs: number): void {
+export function boundExchanges(server: HttpServer, timeoutMs: number): Untimed {
   const timers = new WeakMap<object, NodeJS.Timeout>();
+  const untimed = new WeakSet<Socket>();
   server.on("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
     let timer = timers.get(socket);
     if (timer === undefined) {
-      timer = setTimeout(() => socket.destroy(), timeoutMs).unref();
+      timer = setTimeout(() => untimed.has(socket) || socket.destroy(), timeoutMs).unref();
       timers.set(socket, timer);
       socket.once("close", () => clearTimeout(timer));
     }
@@ -62,4 +66,11 @@ export function boundExchanges(server: HttpServer, timeoutMs: number): void {
     clearTimeout(timers.get(socket));
     timers.delete(socket);
   });
+  return (socket, work) => {
+    untimed.add(socket);
+    return work.finally(() => {
+      untimed.delete(socket);
+      timers.get(socket)?.refresh();
+    });
+  };
 }

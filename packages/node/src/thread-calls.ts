@@ -38,7 +38,10 @@ export interface MainCalls {
     arrival: Arrival,
     headers: ReadonlyMap<string, string> | undefined,
   ): Answer<Refusal | undefined>;
-  http(listener: number, request: HttpRequest): Promise<HttpResponse>;
+  http(listener: number, request: HttpRequest): Promise<RelayedResponse>;
+  /** As `HttpBodyStream.next`; `failed` if that has thrown. */
+  nextPart(stream: number): Promise<Uint8Array | undefined | "failed">;
+  closeStream(stream: number): void;
   silent(listener: number, count: number): void;
   opened(listener: number, id: number, peer: Peer): void;
   announced(id: number, frameBytes: number): void;
@@ -46,10 +49,17 @@ export interface MainCalls {
   closed(id: number, reason: CloseReason): void;
 }
 
+/** An answer with the number of its stream, which stays on the main thread. */
+export type RelayedResponse = Omit<HttpResponse, "stream"> & { readonly streamNumber?: number };
+
 /** The options of a listener that are plain data. */
 export type PortSettings = {
   readonly [Name in (typeof SETTING_NAMES)[number]]: ListenOptions[Name];
-} & { readonly type: "connections" | "streams"; readonly hasHttp: boolean };
+} & {
+  readonly type: "connections" | "streams";
+  readonly hasHttp: boolean;
+  readonly checksRequests: boolean;
+};
 
 export const SETTING_NAMES = [
   "host",

@@ -10,8 +10,8 @@
  * Figures and alternatives: docs/decisions/0101-a-thread-for-the-network.md.
  */
 import {
+  type HttpBodyStream,
   type HttpRequest,
-  type HttpResponse,
   KvsError,
   type ListenOptions,
   type Listener,
@@ -33,6 +33,7 @@ import {
   type MainCalls,
   type Peer,
   type PortSettings,
+  type RelayedResponse,
   SETTING_NAMES,
   type WorkerCalls,
 } from "./thread-calls.ts";
@@ -63,6 +64,9 @@ export class ThreadedNetwork extends WsNetwork {
   readonly #connections = new Map<number, RelayedConnection>();
   /** What `admitSocket` has returned, by the number of the socket. */
   readonly #releases = new Map<number, () => void>();
+  /** The bodies that the network thread is sending, by their numbers. */
+  readonly #streams = new Map<number, HttpBodyStream>();
+  #streamCount = 0;
   /** Absent once the thread has failed. */
   #worker: Worker | undefined;
   #channel!: ThreadChannel<MainCalls, WorkerCalls>;
@@ -181,6 +185,11 @@ export class ThreadedNetwork extends WsNetwork {
         return port ? gateOf(port.options).refusalOf(...asked) : { status: "404 Not Found" };
       },
       http: (number, request) => this.#answer(this.#ports.get(number), request),
+      nextPart: (stream) => this.#nextPart(stream),
+      closeStream: (stream) => {
+        this.#streams.get(stream)!.close();
+        this.#streams.delete(stream);
+      },
       silent: (number, count) => void (portOf(number).silentCount = count),
       opened: (number, id, peer) => this.#open(portOf(number), id, peer),
       announced: (id, frameBytes) => this.#connections.get(id)!.arrive(frameBytes),
@@ -200,12 +209,26 @@ export class ThreadedNetwork extends WsNetwork {
     return release !== undefined;
   }
 
-  async #answer(port: Port | undefined, request: HttpRequest): Promise<HttpResponse> {
+  async #answer(port: Port | undefined, request: HttpRequest): Promise<RelayedResponse> {
     if (port === undefined) return { status: 503 };
     try {
-      return await (port.options as ListenOptions).http!(request);
+      const response = await (port.options as ListenOptions).http!(request);
+      if (response.stream === undefined) return response;
+      const { stream, ...head } = response;
+      this.#streams.set(++this.#streamCount, stream);
+      return { ...head, streamNumber: this.#streamCount };
     } catch (error) {
       return failedAnswer(this.#trace, request, error);
+    }
+  }
+
+  async #nextPart(stream: number): ReturnType<MainCalls["nextPart"]> {
+    try {
+      const part = await this.#streams.get(stream)!.next();
+      // A clone of a view takes its whole buffer along.
+      return part && part.length < part.buffer.byteLength ? new Uint8Array(part) : part;
+    } catch {
+      return "failed"; // the network thread tells the trace
     }
   }
 
@@ -231,5 +254,6 @@ function settingsOf(options: Partial<ListenOptions & StreamListenOptions>): Port
     ...Object.fromEntries(SETTING_NAMES.map((name) => [name, options[name]])),
     type: "stream" in options ? "streams" : "connections",
     hasHttp: options.http !== undefined,
+    checksRequests: options.refusalOf !== undefined,
   } as PortSettings;
 }

@@ -92,9 +92,6 @@ class WsListener implements Listener {
       perMessageDeflate: false,
       skipUTF8Validation: true, // a text message is refused whatever it holds
     });
-    const service = new HttpService(options.http, context.trace, (message) =>
-      context.gate.refusalOf(arrivalOf("request", message)),
-    );
     server.maxConnections = this.#connectionsMax + PLAIN_SOCKETS_MAX;
     server.on("connection", (socket: Socket) => {
       socket.on("error", (error) => {
@@ -106,7 +103,13 @@ class WsListener implements Listener {
     const settings = { handshakeTimeoutMs, timedOut, isHttp: true };
     this.#tlsPort = tls && withTls(options, () => new TlsPort(server, { tls, ...settings }));
     admitSockets(server, context.gate);
-    boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs));
+    const service = new HttpService(options.http, context.trace, {
+      refusalOf: (message) =>
+        context.gate.checksRequests
+          ? context.gate.refusalOf(arrivalOf("request", message))
+          : undefined,
+      untimed: boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs)),
+    });
     server.on("request", (message, response) => void service.serve(message, response));
     server.on("upgrade", (message, socket, head) => this.#upgrade(message, socket, head));
   }

@@ -1,10 +1,16 @@
-import { HTTP_BODY_MAX_BYTES, type HttpRequest, type HttpResponse, sleep } from "@kvs/env";
+import {
+  HTTP_BODY_MAX_BYTES,
+  type HttpBodyStream,
+  type HttpRequest,
+  type HttpResponse,
+  sleep,
+} from "@kvs/env";
 import { check, checkFails } from "./check.ts";
 import { listenAt, type NetworkCase, type NetworkSubject, numberedFrame } from "./network-case.ts";
 
 /** The promises about plain HTTP. */
 export function httpCases(): NetworkCase[] {
-  return [...exchangeCases(), ...failureCases(), ...limitCases()];
+  return [...exchangeCases(), ...failureCases(), ...limitCases(), ...streamCases()];
 }
 
 /** Serves with `handler`, lets `body` ask, and stops. `url` ends without "/". */
@@ -16,6 +22,84 @@ async function withHttp(
   const listener = await listenAt(subject, handler === undefined ? {} : { http: handler });
   await body(`http://${subject.host}:${listener.port}`);
   await listener.close();
+}
+
+/** A stream whose parts come from `partAt`, a millisecond apart. `closed` fulfils with its first `close`. */
+class CountedStream implements HttpBodyStream {
+  askedCount = 0;
+  closeCount = 0;
+  readonly #closed = Promise.withResolvers<void>();
+  readonly #subject: NetworkSubject;
+  readonly #partAt: (at: number) => Uint8Array | undefined;
+
+  constructor(subject: NetworkSubject, partAt: (at: number) => Uint8Array | undefined) {
+    this.#subject = subject;
+    this.#partAt = partAt;
+  }
+
+  async next(): Promise<Uint8Array | undefined> {
+    await sleep(this.#subject.clock, 1);
+    return this.#partAt(this.askedCount++);
+  }
+
+  close(): void {
+    this.closeCount++;
+    this.#closed.resolve();
+  }
+
+  /** Serves it to one request, and waits until it is closed. */
+  async serve(ask: (url: string) => Promise<unknown>): Promise<void> {
+    const handler = (): HttpResponse => ({ status: 200, stream: this });
+    await withHttp(this.#subject, handler, async (url) => {
+      await ask(url);
+      await this.#closed.promise;
+    });
+    check(this.closeCount === 1, "the stream is closed once");
+  }
+}
+
+function streamCases(): NetworkCase[] {
+  const whole = numberedFrame(3, 300_000);
+  const partAt = (at: number): Uint8Array | undefined =>
+    at < 3 ? whole.subarray(at * 100_000, (at + 1) * 100_000) : undefined;
+  return [
+    {
+      name: "the parts of a streamed answer arrive whole and in order",
+      run: (subject) =>
+        new CountedStream(subject, partAt).serve(async (url) => {
+          check(isSame((await subject.client.request(url)).body, whole), "the body arrives");
+        }),
+    },
+    {
+      name: "an endless stream is closed when its reader has gone",
+      run: (subject) =>
+        new CountedStream(subject, () => whole).serve((url) =>
+          checkFails({ code: "NET_TOO_LARGE", outcome: "unknown" }, () =>
+            subject.client.request(url, { maxBodyBytes: 500_000 }),
+          ),
+        ),
+    },
+    {
+      name: "a stream that fails is not taken for a whole answer",
+      run: (subject) =>
+        new CountedStream(subject, (at) => partAt(at) ?? fail()).serve(async (url) => {
+          const answer = await subject.client.request(url).catch(() => undefined);
+          check(answer === undefined, "the request fails");
+        }),
+    },
+    {
+      name: "the stream of an answer to HEAD is closed unread",
+      run: async (subject) => {
+        const stream = new CountedStream(subject, partAt);
+        await stream.serve((url) => subject.client.request(url, { method: "HEAD" }));
+        check(stream.askedCount === 0, "no part is asked for");
+      },
+    },
+  ];
+}
+
+function fail(): never {
+  throw new Error("the stream fails");
 }
 
 function exchangeCases(): NetworkCase[] {

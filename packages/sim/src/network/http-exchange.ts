@@ -1,4 +1,6 @@
+import { concatBytes } from "@kvs/codec";
 import {
+  type HttpBodyStream,
   type HttpRequest,
   type HttpRequestOptions,
   type HttpResponse,
@@ -46,11 +48,43 @@ export function serveHttp(arrival: HttpArrival): void {
   const forget = listener.incarnation.atDeath(abandon);
   const answer = (response: HttpResponse): void => {
     if (!listener.incarnation.isAlive) return;
-    forget();
-    sendResponse(arrival, response);
+    if (response.stream === undefined) {
+      forget();
+      sendResponse(arrival, response);
+      return;
+    }
+    void drain(arrival, response.stream).then((body) => {
+      if (!listener.incarnation.isAlive) return;
+      forget();
+      if (body === undefined) abandon();
+      else sendResponse(arrival, { ...response, body });
+    });
   };
   if (arrival.refusal === undefined) void respond(arrival, answer);
   else answer(arrival.refusal);
+}
+
+/** Reads a stream to its end, or beyond what the caller takes; `undefined` if it fails or the caller has gone. */
+async function drain(
+  { attempt, options, listener }: HttpArrival,
+  stream: HttpBodyStream,
+): Promise<Uint8Array | undefined> {
+  const parts: Uint8Array[] = [];
+  let leftBytes = options.maxBodyBytes ?? HTTP_BODY_MAX_BYTES;
+  try {
+    while (options.method !== "HEAD" && leftBytes >= 0) {
+      const part = await stream.next();
+      if (attempt.isOver || !listener.isOpen) return undefined;
+      if (part === undefined) break;
+      parts.push(part.slice());
+      leftBytes -= part.length;
+    }
+    return concatBytes(parts);
+  } catch {
+    return undefined;
+  } finally {
+    stream.close();
+  }
 }
 
 async function respond(
