@@ -17,7 +17,7 @@ export const mutants = [
     id: "gateway-sessions.commit-without-row",
     breaks: "a new leader denies a commit of the old one",
     file: "packages/query/src/rows/session-rows.ts",
-    find: "await transaction.write([], () => this.mutations({}, State.COMMITTED));",
+    find: "await transaction.write([], () => this.mutations(this.#commitAnswer, State.COMMITTED));",
     replace: "",
     tests: FAILOVERS,
   },

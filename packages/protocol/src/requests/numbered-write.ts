@@ -23,6 +23,10 @@ export interface RetryableWrite {
   readonly number: number;
   /** Whether its owner may write nowhere. The question whether it has committed then stores nothing. */
   readonly isReadOnly?: boolean;
+  /** Of a `commit`: the gateway's own answer. It is stored with the commit, or with the decision that there is none. */
+  readonly answer?: Uint8Array | undefined;
+  /** Of the question whether it has committed: receives the `answer` that counts, which may be that of an earlier copy. */
+  readonly recall?: ((answer: Uint8Array | undefined) => void) | undefined;
 }
 
 /** How stale the data of a read may be. */

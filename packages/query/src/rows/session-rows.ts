@@ -121,10 +121,13 @@ export class SessionRow {
   readonly #number: number;
   readonly #isReadOnly: boolean;
   readonly #place: string;
+  /** What a commit keeps: the answer of its gateway, in the place of a document. */
+  readonly #commitAnswer: ModifyAnswer;
+  readonly #recall: RetryableWrite["recall"];
 
   constructor(
     rows: RowStore,
-    { session, number, isReadOnly = false }: RetryableWrite,
+    { session, number, isReadOnly = false, answer, recall }: RetryableWrite,
     place: string,
   ) {
     const key = new Uint8Array(session.length + 1);
@@ -133,6 +136,8 @@ export class SessionRow {
     this.#rows = rows;
     this.#number = number;
     this.#isReadOnly = isReadOnly;
+    this.#commitAnswer = answer === undefined ? {} : { document: answer };
+    this.#recall = recall;
     this.#place = place.slice(0, PLACE_CHARACTERS_MAX).toWellFormed();
   }
 
@@ -210,13 +215,15 @@ export class SessionRow {
   async noteCommit(transaction: RowAccess): Promise<void> {
     await this.#rows.enable(RETRYABLE_WRITES);
     await this.lock(transaction);
-    await transaction.write([], () => this.mutations({}, State.COMMITTED));
+    await transaction.write([], () => this.mutations(this.#commitAnswer, State.COMMITTED));
   }
 
   /** The version under which the transaction was committed; 0 if it was not, and then it never will be. */
   async settleCommit(): Promise<Timestamp> {
     if (!this.#isReadOnly) await this.#rows.enable(RETRYABLE_WRITES);
-    const { state, version = 0 } = await this.#settle({ state: State.ABORTED, answer: {} });
+    const own = { state: State.ABORTED, answer: this.#commitAnswer };
+    const { state, answer, version = 0 } = await this.#settle(own);
+    this.#recall?.(answer.document);
     return state === State.COMMITTED ? version : 0;
   }
 
